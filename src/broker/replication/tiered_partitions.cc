@@ -15,6 +15,8 @@ namespace {
 constexpr base::Duration kTierTickMax = std::chrono::milliseconds(500);
 constexpr base::Duration kTierTickMin = std::chrono::milliseconds(10);
 constexpr base::Duration kLookAgainAfter = std::chrono::milliseconds(500);
+constexpr std::string_view kMetadataWentBack =
+    "the store's manifest has a later leader epoch than the metadata";
 
 // Whether this broker is to lead in an epoch that the store has left behind, and can give it up.
 rt::Task<bool> is_behind_manifest(ReplicaManager* replicas, base::TopicIdPartition id,
@@ -56,6 +58,7 @@ tiering::Facts TieredPartition::facts(base::LeaderEpoch epoch) const {
   tiering::Facts facts{.tiered = is_tiered(),
                        .leads = partition_->is_leader(),
                        .sole = !partition_->replicated_,
+                       .last_hope = partition_->leads_with_loss_,
                        .caught_up = caught_up_,
                        .epoch = epoch,
                        .config = partition_->config_,
@@ -65,6 +68,9 @@ tiering::Facts TieredPartition::facts(base::LeaderEpoch epoch) const {
   const metadata::Topic* topic = image->topic(partition_->id().topic_id);
   facts.leads = facts.leads && topic != nullptr;
   if (topic == nullptr) return facts;
+  const metadata::Partition* registration = image->partition(partition_->id());
+  facts.first = registration != nullptr && registration->replicas.size() > 0 &&
+                *registration->replicas.begin() == all_->replicas().node_id();
   facts.partitions = static_cast<std::int32_t>(topic->partitions.size());
   const auto& settings = image->configs(metadata::ResourceType::kTopic, topic->name.view());
   facts.settings.assign(settings.begin(), settings.end());
@@ -91,6 +97,7 @@ rt::Task<> TieredPartition::visit(std::unique_ptr<Partition::Use> use) {
     if (outcome == Outcome::kFailed) {
       if (!backoff_) backoff_.emplace(std::min(kTierTickMax, interval), interval);
       due_ = loop.now() + backoff_->next();
+      if (log_.has_outdated_epoch()) co_await ask_for_election();
     } else {
       backoff_.reset();
       due_ = began + interval;
@@ -99,6 +106,16 @@ rt::Task<> TieredPartition::visit(std::unique_ptr<Partition::Use> use) {
   }
   visiting_ = false;
   use.reset();
+}
+
+// It leads without a look at the store, and would copy nothing until some election.
+rt::Task<> TieredPartition::ask_for_election() {
+  const base::LeaderEpoch epoch = partition_->replica()->leader_epoch();
+  if (!co_await is_behind_manifest(&all_->replicas(), partition_->id(), epoch) || closed_)
+    co_return;
+  if (partition_->is_leader() && partition_->replica()->leader_epoch() == epoch) {
+    partition_->withdraw(kMetadataWentBack);
+  }
 }
 
 void TieredPartition::leader_has(base::Offset high_watermark) {
@@ -221,7 +238,6 @@ bool Partition::looks_at_store_first(const metadata::Partition& registration) {
                 registration.partition_epoch == base::PartitionEpoch(0),
        .unclean = leads_with_loss_ ||
                   registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering,
-       .sole = !replicated_,
        .forked = forked});
   if (look == tiering::Look::kNone) return false;
   apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
@@ -237,9 +253,10 @@ rt::Task<> Partition::look_at_store(std::unique_ptr<Use> use, bool must) {
   const tiering::Look look = must ? tiering::Look::kMust : tiering::Look::kTry;
   if (!state_.stopped() && co_await tier_->log().catch_up(tier_->facts(epoch), look)) {
     tier_->looked_for = epoch;
+    if (!state_.stopped() && !log_->lost_from()) leads_with_loss_ = false;
   } else if (!state_.stopped() && co_await is_behind_manifest(replicas_, id_, epoch)) {
     // The metadata has gone back, and only elections raise the leader epoch.
-    withdraw("the store's manifest has a later leader epoch than the metadata");
+    withdraw(kMetadataWentBack);
   } else if (!state_.stopped()) {
     rt::TimedEvent pause(replicas_->loop(), now() + kLookAgainAfter);
     FetchWatch stopping(pause);

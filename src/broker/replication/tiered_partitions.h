@@ -46,6 +46,7 @@ class TieredPartition final : public PartitionObserver {
 
  private:
   rt::Task<> visit(std::unique_ptr<Partition::Use> use);
+  rt::Task<> ask_for_election();
 
   TieredPartitions* all_;
   Partition* partition_;

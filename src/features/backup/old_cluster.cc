@@ -245,7 +245,7 @@ rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
   for (const std::string& damage : chosen.damaged) job_->alarm(word::kDamaged, "backup", damage);
   if (chosen.backup) {
     job_->result().backups.push_back(summary_of(backup_, chosen.life, job_->loop().wall_now()));
-  } else {
+  } else if (!tier::is_rescue_folder(from_)) {
     job_->alarm(word::kNotRestored, "users, ACLs, quotas and offsets",
                 "the store has no backup of the metadata that can be used");
   }

@@ -80,6 +80,18 @@ rt::Task<Outcome<void>> tell_backup(Job* job) {
   co_return Outcome<void>();
 }
 
+rt::Task<> tell_rescued(Job* job) {
+  objects::Limit limit = job->limit();
+  limit.timeout = std::min(limit.timeout, kStatusPatience);
+  const std::string folder = tier::rescue_folder(job->node()->cluster_id());
+  const auto found = co_await job->store()->list({.prefix = folder + "/"}, limit);
+  if (!found || found->entries.empty()) co_return;
+  job->remark(word::kNote, folder,
+              "leaders have set records aside in this folder of the store. Bring them back with "
+              "moldau tier restore --from " +
+                  folder + ", or delete the folder");
+}
+
 rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
   job->begin_phase("backing up the metadata and the groups' offsets");
   const base::Instant deadline = job->loop().now() + job->patience();
@@ -133,8 +145,11 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
 
 rt::Task<Outcome<void>> tell_status(Job* job) {
   job->begin_phase("asking the leaders");
-  if (auto told = co_await tell_backup(job); !told)
+  if (auto told = co_await tell_backup(job); !told) {
     job->alarm(word::kStore, "backup", told.error());
+  } else {
+    co_await tell_rescued(job);
+  }
   Goals goals = tiered_partitions(*job);
   std::vector<base::TopicId> topics;
   for (const auto& [id, goal] : goals) {
@@ -207,7 +222,9 @@ rt::Task<Outcome<void>> list_clusters(Job* job) {
     Shelf shelf = job->shelf(id);
     CO_TRY(co_await shelf.list());
     if (shelf.lives().empty() && id != node->cluster_id()) {
-      job->remark(word::kNote, id, "this folder has no backup of metadata");
+      job->remark(word::kNote, id,
+                  tier::is_rescue_folder(id) ? "this folder has records that leaders have set aside"
+                                             : "this folder has no backup of metadata");
     }
     for (const auto& [life, numbers] : shelf.lives()) {
       const NewestBackup found = CO_TRY(co_await shelf.newest(life));

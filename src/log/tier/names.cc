@@ -8,6 +8,7 @@ namespace moldau::tier {
 namespace {
 
 constexpr std::size_t kNumberDigits = 20;
+constexpr std::string_view kRescueSuffix = ".rescued";
 
 bool is_plain_name(std::string_view name) {
   const auto is_plain = [](char c) {
@@ -33,6 +34,14 @@ std::string cluster_prefix(std::string_view cluster_id) {
   if (is_plain_name(cluster_id)) return std::string(cluster_id) + "/";
   return "x" + base::to_hex(base::as_bytes(cluster_id)) + "/";
 }
+
+std::string rescue_folder(std::string_view cluster_id) {
+  std::string name = cluster_prefix(cluster_id);
+  name.pop_back();
+  return name.append(kRescueSuffix);
+}
+
+bool is_rescue_folder(std::string_view name) { return name.ends_with(kRescueSuffix); }
 
 std::string marker_key(std::string_view cluster_id) {
   return cluster_prefix(cluster_id) + "marker";

@@ -4,6 +4,7 @@
 //   CLUSTER/deleted/TOPIC-ID
 //   CLUSTER/TOPIC-ID/PARTITION/manifest
 //   CLUSTER/TOPIC-ID/PARTITION/BASE-WRITER-NONCE.{log,idx,page}
+//   CLUSTER.rescued/TOPIC-ID/0/...
 #pragma once
 
 #include <optional>
@@ -21,6 +22,9 @@ inline constexpr std::string_view kPageSuffix = ".page";
 
 // A cluster id with characters that no key may have is written in hexadecimal.
 [[nodiscard]] std::string cluster_prefix(std::string_view cluster_id);
+// The name under which a restore finds the records that this cluster's leaders have set aside.
+[[nodiscard]] std::string rescue_folder(std::string_view cluster_id);
+[[nodiscard]] bool is_rescue_folder(std::string_view name);
 [[nodiscard]] std::string marker_key(std::string_view cluster_id);
 [[nodiscard]] std::string deletions_prefix(std::string_view cluster_id);
 [[nodiscard]] std::string partition_prefix(std::string_view cluster_id,

@@ -15,8 +15,6 @@ namespace moldau::tier {
 inline constexpr std::size_t kMergedSegments = 8;
 // Expiry and merging pause while a manifest has so much garbage.
 inline constexpr std::size_t kGarbageMax = 1024;
-// Objects with records that the leader lacks stay for so long, for an operator to rescue.
-inline constexpr std::int64_t kRescueMs = 7 * 86'400'000LL;
 
 // Below this offset the manifest and a log with these leader epochs have the same batches.
 [[nodiscard]] base::Offset common_end(const Manifest& manifest,

@@ -1,4 +1,4 @@
 add_module(tiering
   DEPS base config rt record logstate storage objects tier
   TEST_DEPS sim_runtime)
-plant_for_sim(tiering archive.cc tiered_log_copy.cc)
+plant_for_sim(tiering archive.cc tiered_log_copy.cc tiered_log_free.cc)

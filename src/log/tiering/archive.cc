@@ -131,6 +131,17 @@ rt::Task<Result<std::vector<tier::Segment>>> Archive::all_segments(tier::Manifes
   co_return all;
 }
 
+rt::Task<Result<std::optional<tier::Segment>>> Archive::segment_at(const tier::Manifest* manifest,
+                                                                   base::Offset offset) const {
+  const std::vector<tier::PageRef>& pages = manifest->pages;
+  const auto ref = std::ranges::upper_bound(pages, offset, {}, &tier::PageRef::end);
+  tier::Page page;
+  if (ref != pages.end()) page = CO_TRY(co_await read_page(*ref));
+  const auto& segments = ref == pages.end() ? manifest->segments : page.segments;
+  const auto segment = std::ranges::upper_bound(segments, offset, {}, &tier::Segment::end);
+  co_return segment == segments.end() ? std::nullopt : std::optional(*segment);
+}
+
 rt::Task<Result<tier::Index>> Archive::read_index(tier::Segment segment) const {
   const std::string key = tier::object_key(prefix_, segment.id, tier::kIndexSuffix);
   const objects::Object object = CO_TRY(co_await store_->get(key, limit_));
@@ -154,20 +165,53 @@ rt::Task<Result<base::SharedBytes>> Archive::read_chunk(tier::Segment segment,
   const tier::Chunk wanted = segment.chunks.at(chunk);
   std::uint64_t position = 0;
   for (std::size_t i = 0; i < chunk; ++i) position += segment.chunks[i].bytes;
-  base::ByteChain parts;
-  while (parts.size() < wanted.bytes) {
-    const std::size_t length = std::min(wanted.bytes - parts.size(), objects::kWholeBytesMax);
-    const auto part =
-        CO_TRY(co_await store_->get_range(key, position + parts.size(), length, limit_));
-    if (part.size() != length) co_return damaged(key, "it is cut off");
-    parts.append(part);
-  }
-  base::SharedBytes bytes = parts.flatten();
+  base::SharedBytes bytes = CO_TRY(co_await read_range(key, position, wanted.bytes));
+  if (bytes.size() != wanted.bytes) co_return damaged(key, "it is cut off");
   if (base::crc32c(bytes.span()) != wanted.crc &&
       !base::planted(base::PlantedBug::kChunkNotChecked)) {
     co_return damaged(key, "the checksum is wrong from byte " + std::to_string(position) + " on");
   }
   co_return bytes;
+}
+
+rt::Task<Result<base::SharedBytes>> Archive::read_range(std::string key, std::uint64_t position,
+                                                        std::size_t bytes) const {
+  base::ByteChain parts;
+  while (parts.size() < bytes) {
+    const std::size_t length = std::min(bytes - parts.size(), objects::kWholeBytesMax);
+    const auto part =
+        CO_TRY(co_await store_->get_range(key, position + parts.size(), length, limit_));
+    parts.append(part);
+    if (part.size() != length) break;
+  }
+  co_return parts.flatten();
+}
+
+rt::Task<Result<bool>> Archive::holds(tier::Segment segment, base::Offset from, base::Offset upto,
+                                      std::size_t bytes_max) const {
+  const std::string key = tier::object_key(prefix_, segment.id, tier::kBatchesSuffix);
+  std::uint64_t position = 0;
+  std::vector<tier::Chunk> runs;
+  base::Offset base = segment.id.base;
+  for (const tier::Chunk& chunk : segment.chunks) {
+    if (std::exchange(base, chunk.end) >= upto) break;
+    if (chunk.end <= from) {
+      position += chunk.bytes;
+    } else {
+      tier::add_chunk(runs, chunk, bytes_max - std::min<std::size_t>(bytes_max, chunk.bytes));
+    }
+  }
+  for (const tier::Chunk& run : runs) {
+    auto bytes = co_await read_range(key, position, run.bytes);
+    if (!bytes && bytes.error().kind == Kind::kAbsent) co_return false;
+    if (!bytes) co_return std::unexpected(std::move(bytes).error());
+    if (bytes->size() != run.bytes) co_return false;
+    const std::uint32_t crc = co_await rt::run_work(
+        *loop_, [read = std::move(*bytes)] { return base::crc32c(read.span()); });
+    if (crc != run.crc) co_return false;
+    position += run.bytes;
+  }
+  co_return true;
 }
 
 rt::Task<Result<void>> Archive::write_segment(tier::BuiltSegment built) const {

@@ -49,12 +49,19 @@ class Archive {
   // All that have not expired, oldest first.
   [[nodiscard]] rt::Task<Result<std::vector<tier::Segment>>> all_segments(
       tier::Manifest manifest) const;
+  // The first one that ends above the offset.
+  [[nodiscard]] rt::Task<Result<std::optional<tier::Segment>>> segment_at(
+      const tier::Manifest* manifest, base::Offset offset) const;
   [[nodiscard]] rt::Task<Result<tier::Index>> read_index(tier::Segment segment) const;
   // At the end of the manifest's last segment; none without one.
   [[nodiscard]] rt::Task<Result<logstate::ProducerState>> last_producers(
       const tier::Manifest* manifest) const;
   [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_chunk(tier::Segment segment,
                                                                std::size_t chunk) const;
+  // Whether the chunks with offsets in [from, upto) are there and have their checksums. A request
+  // takes as many as fit into `bytes_max`.
+  [[nodiscard]] rt::Task<Result<bool>> holds(tier::Segment segment, base::Offset from,
+                                             base::Offset upto, std::size_t bytes_max) const;
 
   [[nodiscard]] tier::ObjectId new_id(base::Offset base, base::LeaderEpoch writer) const;
   // These write new objects, which count only once a commit names them.
@@ -79,6 +86,10 @@ class Archive {
   [[nodiscard]] rt::Task<Result<void>> erase() const;
 
  private:
+  // Fewer bytes where the object ends.
+  [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_range(std::string key,
+                                                               std::uint64_t position,
+                                                               std::size_t bytes) const;
   [[nodiscard]] rt::Task<Result<void>> unseal_last_page(tier::Manifest* manifest,
                                                         CutTerms terms) const;
   [[nodiscard]] rt::Task<Result<void>> cut_last_segment(tier::Manifest* manifest,

@@ -6,19 +6,6 @@
 #include "tier/names.h"
 
 namespace moldau::tiering {
-namespace {
-
-rt::Task<Result<void>> read_every_chunk(const Archive* archive, const tier::Manifest* stored) {
-  const std::vector<tier::Segment> segments = CO_TRY(co_await archive->all_segments(*stored));
-  for (const tier::Segment& segment : segments) {
-    for (std::size_t chunk = 0; chunk < segment.chunks.size(); ++chunk) {
-      CO_TRY(co_await archive->read_chunk(segment, chunk));
-    }
-  }
-  co_return Result<void>();
-}
-
-}  // namespace
 
 rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string prefix,
                                             base::Offset from, objects::Limit limit) {
@@ -46,13 +33,21 @@ bool is_worse_than_backup(const storage::Log& log, const tier::Manifest& stored)
          log.lost_from().value_or(stored.end) < stored.end;
 }
 
-rt::Task<Result<bool>> is_whole(const Archive* archive, const tier::Manifest* stored) {
-  using enum objects::Error::Kind;
-  const Result<void> read = co_await read_every_chunk(archive, stored);
-  if (read || read.error().kind == kAbsent || read.error().kind == kRefused) {
-    co_return read.has_value();
+rt::Task<Result<void>> read_below(const Archive* archive, const tier::Manifest* stored,
+                                  base::Offset upto) {
+  const std::vector<tier::Segment> segments = CO_TRY(co_await archive->all_segments(*stored));
+  for (const tier::Segment& segment : segments) {
+    if (segment.id.base >= upto) break;
+    for (std::size_t chunk = 0; chunk < segment.chunks.size(); ++chunk) {
+      CO_TRY(co_await archive->read_chunk(segment, chunk));
+    }
   }
-  co_return std::unexpected(read.error());
+  co_return Result<void>();
+}
+
+bool is_lasting(const objects::Error& error) {
+  return error.kind == objects::Error::Kind::kAbsent ||
+         error.kind == objects::Error::Kind::kRefused;
 }
 
 }  // namespace moldau::tiering

@@ -16,7 +16,10 @@ namespace moldau::tiering {
 [[nodiscard]] bool is_backup(const storage::Log& log);
 // Whether such a log has lost records that its backup may have.
 [[nodiscard]] bool is_worse_than_backup(const storage::Log& log, const tier::Manifest& stored);
-// Reads all of it. False: an object is missing or damaged.
-[[nodiscard]] rt::Task<Result<bool>> is_whole(const Archive* archive, const tier::Manifest* stored);
+// Reads the segments that begin below the offset. kAbsent or kRefused: one is missing or damaged.
+[[nodiscard]] rt::Task<Result<void>> read_below(const Archive* archive,
+                                                const tier::Manifest* stored, base::Offset upto);
+// Whether trying again is of no use.
+[[nodiscard]] bool is_lasting(const objects::Error& error);
 
 }  // namespace moldau::tiering

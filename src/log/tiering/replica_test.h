@@ -45,6 +45,20 @@ struct World {
     const auto& object = bucket.objects().at(tier::manifest_key(prefix()));
     return tier::decode<tier::Manifest>(object.bytes.span()).value();
   }
+  [[nodiscard]] std::vector<tier::Manifest> rescued() {
+    std::vector<tier::Manifest> found;
+    for (const std::string& key : keys("/manifest")) {
+      if (!key.starts_with(tier::rescue_folder(kCluster))) continue;
+      found.push_back(tier::decode<tier::Manifest>(bucket.objects().at(key).bytes.span()).value());
+    }
+    return found;
+  }
+  void spoil(const std::string& key) {
+    base::SharedBytes& object = bucket.objects().at(key).bytes;
+    std::string bytes(object.text());
+    bytes[7] ^= 1;  // A base offset, which no batch's checksum covers.
+    object = base::SharedBytes::copy_of(bytes);
+  }
   [[nodiscard]] std::vector<std::string> keys(std::string_view suffix) {
     std::vector<std::string> found;
     for (const auto& [key, object] : bucket.objects()) {
@@ -114,7 +128,9 @@ class Replica final : private Pace {
   [[nodiscard]] Facts facts(bool leads = true) const {
     return {.tiered = world_->config.remote_storage,
             .leads = leads,
-            .sole = true,
+            .sole = !last_hope,
+            .first = first,
+            .last_hope = last_hope,
             .caught_up = true,
             .epoch = epoch,
             .config = std::make_shared<config::TopicConfig>(world_->config),
@@ -201,6 +217,8 @@ class Replica final : private Pace {
   }
 
   LeaderEpoch epoch{0};
+  bool first = false;
+  bool last_hope = false;
 
  private:
   rt::Task<> admit(std::size_t /*bytes*/, rt::StopToken /*token*/) override { co_return; }

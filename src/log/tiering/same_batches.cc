@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "tiering/precious_objects.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::tiering {
@@ -22,13 +23,9 @@ HeaderFound header_holding(const base::SharedBytes& batches, base::Offset offset
 }
 
 rt::Task<Result<HeaderFound>> stored_header(Copies copies, base::Offset offset) {
-  const std::vector<tier::PageRef>& pages = copies.manifest->pages;
-  const auto ref = std::ranges::upper_bound(pages, offset, {}, &tier::PageRef::end);
-  tier::Page page;
-  if (ref != pages.end()) page = CO_TRY(co_await copies.archive->read_page(*ref));
-  const auto& segments = ref == pages.end() ? copies.manifest->segments : page.segments;
-  const auto segment = std::ranges::upper_bound(segments, offset, {}, &tier::Segment::end);
-  if (segment == segments.end()) co_return HeaderFound();
+  const std::optional<tier::Segment> segment =
+      CO_TRY(co_await copies.archive->segment_at(copies.manifest, offset));
+  if (!segment) co_return HeaderFound();
   const auto chunk = std::ranges::upper_bound(segment->chunks, offset, {}, &tier::Chunk::end);
   const base::SharedBytes bytes = CO_TRY(co_await copies.archive->read_chunk(
       *segment, static_cast<std::size_t>(chunk - segment->chunks.begin())));
@@ -38,11 +35,20 @@ rt::Task<Result<HeaderFound>> stored_header(Copies copies, base::Offset offset) 
 bool is_comparable(const Copies& copies, base::Offset offset) {
   const storage::Log& log = *copies.log;
   const tier::Manifest& stored = *copies.manifest;
-  const base::Offset first =
-      std::max({log.local_log_start_offset(), log.compaction_marks().compacted_upto, stored.start,
-                stored.compacted_upto});
-  return offset >= first && offset < std::min(log.end_offset(), stored.end) && !log.lost_from() &&
-         !log.options().cleanup_compact;
+  return offset >= std::max(log.local_log_start_offset(), stored.start) &&
+         offset < std::min(log.end_offset(), stored.end) && !log.lost_from();
+}
+
+// Compaction changes a batch only to take records out of it, or to give it a horizon.
+bool is_as_written(const record::BatchHeader& header) {
+  return header.magic == record::kMagic2 && !header.attributes.delete_horizon() &&
+         header.record_count == header.next_offset() - header.base_offset;
+}
+
+bool may_be_compacted(const Copies& copies, base::Offset offset) {
+  const storage::Log& log = *copies.log;
+  return log.options().cleanup_compact ||
+         offset < std::max(log.compaction_marks().compacted_upto, copies.manifest->compacted_upto);
 }
 
 }  // namespace
@@ -57,6 +63,9 @@ rt::Task<Result<bool>> differs_at(Copies copies, base::Offset offset) {
   const HeaderFound local = header_holding(part.batches.flatten(), offset);
   if (!local || !is_comparable(copies, offset)) co_return false;
   if (local->partition_leader_epoch < copies.log->options().fork_epoch) co_return false;
+  if (may_be_compacted(copies, offset) && !(is_as_written(*local) && is_as_written(*stored))) {
+    co_return false;
+  }
   co_return local->base_offset != stored->base_offset || local->crc != stored->crc;
 }
 
@@ -64,10 +73,7 @@ rt::Task<Result<base::Offset>> same_upto(Copies copies, base::Offset upto) {
   base::Offset same = std::max(copies.log->local_log_start_offset(), copies.manifest->start);
   for (base::Offset at = upto - 1; same < upto; at = same + (upto - same) / 2) {
     const Result<bool> differs = co_await differs_at(copies, at);
-    if (!differs && differs.error().kind != objects::Error::Kind::kAbsent &&
-        differs.error().kind != objects::Error::Kind::kRefused) {
-      co_return std::unexpected(differs.error());
-    }
+    if (!differs && !is_lasting(differs.error())) co_return std::unexpected(differs.error());
     if (differs.value_or(false)) {
       upto = at;
     } else {

@@ -7,7 +7,9 @@
 
 #include "base/result.h"
 #include "config/residency.h"
+#include "tier/names.h"
 #include "tiering/precious_objects.h"
+#include "tiering/rescue.h"
 #include "tiering/same_batches.h"
 
 namespace moldau::tiering {
@@ -49,6 +51,7 @@ TieredLog::TieredLog(Tier& tier, base::TopicIdPartition id, storage::Log& log, H
       wants_visit_(std::move(hooks.wants_visit)),
       view_(std::make_shared<RemoteView>(tier, id, std::move(hooks.download_ended))),
       stop_(std::make_shared<rt::StopSource>()),
+      opened_end_(log.end_offset()),
       mutex_(tier.loop()),
       past_changes_(log.past_changes()) {
   access_.attach(view_);
@@ -172,7 +175,9 @@ rt::Task<TieredLog::Outcome> TieredLog::visit(Facts facts) {
   }
   leads_ = visit.facts.leads;
   if (leads_ || visit.facts.caught_up) seed_error_.clear();
-  has_led_ = has_led_ || leads_;
+  trusted_ = trusted_ || leads_ || visit.facts.caught_up;
+  // The first replica does so in any role, so that a change of leaders lets no byte go unchecked.
+  visit.reads_back = leads_ || visit.facts.first;
   const std::int64_t sync_ms = tier_->settings().sync_time.count();
   const std::int64_t lag_ms = config::copy_lag_time_of(visit.config()).count();
   leading_.copying_disabled = visit.config().remote_copy_disabled;
@@ -209,7 +214,26 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
                       " does not allow moldau.tier.region=" + region + ", so nothing is copied");
   }
   CO_TRY(open_archive(*visit, true));
+  CO_TRY(co_await look_again(visit));
   CO_TRY(co_await load(visit));
+  const Done done = co_await work(visit);
+  const bool full = !done && done.error().kind == objects::Error::Kind::kFull;
+  // Deleting must go on, since it may be what makes room. These errors leave no commit in doubt.
+  if (!done && (full || is_lasting(done.error()))) {
+    if (leading_.claimed) std::ignore = co_await clean_up(visit);
+    if (full && !leading_.claimed) {
+      std::vector<tier::Garbage> due = manifest().garbage;
+      std::erase_if(due, [&](const auto& one) { return one.due > tier_->loop().wall_now(); });
+      std::ignore = co_await visit->store().remove(std::move(due));
+    }
+  }
+  CO_TRY(done);
+  CO_TRY(co_await clean_up(visit));
+  co_return co_await merge(visit);
+}
+
+rt::Task<TieredLog::Done> TieredLog::work(Visit* visit) {
+  const Facts& facts = visit->facts;
   const bool rests = !access_.is_loaded() && leading_.version &&
                      manifest().state == tier::State::kLive && manifest().end == log_->end_offset();
   leading_.confirmed = leading_.claimed || rests;
@@ -218,13 +242,15 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
   CO_TRY(co_await cover_loss(visit));
   CO_TRY(co_await expire(visit));
   const base::Offset expired = CO_TRY(of_log(co_await access_.locally_expired()));
-  if (!visit->config().remote_copy_disabled) CO_TRY(co_await copy(visit, expired));
+  Done copied;
+  if (!visit->config().remote_copy_disabled) copied = co_await copy(visit, expired);
+  // A full store still has what it had.
+  if (!copied && copied.error().kind != objects::Error::Kind::kFull) co_return copied;
   if (std::min(expired, manifest().end) > log_->local_log_start_offset()) {
     CO_TRY(co_await claim(visit));
     CO_TRY(co_await offload(visit, expired, true));
   }
-  CO_TRY(co_await clean_up(visit));
-  co_return co_await merge(visit);
+  co_return copied;
 }
 
 rt::Task<TieredLog::Done> TieredLog::load(Visit* visit) {
@@ -236,8 +262,23 @@ rt::Task<TieredLog::Done> TieredLog::load(Visit* visit) {
   if (stored.version) view_->publish(found);
   leading_.manifest = found;
   leading_.version = std::move(stored.version);
+  leading_.outdated = !leading_.accepted && found->state != tier::State::kTakenOver &&
+                      found->state != tier::State::kDeleted &&
+                      found->leader_epoch > visit->facts.epoch;
+  if (leading_.outdated) trusted_ = false;
   CO_TRY(check_is_ours(*found, visit->facts.epoch));
+  leading_.accepted = true;
   leading_.stale = false;
+  leading_.reload_at = tier_->loop().now() + tier_->settings().sync_time;
+  co_return Done();
+}
+
+// No commit tells a leader without work that its manifest is lost, replaced or taken over.
+rt::Task<TieredLog::Done> TieredLog::look_again(Visit* visit) {
+  if (leading_.stale || tier_->loop().now() < leading_.reload_at) co_return Done();
+  const Stored stored = CO_TRY(co_await visit->store().load());
+  leading_.stale = stored.version != leading_.version;
+  leading_.reload_at = tier_->loop().now() + tier_->settings().sync_time;
   co_return Done();
 }
 
@@ -268,6 +309,7 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
       co_await visit->store().commit({.manifest = std::move(next), .version = leading_.version}));
   leading_.manifest = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
   leading_.version = std::move(stored.version);
+  leading_.reload_at = tier_->loop().now() + tier_->settings().sync_time;
   view_->publish(leading_.manifest);
   co_return Done();
 }
@@ -289,20 +331,7 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     tier::discard_all(stored, local_start, garbage_due(*visit));
     co_return stored;
   }
-  const base::Offset common = CO_TRY(
-      co_await same_upto({log_, &visit->store(), &stored},
-                         tier::common_end(stored, log_->epochs().entries(), log_->end_offset())));
-  if (common < stored.end) {
-    LOG_WARN(tier_->loop().log(), "tier",
-             "the leader of {topic}-{partition} lacks the offsets from {offset} to {end} that the "
-             "store has, as after an unclean election; their objects are deleted in 7 days",
-             visit->facts.topic, id_.partition, common, stored.end);
-    tier_->loop().mark("manifest cut by a new leader");
-    const CutTerms terms{.end = common,
-                         .writer = visit->facts.epoch,
-                         .garbage_due = tier_->loop().wall_now() + tier::kRescueMs};
-    stored = CO_TRY(co_await visit->store().cut(std::move(stored), terms));
-  }
+  stored = CO_TRY(co_await cut_to_own(visit, std::move(stored)));
   if (stored.end >= local_start || log_->log_start_offset() >= local_start) co_return stored;
   if (needs_store && !stored.was_cut) {
     co_return lacks("the manifest ends at offset " + text(stored.end), local_start);
@@ -313,6 +342,48 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
             visit->facts.topic, id_.partition, stored.end, local_start);
   stored.end = local_start;
   co_return stored;
+}
+
+// The manifest without the batches that this loaded log does not have.
+rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manifest stored) {
+  const base::Offset by_epochs =
+      tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
+  const base::Offset common =
+      CO_TRY(co_await same_upto({log_, &visit->store(), &stored}, by_epochs));
+  if (common >= stored.end) co_return stored;
+  // A replica that has copied a cleaned log lacks the epochs of which no batch was left.
+  const bool cleaned_away = is_backup(*log_) && common == by_epochs &&
+                            log_->end_offset() >= stored.end &&
+                            log_->compaction_marks().compacted_upto >= stored.end;
+  if (!cleaned_away) {
+    CO_TRY(co_await set_aside(visit, stored, common,
+                              "its leader lacks them, as after an unclean election"));
+  }
+  tier_->loop().mark("manifest cut by a new leader");
+  // With no batch in common, the manifest's start is not this log's either.
+  const CutTerms terms{
+      .end = common > stored.start ? common : std::min(common, log_->local_log_start_offset()),
+      .writer = visit->facts.epoch,
+      .garbage_due = garbage_due(*visit)};
+  co_return co_await visit->store().cut(std::move(stored), terms);
+}
+
+rt::Task<TieredLog::Done> TieredLog::set_aside(Visit* visit, tier::Manifest stored,
+                                               base::Offset from, std::string why) {
+  from = std::max(from, stored.start);
+  const base::Offset end = stored.end;
+  if (from >= end) co_return Done();
+  stored.topic = visit->facts.topic;
+  stored.settings = visit->facts.settings;
+  const base::TopicName name =
+      CO_TRY(co_await rescue(tier_, id_, std::move(stored), from, visit->token()));
+  LOG_ERROR(tier_->loop().log(), "tier",
+            "the store's records of {topic}-{partition} from offset {offset} to {end} are set "
+            "aside: {cause}. `moldau tier restore --from {folder}` brings them back as the topic "
+            "{name}",
+            visit->facts.topic, id_.partition, from, end, why,
+            tier::rescue_folder(tier_->cluster_id()), name);
+  co_return Done();
 }
 
 // The commit fences all earlier leaders, and all writes of this one whose outcome is unknown.
@@ -328,7 +399,9 @@ rt::Task<TieredLog::Done> TieredLog::claim(Visit* visit) {
   leading_.claimed = true;
   leading_.confirmed = true;
   // An earlier leader's uploads may still be under way.
-  leading_.sweep_at = tier_->loop().now() + 2 * tier_->settings().sync_time;
+  leading_.last_sweep_at = tier_->loop().now() + 2 * tier_->settings().sync_time;
+  // Each failure brings a claim, and must not put the sweep off for ever.
+  leading_.sweep_at = std::min(leading_.sweep_at, leading_.last_sweep_at);
   co_return Done();
 }
 
@@ -375,7 +448,8 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
 rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   const base::Timestamp now = tier_->loop().wall_now();
   const auto is_due = [now](const tier::Garbage& garbage) { return garbage.due <= now; };
-  const bool sweeps = tier_->loop().now() >= leading_.sweep_at;
+  const base::Instant began = tier_->loop().now();
+  const bool sweeps = began >= leading_.sweep_at;
   if (!sweeps && std::ranges::none_of(manifest().garbage, is_due)) co_return Done();
   if (visit->facts.tiered) CO_TRY(co_await claim(visit));
   tier::Manifest next = manifest();
@@ -392,7 +466,7 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   if (!sweeps) co_return Done();
   const std::size_t orphans = CO_TRY(co_await visit->store().remove_orphans(manifest()));
   if (orphans > 0) tier_->loop().mark("orphans removed");
-  leading_.sweep_at = base::kNever;
+  leading_.sweep_at = leading_.last_sweep_at > began ? leading_.last_sweep_at : base::kNever;
   co_return Done();
 }
 

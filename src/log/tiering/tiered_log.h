@@ -3,8 +3,10 @@
 // every replica's visit frees the local segments that the store has. One loop.
 //
 // Invariants: only batches below the last stable offset are copied. A local segment goes only after
-// a fresh manifest has shown the same batches, and their objects were found. An object goes only
-// after a commit has made it garbage. The log start is never raised for want of a manifest.
+// a fresh manifest has shown the same batches, and their objects were found; the leader's and the
+// first replica's only after those were read back. An object goes only after a commit has made it
+// garbage, and records that the leader lacks are set aside before. The log start is never raised
+// for want of a manifest.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +34,8 @@ struct Facts {
   bool tiered = true;  // false: it was, and its objects are to be deleted
   bool leads = false;
   bool sole = false;       // it has no other replica
+  bool first = false;      // among the replicas
+  bool last_hope = false;  // no other replica can have records that it has lost
   bool caught_up = false;  // as a follower: with the leader's high watermark
   base::LeaderEpoch epoch{-1};
   std::shared_ptr<const config::TopicConfig> config;
@@ -45,7 +49,6 @@ enum class Look : std::uint8_t { kNone, kTry, kMust };
 struct Election {
   bool first = false;    // the partition's first leader, and it is no fork or restore
   bool unclean = false;  // the replica may lack committed records
-  bool sole = false;
   bool forked = false;
 };
 
@@ -67,6 +70,8 @@ class TieredLog {
   void interrupt();
   void close();
   void stop_leading() { leads_ = false; }
+  // This leadership has found a later leader epoch in the manifest from its beginning on.
+  [[nodiscard]] bool has_outdated_epoch() const { return leads_ && leading_.outdated; }
 
   [[nodiscard]] Look look_for(const Election& election) const;
   // Makes the log go on where the store ends, if that is later. It must take no appends meanwhile.
@@ -85,6 +90,8 @@ class TieredLog {
     std::shared_ptr<rt::StopSource> stop;
     std::optional<Archive> archive;
     bool more = false;
+    bool reads_back = true;  // objects, before it frees their local segments
+    bool overtaken = false;  // the manifest that it checks has been replaced
 
     [[nodiscard]] rt::StopToken token() const { return rt::StopToken(*stop); }
     [[nodiscard]] const Archive& store() const {
@@ -99,6 +106,9 @@ class TieredLog {
     base::Timestamp since{0};
     std::shared_ptr<const tier::Manifest> manifest;
     bool stale = true;  // the manifest is to be loaded
+    bool outdated = false;
+    bool accepted = false;  // some manifest was no later leader's
+    base::Instant reload_at;
     std::optional<objects::Version> version;
     bool claimed = false;    // it has written the manifest, which agrees with its log
     bool confirmed = false;  // or the log is not loaded, and ends where the manifest does
@@ -106,6 +116,7 @@ class TieredLog {
     std::int64_t lag_allowed_ms = 0;
     base::Timestamp caught_up{0};
     base::Instant sweep_at = base::kNever;
+    base::Instant last_sweep_at;
     base::Instant rewrite_at;
   };
   using Done = Result<void>;
@@ -120,10 +131,14 @@ class TieredLog {
   [[nodiscard]] static Done check_is_ours(const tier::Manifest& stored, base::LeaderEpoch epoch);
   rt::Task<Done> run(Visit* visit);
   rt::Task<Done> lead(Visit* visit);
+  rt::Task<Done> work(Visit* visit);
   rt::Task<Done> load(Visit* visit);
+  rt::Task<Done> look_again(Visit* visit);
   rt::Task<Done> commit(Visit* visit, tier::Manifest next);
   rt::Task<Done> claim(Visit* visit);
   rt::Task<Result<tier::Manifest>> reconcile(Visit* visit, tier::Manifest stored);
+  rt::Task<Result<tier::Manifest>> cut_to_own(Visit* visit, tier::Manifest stored);
+  rt::Task<Done> set_aside(Visit* visit, tier::Manifest stored, base::Offset from, std::string why);
   rt::Task<Done> expire(Visit* visit);
   rt::Task<Done> clean_up(Visit* visit);
   rt::Task<Done> wind_down(Visit* visit);
@@ -137,14 +152,22 @@ class TieredLog {
   rt::Task<Result<bool>> copy_segment(Visit* visit, tier::Manifest* next,
                                       logstate::ProducerState* producers, base::Offset upto);
   rt::Task<Done> merge(Visit* visit);
+
+  // tiered_log_free.cc
   rt::Task<Done> offload(Visit* visit, base::Offset upto, bool whole_segments);
   rt::Task<Done> check_objects(Visit* visit, const tier::Manifest* stored,
-                               storage::OffsetRange range);
-  rt::Task<Done> check_segment(Visit* visit, tier::Segment segment);
+                               storage::OffsetRange range, bool goes_on);
+  rt::Task<Done> check_segment(Visit* visit, tier::Segment segment, storage::OffsetRange range);
+  rt::Task<Done> write_again(Visit* visit, tier::Segment segment);
+  rt::Task<Result<std::optional<base::SharedBytes>>> local_chunk(base::Offset from,
+                                                                 tier::Chunk chunk);
   rt::Task<Done> cover_loss(Visit* visit);
 
   // tiered_log_begin.cc
   rt::Task<Done> compare_and_begin(Visit* visit, Look* look);
+  rt::Task<Done> complete_backup(Visit* visit, Stored* stored);
+  rt::Task<Done> begin_from(Visit* visit, tier::Manifest stored);
+  rt::Task<Done> keep_what_is_lost(Visit* visit, tier::Manifest stored);
   rt::Task<Result<storage::Seed>> seed_at(Visit* visit, tier::Manifest stored, base::Offset least);
   rt::Task<Result<storage::Seed>> seed_of_leader(Visit* visit, base::Offset least);
   rt::Task<Done> cut_and_begin(Visit* visit, base::Offset end);
@@ -159,7 +182,8 @@ class TieredLog {
   std::shared_ptr<RemoteView> view_;
   std::shared_ptr<rt::StopSource> stop_;
   bool closed_ = false;
-  bool has_led_ = false;
+  bool trusted_ = false;  // since its start it has led, or caught up with a leader
+  base::Offset opened_end_;
   rt::Mutex mutex_;  // of the calls that use the store
   bool leads_ = false;
   Leading leading_;

@@ -15,7 +15,7 @@
 namespace moldau::tiering {
 namespace {
 
-// A sole replica that has no reason to doubt its log waits so long for the store at its start.
+// A replica that has no reason to doubt its log waits so long for the store at its start.
 constexpr base::Duration kTryFor = std::chrono::seconds(2);
 constexpr base::Duration kProbeWaitMax = std::chrono::seconds(10);
 constexpr base::Duration kProbeLook = std::chrono::milliseconds(20);
@@ -42,22 +42,25 @@ rt::Task<> wait_for_probe(const Tier* tier, rt::StopToken token) {
   }
 }
 
-// A log that has gone on under a later leader than the manifest's keeps its records. So does a sole
-// replica that has gone on in another way: it has acknowledged them.
-rt::Task<Result<bool>> lacks_records_of(Copies copies, bool sole) {
+// A log that has gone on under a later leader than the manifest's keeps its records. So does one
+// that has gone on in another way, if it has acknowledged all that it has.
+rt::Task<Result<bool>> lacks_records_of(Copies copies, bool acknowledged) {
   storage::Log* log = copies.log;
   const tier::Manifest* stored = copies.manifest;
   const base::Offset end = log->end_offset();
   if (end > stored->end || (end == stored->end && !log->lost_from())) co_return false;
-  // A download drops the log first.
-  if (end == stored->end && is_backup(*log) && !CO_TRY(co_await is_whole(copies.archive, stored))) {
-    co_return false;
-  }
-  if (sole && CO_TRY(co_await same_upto(copies, end)) < end) co_return false;
+  if (acknowledged && CO_TRY(co_await same_upto(copies, end)) < end) co_return false;
   const storage::TierAccess access(*log);
   CO_TRY(of_log(co_await access.load()));
-  co_return log->epoch_for_offset(end - 1).value_or(base::kNoLeaderEpoch) <=
-      stored->highest_epoch();
+  if (log->epoch_for_offset(end - 1).value_or(base::kNoLeaderEpoch) > stored->highest_epoch()) {
+    co_return false;
+  }
+  if (!is_backup(*log) || end == log->log_start_offset()) co_return true;
+  // A download drops the log first.
+  const Result<void> read = co_await read_below(copies.archive, stored, end);
+  if (!read && end == stored->end && is_lasting(read.error())) co_return false;
+  CO_TRY(read);
+  co_return true;
 }
 
 }  // namespace
@@ -74,7 +77,7 @@ Look TieredLog::look_for(const Election& election) const {
     return Look::kMust;
   }
   // Its disk may be an old copy, or have lost what was not synced.
-  return election.sole && !has_led_ ? Look::kTry : Look::kNone;
+  return trusted_ ? Look::kNone : Look::kTry;
 }
 
 rt::Task<bool> TieredLog::catch_up(Facts facts, Look look) {
@@ -87,13 +90,14 @@ rt::Task<bool> TieredLog::catch_up(Facts facts, Look look) {
 }
 
 rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look) {
+  const bool clean = *look == Look::kTry;
   const base::Instant deadline = tier_->loop().now() + kTryFor;
   co_await tier_->wait_judged(deadline, visit->token());
   CO_TRY(open_archive(*visit, false));
   const base::Duration left =
       std::max<base::Duration>(deadline - tier_->loop().now(), kTryFor / 10);
   objects::Limit limit{.token = visit->token()};
-  if (*look == Look::kTry) limit.timeout = left;
+  if (clean) limit.timeout = left;
   const Archive hasty = tier_->archive(id_, limit);
   Stored stored = CO_TRY(co_await hasty.load());
   const tier::Manifest& found = stored.manifest;
@@ -111,45 +115,100 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool partial = access_.standing() == storage::Standing::kPartial;
   const bool usable = stored.version &&
                       (found.state == tier::State::kLive || found.state == tier::State::kTakenOver);
-  const bool may_mend = usable && visit->facts.sole && !partial && is_backup(*log_);
-  // Only a loaded log knows its losses.
-  if (may_mend) CO_TRY(of_log(co_await access_.load()));
-  if (may_mend && is_worse_than_backup(*log_, found) && log_->end_offset() > found.end) {
-    // Once the store has the rest, the log is downloaded. Else it leads as it is.
-    co_await wait_for_probe(tier_, visit->token());
-    log_->set_high_watermark(log_->durable_end());
-    wanted_ = log_->end_offset();
-    while (co_await lead(visit) && std::exchange(visit->more, false)) continue;
-    stored = CO_TRY(co_await visit->store().load());
-  }
+  if (usable && !partial) CO_TRY(co_await complete_backup(visit, &stored));
   if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));
   // A log that ends before the store waits for it, since it would give out the same offsets again.
-  if (usable && log_->end_offset() < found.end) *look = Look::kMust;
-  const bool has_less =
-      CO_TRY(co_await lacks_records_of({log_, &visit->store(), &found}, visit->facts.sole));
+  const bool shorter = usable && log_->end_offset() < found.end;
+  if (shorter) *look = Look::kMust;
+  // It has taken records since its start, while the store was away: they are nowhere else.
+  const bool went_on = shorter && clean && log_->end_offset() > opened_end_;
+  const bool acknowledged = clean || visit->facts.sole;
+  bool has_less = false;
+  if (usable && !went_on) {
+    has_less = CO_TRY(co_await lacks_records_of({log_, &visit->store(), &found}, acknowledged));
+  }
   if (usable && (partial || has_less)) {
     *look = Look::kMust;
-    LOG_INFO(tier_->loop().log(), "tier",
-             "{topic}-{partition} ends at offset {end}, and goes on at {offset} from the store",
-             visit->facts.topic, id_.partition, log_->end_offset(), found.end);
-    tier_->loop().mark("leader begins from the store");
-    if (visit->config().cleanup_compact) {
-      CO_TRY(co_await download(visit, found));
-    } else {
-      storage::Seed seed = CO_TRY(co_await seed_at(visit, found, found.end));
-      CO_TRY(of_log(co_await access_.begin_at(std::move(seed))));
-    }
+    CO_TRY(co_await begin_from(visit, found));
   } else if (partial) {
     CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(log_->log_start_offset())));
   } else if (usable && found.state == tier::State::kLive) {
-    CO_TRY(co_await cover_loss(visit));
+    CO_TRY(co_await keep_what_is_lost(visit, found));
   }
-  if (usable) {
-    CO_TRY(of_log(co_await access_.raise_start(std::min(found.start, log_->high_watermark()))));
-  }
+  // The manifest may be of another history, whose start says nothing about this log's records.
+  const bool waits_for_claim = acknowledged || log_->end_offset() < found.end;
+  const base::Offset bound =
+      waits_for_claim ? log_->local_log_start_offset() : log_->high_watermark();
+  if (usable) CO_TRY(of_log(co_await access_.raise_start(std::min(found.start, bound))));
   if (access_.standing() == storage::Standing::kKnown) co_return Done();
   CO_TRY(co_await abort_inherited(visit));
   co_return of_log(co_await access_.save(storage::Standing::kKnown));
+}
+
+// A compacted log that has lost records appends its rest to the backup, so that it can be
+// downloaded.
+rt::Task<TieredLog::Done> TieredLog::complete_backup(Visit* visit, Stored* stored) {
+  const Facts& facts = visit->facts;
+  if ((!facts.sole && !facts.last_hope) || !is_backup(*log_)) co_return Done();
+  // Only a loaded log knows its losses.
+  CO_TRY(of_log(co_await access_.load()));
+  if (!is_worse_than_backup(*log_, stored->manifest) ||
+      log_->end_offset() <= stored->manifest.end) {
+    co_return Done();
+  }
+  co_await wait_for_probe(tier_, visit->token());
+  log_->set_high_watermark(log_->durable_end());
+  wanted_ = log_->end_offset();
+  Done copied = co_await lead(visit);
+  while (copied && std::exchange(visit->more, false)) copied = co_await lead(visit);
+  // A sole replica remembers its loss, and tries again at its next start.
+  if (!copied && !facts.sole && !is_lasting(copied.error())) co_return copied;
+  *stored = CO_TRY(co_await visit->store().load());
+  co_return Done();
+}
+
+rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest stored) {
+  LOG_INFO(tier_->loop().log(), "tier",
+           "{topic}-{partition} ends at offset {end}, and goes on at {offset} from the store",
+           visit->facts.topic, id_.partition, log_->end_offset(), stored.end);
+  tier_->loop().mark("leader begins from the store");
+  if (visit->config().cleanup_compact) co_return co_await download(visit, std::move(stored));
+  const storage::OffsetRange local{log_->local_log_start_offset(), log_->end_offset()};
+  if (local.from < local.upto && stored.state == tier::State::kLive) {
+    co_await wait_for_probe(tier_, visit->token());
+    // What the disk cannot mend must not leave the partition without a leader.
+    const Done checked = co_await check_objects(visit, &stored, local, true);
+    if (!checked && !is_lasting(checked.error())) co_return checked;
+    if (!checked) {
+      LOG_ERROR(tier_->loop().log(), "tier",
+                "{topic}-{partition} goes on from objects of which some are missing or damaged; "
+                "`moldau tier check --read-all` names them",
+                visit->facts.topic, id_.partition);
+    }
+  }
+  storage::Seed seed = CO_TRY(co_await seed_at(visit, stored, stored.end));
+  co_return of_log(co_await access_.begin_at(std::move(seed)));
+}
+
+// For a log that leads as it is. With other replicas it forgets its loss then, and they copy it.
+rt::Task<TieredLog::Done> TieredLog::keep_what_is_lost(Visit* visit, tier::Manifest stored) {
+  if (!log_->lost_from()) co_return Done();
+  if (is_worse_than_backup(*log_, stored) && !visit->facts.sole && visit->facts.last_hope) {
+    co_await wait_for_probe(tier_, visit->token());
+    if (!tier_->trouble().empty()) co_return refusal(tier_->trouble());
+    co_return co_await set_aside(visit, std::move(stored), base::Offset(0),
+                                 "its last replica has lost records, and will replace this backup");
+  }
+  CO_TRY(of_log(co_await access_.load()));
+  // What the store has was committed, although the checkpoint may not say so yet.
+  const base::Offset common =
+      tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
+  log_->set_high_watermark(std::max(log_->high_watermark(), std::min(common, log_->durable_end())));
+  if (log_->end_offset() >= stored.end) {
+    CO_TRY(of_log(co_await access_.raise_start(std::min(stored.start, log_->high_watermark()))));
+  }
+  const Done covered = co_await cover_loss(visit);
+  co_return covered || is_lasting(covered.error()) ? Done() : covered;
 }
 
 // At the end of the first segment that reaches `least`: only there are the producers known.

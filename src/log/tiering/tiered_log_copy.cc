@@ -1,14 +1,11 @@
-// Copying a leader's batches into the store, and freeing the local segments that it has.
+// Copying a leader's batches into the store.
 #include <algorithm>
 #include <utility>
 
-#include "base/crc32c.h"
 #include "base/planted.h"
 #include "base/result.h"
 #include "rt/sleep.h"
-#include "tier/names.h"
 #include "tiering/precious_objects.h"
-#include "tiering/same_batches.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::tiering {
@@ -140,10 +137,8 @@ rt::Task<TieredLog::Done> TieredLog::append_segments(Visit* visit, tier::Manifes
                                                      std::size_t segments_max) {
   auto producers = co_await visit->store().last_producers(next);
   if (!producers) {
-    const objects::Error::Kind kind = producers.error().kind;
     // Without open transactions, a new replica only fails to recognize the oldest repeats.
-    const bool dispensable = next->open.empty() && (kind == objects::Error::Kind::kAbsent ||
-                                                    kind == objects::Error::Kind::kRefused);
+    const bool dispensable = next->open.empty() && is_lasting(producers.error());
     if (!dispensable) co_return std::unexpected(producers.error());
     producers = logstate::ProducerState();
   }
@@ -221,117 +216,6 @@ rt::Task<TieredLog::Done> TieredLog::merge(Visit* visit) {
     tier_->loop().mark("small segments merged");
   }
   co_return Done();
-}
-
-// An object that is missing or has another size is written again from the local batches.
-rt::Task<TieredLog::Done> TieredLog::check_segment(Visit* visit, tier::Segment segment) {
-  objects::Store& store = tier_->store();
-  const objects::Limit limit{.token = visit->token()};
-  const std::string key =
-      tier::object_key(visit->store().prefix(), segment.id, tier::kBatchesSuffix);
-  if (segment.has_aborted) CO_TRY(co_await visit->store().read_index(segment));
-  const auto size = co_await store.size(key, limit);
-  if (size == segment.bytes()) co_return Done();
-  if (!size && size.error().kind != objects::Error::Kind::kAbsent) {
-    co_return std::unexpected(size.error());
-  }
-  const auto unfit = refusal("the object " + key +
-                             " is missing or cut off, so the local records from there on stay. Put "
-                             "it back, or give up the records below offset " +
-                             std::to_string(segment.end().value()) + " with `moldau topic trim`");
-  if (!visit->facts.leads || segment.id.base < log_->local_log_start_offset()) co_return unfit;
-  if (!co_await tier_->copies().acquire(1, visit->token())) co_return stopped();
-  const Turn turn(tier_->copies());
-  base::ByteChain batches;
-  base::Offset from = segment.id.base;
-  for (const tier::Chunk& chunk : segment.chunks) {
-    base::ByteChain parts;
-    while (from < chunk.end) {
-      const storage::ReadResult part = CO_TRY(of_log(
-          co_await access_.read({.from = from, .upto = chunk.end, .bytes_max = chunk.bytes})));
-      if (part.batches.empty()) co_return unfit;
-      parts.append(part.batches);
-      from = part.next_offset;
-    }
-    const base::SharedBytes bytes = parts.flatten();
-    if (bytes.size() != chunk.bytes || base::crc32c(bytes.span()) != chunk.crc) co_return unfit;
-    batches.append(bytes);
-  }
-  CO_TRY(co_await objects::put_bytes(&store, key, batches.flatten(), limit));
-  LOG_WARN(tier_->loop().log(), "tier",
-           "the object {key} of {topic}-{partition} was missing or cut off, and is written again",
-           key, visit->facts.topic, id_.partition);
-  co_return Done();
-}
-
-rt::Task<TieredLog::Done> TieredLog::check_objects(Visit* visit, const tier::Manifest* stored,
-                                                   storage::OffsetRange range) {
-  const auto overlaps = [range](base::Offset base, base::Offset end) {
-    return end > range.from && base < range.upto;
-  };
-  for (std::size_t i = 0; i <= stored->pages.size(); ++i) {
-    tier::Page page;
-    if (i == stored->pages.size()) {
-      page.segments = stored->segments;
-    } else if (overlaps(stored->pages[i].id.base, stored->pages[i].end)) {
-      page = CO_TRY(co_await visit->store().read_page(stored->pages[i]));
-    }
-    for (const tier::Segment& segment : page.segments) {
-      if (overlaps(segment.id.base, segment.end())) CO_TRY(co_await check_segment(visit, segment));
-    }
-  }
-  co_return Done();
-}
-
-rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bool whole_segments) {
-  const std::uint64_t past = log_->past_changes();
-  Stored stored = CO_TRY(co_await visit->store().load());
-  if (leading_.claimed && stored.version != leading_.version) {
-    co_return refusal("somebody else has changed the manifest");
-  }
-  if (!stored.version) co_return Done();
-  CO_TRY(check_is_ours(stored.manifest, base::LeaderEpoch(INT32_MAX)));
-  const auto fresh = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
-  if (fresh->state != tier::State::kLive || fresh->start > log_->log_start_offset())
-    co_return Done();
-  CO_TRY(of_log(co_await access_.load()));
-  upto = std::min({upto, log_->high_watermark(), log_->durable_end()});
-  if (!base::planted(base::PlantedBug::kUncopiedDeleted)) {
-    upto = std::min(upto, tier::common_end(*fresh, log_->epochs().entries(), log_->end_offset()));
-  }
-  if (whole_segments && upto < log_->end_offset()) {
-    const std::vector<base::Offset> bases = access_.segment_bases();
-    const auto above = std::ranges::upper_bound(bases, upto);
-    upto = above == bases.begin() ? base::Offset(0) : *(above - 1);
-  }
-  const base::Offset local_start = log_->local_log_start_offset();
-  if (upto <= local_start) co_return Done();
-  CO_TRY(co_await check_objects(visit, fresh.get(), {local_start, upto}));
-  if (CO_TRY(co_await differs_at({log_, &visit->store(), fresh.get()}, upto - 1))) {
-    co_return refusal("the store has another record than this replica at offset " +
-                      std::to_string(upto.value() - 1));
-  }
-  if (visit->stop->stop_requested()) co_return stopped();
-  if (past != log_->past_changes()) co_return Done();
-  view_->publish(fresh);
-  tier_->loop().mark("local segments left to the store");
-  co_return of_log(co_await access_.offload(upto));
-}
-
-// A leader has lost local records that no other replica has. Readers get them from the store.
-rt::Task<TieredLog::Done> TieredLog::cover_loss(Visit* visit) {
-  const std::optional<base::Offset> lost = log_->lost_from();
-  if (!lost || *lost < log_->local_log_start_offset() || log_->options().cleanup_compact) {
-    co_return Done();
-  }
-  if (leading_.claimed && *lost >= manifest().end) co_return Done();
-  CO_TRY(co_await offload(visit, log_->end_offset(), false));
-  if (*lost >= log_->local_log_start_offset()) co_return Done();
-  LOG_WARN(tier_->loop().log(), "tier",
-           "{topic}-{partition} has lost local records; those below offset {offset} are read from "
-           "the store",
-           visit->facts.topic, id_.partition, log_->local_log_start_offset());
-  co_return visit->facts.sole ? of_log(co_await log_->settle_loss()) : Done();
 }
 
 }  // namespace moldau::tiering

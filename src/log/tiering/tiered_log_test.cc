@@ -139,15 +139,95 @@ TEST(TieredLog, GivesUpNothingThatTheStoreLacks) {
   EXPECT_EQ(leader.read_all(), written);
 }
 
+TEST(TieredLog, MendsAnObjectOfTheRightSizeBeforeItFreesItsSegments) {
+  for (const bool leads : {true, false}) {
+    World world;
+    world.config.local_retention_bytes = -2;
+    Replica leader(world);
+    world.config.segment_bytes = 2700;
+    Replica follower(world);
+    follower.first = true;
+    Values written;
+    leader.fill(55, &written);
+    follower.follow(leader, Offset(55));
+    ASSERT_TRUE(leader.sync());
+    world.spoil(world.keys(".log")[1]);
+    world.config.local_retention_bytes = 1;
+    Replica& replica = leads ? leader : follower;
+    replica.configure();
+    ASSERT_TRUE(replica.visit(leads));
+    EXPECT_GT(replica.local_start(), Offset(35));
+    EXPECT_EQ(replica.read_all(), written) << leads;
+  }
+}
+
+TEST(TieredLog, MendsObjectsBeforeItGoesOnWhereTheStoreEnds) {
+  World world;
+  Replica first(world);
+  Replica second(world);
+  Values written;
+  first.fill(23, &written);
+  second.follow(first, Offset(23));
+  first.fill(30, &written);
+  ASSERT_TRUE(first.sync());
+  world.spoil(world.keys(".log")[1]);
+  second.epoch = LeaderEpoch(1);
+  ASSERT_TRUE(second.run(second.tiered().catch_up(second.facts(), Look::kMust)));
+  EXPECT_EQ(second.read_all(), written);
+}
+
+TEST(TieredLog, FindsOutWithoutWorkThatItsManifestIsLostOrTakenOver) {
+  for (const bool lost : {true, false}) {
+    World world;
+    world.config.local_retention_bytes = -2;
+    Replica replica(world);
+    replica.fill(5);
+    ASSERT_TRUE(replica.sync());
+    replica.restart(true);
+    ASSERT_TRUE(replica.visit());
+    const std::int64_t sequence = world.manifest().sequence;
+    world.simulation.run_for(5min);
+    ASSERT_TRUE(replica.visit());
+    EXPECT_EQ(world.manifest().sequence, sequence);
+    EXPECT_FALSE(storage::TierAccess(replica.log()).is_loaded());
+    const Archive archive = replica.tier().archive(kId, {});
+    Stored stored = replica.run(archive.load()).value();
+    stored.manifest.state = tier::State::kTakenOver;
+    ASSERT_TRUE(replica.run(archive.commit(stored)));
+    if (lost) world.bucket.objects().erase(tier::manifest_key(World::prefix()));
+    world.simulation.run_for(5min);
+    EXPECT_FALSE(replica.visit());
+    EXPECT_FALSE(replica.tiered().status().confirmed);
+    EXPECT_TRUE(replica.tiered().status().error.contains(lost ? "no manifest" : "taken over"));
+  }
+}
+
+TEST(TieredLog, DeletesFromAStoreThatIsFull) {
+  for (const bool takes_manifests : {true, false}) {
+    World world;
+    Replica replica(world);
+    replica.fill(55);
+    ASSERT_TRUE(replica.sync());
+    ASSERT_TRUE(replica.run(replica.log().delete_records_to(Offset(55))));
+    ASSERT_TRUE(replica.visit());
+    world.bucket.choose_fault = [&](const auto&, auto, const std::string& key) {
+      return takes_manifests && key.ends_with("manifest") ? BucketFault::kNone : BucketFault::kFull;
+    };
+    replica.fill(5);
+    EXPECT_FALSE(replica.sync());
+    ASSERT_FALSE(world.keys(".log").empty());
+    world.simulation.run_for(2s);
+    EXPECT_FALSE(replica.sync());
+    EXPECT_TRUE(world.keys(".log").empty()) << takes_manifests;
+  }
+}
+
 TEST(TieredLog, RefusesADamagedChunk) {
   World world;
   Replica replica(world);
   replica.fill(55);
   ASSERT_TRUE(replica.sync());
-  base::SharedBytes& object = world.bucket.objects().at(world.keys(".log")[2]).bytes;
-  std::string bytes(object.text());
-  bytes[7] ^= 1;  // A base offset, which no batch's checksum covers.
-  object = base::SharedBytes::copy_of(bytes);
+  world.spoil(world.keys(".log")[2]);
   const auto read = replica.read_all();
   ASSERT_FALSE(read);
   EXPECT_EQ(read.error().code, kRetriable);
@@ -262,6 +342,50 @@ TEST(TieredLog, KeepsItsRecordsWhereTheStoreHasOthersOfTheSameEpoch) {
     ASSERT_TRUE(second.sync());
     EXPECT_GT(second.local_start(), Offset(50));
     EXPECT_EQ(second.read_all(), written) << count;
+    ASSERT_EQ(world.rescued().size(), 1U);
+    EXPECT_EQ(world.rescued().front().start, Offset(23));
+    EXPECT_EQ(world.rescued().front().end, Offset(53));
+  }
+}
+
+TEST(TieredLog, TakesNoLogStartFromAnotherHistory) {
+  for (const int count : {5, 60}) {
+    World world;
+    Replica first(world);
+    Replica second(world);
+    Values written;
+    first.fill(23, &written);
+    second.follow(first, Offset(23));
+    first.fill(30);
+    ASSERT_TRUE(first.run(first.log().delete_records_to(Offset(40))));
+    ASSERT_TRUE(first.sync());
+    for (int i = 0; i < count; ++i) {
+      written[second.append({.key = "k", .value = "new"}).base_offset] = "new";
+    }
+    ASSERT_TRUE(second.run(second.tiered().catch_up(second.facts(), Look::kTry)));
+    ASSERT_TRUE(second.sync());
+    EXPECT_EQ(second.read_all(), written) << count;
+    EXPECT_EQ(world.rescued().size(), 1U);
+  }
+}
+
+TEST(TieredLog, DropsNoCompactedLogForABackupThatIsDamagedOrOfAnotherHistory) {
+  for (const bool damaged : {true, false}) {
+    World world;
+    world.config.cleanup_compact = true;
+    world.config.segment_bytes = 20'000;
+    Replica first(world);
+    Replica second(world);
+    Values written;
+    first.fill(23, &written);
+    second.follow(first, Offset(23));
+    first.fill(30);
+    ASSERT_TRUE(first.sync());
+    if (damaged) world.spoil(world.keys(".log").front());
+    if (!damaged) written[second.append({.key = "new", .value = "new"}).base_offset] = "new";
+    second.restart(true);
+    EXPECT_EQ(second.run(second.tiered().catch_up(second.facts(), Look::kTry)), !damaged);
+    EXPECT_EQ(second.read_all(), written) << damaged;
   }
 }
 
@@ -462,7 +586,7 @@ TEST(TieredLog, ServesLostSegmentsFromTheStore) {
   ASSERT_TRUE(replica.run(replica.loop().disk().remove_tree(replica.log().path())));
   replica.restart(true);
   replica.epoch = LeaderEpoch(1);
-  const Look look = replica.tiered().look_for({.sole = true});
+  const Look look = replica.tiered().look_for({});
   ASSERT_TRUE(replica.run(replica.tiered().catch_up(replica.facts(), look)));
   EXPECT_EQ(replica.read_all(), written);
   replica.fill(25, &written);
@@ -562,6 +686,33 @@ TEST(TieredLog, MendsACompactedLogFromItsBackupInsteadOfReplacingThat) {
     EXPECT_EQ(values[newest], "not copied");
     ASSERT_TRUE(replica.sync());
     EXPECT_EQ(replica.tiered().status().error.empty(), backup_is_whole);
+  }
+}
+
+TEST(TieredLog, MendsTheLastReplicaOfACompactedLogOrSetsItsBackupAside) {
+  for (const bool mendable : {true, false}) {
+    World world;
+    world.config.cleanup_compact = true;
+    Replica replica(world);
+    replica.last_hope = true;
+    replica.append({.key = "precious", .value = "only once"});
+    replica.fill(3);
+    ASSERT_TRUE(replica.sync());
+    replica.append({.key = "new",
+                    .value = "not copied",
+                    .producer = base::ProducerId(1),
+                    .sequence = 0,
+                    .transactional = !mendable});
+    replica.restart(true);
+    replica.run(spoil_first_batch(&replica.loop().disk(), replica.log().path()));
+    ASSERT_FALSE(replica.read_all().value().contains(Offset(0)));
+    replica.epoch = LeaderEpoch(1);
+    ASSERT_TRUE(replica.run(replica.tiered().catch_up(replica.facts(), Look::kMust)));
+    Values values = replica.read_all().value();
+    EXPECT_EQ(values[Offset(0)], mendable ? "only once" : "");
+    EXPECT_EQ(values[Offset(4)], "not copied");
+    ASSERT_EQ(world.rescued().size(), mendable ? 0U : 1U);
+    if (!mendable) EXPECT_EQ(world.rescued().front().bytes(), world.manifest().bytes());
   }
 }
 
