@@ -1,10 +1,10 @@
 #include "backup/adopt.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 #include <vector>
 
+#include "backup/object_walk.h"
 #include "base/result.h"
 #include "tier/names.h"
 
@@ -34,8 +34,9 @@ class Adopter {
   rt::Task<objects::Result<tier::Manifest>> take_over(tiering::Stored old);
   rt::Task<objects::Result<void>> check_present(tier::Manifest manifest);
   rt::Task<objects::Result<tier::Manifest>> copy(tier::Manifest manifest);
+  rt::Task<objects::Result<void>> copy_segments(std::vector<tier::Segment> segments,
+                                                ListedSizes* present, tier::Manifest* into);
   rt::Task<> copy_nth(std::size_t index);
-  rt::Task<objects::Result<std::map<std::string, std::uint64_t>>> sizes_under(std::string prefix);
 
   Job* job_;
   Adoption terms_;
@@ -45,26 +46,15 @@ class Adopter {
   std::optional<objects::Error> failure_;  // of a copy
 };
 
-rt::Task<objects::Result<std::map<std::string, std::uint64_t>>> Adopter::sizes_under(
-    std::string prefix) {
-  auto page = co_await list_all(job_->store(), std::move(prefix), true, job_->limit());
-  if (!page) co_return std::unexpected(objects::Error{.message = std::move(page.error())});
-  std::map<std::string, std::uint64_t> sizes;
-  for (const objects::Entry& entry : page->entries) sizes[entry.key] = entry.size;
-  co_return sizes;
-}
-
 rt::Task<objects::Result<void>> Adopter::check_present(tier::Manifest manifest) {
-  std::map<std::string, std::map<std::string, std::uint64_t>> homes;
-  for (const tier::Segment& segment : CO_TRY(co_await from_.all_segments(std::move(manifest)))) {
-    const std::string& home = segment.id.home;
-    if (!homes.contains(home)) {
-      auto sizes = CO_TRY(co_await sizes_under(home));
-      homes[home] = std::move(sizes);
+  ListedSizes present(job_);
+  for (std::size_t part = 0; part < parts_of(manifest); ++part) {
+    const auto segments = CO_TRY(co_await segments_of_part(&from_, &manifest, part));
+    for (const tier::Segment& segment : segments) {
+      const std::string key = tier::object_key(terms_.from, segment.id, tier::kBatchesSuffix);
+      if (CO_TRY(co_await present.of(key))) continue;
+      co_return tiering::refusal(key + " is gone: an earlier restore had taken it over");
     }
-    const std::string key = tier::object_key(home, segment.id, tier::kBatchesSuffix);
-    if (homes[home].contains(key)) continue;
-    co_return tiering::refusal(key + " is gone: an earlier restore had taken it over");
   }
   co_return objects::Result<void>();
 }
@@ -100,6 +90,32 @@ rt::Task<> Adopter::copy_nth(std::size_t index) {
   }
 }
 
+rt::Task<objects::Result<void>> Adopter::copy_segments(std::vector<tier::Segment> segments,
+                                                       ListedSizes* present, tier::Manifest* into) {
+  copies_.clear();
+  for (tier::Segment& segment : segments) {
+    const tier::ObjectId old = segment.id;
+    segment.id.home.clear();
+    for (const auto suffix : {tier::kIndexSuffix, tier::kBatchesSuffix}) {
+      ObjectCopy one{.from = tier::object_key(terms_.to, old, suffix),
+                     .to = tier::object_key(terms_.to, segment.id, suffix),
+                     .bytes = suffix == tier::kIndexSuffix ? segment.index_bytes : segment.bytes()};
+      const std::optional<std::uint64_t> there = CO_TRY(co_await present->of(one.to));
+      if (there != one.bytes) {
+        copies_.push_back(std::move(one));
+      } else if (suffix == tier::kBatchesSuffix) {
+        job_->step(one.bytes);
+      }
+    }
+    into->segments.push_back(std::move(segment));
+  }
+  failure_.reset();
+  co_await for_each_index(job_, copies_.size(), kStoreCallsAtOnce, this, &Adopter::copy_nth);
+  if (failure_) co_return std::unexpected(*failure_);
+  if (job_->stopped()) co_return tiering::refusal("the job was stopped");
+  co_return objects::Result<void>();
+}
+
 rt::Task<objects::Result<tier::Manifest>> Adopter::copy(tier::Manifest manifest) {
   tier::set_homes(manifest, terms_.from);
   manifest.garbage.clear();
@@ -114,31 +130,16 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::copy(tier::Manifest manifest)
                                        {.end = end, .writer = writer, .inside_batch = true}));
     manifest.start = std::max(manifest.start, terms_.start);
   }
-  manifest.segments = CO_TRY(co_await to_.all_segments(manifest));
-  manifest.pages.clear();
-  const auto present = CO_TRY(co_await sizes_under(terms_.to));
-  copies_.clear();
-  for (tier::Segment& segment : manifest.segments) {
-    const tier::ObjectId old = segment.id;
-    segment.id.home.clear();
-    for (const auto suffix : {tier::kBatchesSuffix, tier::kIndexSuffix}) {
-      ObjectCopy one{.from = tier::object_key(terms_.to, old, suffix),
-                     .to = tier::object_key(terms_.to, segment.id, suffix),
-                     .bytes = suffix == tier::kIndexSuffix ? segment.index_bytes : segment.bytes()};
-      const auto there = present.find(one.to);
-      if (there == present.end() || there->second != one.bytes) {
-        copies_.push_back(std::move(one));
-      } else if (suffix == tier::kBatchesSuffix) {
-        job_->step(one.bytes);
-      }
-    }
+  tier::Manifest made = manifest;
+  made.pages.clear();
+  made.segments.clear();
+  ListedSizes present(job_);
+  for (std::size_t part = 0; part < parts_of(manifest); ++part) {
+    auto segments = CO_TRY(co_await segments_of_part(&to_, &manifest, part));
+    CO_TRY(co_await copy_segments(std::move(segments), &present, &made));
+    CO_TRY(co_await to_.seal_pages(&made, writer));
   }
-  failure_.reset();
-  co_await for_each_index(job_, copies_.size(), kStoreCallsAtOnce, this, &Adopter::copy_nth);
-  if (failure_) co_return std::unexpected(*failure_);
-  if (job_->stopped()) co_return tiering::refusal("the job was stopped");
-  CO_TRY(co_await to_.seal_pages(&manifest, writer));
-  co_return manifest;
+  co_return made;
 }
 
 rt::Task<objects::Result<tier::Manifest>> Adopter::attempt() {
@@ -165,6 +166,8 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::attempt() {
   made.manifest.state = tier::State::kLive;
   made.manifest.heir.clear();
   made.manifest.leader_epoch = base::kNoLeaderEpoch;
+  // By this time a restore tells a topic that is newer than the backup from one of another life.
+  made.manifest.synced = job_->loop().wall_now();
   made.manifest.topic = terms_.topic;
   made.manifest.partitions = terms_.partitions;
   co_return CO_TRY(co_await to_.commit(std::move(made))).manifest;

@@ -1,8 +1,6 @@
 // `moldau tier check`: holds the manifests of this cluster's topics against the store. Leaders go
 // on meanwhile, so a fault counts only if the manifest still names the object afterwards.
 #include <algorithm>
-#include <map>
-#include <set>
 #include <utility>
 
 #include <fmt/core.h>
@@ -10,6 +8,7 @@
 #include "apis/forward.h"
 #include "backup/copies.h"
 #include "backup/job.h"
+#include "backup/object_walk.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "tier/names.h"
@@ -21,7 +20,7 @@ namespace {
 constexpr std::uint64_t kCheckedBytesMax = std::uint64_t{1} << 30;
 // An object that is younger may be about to be committed.
 constexpr std::int64_t kYoungObjectMs = 600'000;
-// Each holds a chunk, or a partition's list of objects.
+// Each holds a manifest, one of its pages, a page of a listing, and a chunk.
 constexpr std::size_t kChecksAtOnce = 4;
 
 using ErrorKind = objects::Error::Kind;
@@ -33,7 +32,7 @@ struct Fault {
 
 Fault fault_of(const objects::Error& error) {
   if (error.kind == ErrorKind::kAbsent) return {word::kMissing, error.message};
-  return {error.kind == ErrorKind::kRefused ? word::kDamaged : word::kNotRead, error.message};
+  return {tiering::is_damage(error) ? word::kDamaged : word::kNotRead, error.message};
 }
 
 class Check {
@@ -42,17 +41,26 @@ class Check {
   rt::Task<Outcome<void>> run();
 
  private:
-  using Listed = std::map<std::string, objects::Entry>;
+  struct Subject {
+    std::string name;
+    tiering::Archive archive;
+    ListedSizes sizes;
+    bool lacks_page = false;
+  };
+  struct Suspect {
+    tier::ObjectId id;
+    base::Offset end;
+    Fault fault;
+  };
 
   rt::Task<> check_nth(std::size_t index);
-  rt::Task<objects::Result<void>> check_partition(base::TopicIdPartition id, const Goal* goal);
-  rt::Task<objects::Result<void>> list_into(std::string prefix, Listed* listed);
-  rt::Task<std::optional<Fault>> check_size(const Listed* listed, std::string key,
-                                            std::uint64_t size);
-  rt::Task<std::optional<Fault>> check_segment(const tiering::Archive* archive,
-                                               const Listed* listed, tier::Segment segment);
-  rt::Task<objects::Result<void>> tell_orphans(const tiering::Archive* archive, std::string name,
-                                               tier::Manifest manifest, Listed listed);
+  rt::Task<objects::Result<void>> check_partition(Subject* subject);
+  rt::Task<objects::Result<void>> check_part(Subject* subject, const tier::Manifest* manifest,
+                                             std::size_t part);
+  rt::Task<std::optional<Fault>> check_size(Subject* subject, std::string key, std::uint64_t size);
+  rt::Task<std::optional<Fault>> check_segment(Subject* subject, tier::Segment segment);
+  rt::Task<objects::Result<void>> tell_faults(Subject* subject, std::vector<Suspect> suspects);
+  rt::Task<objects::Result<void>> tell_orphans(const Subject* subject);
   rt::Task<Outcome<void>> check_other_folders();
 
   Job* job_;
@@ -62,18 +70,12 @@ class Check {
   std::size_t unread_segments_ = 0;
 };
 
-rt::Task<objects::Result<void>> Check::list_into(std::string prefix, Listed* listed) {
-  auto page = co_await list_all(job_->store(), std::move(prefix), true, job_->limit());
-  if (!page) co_return std::unexpected(objects::Error{.message = std::move(page.error())});
-  for (objects::Entry& entry : page->entries) (*listed)[entry.key] = entry;
-  co_return objects::Result<void>();
-}
-
-rt::Task<std::optional<Fault>> Check::check_size(const Listed* listed, std::string key,
+rt::Task<std::optional<Fault>> Check::check_size(Subject* subject, std::string key,
                                                  std::uint64_t size) {
-  const auto at = listed->find(key);
-  objects::Result<std::uint64_t> found = at == listed->end() ? 0 : at->second.size;
-  if (at == listed->end()) found = co_await job_->store()->size(key, job_->limit());
+  const auto listed = co_await subject->sizes.of(key);
+  if (!listed) co_return Fault{word::kNotRead, listed.error().message};
+  objects::Result<std::uint64_t> found = listed->value_or(0);
+  if (!listed->has_value()) found = co_await job_->store()->size(key, job_->limit());
   if (!found && found.error().kind == ErrorKind::kAbsent) {
     co_return Fault{word::kMissing, key + " is not in the store"};
   }
@@ -82,14 +84,16 @@ rt::Task<std::optional<Fault>> Check::check_size(const Listed* listed, std::stri
   co_return Fault{word::kDamaged, fmt::format("{} has {} bytes instead of {}", key, *found, size)};
 }
 
-rt::Task<std::optional<Fault>> Check::check_segment(const tiering::Archive* archive,
-                                                    const Listed* listed, tier::Segment segment) {
+rt::Task<std::optional<Fault>> Check::check_segment(Subject* subject, tier::Segment segment) {
+  const tiering::Archive* archive = &subject->archive;
   const std::string& prefix = archive->prefix();
   auto fault = co_await check_size(
-      listed, tier::object_key(prefix, segment.id, tier::kBatchesSuffix), segment.bytes());
-  if (fault) co_return fault;
-  fault = co_await check_size(listed, tier::object_key(prefix, segment.id, tier::kIndexSuffix),
-                              segment.index_bytes);
+      subject, tier::object_key(prefix, segment.id, tier::kIndexSuffix), segment.index_bytes);
+  // Of two faults, that of the records tells more.
+  if (auto worse = co_await check_size(
+          subject, tier::object_key(prefix, segment.id, tier::kBatchesSuffix), segment.bytes())) {
+    co_return worse;
+  }
   if (fault) co_return fault;
   if (!job_->request().read_all && read_bytes_ + segment.bytes() > kCheckedBytesMax) {
     unread_bytes_ += segment.bytes();
@@ -105,91 +109,104 @@ rt::Task<std::optional<Fault>> Check::check_segment(const tiering::Archive* arch
   co_return std::nullopt;
 }
 
-rt::Task<objects::Result<void>> Check::tell_orphans(const tiering::Archive* archive,
-                                                    std::string name, tier::Manifest manifest,
-                                                    Listed listed) {
-  const std::string& prefix = archive->prefix();
-  const auto named = [&](const tier::ObjectId& id) {
-    for (const auto suffix : {tier::kBatchesSuffix, tier::kIndexSuffix, tier::kPageSuffix}) {
-      listed.erase(tier::object_key(prefix, id, suffix));
-    }
+// Each page of the listing is held against a manifest that is newer than it.
+rt::Task<objects::Result<void>> Check::tell_orphans(const Subject* subject) {
+  const std::string& prefix = subject->archive.prefix();
+  const auto deletes_pages = [](const tier::Garbage& garbage) {
+    return garbage.kind == tier::Garbage::Kind::kPageAndSegments;
   };
-  listed.erase(tier::manifest_key(prefix));
-  for (const tier::Segment& segment : manifest.segments) named(segment.id);
-  for (const tier::Garbage& garbage : manifest.garbage) {
-    named(garbage.id);
-    if (garbage.kind != tier::Garbage::Kind::kPageAndSegments) continue;
-    job_->remark(word::kNotRead, name, "no orphans were looked for, because it is deleting pages");
-    co_return objects::Result<void>();
-  }
-  for (const tier::PageRef& page : manifest.pages) {
-    named(page.id);
-    const tier::Page read = CO_TRY(co_await archive->read_page(page));
-    for (const tier::Segment& segment : read.segments) named(segment.id);
-  }
-  const base::Timestamp young = job_->loop().wall_now() - kYoungObjectMs;
-  for (const auto& [key, entry] : listed) {
-    if (!key.starts_with(prefix)) continue;
-    job_->count("orphaned_bytes", entry.size);
-    job_->remark(word::kOrphaned, name,
-                 fmt::format("the manifest does not name {} ({} bytes){}", key, entry.size,
-                             entry.modified > young ? "; it is new, and may be named soon" : ""));
+  objects::ListRequest request{.prefix = prefix, .shallow = true};
+  do {
+    objects::Page page = CO_TRY(co_await job_->store()->list(request, job_->limit()));
+    const tiering::Stored stored = CO_TRY(co_await subject->archive.load());
+    if (subject->lacks_page || std::ranges::any_of(stored.manifest.garbage, deletes_pages)) {
+      job_->remark(word::kNotRead, subject->name,
+                   std::string("not all orphans were looked for, because ") +
+                       (subject->lacks_page ? "a page cannot be read" : "it is deleting pages"));
+      break;
+    }
+    NamedObjects named(&subject->archive, &stored.manifest);
+    const base::Timestamp young = job_->loop().wall_now() - kYoungObjectMs;
+    for (const objects::Entry& entry : page.entries) {
+      if (entry.key == tier::manifest_key(prefix)) continue;
+      if (const auto id = tier::parse_object_key(entry.key)) {
+        if (CO_TRY(co_await named.use_of(*id)) != NamedObjects::Use::kUnnamed) continue;
+      }
+      job_->count("orphaned_bytes", entry.size);
+      job_->remark(word::kOrphaned, subject->name,
+                   fmt::format("the manifest does not name {} ({} bytes){}", entry.key, entry.size,
+                               entry.modified > young ? "; it is new, and may be named soon" : ""));
+    }
+    request.from = std::move(page.next);
+  } while (!request.from.empty() && !job_->stopped());
+  co_return objects::Result<void>();
+}
+
+rt::Task<objects::Result<void>> Check::tell_faults(Subject* subject,
+                                                   std::vector<Suspect> suspects) {
+  if (suspects.empty()) co_return objects::Result<void>();
+  const tiering::Stored stored = CO_TRY(co_await subject->archive.load());
+  NamedObjects named(&subject->archive, &stored.manifest);
+  for (const Suspect& suspect : suspects) {
+    if (CO_TRY(co_await named.use_of(suspect.id)) != NamedObjects::Use::kInUse) continue;
+    const auto is_suspect = [&suspect](const tier::PageRef& page) { return page.id == suspect.id; };
+    if (std::ranges::any_of(stored.manifest.pages, is_suspect)) subject->lacks_page = true;
+    job_->alarm(suspect.fault.kind, subject->name,
+                fmt::format("offsets {} to {}: {}", suspect.id.base.value(),
+                            suspect.end.value() - 1, suspect.fault.text));
   }
   co_return objects::Result<void>();
 }
 
-rt::Task<objects::Result<void>> Check::check_partition(base::TopicIdPartition id,
-                                                       const Goal* goal) {
-  const tiering::Archive archive =
-      job_->archive(tier::partition_prefix(job_->node()->cluster_id(), id));
-  const tiering::Stored first = CO_TRY(co_await archive.load());
-  if (!first.version) {
-    job_->alarm(word::kMissing, goal->name,
-                tier::manifest_key(archive.prefix()) + " is not in the store");
-    co_return objects::Result<void>();
+rt::Task<objects::Result<void>> Check::check_part(Subject* subject, const tier::Manifest* manifest,
+                                                  std::size_t part) {
+  std::vector<Suspect> suspects;
+  auto segments = co_await segments_of_part(&subject->archive, manifest, part);
+  if (!segments) {
+    const tier::PageRef& page = manifest->pages.at(part);
+    Fault fault = fault_of(segments.error());
+    if (fault.kind == word::kNotRead) co_return std::unexpected(std::move(segments.error()));
+    suspects.push_back({.id = page.id, .end = page.end, .fault = std::move(fault)});
+    co_return co_await tell_faults(subject, std::move(suspects));
   }
-  if (first.manifest.state == tier::State::kTakenOver) {
-    job_->alarm(word::kStore, goal->name, "cluster " + first.manifest.heir + " has taken it over");
-  }
-  const auto segments = CO_TRY(co_await archive.all_segments(first.manifest));
-  std::set<std::string> homes = {archive.prefix()};
-  for (const tier::Segment& segment : segments) {
-    if (!segment.id.home.empty()) homes.insert(segment.id.home);
-  }
-  Listed listed;
-  for (const std::string& home : homes) CO_TRY(co_await list_into(home, &listed));
-  std::vector<std::pair<tier::Segment, Fault>> faults;
-  for (const tier::Segment& segment : segments) {
+  for (const tier::Segment& segment : *segments) {
     if (job_->stopped()) co_return objects::Result<void>();
-    auto fault = co_await check_segment(&archive, &listed, segment);
+    auto fault = co_await check_segment(subject, segment);
     job_->count("segments");
     job_->count("bytes", segment.bytes());
+    if (!fault) continue;
     // A store that is away would take its time for each segment.
-    if (fault && fault->kind == word::kNotRead) {
+    if (fault->kind == word::kNotRead) {
       co_return std::unexpected(objects::Error{.message = std::move(fault->text)});
     }
-    if (fault) faults.emplace_back(segment, std::move(*fault));
+    suspects.push_back({.id = segment.id, .end = segment.end(), .fault = std::move(*fault)});
   }
-  tiering::Stored last = CO_TRY(co_await archive.load());
-  std::set<std::uint64_t> still_named;
-  if (!faults.empty()) {
-    for (const tier::Segment& segment : CO_TRY(co_await archive.all_segments(last.manifest))) {
-      still_named.insert(segment.id.nonce);
-    }
+  co_return co_await tell_faults(subject, std::move(suspects));
+}
+
+rt::Task<objects::Result<void>> Check::check_partition(Subject* subject) {
+  const tiering::Stored stored = CO_TRY(co_await subject->archive.load());
+  if (!stored.version) {
+    job_->alarm(word::kMissing, subject->name,
+                tier::manifest_key(subject->archive.prefix()) + " is not in the store");
+    co_return objects::Result<void>();
   }
-  for (const auto& [segment, fault] : faults) {
-    if (!still_named.contains(segment.id.nonce)) continue;
-    job_->alarm(fault.kind, goal->name,
-                fmt::format("offsets {} to {}: {}", segment.id.base.value(),
-                            segment.end().value() - 1, fault.text));
+  if (stored.manifest.state == tier::State::kTakenOver) {
+    job_->alarm(word::kStore, subject->name,
+                "cluster " + stored.manifest.heir + " has taken it over");
   }
-  co_return co_await tell_orphans(&archive, goal->name, std::move(last.manifest),
-                                  std::move(listed));
+  for (std::size_t part = 0; part < parts_of(stored.manifest) && !job_->stopped(); ++part) {
+    CO_TRY(co_await check_part(subject, &stored.manifest, part));
+  }
+  co_return co_await tell_orphans(subject);
 }
 
 rt::Task<> Check::check_nth(std::size_t index) {
   const auto& [id, goal] = partitions_[index];
-  const auto checked = co_await check_partition(id, &goal);
+  Subject subject{.name = goal.name,
+                  .archive = job_->archive(tier::partition_prefix(job_->node()->cluster_id(), id)),
+                  .sizes = ListedSizes(job_)};
+  const auto checked = co_await check_partition(&subject);
   job_->count("partitions");
   job_->step();
   if (checked || job_->node()->image()->topic(id.topic_id) == nullptr) co_return;

@@ -66,6 +66,11 @@ std::unexpected<objects::Error> refusal(std::string message) {
   return std::unexpected(objects::Error{.kind = Kind::kRefused, .message = std::move(message)});
 }
 
+bool is_damage(const objects::Error& error) {
+  return error.kind == Kind::kRefused && error.message.starts_with("the object ") &&
+         error.message.contains(" is damaged: ");
+}
+
 Archive::Archive(rt::Loop& loop, objects::Store& store, std::string prefix, objects::Limit limit)
     : loop_(&loop), store_(&store), prefix_(std::move(prefix)), limit_(limit) {}
 

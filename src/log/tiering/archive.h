@@ -18,6 +18,8 @@ using objects::Result;
 
 // An error that an operator has to look into.
 [[nodiscard]] std::unexpected<objects::Error> refusal(std::string message);
+// A refusal because of what an object holds. The store's own say nothing about that.
+[[nodiscard]] bool is_damage(const objects::Error& error);
 
 struct Stored {
   tier::Manifest manifest;
