@@ -18,6 +18,7 @@ struct Goal {
   // kNoOffset: the high watermark that its leader first reports.
   base::Offset offset = base::kNoOffset;
   PartitionReport last = {};
+  bool of_groups = false;  // a partition of __consumer_offsets
 };
 using Goals = std::map<base::TopicIdPartition, Goal>;
 

@@ -11,6 +11,7 @@
 #include "backup/job.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "replication/topic_lookup.h"
 #include "tier/names.h"
 
 namespace moldau::backup {
@@ -90,6 +91,29 @@ rt::Task<> tell_rescued(Job* job) {
               "leaders have set records aside in this folder of the store. Bring them back with "
               "moldau tier restore --from " +
                   folder + ", or delete the folder");
+}
+
+// The offsets of a transaction count when its marker has come, which is after EndTxn's response.
+rt::Task<> await_offsets_in_transactions(Job* job) {
+  const broker::ImagePtr image = job->node()->image();
+  const metadata::Topic* topic = image->topic(broker::kOffsetsTopic);
+  if (topic == nullptr) co_return;
+  Goals goals;
+  for (const auto& [index, partition] : topic->partitions) {
+    goals[{.topic_id = topic->id, .partition = index}] = {
+        .name = partition_text(topic->name, static_cast<std::size_t>(index.value())),
+        .of_groups = true};
+  }
+  job->begin_phase("waiting for transactions that commit offsets", goals.size());
+  for (const base::TopicIdPartition& id : co_await await_goals(job, &goals, Reach::kStable)) {
+    const Goal& goal = goals.at(id);
+    job->alarm(word::kBehind, goal.name,
+               goal.last.known
+                   ? "a transaction with offsets of its groups has no marker yet, so the backup "
+                     "may lack them; moldau txn list shows it"
+                   : "it has no leader that is ready, so the backup may lack offsets that "
+                     "transactions have committed");
+  }
 }
 
 rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
@@ -175,16 +199,17 @@ rt::Task<Outcome<void>> tell_status(Job* job) {
 }
 
 // A transaction that was committed before the sync may get its markers after it has begun. So the
-// goals are taken a second time, when those are written. The offsets are read in between: none of
-// them is then beyond the records, not even in a topic that its group writes.
+// goals are taken a second time, when those are written. The offsets are read before both: none of
+// them is then beyond the records and their markers, not even in a topic that its group writes.
 rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer) {
   if (!co_await broker::catch_up(job->node())) {
     job->alarm(word::kUnknown, "metadata", "this broker may not know the newest topics");
   }
+  co_await await_offsets_in_transactions(job);
+  co_await sync_backup(job, writer);
   Goals first = tiered_partitions(*job);
   job->begin_phase("waiting for leaders and open transactions", first.size());
   const auto held = co_await await_goals(job, &first, Reach::kStable);
-  co_await sync_backup(job, writer);
   Goals goals = first;
   for (auto& [id, goal] : goals) goal.offset = base::kNoOffset;
   // There is no use in waiting for these again.

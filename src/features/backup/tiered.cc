@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "apis/on_partition.h"
 #include "config/tier_settings.h"
 #include "config/topic_config.h"
 #include "metadata/kafka_tier.h"
@@ -31,6 +32,22 @@ std::string problem_of(const tiering::Status& status) {
     return "remote.log.copy.disable is set, so its newer records are not copied";
   }
   return status.overdue ? "it is copied later than moldau.tier.sync.ms allows" : "";
+}
+
+// Without a problem it is known: see copies.cc.
+rt::Task<PartitionReport> report_groups_partition(broker::ApiContext* shard,
+                                                  base::TopicIdPartition id) {
+  PartitionReport told{.topic_id = id.topic_id, .partition_index = id.partition};
+  const auto partition = co_await broker::prepared_partition(*shard, id, base::kNoLeaderEpoch);
+  if (!partition || (*partition)->replica()->high_watermark_lags()) {
+    told.problem = "its leader is not ready";
+    co_return told;
+  }
+  told.known = true;
+  told.leader_epoch = (*partition)->replica()->leader_epoch();
+  told.stable_offset = (*partition)->log()->last_stable_offset();
+  told.end_offset = (*partition)->log()->high_watermark();
+  co_return told;
 }
 
 }  // namespace
@@ -89,6 +106,11 @@ std::string store_region(broker::ApiContext& shard) {
 
 rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::TopicIdPartition id,
                                            bool copy_now) {
+  const broker::ImagePtr image = shard->image();
+  const metadata::Topic* offsets = image->topic(broker::kOffsetsTopic);
+  if (offsets != nullptr && offsets->id == id.topic_id) {
+    co_return co_await report_groups_partition(shard, id);
+  }
   PartitionReport told{.topic_id = id.topic_id, .partition_index = id.partition};
   const std::string leader = "broker " + std::to_string(shard->node_id().value());
   broker::Partition* partition = shard->partitions().find(id);

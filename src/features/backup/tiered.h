@@ -32,7 +32,7 @@ rt::Task<Outcome<void>> check_store(broker::BrokerServices* node, objects::Limit
 
 // On the shard's loop; empty when it is not set.
 [[nodiscard]] std::string store_region(broker::ApiContext& shard);
-// On the partition's loop.
+// On the partition's loop. Of __consumer_offsets it tells only the stable offset and the end.
 rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::TopicIdPartition id,
                                            bool copy_now);
 
