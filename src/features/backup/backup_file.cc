@@ -1,6 +1,8 @@
 #include "backup/backup_file.h"
 
 #include <algorithm>
+#include <array>
+#include <set>
 #include <utility>
 
 #include "backup/tiered.h"
@@ -18,6 +20,8 @@ namespace {
 // Frozen.
 constexpr std::string_view kBackupMagic = "MLDB";
 constexpr std::int16_t kBackupVersion = 1;
+constexpr std::int16_t kLargeBackupVersion = 2;
+constexpr std::size_t kLargeBackupBytes = 2 * sizeof(std::uint64_t);
 constexpr std::size_t kVersionAt = 4;
 constexpr std::size_t kChecksumAt = 6;
 constexpr std::size_t kFrameBytes = 10;
@@ -66,13 +70,42 @@ std::int16_t replicas_of(const metadata::Topic& topic) {
   return static_cast<std::int16_t>(std::max<std::size_t>(fewest, 1));
 }
 
-void add_deleted_topics(const metadata::Image& image, const wire::TierBackup& previous,
-                        std::vector<base::TopicId>& deleted) {
+void keep_deleted_topics(const metadata::Image& image, const wire::TierBackup& previous,
+                         std::vector<base::TopicId>& deleted) {
   for (const auto& topic : previous.topics) {
     if (topic.tiered && image.topic(topic.topic_id) == nullptr) deleted.push_back(topic.topic_id);
   }
   deleted.insert(deleted.end(), previous.deleted_topics.begin(), previous.deleted_topics.end());
   deleted.resize(std::min(deleted.size(), kDeletedTopicsMax));
+}
+
+base::SharedBytes framed_as(std::int16_t version, const base::ByteChain& body) {
+  base::ByteBuffer object(kFrameBytes + body.size());
+  object.append(base::as_bytes(kBackupMagic));
+  std::byte* rest = object.extend(kFrameBytes - kVersionAt).data();
+  std::uint32_t checksum = 0;
+  for (const base::SharedBytes& part : body.parts()) checksum = base::crc32c(part.span(), checksum);
+  base::store_be(rest, version);
+  base::store_be(rest + (kChecksumAt - kVersionAt), checksum);
+  for (const base::SharedBytes& part : body.parts()) object.append(part.span());
+  return object.freeze();
+}
+
+std::expected<base::SharedBytes, std::string> unframed_as(std::int16_t wanted,
+                                                          const base::SharedBytes& object) {
+  if (object.size() < kFrameBytes || !object.text().starts_with(kBackupMagic)) {
+    return std::unexpected("it does not begin as Moldau writes it");
+  }
+  const auto version = base::load_be<std::int16_t>(object.data() + kVersionAt);
+  if (version != wanted) {
+    return std::unexpected("it has version " + std::to_string(version) +
+                           ", which this release cannot read");
+  }
+  base::SharedBytes body = object.slice(kFrameBytes);
+  if (base::crc32c(body.span()) != base::load_be<std::uint32_t>(object.data() + kChecksumAt)) {
+    return std::unexpected("its checksum is wrong");
+  }
+  return body;
 }
 
 }  // namespace
@@ -113,7 +146,7 @@ wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& l
                              .in_force = settings_of(retention_in_force(layers, own)),
                              .settings = settings_of(own)});
   }
-  if (previous != nullptr) add_deleted_topics(image, *previous, backup.deleted_topics);
+  if (previous != nullptr) keep_deleted_topics(image, *previous, backup.deleted_topics);
   add_resources(image, backup);
   using enum metadata::AccessKind;
   for (const metadata::AccessKind kind : {kUsers, kQuotas, kAcls}) {
@@ -123,6 +156,31 @@ wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& l
   }
   backup.tokens = static_cast<std::int32_t>(image.tokens().size());
   return backup;
+}
+
+std::vector<base::TopicId> deleted_between(const metadata::Image& before,
+                                           const metadata::Image& after,
+                                           const config::Layers& layers) {
+  std::vector<base::TopicId> deleted;
+  if (before.topic_names().same_as(after.topic_names())) return deleted;
+  auto kept = after.topics().begin();
+  for (const auto& [id, topic] : before.topics()) {
+    while (kept != after.topics().end() && (*kept).key < id) ++kept;
+    if (kept != after.topics().end() && (*kept).key == id) continue;
+    const std::string_view name = topic->name.view();
+    if (is_tiered(layers, name, before.configs(metadata::ResourceType::kTopic, name))) {
+      deleted.push_back(id);
+    }
+  }
+  return deleted;
+}
+
+void add_deleted_topics(wire::TierBackup& backup, std::vector<base::TopicId> deleted) {
+  std::vector<base::TopicId>& all = backup.deleted_topics;
+  const std::set<base::TopicId> known(all.begin(), all.end());
+  std::erase_if(deleted, [&known](const base::TopicId& id) { return known.contains(id); });
+  all.insert(all.begin(), deleted.begin(), deleted.end());
+  all.resize(std::min(all.size(), kDeletedTopicsMax));
 }
 
 bool continues(const wire::TierBackup& backup, const metadata::Image& image, base::Offset offset) {
@@ -140,32 +198,35 @@ bool continues(const wire::TierBackup& backup, const metadata::Image& image, bas
   return false;
 }
 
-base::SharedBytes framed(const base::ByteChain& body) {
-  base::ByteBuffer object(kFrameBytes + body.size());
-  object.append(base::as_bytes(kBackupMagic));
-  std::byte* rest = object.extend(kFrameBytes - kVersionAt).data();
-  std::uint32_t checksum = 0;
-  for (const base::SharedBytes& part : body.parts()) checksum = base::crc32c(part.span(), checksum);
-  base::store_be(rest, kBackupVersion);
-  base::store_be(rest + (kChecksumAt - kVersionAt), checksum);
-  for (const base::SharedBytes& part : body.parts()) object.append(part.span());
-  return object.freeze();
-}
+base::SharedBytes framed(const base::ByteChain& body) { return framed_as(kBackupVersion, body); }
 
 std::expected<base::SharedBytes, std::string> unframed(const base::SharedBytes& object) {
-  if (object.size() < kFrameBytes || !object.text().starts_with(kBackupMagic)) {
-    return std::unexpected("it does not begin as Moldau writes it");
-  }
-  const auto version = base::load_be<std::int16_t>(object.data() + kVersionAt);
-  if (version != kBackupVersion) {
-    return std::unexpected("it has version " + std::to_string(version) +
-                           ", which this release cannot read");
-  }
-  base::SharedBytes body = object.slice(kFrameBytes);
-  if (base::crc32c(body.span()) != base::load_be<std::uint32_t>(object.data() + kChecksumAt)) {
-    return std::unexpected("its checksum is wrong");
-  }
-  return body;
+  return unframed_as(kBackupVersion, object);
+}
+
+base::SharedBytes framed(const LargeBackup& large) {
+  std::array<std::byte, kLargeBackupBytes> fields{};
+  base::store_be(fields.data(), large.nonce);
+  base::store_be(fields.data() + sizeof(large.nonce), large.bytes);
+  base::ByteChain body;
+  body.append(base::SharedBytes::copy_of(fields));
+  return framed_as(kLargeBackupVersion, body);
+}
+
+bool stands_for_large_backup(const base::SharedBytes& object) {
+  return object.size() >= kFrameBytes &&
+         base::load_be<std::int16_t>(object.data() + kVersionAt) == kLargeBackupVersion;
+}
+
+std::expected<LargeBackup, std::string> large_backup_in(const base::SharedBytes& object) {
+  const base::SharedBytes body = TRY(unframed_as(kLargeBackupVersion, object));
+  if (body.size() != kLargeBackupBytes) return std::unexpected("its content is malformed");
+  const LargeBackup large{
+      .nonce = base::load_be<std::uint64_t>(body.data()),
+      .bytes = base::load_be<std::uint64_t>(body.data() + sizeof(std::uint64_t))};
+  if (large.bytes <= kBackupBytesMax) return large;
+  return std::unexpected("it has " + std::to_string(large.bytes) +
+                         " bytes, which is more than this release reads");
 }
 
 }  // namespace moldau::backup

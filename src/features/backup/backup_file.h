@@ -1,5 +1,6 @@
 // What a backup holds of a cluster, and the bytes of its object: "MLDB", i16 version, u32 CRC-32C
-// of the rest, and a wire::TierBackup. No clock, no store; any thread.
+// of the rest, and in version 1 a wire::TierBackup, in version 2 a LargeBackup. No clock, no store;
+// any thread.
 #pragma once
 
 #include <cstddef>
@@ -26,6 +27,13 @@ inline constexpr std::size_t kDeletedTopicsMax = 10'000;
 [[nodiscard]] wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& layers,
                                          const wire::TierBackup* previous);
 
+// The tiered topics of `before` that `after` lacks.
+[[nodiscard]] std::vector<base::TopicId> deleted_between(const metadata::Image& before,
+                                                         const metadata::Image& after,
+                                                         const config::Layers& layers);
+// Puts these in front of the backup's deleted topics, unless it has them.
+void add_deleted_topics(wire::TierBackup& backup, std::vector<base::TopicId> deleted);
+
 // Whether a cluster with this image, at this offset, is the one that wrote the backup. One that was
 // formatted again with the same id is not, nor is one that went back to older metadata.
 [[nodiscard]] bool continues(const wire::TierBackup& backup, const metadata::Image& image,
@@ -39,6 +47,20 @@ inline constexpr std::size_t kDeletedTopicsMax = 10'000;
 [[nodiscard]] base::SharedBytes framed(const base::ByteChain& body);
 // The error is a clause.
 [[nodiscard]] std::expected<base::SharedBytes, std::string> unframed(
+    const base::SharedBytes& object);
+
+// Stands for a backup that is too large for a conditional write. That is an object of its own, in
+// version 1.
+struct LargeBackup {
+  std::uint64_t nonce = 0;  // in its key
+  std::uint64_t bytes = 0;
+};
+inline constexpr std::size_t kBackupBytesMax = std::size_t{1} << 30;
+
+[[nodiscard]] base::SharedBytes framed(const LargeBackup& large);
+[[nodiscard]] bool stands_for_large_backup(const base::SharedBytes& object);
+// The error is a clause.
+[[nodiscard]] std::expected<LargeBackup, std::string> large_backup_in(
     const base::SharedBytes& object);
 
 // Decoded messages take some times the bytes of their encoding.

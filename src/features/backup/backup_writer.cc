@@ -95,6 +95,12 @@ void BackupWriter::image_applied() {
   const broker::ImagePtr image = node_->image();
   const bool alike = seen_ != nullptr && restores_alike(*seen_, *image);
   if (alike && seen_->brokers().same_as(image->brokers())) return;
+  if (seen_ != nullptr) {
+    for (const base::TopicId& id : deleted_between(*seen_, *image, node_->publisher().layers())) {
+      deleted_.push_front(id);
+    }
+    deleted_.resize(std::min(deleted_.size(), kDeletedTopicsMax));
+  }
   seen_ = image;
   outdated_ = outdated_ || !alike;
   changed_.notify_all();
@@ -139,6 +145,7 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
         if (last.backup) made.coordinators = last.backup->coordinators;
         return made;
       });
+  add_deleted_topics(backup, {deleted_.begin(), deleted_.end()});
   backup.cluster_id = node_->cluster_id();
   backup.time = time;
   backup.metadata_offset = offset;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
@@ -49,6 +50,8 @@ class BackupWriter {
   broker::BrokerServices* node_;
   rt::Signal changed_;
   broker::ImagePtr seen_;  // as of the last change that a restore would notice
+  // Newest first. A topic may come and go between two backups, and its objects go only later.
+  std::deque<base::TopicId> deleted_;
   bool outdated_ = false;
   bool running_ = false;
   base::Timestamp written_{0};  // when the last whole backup began, or this broker's turn

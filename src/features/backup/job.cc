@@ -8,7 +8,7 @@
 #include "backup/tiered.h"
 #include "controller_server/admin_changes.h"
 #include "rt/sleep.h"
-#include "wire/tier_groups.h"
+#include "wire/reader.h"
 
 namespace moldau::backup {
 namespace {
@@ -141,8 +141,9 @@ wire::ManageTierResponse::Backup summary_of(const wire::TierBackup& backup, std:
     if (topic.tiered) ++summary.tiered_topics;
   }
   for (const auto& coordinator : backup.coordinators) {
-    const auto groups = message_in<wire::TierGroups>(coordinator.groups);
-    if (groups) summary.groups += static_cast<std::int32_t>(groups->groups.size());
+    // A wire::TierGroups begins with their number. Decoding all would hold up the loop.
+    wire::Reader groups(coordinator.groups);
+    summary.groups += static_cast<std::int32_t>(groups.array(true, false).value_or(0));
   }
   return summary;
 }

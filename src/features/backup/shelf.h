@@ -1,6 +1,7 @@
 // The backups of one cluster id in the store: CLUSTER-ID/backups/LIFE-NUMBER. A life is one cluster
 // that has had the id. No object is ever replaced, and a cluster removes only those of its own
-// life. One loop.
+// life. A backup that is too large for a conditional write lies in LIFE-NUMBER-NONCE, and counts
+// once LIFE-NUMBER names it. One loop.
 #pragma once
 
 #include <cstddef>
@@ -63,13 +64,25 @@ class Shelf {
   rt::Task<Outcome<bool>> append(std::int32_t life, wire::TierBackup backup);
 
  private:
+  // A backup, or why it cannot be used.
+  using Read = std::expected<wire::TierBackup, std::string>;
+  struct LargeObject {
+    std::int32_t life = 0;
+    std::int64_t number = 0;
+    std::string key;
+  };
+
   [[nodiscard]] std::string key_of(std::int32_t life, std::int64_t number) const;
+  rt::Task<Outcome<Read>> read(std::string key, base::SharedBytes object);
+  rt::Task<objects::Result<void>> write(std::string key, base::SharedBytes bytes);
+  rt::Task<> remove_oldest(std::int32_t life);
 
   rt::Loop* loop_;
   objects::Store* store_;
   std::string prefix_;
   objects::Limit limit_;
   Lives lives_;
+  std::vector<LargeObject> large_;  // also those that no backup names
 };
 
 }  // namespace moldau::backup
