@@ -68,6 +68,7 @@ def test_a_restore_only_adds_and_can_be_repeated(folder):
         expect(again["partitions"] == first["partitions"], again)
         expect(new.read("orders") == [*NUMBERS, "more"], "a second restore changes no topic")
         expect(committed(new, "g") == {("orders", 0): 60}, "nor an offset")
+        expect("60 in orders-0" in found(again, "not-restored", "group g")[0], again)
 
 
 def test_a_cluster_with_its_old_id_keeps_the_old_backups(folder):
@@ -222,6 +223,8 @@ def test_a_restore_names_an_heir_and_acls_that_nothing_enforces(folder):
     with Site(folder, "open") as new:
         result = new.restore(old, status=1)
         expect("no authorizer" in found(result, "not-restored", "ACLs")[0], result)
+        expect("orders" not in new.topics(), "the records are open to everybody")
+        result = new.restore(old, "--topic", "orders")
         expect(heir.id in found(result, "note", "orders")[0], result)
 
 

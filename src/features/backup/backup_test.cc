@@ -103,6 +103,54 @@ TEST_F(BackupTest, RemembersDeletedTopics) {
   EXPECT_EQ(backup_of(image_, layers_, &second).deleted_topics, std::vector{topic_id(1)});
 }
 
+TEST_F(BackupTest, RemembersATopicThatCameAndWentBetweenTwoBackups) {
+  add_tiered_topic("stays", 2);
+  add_tiered_topic("goes", 3);
+  apply(wire::TopicRecord{.name = base::TopicName("plain"), .topic_id = topic_id(4)});
+  const metadata::Image before = image_;
+  for (const std::uint64_t id : {3U, 4U}) apply(wire::RemoveTopicRecord{.topic_id = topic_id(id)});
+  add_tiered_topic("goes", 1);
+  wire::TierBackup backup{.deleted_topics = {topic_id(9)}};
+  for (int i = 0; i < 2; ++i) add_deleted_topics(backup, deleted_between(before, image_, layers_));
+  EXPECT_EQ(backup.deleted_topics, (std::vector{topic_id(3), topic_id(9)}));
+}
+
+TEST_F(BackupTest, WhatStandsForALargeBackupIsNoBackupItself) {
+  const base::SharedBytes object = framed(LargeBackup{.nonce = 7, .bytes = 1 << 27});
+  ASSERT_TRUE(stands_for_large_backup(object));
+  EXPECT_EQ(large_backup_in(object).value().nonce, 7U);
+  EXPECT_EQ(large_backup_in(object).value().bytes, 1U << 27);
+  EXPECT_TRUE(from_object<wire::TierBackup>(object).error().contains("version 2"));
+  for (std::size_t at = 0; at < object.size(); ++at) {
+    EXPECT_FALSE(large_backup_in(object.slice(0, at))) << at;
+    std::string changed(object.text());
+    changed[at] ^= 1;
+    EXPECT_FALSE(large_backup_in(base::SharedBytes::copy_of(changed))) << at;
+  }
+  EXPECT_FALSE(large_backup_in(framed(LargeBackup{.bytes = kBackupBytesMax + 1})));
+}
+
+TEST_F(BackupTest, TellsTheLifeOfATopicThatNoBackupHas) {
+  const auto minute = [](std::int64_t number) { return base::Timestamp(number * 60'000); };
+  const LifeTimes lives = {{1, minute(100)}, {2, minute(105)}, {3, minute(500)}};
+  struct Case {
+    std::int64_t written;
+    std::int32_t restored;
+    std::int32_t life;
+  };
+  for (const Case& one : {Case{101, 1, 1}, Case{101, 2, 1}, Case{101, 3, 1}, Case{106, 1, 2},
+                          Case{106, 2, 2}, Case{106, 3, 2}, Case{501, 3, 3}, Case{501, 2, 3},
+                          // A slow clock, or backups that had failed for long: both lives get it.
+                          Case{499, 3, 3}, Case{499, 2, 2}, Case{99, 1, 1},
+                          // Long before all backups, and at an unknown time.
+                          Case{50, 1, 0}, Case{0, 3, 3}}) {
+    EXPECT_EQ(life_of_topic(minute(one.written), lives, one.restored), one.life)
+        << one.written << " " << one.restored;
+  }
+  EXPECT_EQ(life_of_topic(minute(50), {{1, minute(0)}, {2, minute(40)}}, 1), 1);
+  EXPECT_EQ(life_of_topic(minute(50), {}, 0), 0);
+}
+
 TEST_F(BackupTest, KeepsTheRetentionThatTheOldDefaultsGave) {
   add_broker(1);
   layers_.file["log.retention.ms"] = "-1";

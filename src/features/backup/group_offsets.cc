@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <set>
+#include <map>
 #include <span>
 #include <utility>
 #include <vector>
@@ -27,8 +27,9 @@ using KeptGroup = wire::TierGroups::Group;
 
 // Of OffsetFetch and OffsetCommit: the last that names topics.
 constexpr std::int16_t kOffsetsVersion = 9;
-// So that the records of one commit fit into a batch, with the longest metadata.
+// So that the records of one commit fit into a batch. Each has the group's id and the topic's name.
 constexpr std::size_t kOffsetsInCommitMax = 100;
+constexpr std::size_t kCommitTextBytesMax = std::size_t{256} << 10;
 constexpr base::Duration kShareStartPatience = std::chrono::seconds(5);
 
 broker::GroupCaller backup_caller() { return {.version = kOffsetsVersion, .client_id = "tier"}; }
@@ -139,21 +140,47 @@ rt::Task<std::expected<wire::TierGroups, ErrorCode>> read_groups_here(broker::Lo
   co_return groups;
 }
 
+struct Filled {
+  ErrorCode error = ErrorCode::kNone;
+  KeptGroup own = {};  // the first offset that the group has, and that differs
+};
+
+void note_own_offset(KeptGroup& own, const wire::TierGroups::Topic& topic,
+                     const wire::TierGroups::Partition& wanted, base::Offset present) {
+  if (present == wanted.offset || !own.topics.empty()) return;
+  own.topics.push_back(
+      {.name = topic.name,
+       .topic_id = topic.topic_id,
+       .partitions = {{.partition_index = wanted.partition_index, .offset = present}}});
+}
+
 std::vector<wire::OffsetCommitRequest> commits_for(const KeptGroup& group,
-                                                   const coord::OffsetFetchResponseGroup& present) {
-  std::set<base::TopicPartition> has;
+                                                   const coord::OffsetFetchResponseGroup& present,
+                                                   KeptGroup& own) {
+  std::map<base::TopicPartition, base::Offset> has;
   for (const auto& topic : present.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.committed_offset < base::Offset(0)) continue;
-      has.insert({.topic = topic.name, .partition = partition.partition_index});
+      has[{.topic = topic.name, .partition = partition.partition_index}] =
+          partition.committed_offset;
     }
   }
   std::vector<wire::OffsetCommitRequest> commits;
   std::size_t count = 0;
+  std::size_t bytes = 0;
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
-      if (has.contains({.topic = topic.name, .partition = partition.partition_index})) continue;
-      if (count++ % kOffsetsInCommitMax == 0) commits.push_back({.group_id = group.group_id});
+      const auto at = has.find({.topic = topic.name, .partition = partition.partition_index});
+      if (at != has.end()) {
+        note_own_offset(own, topic, partition, at->second);
+        continue;
+      }
+      if (commits.empty() || count == kOffsetsInCommitMax || bytes >= kCommitTextBytesMax) {
+        commits.push_back({.group_id = group.group_id});
+        count = bytes = 0;
+      }
+      ++count;
+      bytes += group.group_id.view().size() + topic.name.view().size() + partition.metadata.size();
       auto& topics = commits.back().topics;
       if (topics.empty() || topics.back().name != topic.name) {
         topics.push_back({.name = topic.name, .topic_id = topic.topic_id});
@@ -166,17 +193,19 @@ std::vector<wire::OffsetCommitRequest> commits_for(const KeptGroup& group,
   return commits;
 }
 
-rt::Task<ErrorCode> fill_share_group_here(broker::Located at, KeptGroup group) {
+rt::Task<ErrorCode> fill_share_group_here(broker::Located at, KeptGroup group, KeptGroup* own) {
   if (!broker::why_no_share_groups(*at.shard).empty()) co_return ErrorCode::kUnsupportedVersion;
   const auto present = co_await share_starts_of(at, group.group_id);
   if (!present) co_return present.error();
-  std::set<base::TopicIdPartition> has;
-  for (const coord::ShareStart& start : *present) has.insert(start.place);
+  std::map<base::TopicIdPartition, base::Offset> has;
+  for (const coord::ShareStart& start : *present) has[start.place] = start.offset;
   coord::ShareReset reset;
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       const base::TopicIdPartition place{topic.topic_id, partition.partition_index};
-      if (has.insert(place).second) reset.starts.push_back({place, partition.offset});
+      const auto [start, added] = has.emplace(place, partition.offset);
+      if (added) reset.starts.push_back({place, partition.offset});
+      note_own_offset(*own, topic, partition, start->second);
     }
   }
   if (reset.starts.empty()) co_return ErrorCode::kNone;
@@ -187,12 +216,11 @@ rt::Task<ErrorCode> fill_share_group_here(broker::Located at, KeptGroup group) {
                                     : change.failures.begin()->second.error;
 }
 
-rt::Task<ErrorCode> fill_group_here(broker::Located at, KeptGroup group) {
-  if (group.shares) co_return co_await fill_share_group_here(at, std::move(group));
+rt::Task<ErrorCode> fill_consumer_group_here(broker::Located at, KeptGroup group, KeptGroup* own) {
   const auto present = co_await broker::serve_group(*at.shard, at.id, backup_caller(),
                                                     all_offsets_of(group.group_id), false);
   if (present.error_code != ErrorCode::kNone) co_return present.error_code;
-  for (wire::OffsetCommitRequest& commit : commits_for(group, present)) {
+  for (wire::OffsetCommitRequest& commit : commits_for(group, present, *own)) {
     const auto response =
         co_await broker::serve_group(*at.shard, at.id, backup_caller(), std::move(commit));
     for (const auto& topic : response.topics) {
@@ -204,12 +232,21 @@ rt::Task<ErrorCode> fill_group_here(broker::Located at, KeptGroup group) {
   co_return ErrorCode::kNone;
 }
 
-rt::Task<ErrorCode> fill_group(broker::ApiContext* shard, KeptGroup group) {
+rt::Task<Filled> fill_group_here(broker::Located at, KeptGroup group) {
+  Filled filled{.own = {.group_id = group.group_id}};
+  const auto fill = group.shares ? &fill_share_group_here : &fill_consumer_group_here;
+  filled.error = co_await fill(at, std::move(group), &filled.own);
+  co_return filled;
+}
+
+rt::Task<Filled> fill_group(broker::ApiContext* shard, KeptGroup group) {
   const auto at = broker::locate_coordinator(*shard, group.group_id);
-  if (!at) co_return at.error();
+  if (!at) co_return Filled{.error = at.error()};
   const broker::ImagePtr image = shard->image();
   for (const auto& topic : group.topics) {
-    if (image->topic(topic.topic_id) == nullptr) co_return ErrorCode::kUnknownTopicId;
+    if (image->topic(topic.topic_id) == nullptr) {
+      co_return Filled{.error = ErrorCode::kUnknownTopicId};
+    }
   }
   co_return co_await rt::call(shard->loop(), at->shard->loop(),
                               fill_group_here(*at, std::move(group)));
@@ -234,12 +271,18 @@ rt::Task<wire::ReportTierResponse> fill_groups(broker::ApiContext* shard,
                                                base::SharedBytes groups) {
   auto asked = wire::decoded<wire::TierGroups>(std::move(groups), 0);
   if (!asked) co_return wire::ReportTierResponse{.error_code = ErrorCode::kInvalidRequest};
-  rt::CallAll<ErrorCode> calls(shard->loop());
+  rt::CallAll<Filled> calls(shard->loop());
   for (KeptGroup& group : asked->groups) {
     calls.add(shard->loop(), fill_group(shard, std::move(group)));
   }
   wire::ReportTierResponse response;
-  response.group_errors = co_await calls;
+  wire::TierGroups own;
+  std::vector<Filled> results = co_await calls;
+  for (Filled& filled : results) {
+    response.group_errors.push_back(filled.error);
+    if (!filled.own.topics.empty()) own.groups.push_back(std::move(filled.own));
+  }
+  if (const auto bytes = wire::encoded(own, 0)) response.groups = bytes->flatten();
   co_return response;
 }
 

@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "apis/forward.h"
 #include "backup/backup_file.h"
 #include "backup/tiered.h"
@@ -41,12 +43,15 @@ class OldClusterReader {
   rt::Task<> read_nth(std::size_t index);
   rt::Task<Outcome<void>> read_manifests(Candidate* candidate);
   void take_manifest(Candidate& candidate, const tier::Manifest& manifest) const;
+  // Of a topic that the backup lacks. If not, a finding says so.
+  [[nodiscard]] bool is_of_this_life(const StoredTopic& stored);
   [[nodiscard]] std::vector<StoredTopic> settle();
 
   Job* job_;
   std::string from_;
   std::string prefix_;
-  std::optional<NewestBackup> chosen_;
+  NewestBackup chosen_;  // of life 0 when the store has no backup
+  LifeTimes lives_;
   wire::TierBackup backup_;
   std::set<base::TopicId> strangers_;  // of other lives, or deleted before the backup
   std::vector<Candidate> candidates_;
@@ -78,7 +83,9 @@ rt::Task<Outcome<bool>> OldClusterReader::choose_backup() {
   for (const auto& [life, numbers] : shelf.lives()) {
     NewestBackup found = CO_TRY(co_await shelf.newest(life));
     bool own = false;
+    lives_[life] = base::Timestamp(0);
     if (found.backup) {
+      lives_[life] = std::max(found.backup->time, base::Timestamp(0));
       own = from_ == node->cluster_id() &&
             continues(*found.backup, *node->image(), node->image_offset());
       for (const auto& topic : found.backup->topics) strangers_.insert(topic.topic_id);
@@ -144,6 +151,10 @@ void OldClusterReader::take_manifest(Candidate& candidate, const tier::Manifest&
   topic.highest_epoch = std::max(topic.highest_epoch, manifest.highest_epoch());
   stored.bytes += manifest.bytes();
   stored.synced = std::max(stored.synced, manifest.synced);
+  stored.written = std::max(stored.written, manifest.synced);
+  if (!manifest.segments.empty()) {
+    stored.written = std::max(stored.written, manifest.segments.back().last_copied);
+  }
   stored.highest_producer_id = std::max(stored.highest_producer_id, manifest.highest_producer_id);
   if (manifest.state == tier::State::kTakenOver) stored.heir = manifest.heir;
 }
@@ -190,6 +201,20 @@ rt::Task<> OldClusterReader::read_nth(std::size_t index) {
   job_->step();
 }
 
+bool OldClusterReader::is_of_this_life(const StoredTopic& stored) {
+  const std::int32_t life = life_of_topic(stored.written, lives_, chosen_.life);
+  if (life == chosen_.life || (life == 0 && !job_->request().topics.empty())) return true;
+  const std::string& name = stored.topic.name.value();
+  job_->remark(word::kNote, "topic " + name,
+               life == 0 ? fmt::format("the one with the id {} is older than the backup, which "
+                                       "lacks it, so it counts as deleted; --topic {} restores it",
+                                       stored.topic.id.to_string(), name)
+                         : fmt::format("the one with the id {} is in no backup, and was written in "
+                                       "the time of life {}; --life {} --topic {} restores it",
+                                       stored.topic.id.to_string(), life, life, name));
+  return false;
+}
+
 std::vector<StoredTopic> OldClusterReader::settle() {
   std::map<base::TopicName, StoredTopic> by_name;
   for (Candidate& candidate : candidates_) {
@@ -204,14 +229,15 @@ std::vector<StoredTopic> OldClusterReader::settle() {
     }
     // Manifests that no leader has written are of a fork or a restore that did not end.
     if (!candidate.problem.empty() || candidate.deleted ||
-        (!in_backup && !(candidate.was_led && topic.tiered))) {
+        (!in_backup && !(candidate.was_led && topic.tiered && is_of_this_life(candidate.stored)))) {
       continue;
     }
     const auto [at, added] = by_name.try_emplace(topic.name, candidate.stored);
     if (added) continue;
-    // One that the backup lacks need not be newer: it may be of an earlier life.
-    const auto age = [](const StoredTopic& one) {
-      return std::pair(one.synced, one.topic.in_force.has_value());
+    // One that the backup lacks need not be newer: it may have been deleted just before.
+    const auto age = [this](const StoredTopic& one) {
+      const bool listed = one.topic.in_force.has_value();
+      return std::pair(listed ? std::max(one.written, backup_.time) : one.written, listed);
     };
     if (age(candidate.stored) > age(at->second)) std::swap(candidate.stored, at->second);
     job_->remark(
@@ -232,19 +258,19 @@ rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
                     : "no other cluster in the store has this id and this life");
     co_return std::nullopt;
   }
-  const NewestBackup chosen = std::move(chosen_).value_or(NewestBackup());
-  if (chosen.backup) backup_ = *chosen.backup;
+  const bool has_backup = chosen_.backup.has_value();
+  backup_ = std::exchange(chosen_.backup, std::nullopt).value_or(wire::TierBackup());
   CO_TRY(co_await find_candidates());
-  if (chosen.life == 0 && candidates_.empty()) {
+  if (chosen_.life == 0 && candidates_.empty()) {
     job_->alarm(word::kBackup, "cluster " + from_,
                 from_ == job_->node()->cluster_id()
                     ? "that is this cluster, and the store has no earlier one with its id"
                     : "the store has nothing of it");
     co_return std::nullopt;
   }
-  for (const std::string& damage : chosen.damaged) job_->alarm(word::kDamaged, "backup", damage);
-  if (chosen.backup) {
-    job_->result().backups.push_back(summary_of(backup_, chosen.life, job_->loop().wall_now()));
+  for (const std::string& damage : chosen_.damaged) job_->alarm(word::kDamaged, "backup", damage);
+  if (has_backup) {
+    job_->result().backups.push_back(summary_of(backup_, chosen_.life, job_->loop().wall_now()));
   } else if (!tier::is_rescue_folder(from_)) {
     job_->alarm(word::kNotRestored, "users, ACLs, quotas and offsets",
                 "the store has no backup of the metadata that can be used");
@@ -253,7 +279,8 @@ rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
   co_await for_each_index(job_, candidates_.size(), kStoreCallsAtOnce, this,
                           &OldClusterReader::read_nth);
   std::vector<StoredTopic> topics = settle();
-  co_return OldCluster{.backup = std::move(backup_), .topics = std::move(topics)};
+  co_return OldCluster{
+      .has_backup = has_backup, .backup = std::move(backup_), .topics = std::move(topics)};
 }
 
 }  // namespace

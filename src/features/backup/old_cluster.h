@@ -16,13 +16,15 @@ namespace moldau::backup {
 struct StoredTopic {
   OldTopic topic;
   std::uint64_t bytes = 0;
-  base::Timestamp synced{0};  // of its newest manifest
+  base::Timestamp synced{0};   // of its newest manifest
+  base::Timestamp written{0};  // the latest time in its manifests; 0 when they have none
   base::ProducerId highest_producer_id{-1};
   std::map<std::size_t, base::Offset> ends = {};  // of the partitions that have a manifest
   std::string heir = {};                          // a cluster that has taken it over
 };
 
 struct OldCluster {
+  bool has_backup = false;
   wire::TierBackup backup;          // empty when there is none
   std::vector<StoredTopic> topics;  // that the job is about, by name
 };

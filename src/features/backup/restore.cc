@@ -50,11 +50,18 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
              (request.take_over ? ", taking over its objects" : ", copying its objects"));
   const bool whole = request.topics.empty();
   if (whole) co_await restore_settings(job, &old->backup);
-  if (whole && !job->stopped()) co_await restore_access(job, &old->backup);
+  if (whole && !co_await restore_access(job, old)) {
+    if (job->stopped()) co_return Outcome<void>();
+    job->alarm(word::kNotRestored, "topics, users, quotas, offsets and links",
+               "without the old ACLs the records might be open to clients that could not read "
+               "them before; --topic NAME restores a topic without its ACLs");
+    job->audit("gave up the restore of cluster " + request.from + " for lack of its ACLs");
+    co_return Outcome<void>();
+  }
   const RestoredTopics topics = CO_TRY(co_await restore_topics(job, old));
   if (!job->stopped()) co_await restore_offsets(job, &old->backup, &topics);
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
-  if (whole && !job->stopped()) co_await restore_cluster_acls(job, &old->backup);
+  if (whole && !job->stopped()) co_await restore_last_acls(job, &old->backup);
   if (job->stopped()) co_return Outcome<void>();
   job->audit("ended the restore of cluster " + request.from + ", with " +
              std::to_string(topics.size()) + " topic(s)");

@@ -2,6 +2,7 @@
 // repeated, and says in findings what it has left out. Loop 0.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <vector>
 
@@ -17,6 +18,7 @@ namespace moldau::backup {
 struct RestoredTopic {
   base::TopicId id;
   base::TopicName name;
+  std::int32_t partition_count = 0;
   // Empty unless it is tiered.
   std::vector<wire::TierRestoreNote::Partition> partitions;
 };
@@ -28,10 +30,11 @@ rt::Task<Outcome<RestoredTopics>> restore_topics(Job* job, const OldCluster* old
 rt::Task<> restore_offsets(Job* job, const wire::TierBackup* backup, const RestoredTopics* topics);
 rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup);
 rt::Task<> restore_links(Job* job, const wire::TierBackup* backup);
-// Users, quotas, and the ACLs that guard what is restored next.
-rt::Task<> restore_access(Job* job, const wire::TierBackup* backup);
-// The ACLs of the cluster itself. The caller may have no rights afterwards.
-rt::Task<> restore_cluster_acls(Job* job, const wire::TierBackup* backup);
+// The ACLs that guard what is restored next, then users and quotas. False when that would not be
+// guarded as it was.
+rt::Task<bool> restore_access(Job* job, const OldCluster* old);
+// The ACLs that would have taken the caller's right to run the restore again.
+rt::Task<> restore_last_acls(Job* job, const wire::TierBackup* backup);
 
 // Has the controller make a change in this broker's name. This broker's metadata has it then.
 rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(

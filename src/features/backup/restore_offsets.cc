@@ -1,7 +1,10 @@
 // Gives groups their offsets in the restored topics, no higher than the restored ends.
 #include <algorithm>
+#include <map>
 #include <span>
 #include <utility>
+
+#include <fmt/core.h>
 
 #include "backup/backup_file.h"
 #include "backup/reports.h"
@@ -13,10 +16,15 @@
 namespace moldau::backup {
 namespace {
 
+// Of one request, which has to fit whatever the groups have committed. The bytes are those that it
+// takes when it is decoded, and are passed by no more than a filling.
 constexpr std::size_t kGroupsFilledAtOnce = 200;
+constexpr std::size_t kBytesFilledAtOnce = std::size_t{1} << 20;
 
+// A group, or a part of a large one.
 struct Filling {
   wire::TierGroups::Group group;
+  std::size_t bytes = 0;
   wire::ErrorCode error = wire::ErrorCode::kCoordinatorNotAvailable;
 };
 
@@ -30,9 +38,12 @@ bool fit_to_topics(Job& job, wire::TierGroups::Group& group, const RestoredTopic
     topic.topic_id = restored->second.id;
     std::erase_if(topic.partitions, [&](wire::TierGroups::Partition& partition) {
       const auto index = static_cast<std::size_t>(partition.partition_index.value());
-      if (index >= ends.size()) return true;
-      if (partition.offset > ends[index].end_offset) ++lowered;
-      partition.offset = std::min(partition.offset, ends[index].end_offset);
+      if (std::cmp_greater_equal(index, restored->second.partition_count)) return true;
+      // A topic that was not tiered is empty. A group without an offset in it might begin at the
+      // end that it finds later, and skip records.
+      const base::Offset end = index < ends.size() ? ends[index].end_offset : base::Offset(0);
+      if (partition.offset > end) ++lowered;
+      partition.offset = std::min(partition.offset, end);
       return false;
     });
     return topic.partitions.empty();
@@ -43,6 +54,26 @@ bool fit_to_topics(Job& job, wire::TierGroups::Group& group, const RestoredTopic
                    " partition(s), and goes on at that end");
   }
   return !group.topics.empty();
+}
+
+// All parts but the last are full, so no two of them come into one request.
+void add_fillings(wire::TierGroups::Group group, std::vector<Filling>& fillings) {
+  const Filling empty{.group = {.group_id = group.group_id, .shares = group.shares},
+                      .bytes = group.group_id.view().size()};
+  fillings.push_back(empty);
+  for (wire::TierGroups::Topic& topic : group.topics) {
+    for (wire::TierGroups::Partition& partition : topic.partitions) {
+      if (fillings.back().bytes >= kBytesFilledAtOnce) fillings.push_back(empty);
+      Filling& filling = fillings.back();
+      auto& topics = filling.group.topics;
+      if (topics.empty() || topics.back().topic_id != topic.topic_id) {
+        topics.push_back({.name = topic.name, .topic_id = topic.topic_id});
+        filling.bytes += sizeof(topic) + topic.name.view().size();
+      }
+      filling.bytes += sizeof(partition) + partition.metadata.size();
+      topics.back().partitions.push_back(std::move(partition));
+    }
+  }
 }
 
 std::vector<Filling> fillings_of(Job& job, const wire::TierBackup& backup,
@@ -56,7 +87,7 @@ std::vector<Filling> fillings_of(Job& job, const wire::TierBackup& backup,
       continue;
     }
     for (wire::TierGroups::Group& group : groups->groups) {
-      if (fit_to_topics(job, group, topics)) fillings.push_back({.group = std::move(group)});
+      if (fit_to_topics(job, group, topics)) add_fillings(std::move(group), fillings);
     }
   }
   return fillings;
@@ -66,6 +97,29 @@ bool may_be_filled_later(wire::ErrorCode error) {
   using enum wire::ErrorCode;
   return error == kCoordinatorNotAvailable || error == kCoordinatorLoadInProgress ||
          error == kNotCoordinator || error == kBrokerNotAvailable || error == kUnknownTopicId;
+}
+
+void tell_own_offsets(Job& job, base::SharedBytes bytes) {
+  const auto own = message_in<wire::TierGroups>(std::move(bytes));
+  if (!own) return;
+  for (const wire::TierGroups::Group& group : own->groups) {
+    if (group.topics.empty() || group.topics.front().partitions.empty()) continue;
+    const wire::TierGroups::Partition& first = group.topics.front().partitions.front();
+    job.remark(word::kNotRestored, "group " + group.group_id.value(),
+               fmt::format("it keeps the offsets that it already has in this cluster, such as {} "
+                           "in {}-{}, and they differ from the backup's",
+                           first.offset.value(), group.topics.front().name.view(),
+                           first.partition_index.value()));
+  }
+}
+
+std::span<Filling* const> first_request_of(std::span<Filling* const> fillings) {
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  while (count < std::min(fillings.size(), kGroupsFilledAtOnce) && bytes < kBytesFilledAtOnce) {
+    bytes += fillings[count++]->bytes;
+  }
+  return fillings.first(count);
 }
 
 rt::Task<> fill_at(Job* job, base::BrokerId coordinator, std::span<Filling* const> fillings) {
@@ -78,6 +132,7 @@ rt::Task<> fill_at(Job* job, base::BrokerId coordinator, std::span<Filling* cons
                                                     ? wire::ErrorCode::kUnknownServerError
                                                     : response.error_code);
   for (std::size_t i = 0; i < fillings.size(); ++i) fillings[i]->error = response.group_errors[i];
+  tell_own_offsets(*job, std::move(response.groups));
 }
 
 // Yields how many are settled now.
@@ -98,7 +153,7 @@ rt::Task<std::size_t> fill_once(Job* job, std::vector<Filling>* fillings) {
   std::size_t settled = 0;
   for (const auto& [coordinator, waiting] : by_coordinator) {
     for (std::span<Filling* const> rest = waiting; !rest.empty() && !job->stopped();) {
-      const auto some = rest.first(std::min(rest.size(), kGroupsFilledAtOnce));
+      const auto some = first_request_of(rest);
       co_await fill_at(job, coordinator, some);
       rest = rest.subspan(some.size());
     }
@@ -132,12 +187,16 @@ rt::Task<> restore_offsets(Job* job, const wire::TierBackup* backup, const Resto
     if (left > 0 && !co_await job->pause(deadline)) break;
   }
   job->count("groups", 0);
+  std::map<base::GroupId, wire::ErrorCode> errors;
   for (const Filling& filling : fillings) {
-    if (filling.error == wire::ErrorCode::kNone) {
+    wire::ErrorCode& error = errors.emplace(filling.group.group_id, filling.error).first->second;
+    if (error == wire::ErrorCode::kNone) error = filling.error;
+  }
+  for (const auto& [group, error] : errors) {
+    if (error == wire::ErrorCode::kNone) {
       job->count("groups");
     } else {
-      job->alarm(word::kNotRestored, "group " + filling.group.group_id.value(),
-                 filling_problem(filling.error));
+      job->alarm(word::kNotRestored, "group " + group.value(), filling_problem(error));
     }
   }
 }

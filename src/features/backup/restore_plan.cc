@@ -15,6 +15,8 @@ namespace moldau::backup {
 namespace {
 
 constexpr std::string_view kMinIsrKey = "min.insync.replicas";
+// Between the clocks of two brokers. S3 refuses requests from beyond it.
+constexpr std::int64_t kClocksApartMaxMs = 900'000;
 
 std::int16_t brokers_in(const metadata::Image& image, const config::Residency& rule) {
   std::int16_t count = 0;
@@ -94,6 +96,23 @@ std::expected<void, std::string> plan_replicas(TopicPlan& plan, const OldTopic& 
 }
 
 }  // namespace
+
+// A topic that is newer than the last backup of its life was written after that backup, and before
+// the next life has written one.
+std::int32_t life_of_topic(base::Timestamp written, const LifeTimes& lives, std::int32_t restored) {
+  const auto own = lives.find(restored);
+  if (own == lives.end() || own->second <= base::Timestamp(0) || written <= base::Timestamp(0)) {
+    return restored;
+  }
+  std::pair<base::Timestamp, std::int32_t> before(base::Timestamp(0), 0);
+  for (const auto& [life, time] : lives) {
+    if (time <= written) before = std::max(before, std::pair(time, life));
+  }
+  const bool by_slow_clock = written < own->second &&
+                             own->second.value() - written.value() <= kClocksApartMaxMs &&
+                             written.value() - before.first.value() > kClocksApartMaxMs;
+  return by_slow_clock ? restored : before.second;
+}
 
 std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old, const NewCluster& cluster) {
   TopicPlan plan{.settings = old.settings};

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,6 +41,14 @@ struct TopicPlan {
   config::Values settings;
   std::vector<std::string> changes;  // clauses about what differs from the old topic
 };
+
+// When each life of a cluster id wrote its last backup; 0 where none can be read.
+using LifeTimes = std::map<std::int32_t, base::Timestamp>;
+
+// Which life had a topic that is in no backup, by when it was last written: `restored` unless the
+// times speak against it. 0: none, so it was deleted, or its life has left no backup.
+[[nodiscard]] std::int32_t life_of_topic(base::Timestamp written, const LifeTimes& lives,
+                                         std::int32_t restored);
 
 // The error says why this cluster may not have the topic.
 [[nodiscard]] std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old,

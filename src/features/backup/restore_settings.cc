@@ -1,8 +1,4 @@
-// Restores the settings of brokers and groups, links, users, quotas and ACLs. What this cluster has
-// set itself stays.
-#include <algorithm>
-#include <array>
-#include <span>
+// Restores the settings of brokers and groups, and links. What this cluster has set itself stays.
 #include <utility>
 
 #include "apis/forward.h"
@@ -13,7 +9,6 @@
 #include "config/audit_topic.h"
 #include "config/link_settings.h"
 #include "config/tier_settings.h"
-#include "metadata/access_item.h"
 #include "wire/incremental_alter_configs_request.h"
 #include "wire/incremental_alter_configs_response.h"
 #include "wire/link_commands.h"
@@ -24,9 +19,6 @@ namespace {
 using Change = wire::ChangeLinksRequest::Change;
 using Resource = wire::TierBackup::Resource;
 using metadata::ResourceType;
-
-// The controller takes twice as many in one change.
-constexpr std::size_t kItemsRestoredAtOnce = 1'000;
 
 // In the caller's name: a broker may lack the right, and the audit trail shall name the caller.
 rt::Task<Outcome<void>> set_setting(Job* job, const Resource* resource,
@@ -109,60 +101,6 @@ rt::Task<> restore_resource(Job* job, const Resource* resource, bool has_topics)
   }
 }
 
-// Only the ACLs of the cluster itself can take rights from the caller, or from the brokers.
-bool guards_cluster(const metadata::AccessItem& item) {
-  const auto* acl = std::get_if<metadata::Acl>(&item);
-  return acl != nullptr && acl->target.type == metadata::AclResource::kCluster;
-}
-
-bool denies(const metadata::AccessItem& item) {
-  return std::get<metadata::Acl>(item).entry.permission == metadata::AclPermission::kDeny;
-}
-
-std::string_view plural_of(const metadata::AccessItem& item) {
-  constexpr std::array<std::string_view, 3> kNames = {"acls", "quotas", "users"};
-  return kNames.at(item.index());
-}
-
-// All or none. An item that this cluster has by now is left out.
-rt::Task<Outcome<void>> add_items(Job* job, std::span<const metadata::AccessItem> items) {
-  const auto is_here = [job](const auto& item) {
-    return metadata::find_item(*job->node()->image(), item).has_value();
-  };
-  Change change{.of_link = true};
-  for (const metadata::AccessItem& item : items) {
-    if (is_here(item)) continue;
-    change.access.push_back({.after = base::SharedBytes::copy_of(metadata::encode_item(item))});
-  }
-  if (!change.access.empty()) {
-    const auto results = co_await change_cluster(job, std::vector(1, change));
-    if (results.front().error_code != wire::ErrorCode::kNone &&
-        !std::ranges::all_of(items, is_here)) {
-      co_return std::unexpected(results.front().error_message);
-    }
-  }
-  for (const metadata::AccessItem& item : items) job->count(plural_of(item));
-  job->step(items.size());
-  co_return Outcome<void>();
-}
-
-// ACLs are not tried singly: a part of them might allow what a missing one denies.
-rt::Task<> add_all_items(Job* job, std::vector<metadata::AccessItem> items, bool singly_too) {
-  for (std::span<const metadata::AccessItem> rest = items; !rest.empty() && !job->stopped();) {
-    const auto some = rest.first(std::min(rest.size(), kItemsRestoredAtOnce));
-    const auto added = co_await add_items(job, some);
-    if (!added && !singly_too) {
-      job->alarm(word::kNotRestored, std::to_string(rest.size()) + " ACLs", added.error());
-      co_return;
-    }
-    for (std::size_t i = 0; !added && i < some.size() && !job->stopped(); ++i) {
-      const auto one = co_await add_items(job, some.subspan(i, 1));
-      if (!one) job->alarm(word::kNotRestored, metadata::item_text(some[i]), one.error());
-    }
-    rest = rest.subspan(some.size());
-  }
-}
-
 }  // namespace
 
 rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup) {
@@ -208,52 +146,6 @@ rt::Task<> restore_links(Job* job, const wire::TierBackup* backup) {
                     : "it came back paused, and without its credentials; give them with moldau "
                       "link alter, then run moldau link resume");
   }
-}
-
-rt::Task<> restore_access(Job* job, const wire::TierBackup* backup) {
-  job->begin_phase("restoring users, quotas and ACLs", backup->access.size());
-  for (const std::string_view name : {"users", "quotas", "acls"}) job->count(name, 0);
-  if (backup->tokens > 0) {
-    job->remark(word::kNotRestored, std::to_string(backup->tokens) + " delegation token(s)",
-                "a backup holds none; their owners create new ones");
-  }
-  std::vector<metadata::AccessItem> others;
-  std::vector<metadata::AccessItem> acls;
-  bool has_acls = false;
-  for (const base::SharedBytes& bytes : backup->access) {
-    auto item = metadata::decode_item(bytes.text());
-    if (!item) {
-      job->alarm(word::kNotRestored, "a user, quota or ACL", "this release cannot read it");
-      continue;
-    }
-    has_acls = has_acls || std::holds_alternative<metadata::Acl>(*item);
-    if (guards_cluster(*item)) continue;
-    const auto here = metadata::find_item(*job->node()->image(), *item);
-    if (here && metadata::encode_item(*here) != bytes.text()) {
-      job->remark(word::kNotRestored, metadata::item_text(*item), "this cluster has its own");
-    } else {
-      (std::holds_alternative<metadata::Acl>(*item) ? acls : others).push_back(std::move(*item));
-    }
-  }
-  if (has_acls && job->node()->config().layers.get("authorizer.class.name").value_or("").empty()) {
-    job->alarm(word::kNotRestored, "the protection of the ACLs",
-               "this broker has no authorizer, so every client may do everything; set "
-               "authorizer.class.name and super.users on the nodes, and restart them");
-  }
-  co_await add_all_items(job, std::move(others), true);
-  std::ranges::partition(acls, denies);
-  co_await add_all_items(job, std::move(acls), false);
-}
-
-rt::Task<> restore_cluster_acls(Job* job, const wire::TierBackup* backup) {
-  std::vector<metadata::AccessItem> acls;
-  for (const base::SharedBytes& bytes : backup->access) {
-    auto item = metadata::decode_item(bytes.text());
-    if (item && guards_cluster(*item)) acls.push_back(std::move(*item));
-  }
-  job->begin_phase("restoring the ACLs of the cluster", acls.size());
-  std::ranges::partition(acls, denies);
-  co_await add_all_items(job, std::move(acls), false);
 }
 
 }  // namespace moldau::backup

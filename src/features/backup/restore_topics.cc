@@ -331,7 +331,8 @@ void TopicRestore::tell(const Restoration& topic) {
   }
   if (!old.in_force) {
     job_->remark(word::kNote, subject,
-                 "it is newer than the backup, and has this cluster's default number of replicas");
+                 "the backup lacks it, so it has this cluster's default number of replicas, and "
+                 "no ACL that was made after the backup");
   }
   for (const std::string& change : topic.plan.changes)
     job_->remark(word::kChanged, subject, change);
@@ -403,8 +404,10 @@ rt::Task<Outcome<RestoredTopics>> TopicRestore::run() {
   for (const Restoration& topic : topics_) {
     tell(topic);
     if (!topic.exists) continue;
-    restored[topic.old().id] = {
-        .id = topic.id(), .name = topic.old().name, .partitions = topic.attempt.partitions};
+    restored[topic.old().id] = {.id = topic.id(),
+                                .name = topic.old().name,
+                                .partition_count = topic.old().partitions,
+                                .partitions = topic.attempt.partitions};
   }
   co_await await_serving(&restored);
   co_return restored;

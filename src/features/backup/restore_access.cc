@@ -1,0 +1,156 @@
+// Restores ACLs, users and quotas. What this cluster has set itself stays.
+#include <algorithm>
+#include <array>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "backup/restore.h"
+#include "metadata/access_item.h"
+
+namespace moldau::backup {
+namespace {
+
+using AccessItems = std::vector<metadata::AccessItem>;
+
+// The controller takes twice as many in one change.
+constexpr std::size_t kItemsRestoredAtOnce = 1'000;
+
+struct OldAccess {
+  AccessItems first_acls;
+  AccessItems last_acls;
+  AccessItems others;
+  std::size_t unreadable = 0;
+};
+
+// Only the ACLs of the cluster itself can take rights from the caller, and none from a super user.
+OldAccess access_in(const Job& job, const wire::TierBackup& backup) {
+  const std::vector<std::string>& super_users = job.node()->config().access.super_users;
+  const bool is_super = std::ranges::count(super_users, job.caller().principal.to_string()) > 0;
+  OldAccess access;
+  // Old releases of Kafka have stored some ACLs twice.
+  std::set<metadata::Acl> acls;
+  for (const base::SharedBytes& bytes : backup.access) {
+    auto item = metadata::decode_item(bytes.text());
+    if (!item) {
+      ++access.unreadable;
+    } else if (auto* acl = std::get_if<metadata::Acl>(&*item)) {
+      acls.insert(std::move(*acl));
+    } else {
+      access.others.push_back(std::move(*item));
+    }
+  }
+  // Denials come first: a part of the ACLs must not allow what a missing one denies.
+  for (const bool denials : {true, false}) {
+    for (const metadata::Acl& acl : acls) {
+      if ((acl.entry.permission == metadata::AclPermission::kDeny) != denials) continue;
+      const bool last = !is_super && acl.target.type == metadata::AclResource::kCluster;
+      (last ? access.last_acls : access.first_acls).emplace_back(acl);
+    }
+  }
+  return access;
+}
+
+std::string_view plural_of(const metadata::AccessItem& item) {
+  constexpr std::array<std::string_view, 3> kNames = {"acls", "quotas", "users"};
+  return kNames.at(item.index());
+}
+
+// All or none. An item that this cluster has by now is left out.
+rt::Task<Outcome<void>> add_items(Job* job, std::span<const metadata::AccessItem> items) {
+  const auto is_here = [job](const auto& item) {
+    return metadata::find_item(*job->node()->image(), item).has_value();
+  };
+  wire::ChangeLinksRequest::Change change{.of_link = true};
+  for (const metadata::AccessItem& item : items) {
+    if (is_here(item)) continue;
+    change.access.push_back({.after = base::SharedBytes::copy_of(metadata::encode_item(item))});
+  }
+  if (!change.access.empty()) {
+    const auto results = co_await change_cluster(job, std::vector(1, change));
+    if (results.front().error_code != wire::ErrorCode::kNone &&
+        !std::ranges::all_of(items, is_here)) {
+      co_return std::unexpected(results.front().error_message);
+    }
+  }
+  for (const metadata::AccessItem& item : items) job->count(plural_of(item));
+  job->step(items.size());
+  co_return Outcome<void>();
+}
+
+// False unless all are there.
+rt::Task<bool> add_acls(Job* job, std::span<const metadata::AccessItem> rest) {
+  while (!rest.empty() && !job->stopped()) {
+    const auto some = rest.first(std::min(rest.size(), kItemsRestoredAtOnce));
+    if (const auto added = co_await add_items(job, some); !added) {
+      job->alarm(word::kNotRestored, std::to_string(rest.size()) + " ACLs", added.error());
+      co_return false;
+    }
+    rest = rest.subspan(some.size());
+  }
+  co_return !job->stopped();
+}
+
+rt::Task<> add_users_and_quotas(Job* job, AccessItems items) {
+  std::erase_if(items, [job](const metadata::AccessItem& item) {
+    const auto here = metadata::find_item(*job->node()->image(), item);
+    if (!here || metadata::encode_item(*here) == metadata::encode_item(item)) return false;
+    job->remark(word::kNotRestored, metadata::item_text(item), "this cluster has its own");
+    return true;
+  });
+  for (std::span<const metadata::AccessItem> rest = items; !rest.empty() && !job->stopped();) {
+    const auto some = rest.first(std::min(rest.size(), kItemsRestoredAtOnce));
+    const auto added = co_await add_items(job, some);
+    for (std::size_t i = 0; !added && i < some.size() && !job->stopped(); ++i) {
+      const auto one = co_await add_items(job, some.subspan(i, 1));
+      if (!one) job->alarm(word::kNotRestored, metadata::item_text(some[i]), one.error());
+    }
+    rest = rest.subspan(some.size());
+  }
+}
+
+// Empty when nothing is known against it.
+std::string why_unguarded(const config::AccessSettings& here, const OldAccess& access,
+                          bool has_backup) {
+  if (access.unreadable > 0) {
+    return "this release cannot read " + std::to_string(access.unreadable) +
+           " of the backup's ACLs, users and quotas; restore with the release that wrote it";
+  }
+  if (!here.acls && !(access.first_acls.empty() && access.last_acls.empty())) {
+    return "this broker has no authorizer, so every client may do everything; set "
+           "authorizer.class.name and super.users on the nodes, and restart them";
+  }
+  if (!has_backup && here.acls && here.open_without_acls) {
+    return "they are not known, and this broker opens a topic without ACLs to every client; set "
+           "allow.everyone.if.no.acl.found=false on the nodes, and restart them";
+  }
+  return "";
+}
+
+}  // namespace
+
+rt::Task<bool> restore_access(Job* job, const OldCluster* old) {
+  job->begin_phase("restoring ACLs, users and quotas", old->backup.access.size());
+  for (const std::string_view name : {"users", "quotas", "acls"}) job->count(name, 0);
+  OldAccess access = access_in(*job, old->backup);
+  std::string why = why_unguarded(job->node()->config().access, access, old->has_backup);
+  if (!why.empty()) {
+    job->alarm(word::kNotRestored, "the protection of the ACLs", std::move(why));
+    co_return false;
+  }
+  if (!co_await add_acls(job, access.first_acls)) co_return false;
+  if (old->backup.tokens > 0) {
+    job->remark(word::kNotRestored, std::to_string(old->backup.tokens) + " delegation token(s)",
+                "a backup holds none; their owners create new ones");
+  }
+  co_await add_users_and_quotas(job, std::move(access.others));
+  co_return !job->stopped();
+}
+
+rt::Task<> restore_last_acls(Job* job, const wire::TierBackup* backup) {
+  const AccessItems acls = access_in(*job, *backup).last_acls;
+  job->begin_phase("restoring the ACLs of the cluster", acls.size());
+  co_await add_acls(job, acls);
+}
+
+}  // namespace moldau::backup
