@@ -8,6 +8,22 @@
 #include "base/result.h"
 
 namespace moldau::backup {
+namespace {
+
+constexpr std::size_t kUnguardedTopicsNamed = 5;
+
+std::string why_nothing_follows(const OldCluster& old) {
+  std::string text =
+      "without the old ACLs the records might be open to clients that could not read them before. "
+      "--topic NAME restores a topic without its ACLs";
+  for (std::size_t i = 0; i < std::min(old.topics.size(), kUnguardedTopicsNamed); ++i) {
+    text += (i == 0 ? "; the store has " : ", ") + old.topics[i].topic.name.value();
+  }
+  if (old.topics.size() <= kUnguardedTopicsNamed) return text;
+  return text + " and " + std::to_string(old.topics.size() - kUnguardedTopicsNamed) + " more";
+}
+
+}  // namespace
 
 rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(
     Job* job, std::vector<wire::ChangeLinksRequest::Change> changes) {
@@ -53,8 +69,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
   if (whole && !co_await restore_access(job, old)) {
     if (job->stopped()) co_return Outcome<void>();
     job->alarm(word::kNotRestored, "topics, users, quotas, offsets and links",
-               "without the old ACLs the records might be open to clients that could not read "
-               "them before; --topic NAME restores a topic without its ACLs");
+               why_nothing_follows(*old));
     job->audit("gave up the restore of cluster " + request.from + " for lack of its ACLs");
     co_return Outcome<void>();
   }
