@@ -4,12 +4,11 @@
 
 #include "cmd/moldau/check/address_facts.h"
 #include "cmd/moldau/check/check_replace.h"
+#include "cmd/moldau/check/file_findings.h"
 #include "cmd/moldau/check/findings_output.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
-#include "cmd/moldau/node/settings_file.h"
 #include "survey/cluster_rules.h"
-#include "survey/settings_rules.h"
 
 namespace moldau::cmd {
 namespace {
@@ -30,29 +29,6 @@ int report_findings(const survey::Findings& findings, const CheckOptions& option
     print_findings(findings, options.brief);
   }
   return only_notes(findings) ? kExitDone : kExitFailed;
-}
-
-std::expected<survey::Findings, std::string> check_files(const std::vector<std::string>& files) {
-  survey::Findings findings;
-  for (const std::string& path : files) {
-    auto properties = read_settings_file(path);
-    if (!properties) return std::unexpected(properties.error());
-    const auto unresolved = config::resolve_references(*properties, process_sources());
-    for (const config::Problem& problem : unresolved) {
-      findings.push_back({.gravity = survey::Gravity::kWarning,
-                          .rule = "unresolved",
-                          .where = path + ":" + std::to_string(problem.line),
-                          .what = problem.message,
-                          .why = "The node does not start unless the reference resolves. The rest "
-                                 "of the file is not checked.",
-                          .fix = "check the file with the node's variables and files"});
-    }
-    // The other rules would judge values that the node will not have.
-    if (!unresolved.empty()) continue;
-    for (survey::Finding& finding : survey::check_file(*properties, path))
-      findings.push_back(std::move(finding));
-  }
-  return findings;
 }
 
 // Leaves out the addresses that were silent when they were dialled, as bootstrap servers too.
@@ -92,7 +68,7 @@ rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
     co_return co_await check_replacement(
         &cluster, {.files = options.files, .json = options.client.json, .brief = options.brief});
   }
-  auto findings = check_files(options.files);
+  auto findings = check_files(options.files, FileReader::kMoldau);
   if (!findings) {
     print_error(findings.error());
     co_return kExitUsage;

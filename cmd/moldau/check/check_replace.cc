@@ -3,38 +3,14 @@
 #include <iostream>
 #include <utility>
 
+#include "cmd/moldau/check/file_findings.h"
 #include "cmd/moldau/check/findings_output.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/text_escape.h"
-#include "cmd/moldau/node/settings_file.h"
 #include "survey/replace_rules.h"
 
 namespace moldau::cmd {
 namespace {
-
-std::expected<survey::Findings, std::string> check_kafka_files(
-    const std::vector<std::string>& files) {
-  survey::Findings findings;
-  for (const std::string& path : files) {
-    auto properties = read_settings_file(path);
-    if (!properties) return std::unexpected(properties.error());
-    const auto unresolved = config::resolve_references(*properties, process_sources());
-    for (const config::Problem& problem : unresolved) {
-      findings.push_back({.gravity = survey::Gravity::kWarning,
-                          .rule = "unresolved",
-                          .where = path + ":" + std::to_string(problem.line),
-                          .what = problem.message,
-                          .why = "The node does not start unless the reference resolves.",
-                          .fix = "check the file with the node's variables and files"});
-      properties->erase(problem.key);
-    }
-    for (survey::Finding& finding : survey::check_kafka_settings(std::move(*properties))) {
-      finding.where = path;
-      findings.push_back(std::move(finding));
-    }
-  }
-  return findings;
-}
 
 std::string roles_of_step(const survey::ReplaceStep& step) {
   if (!step.voter) return "broker";
@@ -77,7 +53,7 @@ void print_replacement(const survey::ReplaceVerdict& verdict, bool ready, bool b
 }  // namespace
 
 rt::Task<int> check_replacement(client::Cluster* cluster, ReplaceCheck options) {
-  const auto of_files = check_kafka_files(options.files);
+  const auto of_files = check_files(options.files, FileReader::kKafkaToReplace);
   if (!of_files) {
     print_error(of_files.error());
     co_return kExitUsage;
