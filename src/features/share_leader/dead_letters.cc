@@ -7,12 +7,9 @@
 #include "apis/broker_services.h"
 #include "apis/forward.h"
 #include "config/residency.h"
-#include "replication/route.h"
 #include "rt/call.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
-#include "wire/produce_request.h"
-#include "wire/produce_response.h"
 
 namespace moldau::broker::share_leader {
 namespace {
@@ -54,52 +51,6 @@ rt::Task<std::expected<void, std::string>> create_letter_topic(BrokerServices* b
   }
   co_await catch_up(broker);
   co_return {};
-}
-
-// On the loop of the target.
-rt::Task<ProduceOutcome> produce_letters_here(ApiContext* shard, base::TopicIdPartition id,
-                                              base::SharedBytes batch) {
-  ProduceOutcome outcome;
-  Partition* partition = shard->partitions().find(id);
-  if (partition == nullptr) {
-    outcome.error = wire::ErrorCode::kNotLeaderOrFollower;
-    co_return outcome;
-  }
-  ProduceWait wait(shard->loop());
-  ParkedProduce parked{.wait = &wait, .outcome = &outcome};
-  {
-    const Partition::Use use(*partition);
-    const ProduceTerms terms{.deadline = shard->loop().now() + kLetterTimeout,
-                             .arrived = shard->loop().wall_now()};
-    co_await partition->produce(partition->take_append_ticket(), {.records = std::move(batch)},
-                                terms, parked);
-  }
-  if (wait.parked > 0) co_await wait.done.wait();
-  co_return outcome;
-}
-
-rt::Task<ProduceOutcome> produce_letters_there(ApiContext* shard, LetterTarget target,
-                                               base::SharedBytes batch) {
-  wire::ProduceRequest request;
-  request.acks = -1;
-  request.timeout_ms = kLetterTimeout;
-  auto& topic = request.topic_data.emplace_back();
-  topic.name = target.topic;
-  topic.topic_id = target.id.topic_id;
-  topic.partition_data.emplace_back().index = target.id.partition;
-  topic.partition_data.back().records = base::ByteChain(std::move(batch));
-  const auto response = co_await shard->replicas().brokers().call<wire::ProduceResponse>(
-      target.leader, std::move(request));
-  ProduceOutcome outcome;
-  outcome.error = wire::ErrorCode::kNetworkException;
-  if (!response) {
-    outcome.message = response.error().message;
-  } else if (!response->responses.empty() && !response->responses[0].partition_responses.empty()) {
-    const auto& produced = response->responses[0].partition_responses[0];
-    outcome.error = produced.error_code;
-    outcome.message = produced.error_message.value_or("");
-  }
-  co_return outcome;
 }
 
 std::expected<LetterTarget, std::string> check_target(const metadata::Image& image,
@@ -160,14 +111,8 @@ rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
 
 rt::Task<std::expected<void, LetterFailure>> send_letters(ApiContext* shard, LetterTarget target,
                                                           base::SharedBytes batch) {
-  ProduceOutcome outcome;
-  if (target.leader == shard->node_id()) {
-    ApiContext& there = shard->broker().shard(loop_of(target.id, shard->broker().shard_count()));
-    outcome = co_await rt::call(shard->loop(), there.loop(),
-                                produce_letters_here(&there, target.id, std::move(batch)));
-  } else {
-    outcome = co_await produce_letters_there(shard, target, std::move(batch));
-  }
+  const ProduceOutcome outcome =
+      co_await produce_as_node(shard, target, std::move(batch), kLetterTimeout);
   using enum wire::ErrorCode;
   if (outcome.error == kNone) co_return {};
   LetterFailure failure{

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "apis/api_context.h"
+#include "apis/records/own_produce.h"
 #include "base/bytes.h"
 #include "config/share_settings.h"
 #include "record/batch.h"
@@ -36,11 +37,7 @@ struct LetterBatch {
 // It unpacks batches, so it belongs on rt::Work.
 [[nodiscard]] std::expected<LetterBatch, std::string> build_letters(const LetterOrder& order);
 
-struct LetterTarget {
-  base::TopicName topic;
-  base::TopicIdPartition id;
-  base::BrokerId leader;
-};
+using LetterTarget = LedPartition;
 
 // Checks the group's topic for the letters of that partition, and creates it if the settings say
 // so.
