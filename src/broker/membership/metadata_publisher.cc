@@ -103,7 +103,7 @@ struct MetadataPublisher::ShardWork {
   static rt::Task<> run(LoopListeners shard, ShardWork work) {
     PartitionHost& host = shard.replicas->partitions();
     shard.replicas->follow_images();
-    if (work.brokers_changed) shard.replicas->brokers().brokers_changed();
+    if (work.brokers_changed || work.at_start) shard.replicas->brokers().brokers_changed();
     if (work.quotas) shard.quotas->set_limits(std::move(*work.quotas));
     for (const auto& id : work.removals) host.remove(id);
     if (!work.configs.empty()) host.set_configs(work.configs);

@@ -1,3 +1,3 @@
 add_module(gateway
-  DEPS base config rt wire record metadata coord client tunnel server replication coordinator share
-       apis)
+  DEPS base config rt wire record metadata coord client peers tunnel server replication coordinator
+       share apis)

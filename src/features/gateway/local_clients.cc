@@ -31,8 +31,13 @@ std::optional<base::BrokerId> broker_at(const metadata::Image& image, std::strin
 }  // namespace
 
 LocalClients::LocalClients(ApiContext& shard, tunnel::Tunnels& tunnels, BrokerChannels& brokers)
-    : shard_(&shard), tunnels_(&tunnels), brokers_(&brokers), scope_(shard.loop()) {
+    : shard_(&shard),
+      tunnels_(&tunnels),
+      brokers_(&brokers),
+      authorizers_(shard.loop(), brokers),
+      scope_(shard.loop()) {
   listener_.name = shard.broker().config().network.inter_broker_listener;
+  brokers.on_brokers_changed([this] { ask_brokers_of_kafka(); });
 }
 
 client::ClusterOptions LocalClients::options(const LocalClient& who) {
@@ -76,7 +81,7 @@ rt::IoResult<rt::ConnectionPtr> LocalClients::dial(const LocalClient& who, const
 }
 
 client::ClientResult<std::optional<client::ChannelSecurity>> LocalClients::login_at_kafka(
-    const Principal& principal, const rt::Endpoint& to) const {
+    const Principal& principal, const rt::Endpoint& to) {
   const std::optional<base::BrokerId> node = broker_at(*shard_->image(), listener_.name, to);
   const std::optional<Peer> peer = node ? brokers_->locate(*node) : std::nullopt;
   if (!peer || !peer->kafka || peer->id == shard_->node_id() || scope_.stop_requested()) {
@@ -84,21 +89,45 @@ client::ClientResult<std::optional<client::ChannelSecurity>> LocalClients::login
   }
   const config::AccessSettings& access = shard_->broker().config().access;
   const std::string name = principal.to_string();
-  // The other broker may have an authorizer although this node has none.
-  const bool guarded =
-      access.acls || !access.super_users.empty() || !shard_->image()->acls().empty();
-  if (!guarded || std::ranges::count(access.super_users, name) > 0) {
-    return brokers_->settings().security;
-  }
+  if (std::ranges::count(access.super_users, name) > 0) return brokers_->settings().security;
+  const std::string_view cause = why_no_login_at(*peer);
+  if (cause.empty()) return brokers_->settings().security;
   const std::string why = "broker " + std::to_string(peer->id.value()) +
-                          " runs Apache Kafka, which this node asks only for super users: it "
-                          "cannot apply the ACLs of " +
-                          name;
+                          " runs Apache Kafka, which this node asks only for super users, and " +
+                          name + " is none: " + std::string(cause);
   // A producer reports only its timeout.
   shard_->peer_log().write(base::LogLevel::kWarn, "not serving a request of HTTP or syslog: {}",
                            {why});
   // Retriable, so that a sender keeps its records until the partition has another leader.
   return client::fail(wire::ErrorCode::kReplicaNotAvailable, why);
+}
+
+bool LocalClients::knows_of_rules() const {
+  const config::AccessSettings& access = shard_->broker().config().access;
+  return access.acls || !access.super_users.empty() || !shard_->image()->acls().empty();
+}
+
+std::string_view LocalClients::why_no_login_at(const Peer& broker) {
+  if (knows_of_rules()) return "that broker would apply the ACLs of this node's login";
+  switch (authorizers_.look_up(broker)) {
+    case KafkaAuthorizers::Verdict::kNone:
+      return {};
+    case KafkaAuthorizers::Verdict::kPresent:
+      return "that broker has an authorizer, which would see this node's login";
+    case KafkaAuthorizers::Verdict::kUnknown:
+      return "that broker has not said yet whether it has an authorizer";
+  }
+  std::unreachable();
+}
+
+// Ahead of the first client, which cannot wait for the response.
+void LocalClients::ask_brokers_of_kafka() {
+  if (knows_of_rules()) return;
+  const ImagePtr image = shard_->image();
+  for (const auto& [id, broker] : image->brokers()) {
+    const std::optional<Peer> peer = brokers_->locate(id);
+    if (peer && peer->kafka && id != shard_->node_id()) authorizers_.look_up(*peer);
+  }
 }
 
 rt::Task<> LocalClients::serve(rt::ConnectionPtr connection, Principal principal) {
@@ -114,6 +143,7 @@ rt::Task<> LocalClients::stop() {
   scope_.stop();
   for (ClientConnection& connection : connections_) connection.close();
   co_await scope_.join();
+  co_await authorizers_.stop();
 }
 
 }  // namespace moldau::broker
