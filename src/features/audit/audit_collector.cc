@@ -5,7 +5,7 @@
 
 #include "apis/broker_services.h"
 #include "apis/internal_replicas.h"
-#include "apis/on_partition.h"
+#include "metadata/node_kind.h"
 #include "rt/sleep.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -20,7 +20,7 @@ constexpr base::Duration kCollectRetry = std::chrono::seconds(1);
 // Brokers of a new cluster come one by one.
 constexpr base::Duration kAuditTopicPatience = std::chrono::seconds(30);
 // Longer than a dead follower stays in sync: an append that times out is repeated.
-constexpr base::Duration kAuditAppendTimeMax = std::chrono::minutes(2);
+constexpr base::Milliseconds32 kAuditAppendTimeMax = std::chrono::minutes(2);
 
 wire::CreateTopicsRequest audit_topic_request(std::int16_t replicas) {
   wire::CreateTopicsRequest request;
@@ -37,24 +37,13 @@ wire::CreateTopicsRequest audit_topic_request(std::int16_t replicas) {
   return request;
 }
 
-rt::Task<wire::ErrorCode> append_audit_here(Located at, base::SharedBytes records) {
-  Partition* partition = at.shard->partitions().find(at.id);
-  if (partition == nullptr) co_return wire::ErrorCode::kNotLeaderOrFollower;
-  rt::Loop& loop = at.shard->loop();
-  ProduceWait wait(loop);
-  ProduceOutcome outcome;
-  ParkedProduce parked{.wait = &wait, .outcome = &outcome};
-  {
-    const Partition::Use use(*partition);
-    co_await partition->produce(
-        partition->take_append_ticket(), {.records = std::move(records)},
-        {.deadline = loop.now() + kAuditAppendTimeMax, .arrived = loop.wall_now()}, parked);
+std::optional<base::BrokerId> first_broker_of_moldau(const metadata::Image& image) {
+  std::optional<base::BrokerId> first;
+  for (const auto& [id, broker] : image.brokers()) {
+    if (broker.fenced || metadata::runs_kafka(broker.features)) continue;
+    if (!first || id < *first) first = id;
   }
-  while (wait.parked > 0) {
-    wait.done.reset();
-    co_await wait.done.wait();
-  }
-  co_return outcome.error;
+  return first;
 }
 
 }  // namespace
@@ -76,7 +65,7 @@ rt::Task<> AuditCollector::run() {
       continue;
     }
     missing_since_.reset();
-    if (!leads()) continue;
+    if (!target()) continue;
     const auto follow = [this](Source source) {
       if (address_of(source) && sources_.insert(source).second) scope_.spawn(collect(source));
     };
@@ -106,21 +95,32 @@ rt::Task<> AuditCollector::create_topic() {
               topic.error_message.value_or(""), name(topic.error_code)});
 }
 
-bool AuditCollector::leads() const {
+std::optional<LedPartition> AuditCollector::target() const {
   const ImagePtr image = broker_->image();
   const metadata::Topic* topic = image->topic(kAuditTopic);
-  return locate(broker_->shard(0), topic, wire::ErrorCode::kUnknownTopicOrPartition, {})
-      .has_value();
+  if (topic == nullptr) return std::nullopt;
+  const base::TopicIdPartition id{topic->id, base::PartitionIndex(0)};
+  const metadata::Partition* partition = image->partition(id);
+  if (partition == nullptr || !partition->has_leader()) return std::nullopt;
+  const base::BrokerId self = broker_->config().node_id;
+  if (partition->leader != self) {
+    const metadata::BrokerRegistration* leader = image->broker(partition->leader);
+    const bool of_kafka = leader != nullptr && metadata::runs_kafka(leader->features);
+    if (!of_kafka || first_broker_of_moldau(*image) != self) return std::nullopt;
+  }
+  return LedPartition{.topic = topic->name, .id = id, .leader = partition->leader};
 }
 
 std::optional<Peer> AuditCollector::address_of(const Source& source) const {
   const ImagePtr image = broker_->image();
   const config::NetworkConfig& network = broker_->config().network;
   if (source.listener == ListenerKind::kBroker) {
-    return locate_broker(*image, source.node, network.inter_broker_listener);
+    const auto peer = locate_broker(*image, source.node, network.inter_broker_listener);
+    return peer && !peer->kafka ? peer : std::nullopt;
   }
   const auto* controller = image->controllers().find(source.node);
   if (controller == nullptr || image->broker(source.node) != nullptr) return std::nullopt;
+  if (metadata::runs_kafka(controller->features)) return std::nullopt;
   for (const metadata::Endpoint& each : controller->endpoints) {
     if (each.name != network.controller_listener_names.front()) continue;
     return Peer{.id = source.node, .endpoint = {.host = each.host, .port = each.port}};
@@ -136,7 +136,7 @@ rt::Task<> AuditCollector::collect(Source source) {
   PeerChannel channel(*loop_, [this, source] { return address_of(source); },
                       {PeerPurpose::kAudit, settings});
   base::Offset stored(0);
-  while (!scope_.stop_requested() && leads() && address_of(source)) {
+  while (!scope_.stop_requested() && target() && address_of(source)) {
     std::optional<AuditBatch> batch = co_await fetch(&channel, source, stored);
     const bool idle = batch && batch->records.empty();
     if (batch && !idle && !scope_.stop_requested() && co_await append(batch->records)) {
@@ -175,15 +175,15 @@ rt::Task<std::optional<AuditBatch>> AuditCollector::fetch(PeerChannel* channel, 
 }
 
 rt::Task<bool> AuditCollector::append(base::SharedBytes records) {
-  const ImagePtr image = broker_->image();
-  const auto at = locate(broker_->shard(0), image->topic(kAuditTopic),
-                         wire::ErrorCode::kUnknownTopicOrPartition, {});
-  if (!at) co_return false;
-  const wire::ErrorCode error =
-      co_await rt::call(*loop_, at->shard->loop(), append_audit_here(*at, std::move(records)));
+  const std::optional<LedPartition> to = target();
+  if (!to) co_return false;
+  const ProduceOutcome outcome =
+      co_await produce_as_node(&broker_->shard(0), *to, std::move(records), kAuditAppendTimeMax);
+  const wire::ErrorCode error = outcome.error;
   if (error != wire::ErrorCode::kNone && error != wire::ErrorCode::kNotLeaderOrFollower) {
-    log_.write(base::LogLevel::kWarn, "audit entries have to wait: {topic} refuses them: {error}",
-               {kAuditTopic, name(error)});
+    log_.write(base::LogLevel::kWarn,
+               "audit entries have to wait: {topic} on broker {broker} gives {error}",
+               {kAuditTopic, to->leader.value(), name(error)});
   }
   co_return error == wire::ErrorCode::kNone;
 }

@@ -1,11 +1,13 @@
 // AuditCollector creates the audit topic and, while this broker leads it, fetches the entries of
-// each node and appends them. A node forgets an entry only when it is committed, so a failure may
-// repeat entries and loses none. On brokers; loop 0.
+// each node and appends them. For a leader of Apache Kafka, the Moldau broker with the lowest id
+// does that. A node forgets an entry only when it is committed, so a failure may repeat entries and
+// loses none. On brokers; loop 0.
 #pragma once
 
 #include <optional>
 #include <set>
 
+#include "apis/records/own_produce.h"
 #include "audit/audit_trail.h"
 #include "client/channel.h"
 #include "peers/peer_channel.h"
@@ -32,7 +34,8 @@ class AuditCollector {
 
   rt::Task<> run();
   rt::Task<> create_topic();
-  [[nodiscard]] bool leads() const;
+  // Nothing while this broker is not the one that collects.
+  [[nodiscard]] std::optional<LedPartition> target() const;
   // Nothing when the node is not to be asked on that kind of listener.
   [[nodiscard]] std::optional<Peer> address_of(const Source& source) const;
   rt::Task<> collect(Source source);

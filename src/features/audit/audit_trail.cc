@@ -66,7 +66,8 @@ rt::Task<> AuditTrail::run() {
     progress_ = loop_->now();
     LOG_WARN(loop_->log(), "audit",
              "{entries} audit entries wait for the topic {topic}: it needs a leader that has the "
-             "audit trail enabled, reaches this node, and has ClusterAction",
+             "audit trail enabled, reaches this node, and has ClusterAction. For a leader of "
+             "Apache Kafka, the Moldau broker with the lowest id needs these and Write",
              waiting_.size(), kAuditTopic);
   }
 }

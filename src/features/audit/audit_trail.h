@@ -1,7 +1,7 @@
 // AuditTrail takes the entries that the loops of a node have noted, writes them to the node's audit
-// file, and keeps them until they are in the audit topic. No node produces to that topic: its
-// leader fetches from each node (audit_collector.h). So a client has no way to write an entry, and
-// a controller needs no way to reach a broker. Loop 0.
+// file, and keeps them until they are in the audit topic. That topic takes no Produce: a
+// collector fetches from each node (audit_collector.h). So a client has no way to write an entry,
+// and a controller needs no way to reach a broker. Loop 0.
 #pragma once
 
 #include <array>
