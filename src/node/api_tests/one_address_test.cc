@@ -644,5 +644,24 @@ TEST_F(OneAddressWithRacks, NoConsumerIsSentToAFollower) {
   EXPECT_EQ(offsets_of(response, 1).size(), 1U);
 }
 
+// Regression: the entry's own replica, which was behind, made a consumer read its records again.
+TEST_F(OneAddressWithRacks, OnlyTheLeaderTellsAConsumerThatItsRecordsAreTruncated) {
+  Channel* channel = land_on(1);
+  ASSERT_EQ(error_of_write(channel, 1), ErrorCode::kNone);
+  wire::FetchRequest ahead = TestNode::fetch_request("t", {{1, 500}});
+  ahead.topics[0].partitions[0].last_fetched_epoch = base::LeaderEpoch(0);
+  const auto of_leader = part_of(read(channel, ahead), 1);
+  EXPECT_EQ(of_leader.error_code, ErrorCode::kNone);
+  EXPECT_EQ(of_leader.diverging_epoch.end_offset, base::Offset(1));
+
+  // Keeps the quorum from fencing the leader before the fetch arrives.
+  cluster.world.clog(cluster.machine(1), cluster.machine(3), 200ms);
+  cluster.crash(2);
+  const auto of_entry = part_of(read(channel, ahead), 1);
+  EXPECT_EQ(of_entry.error_code, ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(of_entry.diverging_epoch.end_offset, base::kNoOffset);
+  EXPECT_TRUE(cluster.world.marks().contains("range error of a deposed leader held back"));
+}
+
 }  // namespace
 }  // namespace moldau::broker::testing
