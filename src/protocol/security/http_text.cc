@@ -35,6 +35,8 @@ std::string framing_head(std::string_view head) {
   return status + "\r\n" + (chunks.empty() ? length : chunks) + "\r\n";
 }
 
+bool is_interim(std::string_view head) { return head.starts_with("HTTP/1.1 1"); }
+
 void keep_fields(std::string_view head, HttpResponse& response) {
   constexpr std::size_t kFieldsMax = 200;
   for (const std::string_view line : split_at(head, '\n')) {
@@ -151,7 +153,12 @@ HttpResponseReader::State HttpResponseReader::read(std::string_view bytes) {
     if (!kVersion.starts_with(unparsed_.substr(0, kVersion.size()))) {
       return state_ = State::kMalformed;
     }
-    const std::size_t end = unparsed_.find(kHeadEnd);
+    std::size_t end = unparsed_.find(kHeadEnd);
+    // An interim response, taken for the real one, would leave that to the next request.
+    while (end != std::string::npos && is_interim(unparsed_)) {
+      unparsed_.erase(0, end + kHeadEnd.size());
+      end = unparsed_.find(kHeadEnd);
+    }
     if (end == std::string::npos) return state_;
     keep_fields(std::string_view(unparsed_).substr(0, end), parser_->response);
     unparsed_.replace(0, end + kHeadEnd.size(), framing_head(unparsed_.substr(0, end)));

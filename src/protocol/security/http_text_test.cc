@@ -45,6 +45,17 @@ TEST(HttpText, AResponseIsCompleteOnlyAtItsEnd) {
   }
 }
 
+TEST(HttpText, InterimResponsesArePassedOver) {
+  const std::string text =
+      "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 102 Processing\r\n\r\nHTTP/1.1 204 No\r\n\r\n";
+  for (std::size_t step = 1; step <= text.size(); ++step) {
+    HttpResponseReader reader;
+    for (std::size_t at = 0; at < text.size(); at += step) reader.read(text.substr(at, step));
+    ASSERT_EQ(reader.read(""), HttpState::kComplete) << step;
+    EXPECT_EQ(reader.take().status, 204) << step;
+  }
+}
+
 TEST(HttpText, AResponseWithoutALengthEndsWithTheConnection) {
   HttpResponseReader reader;
   reader.read("HTTP/1.0 404 Not Found\r\nSet-Cookie: " + std::string(70'000, 'c') + "\r\n\r\n");
