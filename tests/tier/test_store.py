@@ -1,12 +1,15 @@
 """The promises of objects/store.h, in a directory and on an S3 server, also behind faults."""
 
 import concurrent.futures
+import contextlib
 import email.utils
 import functools
 import itertools
 import os
 import random
+import socket
 import subprocess
+import threading
 import time
 import urllib.parse
 
@@ -129,6 +132,7 @@ def test_passing_errors_are_tried_again(folder):
         s3.delete("large")
 
         proxy.once(s3_error(409, "ConditionalRequestConflict"), "PUT")
+        proxy.once(s3_error(400, "KMS.ThrottlingException"), "PUT")
         store.do("put_if", "small", b"0123456789", None)
         proxy.once(s3_error(200, "SlowDown"), "PUT")
         store.do("copy", "small", "copy")
@@ -260,18 +264,19 @@ def test_a_sweep_aborts_only_old_uploads(folder):
         expect(aborted == ["old", "two"], aborted)
 
 
-def test_tls_verifies_the_server(folder):
-    def certificate(name, address):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                        "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", "-addext",
-                        f"subjectAltName=IP:{address}", "-keyout", folder / f"{name}.key", "-out",
-                        folder / f"{name}.crt"], check=True, capture_output=True)
-        both = folder / f"{name}.pem"
-        both.write_text("".join((folder / f"{name}.{end}").read_text() for end in ("key", "crt")))
-        return both
+def certificate(folder, name, address):
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                    "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", "-addext",
+                    f"subjectAltName=IP:{address}", "-keyout", folder / f"{name}.key", "-out",
+                    folder / f"{name}.crt"], check=True, capture_output=True)
+    both = folder / f"{name}.pem"
+    both.write_text("".join((folder / f"{name}.{end}").read_text() for end in ("key", "crt")))
+    return both
 
+
+def test_tls_verifies_the_server(folder):
     s3 = empty_bucket(folder)
-    with Proxy(s3, certificate=certificate("right", "127.0.0.1")) as proxy:
+    with Proxy(s3, certificate=certificate(folder, "right", "127.0.0.1")) as proxy:
         with Driver(folder, s3.settings(proxy)) as store:
             store.fails("unavailable", "put", "a", b"x", saying="moldau.tier.s3.ca.file")
         expect(not proxy.requests, "a request has gone to a server that is not trusted")
@@ -280,7 +285,7 @@ def test_tls_verifies_the_server(folder):
             expect(store.get("large") == LARGE, "the object differs")
             store.do("remove", "large")
     trust = {"moldau.tier.s3.ca.file": folder / "other.crt"}
-    with Proxy(s3, certificate=certificate("other", "127.0.0.2")) as proxy, Driver(
+    with Proxy(s3, certificate=certificate(folder, "other", "127.0.0.2")) as proxy, Driver(
             folder, {**s3.settings(proxy), **trust}) as store:
         store.fails("unavailable", "put", "a", b"x", saying="failed in TLS")
         expect(not proxy.requests, "a request has gone to a server with another name")
@@ -351,6 +356,36 @@ def test_a_web_identity_is_exchanged_and_renewed(folder):
             leases.lease()
             token.write_text("jwt+2\n")
             store.do("put", "c", b"x")
+
+
+@thorough
+def test_a_call_that_has_waited_for_its_key_still_uses_tls(folder):
+    leases, beginnings = Leases(), []
+
+    def metadata(request):
+        if not request.target.endswith("/broker"):
+            return Reply(200, b"broker")
+        time.sleep(leases.count)  # Meanwhile the handshakes of the other calls fail.
+        name, session, expires = leases.lease(seconds=2)
+        return Reply(200, (f'{{"AccessKeyId": "{name}", "SecretAccessKey": "s", '
+                           f'"Token": "{session}", "Expiration": "{expires}"}}').encode())
+
+    def break_handshakes(server):
+        with contextlib.suppress(OSError):
+            while True:
+                with server.accept()[0] as connection:
+                    beginnings.append(connection.recv(4))
+
+    certificate(folder, "ca", "127.0.0.1")
+    with socket.create_server(("127.0.0.1", 0)) as server, Mock(metadata) as instance, Driver(
+            folder, {"moldau.tier.url": "s3://b", "moldau.tier.s3.ca.file": folder / "ca.crt",
+                     "moldau.tier.s3.endpoint": f"https://127.0.0.1:{server.getsockname()[1]}",
+                     "moldau.tier.s3.instance.endpoint": instance.url}) as store:
+        threading.Thread(target=break_handshakes, args=(server,), daemon=True).start()
+        while leases.count < 2:
+            time.sleep(1.1 * leases.count)
+            store.ask("probe", "probes/", timeout=3)
+        expect({each[:1] for each in beginnings} == {b"\x16"}, set(beginnings))
 
 
 def test_an_instance_gives_keys_before_they_expire(folder):

@@ -79,7 +79,8 @@ S3Client::Setback S3Client::judge(const client::HttpReply& reply) {
   // The server asks for the request again, and has not carried it out.
   if (status == 408 || status == 409 || status == 429 ||
       is_among(code, {"RequestTimeout", "BadDigest", "IncompleteBody", "XAmzContentSHA256Mismatch",
-                      "XAmzContentChecksumMismatch"})) {
+                      "XAmzContentChecksumMismatch"}) ||
+      (status == 400 && code.contains("Throttling"))) {  // of KMS, in an encrypted bucket
     return {Kind::kUnavailable, clause};
   }
   if ((status >= 500 && status != 501) || status < 300) {
@@ -135,12 +136,14 @@ rt::Task<std::expected<client::HttpReply, S3Client::Setback>> S3Client::attempt(
     if (!loaded) co_return before_sending(loaded.error());
     tls_ = std::move(*loaded);
   }
+  // Another call may drop tls_ while this one waits, and null would mean plain HTTP.
+  const rt::TlsContextRef tls = tls_;
   const auto key = co_await credentials_.get(limit);
   if (!key) co_return before_sending(key.error());
   sign(head, *key, settings_.region, server_now());
   client::HttpCall call{
       .server = settings_.server.endpoint,
-      .tls = tls_,
+      .tls = tls,
       .request = head_text(head),
       .connect_timeout = std::min(limit.timeout, kS3ConnectTimeout),
       .read_timeout = limit.timeout,
