@@ -81,7 +81,6 @@ rt::Task<> Broker::stop() {
   co_await listeners_.stop(ListenerKind::kController);
   if (controller_ != nullptr) co_await controller_->stop();
   for (const auto& feature : features_) co_await feature->close();
-  co_await object_stores_.close();
   if (storage_ != nullptr && storage_usable_) {
     const auto closed = co_await storage_->close(
         lifecycle_ == nullptr ? base::kNoBrokerEpoch : lifecycle_->broker_epoch());
@@ -92,6 +91,8 @@ rt::Task<> Broker::stop() {
                 closed.error().message);
     }
   }
+  // After storage, which a mount that hangs must not leave unclean.
+  co_await object_stores_.close();
   co_await logins_.stop();
   co_await scope_.join();
 }

@@ -80,8 +80,11 @@ Result<void> go_on(const Limit& limit) {
 
 class DirectoryStore final : public Store {
  public:
-  DirectoryStore(rt::Loop& loop, std::string root)
-      : loop_(&loop), root_(std::move(root)), url_("file://" + root_) {}
+  DirectoryStore(rt::Loop& loop, std::string root, std::uint64_t reserve_bytes)
+      : loop_(&loop),
+        root_(std::move(root)),
+        url_("file://" + root_),
+        reserve_bytes_(reserve_bytes) {}
 
   [[nodiscard]] const std::string& url() const override { return url_; }
 
@@ -249,6 +252,17 @@ class DirectoryStore final : public Store {
     co_return co_await write_synced(std::move(file), 0, std::move(bytes));
   }
 
+  rt::Task<Result<void>> check_room(std::uint64_t bytes) {
+    const auto space = co_await disk().space(root_);
+    // Some file systems do not know their size.
+    if (!space || space->total_bytes == 0 || space->free_bytes >= bytes + reserve_bytes_) {
+      co_return {};
+    }
+    co_return failure(Error::Kind::kFull, "the disk of " + root_ +
+                                              " is full, apart from moldau.disk.reserve.bytes; "
+                                              "make room there");
+  }
+
   // Each piece is synced and leaves the page cache, so that a large object neither delays the syncs
   // of the logs nor pushes their pages out.
   rt::Task<Result<void>> write_pieces(std::string path, Source* source, Limit limit) {
@@ -258,6 +272,7 @@ class DirectoryStore final : public Store {
     do {
       const auto piece = CO_TRY(co_await internal::read_piece(source, position, kPieceBytes));
       CO_TRY(go_on(limit));
+      CO_TRY(co_await check_room(source->size() - position));
       CO_TRY(co_await write_synced(file, position, piece));
       if (!piece.empty()) co_await disk().forget(file, position, piece.size());
       position += piece.size();
@@ -391,14 +406,16 @@ class DirectoryStore final : public Store {
   rt::Loop* loop_;
   std::string root_;
   std::string url_;
+  std::uint64_t reserve_bytes_;
   bool root_durable_ = false;
   std::set<std::string> durable_folders_;
 };
 
 }  // namespace
 
-std::unique_ptr<Store> open_directory(rt::Loop& loop, std::string path) {
-  return std::make_unique<DirectoryStore>(loop, std::move(path));
+std::unique_ptr<Store> open_directory(rt::Loop& loop, std::string path,
+                                      std::uint64_t reserve_bytes) {
+  return std::make_unique<DirectoryStore>(loop, std::move(path), reserve_bytes);
 }
 
 }  // namespace moldau::objects

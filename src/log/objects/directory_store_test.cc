@@ -114,6 +114,18 @@ TEST(DirectoryStore, AFullDiskLeavesNoPartOfAnObject) {
   EXPECT_TRUE(at.node.files("/new/store").empty());
 }
 
+TEST(DirectoryStore, LeavesTheReserveToManifests) {
+  DirectoryWorld at(1);
+  at.node.disk_options().capacity_bytes = 1'000'000;
+  at.store = open_directory(at.node.loop(0), "/new/store", 500'000);
+  const base::SharedBytes segment = content(std::string(300'000, 'x'));
+  ASSERT_TRUE(at.run(put_bytes(at.store.get(), "a", segment, {})));
+  const auto put = at.run(put_bytes(at.store.get(), "b", segment, {}));
+  ASSERT_FALSE(put);
+  EXPECT_EQ(put.error().kind, Error::Kind::kFull);
+  EXPECT_TRUE(at.run(at.store->put_if("manifest", segment, std::nullopt, {})));
+}
+
 rt::Task<> hang_in(Store* store) {
   std::ignore = co_await store->get("hangs", {.timeout = std::chrono::minutes(1)});
 }

@@ -1,5 +1,7 @@
 // A call of a file system that hangs keeps one of the node's disk threads, which the logs need too.
 // So the stores of all loops together have only a few calls in a directory at one time.
+// Nothing can interrupt such a call, so it runs apart from its caller, who gives it up soon after
+// the timeout or a stop.
 #pragma once
 
 #include <atomic>

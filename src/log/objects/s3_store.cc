@@ -40,7 +40,10 @@ class S3Store final : public Store {
   S3Store(rt::Loop& loop, S3Settings settings) : loop_(&loop), client_(loop, std::move(settings)) {}
 
   [[nodiscard]] const std::string& url() const override { return settings().url; }
-  void close_idle() override { client_.close_idle(); }
+  rt::Task<> close() override {
+    client_.close_idle();
+    co_return;
+  }
 
   rt::Task<Result<void>> put(std::string key, Source* source, Limit limit) override {
     CO_TRY(internal::check_key(key));

@@ -47,7 +47,7 @@ Read<StoreSettings> read_directory(const config::BrokerConfig& config, std::stri
                            ", which may hold only partitions: set moldau.tier.url to a directory "
                            "outside it");
   }
-  return DirectorySettings{plain};
+  return DirectorySettings{plain, static_cast<std::uint64_t>(config.log.disk_reserve_bytes)};
 }
 
 // The value is not shown, because a malformed URL may hold a password.

@@ -53,6 +53,7 @@ struct S3Settings {
 
 struct DirectorySettings {
   std::string path;
+  std::uint64_t reserve_bytes = 0;
 };
 
 using StoreSettings = std::variant<DirectorySettings, S3Settings>;

@@ -145,8 +145,8 @@ class Store {
   [[nodiscard]] virtual rt::Task<Result<std::size_t>> sweep(std::string prefix, base::Duration age,
                                                             Limit limit) = 0;
 
-  // Closes the connections that it keeps for later calls.
-  virtual void close_idle() {}
+  // When no call is in flight: closes its connections, and waits for what calls have left running.
+  [[nodiscard]] virtual rt::Task<> close() { co_return; }
 };
 
 // Store::put() of bytes that are at hand.

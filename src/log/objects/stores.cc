@@ -46,7 +46,8 @@ class RefusingStore final : public Store {
 Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
     : loops_(loops), url_(store_url(config)), stores_(loops.size()) {
   auto settings = read_settings(config);
-  if (!settings && url_ == config.layers.get("moldau.tier.url") && url_ != "none") {
+  if (!settings && config.layers.get("moldau.tier.url").value_or("").contains(url_) &&
+      url_ != "none") {
     problem_ = settings.error();
   }
   opener_ = [settings = std::move(settings), url = url_,
@@ -54,7 +55,8 @@ Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
                 rt::Loop& loop) -> std::unique_ptr<Store> {
     if (!settings) return std::make_unique<RefusingStore>(url, settings.error());
     if (const auto* s3 = std::get_if<S3Settings>(&*settings)) return open_s3(loop, *s3);
-    return ration(loop, open_directory(loop, std::get<DirectorySettings>(*settings).path), calls);
+    const auto& directory = std::get<DirectorySettings>(*settings);
+    return ration(loop, open_directory(loop, directory.path, directory.reserve_bytes), calls);
   };
 }
 
@@ -73,8 +75,7 @@ Store& Stores::of(rt::Loop& loop) {
 }
 
 rt::Task<> Stores::close_on(std::size_t loop) {
-  if (stores_[loop] != nullptr) stores_[loop]->close_idle();
-  co_return;
+  if (stores_[loop] != nullptr) co_await stores_[loop]->close();
 }
 
 rt::Task<> Stores::close() {

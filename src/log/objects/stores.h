@@ -33,7 +33,7 @@ class Stores {
   // moldau.tier.url, or its default. Any loop.
   [[nodiscard]] const std::string& url() const { return url_; }
 
-  // On loop 0, when no call is in flight: the stores close their connections.
+  // On loop 0, when no call is in flight: see Store::close(). A hung mount holds it up.
   [[nodiscard]] rt::Task<> close();
 
  private:
