@@ -47,6 +47,17 @@ base::Offset TierWatch::copied(const base::TopicIdPartition& id) const {
   return known == manifests_.end() ? base::Offset(-1) : known->second.manifest.end;
 }
 
+// In a full store, the segments of a deleted topic go before its manifests say so.
+bool TierWatch::is_deleted(const std::string& prefix) const {
+  const auto id = partitions_.find(prefix);
+  if (id == partitions_.end() ||
+      !manifests_.at(prefix).manifest.topic.view().starts_with("deleted")) {
+    return false;
+  }
+  const auto image = trial_->servers().newest_image();
+  return image == nullptr || image->partition(id->second) == nullptr;
+}
+
 // --- The store ----------------------------------------------------------------------------------
 
 void TierWatch::changed(const std::string& key) {
@@ -68,7 +79,7 @@ void TierWatch::changed(const std::string& key) {
     return;
   }
   for (const auto& [owner, known] : manifests_) {
-    if (!known.needs.contains(key)) continue;
+    if (!known.needs.contains(key) || is_deleted(owner)) continue;
     trial_->problems().add(key + " is deleted, and the manifest in " + owner + " names it");
   }
 }
@@ -124,7 +135,9 @@ void TierWatch::take_manifest(const std::string& prefix, base::Bytes bytes) {
   }
   if (reached != now.end && !is_keyed(now.topic.view())) problem("ends behind its segments");
   for (const std::string& key : known.needs) {
-    if (!bucket_->objects().contains(key)) problem("names " + key + ", which is absent");
+    if (!bucket_->objects().contains(key) && !is_deleted(prefix)) {
+      problem("names " + key + ", which is absent");
+    }
   }
 }
 

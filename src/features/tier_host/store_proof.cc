@@ -87,6 +87,7 @@ rt::Task<std::string> StoreProof::check_conditions(rt::StopToken token) {
       &broker_->loop0(), &store(), tier::cluster_prefix(broker_->cluster_id()) + "probes/",
       {.token = token, .timeout = kProofTimeout});
   probed_ = probed.has_value();
+  found_full_ = !probed && probed.error().kind == objects::Error::Kind::kFull;
   co_return probed ? std::string() : probed.error().message;
 }
 

@@ -21,6 +21,8 @@ class StoreProof {
   [[nodiscard]] rt::Task<std::string> check_marker(rt::StopToken token);
   // The same for writing, after check_marker(). It uses the store only until that has worked.
   [[nodiscard]] rt::Task<std::string> check_conditions(rt::StopToken token);
+  // The last check_conditions() has failed for lack of space.
+  [[nodiscard]] bool found_full() const { return found_full_; }
   // moldau.tier.id; empty when it is not set.
   [[nodiscard]] std::string wanted_id() const;
 
@@ -33,6 +35,7 @@ class StoreProof {
 
   BrokerServices* broker_;
   bool probed_ = false;
+  bool found_full_ = false;
 };
 
 }  // namespace moldau::broker

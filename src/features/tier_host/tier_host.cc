@@ -2,21 +2,21 @@
 
 #include <algorithm>
 #include <chrono>
-#include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/backoff.h"
-#include "base/result.h"
 #include "metadata/kafka_tier.h"
 #include "objects/stores.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
-#include "tier/names.h"
+#include "storage/storage.h"
+#include "tier_host/pending_deletions.h"
 #include "tier_host/store_proof.h"
 #include "tier_host/tier_report.h"
+#include "tier_host/topic_eraser.h"
 
 namespace moldau::broker {
 namespace {
@@ -25,8 +25,7 @@ constexpr base::Duration kProofPauseMin = std::chrono::milliseconds(100);
 constexpr base::Duration kProofPauseMax = std::chrono::seconds(2);
 // Neither the marker nor the list of deleted topics is read more often.
 constexpr base::Duration kStoreLookMin = std::chrono::seconds(1);
-// An upload that its leader has given up may still arrive, so a topic is erased twice.
-constexpr base::Duration kEraseAgainAfter = std::chrono::minutes(2);
+constexpr base::Duration kFlushTime = std::chrono::seconds(2);
 constexpr base::Duration kReportPauseMax = std::chrono::seconds(5);
 
 rt::Task<> begin_on_loop(ReplicaManager* replicas) {
@@ -49,12 +48,6 @@ rt::Task<std::set<base::TopicId>> deleted_on_loop(ReplicaManager* replicas) {
   co_return replicas->tiered_partitions().take_deleted();
 }
 
-// The last name in a key or folder.
-std::string_view last_name(std::string_view key) {
-  if (key.ends_with('/')) key.remove_suffix(1);
-  return key.substr(key.rfind('/') + 1);
-}
-
 class TierHost final : public Feature {
  public:
   explicit TierHost(BrokerServices& broker)
@@ -62,6 +55,7 @@ class TierHost final : public Feature {
         settings_(config::resolve_tier(broker.config().layers)),
         proof_(broker),
         changed_(broker.loop0()),
+        topics_changed_(broker.loop0()),
         scope_(broker.loop0()) {}
 
   rt::Task<std::expected<void, std::string>> start() override {
@@ -77,17 +71,25 @@ class TierHost final : public Feature {
   }
 
   void caught_up() override {
-    if (!runs_) return;
-    // The broker may have stopped before it had noted these in the store.
-    for (const auto& [name, ids] : broker_->publisher().deleted_topics()) {
-      deleted_.insert(ids.begin(), ids.end());
+    if (runs_ || metadata::has_own_tier(*broker_->image())) {
+      watch_deletions();
+      // The broker may have stopped before it had saved these.
+      for (const auto& [name, ids] : broker_->publisher().deleted_topics()) {
+        for (const base::TopicId& id : ids) pending_->add(id);
+      }
     }
+    if (!runs_) return;
     scope_.spawn(prove());
     scope_.spawn(report());
     scope_.spawn(erase_deleted());
   }
 
   void image_applied() override {
+    const ImagePtr image = broker_->image();
+    if (pending_ == nullptr && metadata::has_own_tier(*image)) watch_deletions();
+    if (pending_ != nullptr && !seen_->topic_names().same_as(image->topic_names())) {
+      topics_changed_.notify_all();
+    }
     if (!runs_) return;
     // Apart from prove(), which a store that stalls holds up.
     if (config::resolve_tier(broker_->publisher().layers()) != settings_)
@@ -98,10 +100,16 @@ class TierHost final : public Feature {
     }
   }
 
+  // The broker may never come back, so the store gets a moment to take the notes.
   rt::Task<> flush() override {
-    if (!runs_ || !trouble_.judged) co_return;
-    co_await collect_deleted();
-    if (trouble_.writing.empty()) std::ignore = co_await note_deleted(kProofPauseMax);
+    if (pending_ == nullptr) co_return;
+    co_await save_deletions();
+    const base::Instant deadline = loop().now() + kFlushTime;
+    while (!pending_->topics().empty() && can_write() && erase_problem_.empty() &&
+           loop().now() < deadline) {
+      co_await rt::sleep_for(loop(), kProofPauseMin);
+    }
+    co_await pending_->save();
   }
   void stop() override { scope_.stop(); }
   rt::Task<> join() override { co_await scope_.stop_and_join(); }
@@ -111,6 +119,10 @@ class TierHost final : public Feature {
       health.add(HealthKind::kTierStore, broker_->object_stores().url(), trouble_.writing);
     }
     health.merge(health_);
+    if (can_write() && !erase_problem_.empty()) {
+      health.add(HealthKind::kTierStore, "deleted topics",
+                 "the objects of a deleted topic may still be in the store: " + erase_problem_);
+    }
     if (runs_ || !broker_->config().is_broker) return;
     const ImagePtr image = broker_->image();
     if (!metadata::has_own_tier(*image)) return;
@@ -125,12 +137,13 @@ class TierHost final : public Feature {
   rt::Task<MetricFamilies> metrics() override {
     if (!runs_) co_return MetricFamilies();
     const TierReport report = co_await gather();
-    co_return report.metrics(trouble_.judged && trouble_.writing.empty());
+    co_return report.metrics(can_write());
   }
 
  private:
   [[nodiscard]] rt::Loop& loop() const { return broker_->loop0(); }
   [[nodiscard]] objects::Store& store() const { return broker_->object_stores().of(loop()); }
+  [[nodiscard]] bool can_write() const { return trouble_.judged && trouble_.writing.empty(); }
   [[nodiscard]] base::Duration look_interval() const {
     return std::max<base::Duration>(settings_.look_interval, kStoreLookMin);
   }
@@ -153,7 +166,7 @@ class TierHost final : public Feature {
   }
 
   rt::Task<> publish(tiering::Trouble trouble) {
-    if (trouble.writing != trouble_.writing && !scope_.stop_requested()) {
+    if ((trouble.writing != trouble_.writing || !trouble_.judged) && !scope_.stop_requested()) {
       if (trouble.writing.empty()) {
         LOG_INFO(loop().log(), "tier", "tiered storage uses {url}", store().url());
       } else if (trouble_.writing.empty()) {
@@ -198,91 +211,54 @@ class TierHost final : public Feature {
     }
   }
 
-  rt::Task<> collect_deleted() {
-    for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
+  // Also while this broker's tier is off: it may be off on all of them.
+  void watch_deletions() {
+    pending_ =
+        std::make_unique<PendingDeletions>(loop(), broker_->storage().metadata_directory().path());
+    seen_ = broker_->image();
+    scope_.spawn(keep_saving_deletions());
+  }
+
+  rt::Task<> save_deletions() {
+    const ImagePtr before = std::exchange(seen_, broker_->image());
+    pending_->add_between(*before, *seen_);
+    // A loop may have seen a topic that came and went between those images.
+    for (std::size_t i = 0; runs_ && i < broker_->shard_count(); ++i) {
       ApiContext& shard = broker_->shard(i);
-      deleted_.merge(co_await rt::call(loop(), shard.loop(), deleted_on_loop(&shard.replicas())));
+      const auto ids = co_await rt::call(loop(), shard.loop(), deleted_on_loop(&shard.replicas()));
+      for (const base::TopicId& id : ids) pending_->add(id);
     }
+    co_await pending_->save();
   }
 
-  [[nodiscard]] std::string topic_prefix(const base::TopicId& topic) const {
-    return tier::cluster_prefix(broker_->cluster_id()) + topic.to_string() + "/";
-  }
-
-  // From then on any broker can finish the deletion.
-  rt::Task<objects::Result<void>> note_deleted(base::Duration timeout) {
-    while (!deleted_.empty()) {
-      const base::TopicId topic = *deleted_.begin();
-      const objects::Limit limit{.token = scope_.token(), .timeout = timeout};
-      const objects::Page page =
-          CO_TRY(co_await store().list({.prefix = topic_prefix(topic), .shallow = true}, limit));
-      if (!page.folders.empty() || !page.next.empty()) {
-        CO_TRY(co_await objects::put_bytes(
-            &store(), tier::deletions_prefix(broker_->cluster_id()) + topic.to_string(),
-            base::SharedBytes::copy_of("deleted\n"), limit));
-      }
-      deleted_.erase(topic);
+  // Apart from erase_deleted(), which a store that stalls holds up.
+  rt::Task<> keep_saving_deletions() {
+    while (!scope_.stop_requested()) {
+      co_await save_deletions();
+      if (!seen_->topic_names().same_as(broker_->image()->topic_names())) continue;
+      co_await topics_changed_.wait(loop().now() + kStoreLookMin, scope_.token());
     }
-    co_return objects::Result<void>();
-  }
-
-  rt::Task<objects::Result<void>> erase_topic(base::TopicId topic) {
-    const objects::Limit limit{.token = scope_.token()};
-    objects::ListRequest request{.prefix = topic_prefix(topic), .shallow = true};
-    do {
-      objects::Page page = CO_TRY(co_await store().list(request, limit));
-      for (const std::string& folder : page.folders) {
-        const tiering::Archive archive(loop(), store(), folder, limit);
-        CO_TRY(co_await archive.erase());
-      }
-      request.from = std::move(page.next);
-    } while (!request.from.empty());
-    co_return objects::Result<void>();
-  }
-
-  // A topic that cannot be erased does not keep the others from it.
-  rt::Task<objects::Result<void>> erase_noted() {
-    const objects::Page page = CO_TRY(co_await store().list(
-        {.prefix = tier::deletions_prefix(broker_->cluster_id())}, {.token = scope_.token()}));
-    objects::Result<void> outcome;
-    std::map<base::TopicId, base::Instant> still_noted;
-    for (const objects::Entry& entry : page.entries) {
-      const std::optional<base::Uuid> id = base::Uuid::parse(last_name(entry.key));
-      if (!id || broker_->image()->topic(base::TopicId(*id)) != nullptr) continue;
-      const base::TopicId topic(*id);
-      if (const auto first = erased_.find(topic); first != erased_.end()) {
-        still_noted.insert(*first);
-        if (loop().now() < first->second + kEraseAgainAfter) continue;
-      }
-      auto erased = co_await erase_topic(topic);
-      if (erased && !still_noted.emplace(topic, loop().now()).second) {
-        erased = co_await store().remove(entry.key, {.token = scope_.token()});
-      }
-      // Another broker does the same.
-      if (!erased && erased.error().kind != objects::Error::Kind::kConditionFailed) {
-        outcome = std::move(erased);
-      }
-    }
-    erased_ = std::move(still_noted);
-    co_return outcome;
   }
 
   rt::Task<> erase_deleted() {
+    TopicEraser eraser(*broker_, *pending_, scope_.token());
     base::Instant due;
-    bool failed = false;
     while (co_await rt::sleep_for(loop(), kStoreLookMin, scope_.token())) {
-      co_await collect_deleted();
-      const bool urgent = !deleted_.empty() && !failed;
-      if (!trouble_.judged || !trouble_.writing.empty() || (!urgent && loop().now() < due))
-        continue;
-      auto done = co_await note_deleted(objects::Limit().timeout);
-      if (done) done = co_await erase_noted();
-      if (!done && !failed && !scope_.stop_requested()) {
-        LOG_WARN(loop().log(), "tier",
-                 "cannot delete the objects of a deleted topic: {error}; trying again",
-                 done.error().message);
+      const bool writes = can_write();
+      bool full = !writes && trouble_.judged && trouble_.reading.empty() && proof_.found_full();
+      const bool urgent = writes && !pending_->topics().empty() && erase_problem_.empty();
+      if ((!writes && !full) || (!urgent && loop().now() < due)) continue;
+      if (writes) {
+        const auto done = co_await eraser.erase();
+        if (!done && erase_problem_.empty() && !scope_.stop_requested()) {
+          LOG_WARN(loop().log(), "tier",
+                   "cannot delete the objects of a deleted topic: {error}; trying again",
+                   done.error().message);
+        }
+        erase_problem_ = done ? "" : done.error().message;
+        full = !done && done.error().kind == objects::Error::Kind::kFull;
       }
-      failed = !done;
+      if (full && (co_await eraser.make_room()).value_or(false)) continue;
       due = loop().now() + look_interval();
     }
   }
@@ -296,9 +272,11 @@ class TierHost final : public Feature {
   tiering::Trouble trouble_;
   tiering::Trouble told_;  // to the loops
   Health health_;
-  std::set<base::TopicId> deleted_;                // the store does not know of them yet
-  std::map<base::TopicId, base::Instant> erased_;  // once, at that time
+  std::unique_ptr<PendingDeletions> pending_;  // null in a cluster without a tier
+  ImagePtr seen_;                              // pending_ has the deletions up to it
+  std::string erase_problem_;
   rt::Signal changed_;
+  rt::Signal topics_changed_;
   rt::Scope scope_;  // last: its frames use the members above
 };
 

@@ -53,7 +53,9 @@ MetricFamilies TierReport::metrics(bool usable) const {
     MetricFamily& family = all.emplace_back(name, help);
     for (const auto& [topic, figures] : topics) family.add({{"topic", topic}}, value_of(figures));
   };
-  one("moldau_tier_usable", "1 while this broker can read and write the cluster's store.",
+  one("moldau_tier_usable",
+      "1 while this broker reads the cluster's marker in a store that has passed its probe. Later "
+      "writes may fail all the same.",
       usable ? 1 : 0);
   by_topic("moldau_tier_stored_bytes",
            "Bytes in the store, of the partitions that this broker leads.",

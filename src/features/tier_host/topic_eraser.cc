@@ -1,0 +1,138 @@
+#include "tier_host/topic_eraser.h"
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+#include "base/result.h"
+#include "objects/stores.h"
+#include "tier/names.h"
+#include "tiering/archive.h"
+
+namespace moldau::broker {
+namespace {
+
+// An upload that its leader has given up may still arrive, so a topic is erased twice.
+constexpr base::Duration kEraseAgainAfter = std::chrono::minutes(2);
+// Of a partition, before a full store is asked again to take the note.
+constexpr std::size_t kUnnotedRemovalsMax = 64;
+
+}  // namespace
+
+objects::Store& TopicEraser::store() const { return broker_->object_stores().of(broker_->loop0()); }
+
+std::string TopicEraser::prefix_of(const base::TopicId& topic) const {
+  return tier::cluster_prefix(broker_->cluster_id()) + topic.to_string() + "/";
+}
+
+std::string TopicEraser::note_of(const base::TopicId& topic) const {
+  return tier::deletions_prefix(broker_->cluster_id()) + topic.to_string();
+}
+
+rt::Task<objects::Result<std::vector<std::string>>> TopicEraser::folders_of(base::TopicId topic) {
+  std::vector<std::string> folders;
+  objects::ListRequest request{.prefix = prefix_of(topic), .shallow = true};
+  do {
+    objects::Page page = CO_TRY(co_await store().list(request, limit_));
+    folders.insert(folders.end(), page.folders.begin(), page.folders.end());
+    request.from = std::move(page.next);
+  } while (!request.from.empty());
+  co_return folders;
+}
+
+rt::Task<objects::Result<std::vector<base::TopicId>>> TopicEraser::noted() {
+  const std::string prefix = tier::deletions_prefix(broker_->cluster_id());
+  const objects::Page page = CO_TRY(co_await store().list({.prefix = prefix}, limit_));
+  std::vector<base::TopicId> topics;
+  for (const objects::Entry& entry : page.entries) {
+    const std::optional<base::Uuid> id = base::Uuid::parse(entry.key.substr(prefix.size()));
+    if (id && broker_->image()->topic(base::TopicId(*id)) == nullptr) topics.emplace_back(*id);
+  }
+  co_return topics;
+}
+
+rt::Task<objects::Result<void>> TopicEraser::note_pending() {
+  while (!pending_->topics().empty()) {
+    const base::TopicId topic = *pending_->topics().begin();
+    const auto folders = CO_TRY(co_await folders_of(topic));
+    // A cluster that has gone back to older metadata has the topic again.
+    if (!folders.empty() && broker_->image()->topic(topic) == nullptr) {
+      const auto put = co_await store().put_if(
+          note_of(topic), base::SharedBytes::copy_of("deleted\n"), std::nullopt, limit_);
+      if (!put && put.error().kind != objects::Error::Kind::kConditionFailed) {
+        co_return std::unexpected(put.error());
+      }
+    }
+    pending_->remove(topic);
+  }
+  co_return objects::Result<void>();
+}
+
+rt::Task<objects::Result<void>> TopicEraser::erase_topic(base::TopicId topic, bool again) {
+  objects::Result<void> outcome;
+  const auto folders = CO_TRY(co_await folders_of(topic));
+  for (const std::string& folder : folders) {
+    const tiering::Archive archive(broker_->loop0(), store(), folder, limit_);
+    auto erased = co_await archive.erase();
+    if (erased) continue;
+    // A damaged manifest concerns only its partition.
+    if (erased.error().kind != objects::Error::Kind::kRefused) co_return erased;
+    outcome = std::move(erased);
+  }
+  if (!outcome || !again) co_return outcome;
+  // The unfinished uploads of a broker that has crashed hold records, too.
+  CO_TRY(co_await store().sweep(prefix_of(topic), kEraseAgainAfter / 2, limit_));
+  co_return co_await store().remove(note_of(topic), limit_);
+}
+
+rt::Task<objects::Result<void>> TopicEraser::erase() {
+  rt::Loop& loop = broker_->loop0();
+  objects::Result<void> outcome = co_await note_pending();
+  std::map<base::TopicId, base::Instant> still_noted;
+  const auto topics = CO_TRY(co_await noted());
+  for (const base::TopicId& topic : topics) {
+    const auto first = erased_.find(topic);
+    const bool again = first != erased_.end();
+    if (again) still_noted.insert(*first);
+    if (again && loop.now() < first->second + kEraseAgainAfter) continue;
+    auto erased = co_await erase_topic(topic, again);
+    if (erased && again) still_noted.erase(topic);
+    if (erased && !again) still_noted.emplace(topic, loop.now());
+    // A condition fails when another broker does the same.
+    if (erased || erased.error().kind == objects::Error::Kind::kConditionFailed) continue;
+    if (outcome || erased.error().kind == objects::Error::Kind::kFull) outcome = std::move(erased);
+  }
+  erased_ = std::move(still_noted);
+  co_return outcome;
+}
+
+// Pages stay, since they may name objects under other prefixes.
+rt::Task<objects::Result<bool>> TopicEraser::remove_some_segments(std::string folder) {
+  const tiering::Archive archive(broker_->loop0(), store(), folder, limit_);
+  const auto stored = co_await archive.load();
+  if (!stored || stored->manifest.state == tier::State::kTakenOver) co_return false;
+  const objects::Page page = CO_TRY(co_await store().list({.prefix = folder}, limit_));
+  std::size_t count = 0;
+  for (const objects::Entry& entry : page.entries) {
+    if (!tier::parse_object_key(entry.key) || entry.key.ends_with(tier::kPageSuffix)) continue;
+    CO_TRY(co_await store().remove(entry.key, limit_));
+    if (++count == kUnnotedRemovalsMax) break;
+  }
+  co_return count > 0;
+}
+
+rt::Task<objects::Result<bool>> TopicEraser::make_room() {
+  auto topics = CO_TRY(co_await noted());
+  topics.insert(topics.end(), pending_->topics().begin(), pending_->topics().end());
+  for (const base::TopicId& topic : topics) {
+    if (broker_->image()->topic(topic) != nullptr) continue;
+    const auto folders = CO_TRY(co_await folders_of(topic));
+    for (const std::string& folder : folders) {
+      if (CO_TRY(co_await remove_some_segments(folder))) co_return true;
+    }
+  }
+  co_return false;
+}
+
+}  // namespace moldau::broker

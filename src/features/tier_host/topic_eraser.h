@@ -1,0 +1,43 @@
+// TopicEraser deletes the objects of deleted topics. It notes each topic in the store, and from
+// then on any broker can finish the work. Loop 0.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "apis/broker_services.h"
+#include "objects/store.h"
+#include "rt/stop.h"
+#include "tier_host/pending_deletions.h"
+
+namespace moldau::broker {
+
+class TopicEraser {
+ public:
+  TopicEraser(BrokerServices& broker, PendingDeletions& pending, rt::StopToken token)
+      : broker_(&broker), pending_(&pending), limit_{.token = token} {}
+
+  // Only in a store that is proven. A topic that fails does not keep the others from it.
+  [[nodiscard]] rt::Task<objects::Result<void>> erase();
+  // For a store that is too full to take a note or a manifest: it deletes some segments of deleted
+  // topics without them. True if it has deleted any.
+  [[nodiscard]] rt::Task<objects::Result<bool>> make_room();
+
+ private:
+  [[nodiscard]] objects::Store& store() const;
+  [[nodiscard]] std::string prefix_of(const base::TopicId& topic) const;
+  [[nodiscard]] std::string note_of(const base::TopicId& topic) const;
+  rt::Task<objects::Result<std::vector<std::string>>> folders_of(base::TopicId topic);
+  rt::Task<objects::Result<std::vector<base::TopicId>>> noted();
+  rt::Task<objects::Result<void>> note_pending();
+  rt::Task<objects::Result<void>> erase_topic(base::TopicId topic, bool again);
+  rt::Task<objects::Result<bool>> remove_some_segments(std::string folder);
+
+  BrokerServices* broker_;
+  PendingDeletions* pending_;
+  objects::Limit limit_;
+  std::map<base::TopicId, base::Instant> erased_;  // once, at that time
+};
+
+}  // namespace moldau::broker
