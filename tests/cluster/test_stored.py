@@ -69,3 +69,7 @@ def test_a_cluster_of_5841f41a_opens(folder):
 
 def test_a_cluster_of_b46eaf4f_opens(folder):
     expect_it_opens(folder, "b46eaf4f", has_schemas=True)
+
+
+def test_a_cluster_of_7b8dc9ff_opens(folder):
+    expect_it_opens(folder, "7b8dc9ff", has_schemas=True)

@@ -13,7 +13,7 @@ ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardA
 class Site(Cluster):
     """A cluster whose id is made of its name, unless it is given. The store is FOLDER/store."""
 
-    def __init__(self, folder, name, nodes=1, settings=None, cluster_id=None):
+    def __init__(self, folder, name, nodes=1, settings=None, cluster_id=None, start=True):
         self.store = folder / "store"
         self.id = cluster_id or base64.urlsafe_b64encode(f"{name:16}".encode()).decode().rstrip("=")
         super().__init__(folder / name, nodes, {
@@ -21,7 +21,7 @@ class Site(Cluster):
             "remote.log.manager.task.interval.ms": 200, "log.retention.check.interval.ms": 200,
             "moldau.cores": 1,
             "transaction.state.log.num.partitions": 1, "transaction.state.log.min.isr": 1,
-            "transaction.state.log.replication.factor": 1, **(settings or {})})
+            "transaction.state.log.replication.factor": 1, **(settings or {})}, start=start)
 
     def format(self):
         for node in self:

@@ -7,8 +7,16 @@ import subprocess
 RELEASED = os.environ["MOLDAU_RELEASED"]
 
 
+def version():
+    told = subprocess.run([RELEASED, "--version"], check=True, capture_output=True, text=True)
+    return tuple(map(int, re.search(r"(\d+)\.(\d+)", told.stdout).groups()))
+
+
 def before(*release):
     """Leaves a test out unless the binary is older than the release that brought its subject."""
-    told = subprocess.run([RELEASED, "--version"], check=True, capture_output=True, text=True)
-    version = tuple(map(int, re.search(r"(\d+)\.(\d+)", told.stdout).groups()))
-    return lambda test: test if version < release else None
+    return lambda test: test if version() < release else None
+
+
+def since(*release):
+    """Leaves a test out if the binary lacks its subject."""
+    return lambda test: test if version() >= release else None

@@ -1,0 +1,68 @@
+#!/usr/bin/env python3
+"""Writes a node and its store for test_released.py, with the binary of a release and named after its
+commit. The node gets kill -9 after a sync, while a transaction is open.
+
+usage: MOLDAU=$(tests/upgrade/released.sh 0.6.0) tests/tier/released/make_site.py 7b8dc9ff
+"""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path += [str(HERE.parent), str(HERE.parents[1] / "cluster")]
+
+from harness import expect
+from sites import ACLS, Site
+from stored.make_cluster import leave_open
+
+SETTINGS = {
+    **ACLS, "moldau.journal.bytes": 1 << 20, "moldau.disk.reserve.bytes": 1 << 20,
+    "log.retention.ms": -1, "offsets.retention.minutes": 100_000_000,
+    "share.coordinator.state.topic.num.partitions": 1,
+    "share.coordinator.state.topic.replication.factor": 1,
+    "share.coordinator.state.topic.min.isr": 1,
+}
+# Each of these is a segment, so that the manifest has a page.
+ORDERS = [f"{number}{'.' * 600}" for number in range(300)]
+COLD = ("internal.segment.bytes=1000", "local.retention.ms=1")
+
+
+def archive_of(commit):
+    return HERE / f"{commit}-site.tar.gz"
+
+
+def fill(site):
+    site.run("user", "set", "alice", text="alice-secret\n")
+    site.run("acl", "allow", "alice", "read", "topic:orders")
+    site.tiered("orders", 1, *COLD)
+    site.write("orders", ORDERS, "--batch-bytes", 1000)
+    site.run("group", "reset", "billing", "-t", "orders", "--to", 100, "--execute")
+    site.run("config", "set", "group", "workers", "share.auto.offset.reset=earliest")
+    site.run("consume", "orders", "--share-group", "workers", "--count", 50)
+    site.tiered("plans", 1, "cleanup.policy=compact")
+    site.write("plans", ["alice:silver", "bob:free"], "-K", ":")
+    site.tiered("payments", 1, *COLD)
+    leave_open(site, "aborted")
+    site.write("payments", ["committed", "." * 900], "--transactional-id", "payer")
+    for topic in ("orders", "payments"):
+        site.wait_until_cold(topic)
+    site.tier("sync")
+    expect(site.objects("*.page"), "no manifest has a page")
+    leave_open(site, "open")
+
+
+def make(folder, archive):
+    with Site(folder, "old", 1, SETTINGS) as site:
+        fill(site)
+        site[1].kill()
+        subprocess.run(["tar", "--owner=0", "--group=0", "--sort=name", "--sparse", "-czf", archive,
+                        "-C", folder, site[1].data.relative_to(folder), "store"], check=True)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    with tempfile.TemporaryDirectory() as scratch:
+        make(pathlib.Path(scratch), archive_of(sys.argv[1]))

@@ -1,0 +1,43 @@
+"""What released/make_site.py wrote with a release opens with its disk, and is restored without."""
+
+import tarfile
+
+from harness import expect
+from released.make_site import ORDERS, SETTINGS, archive_of
+from sites import Site
+
+
+def unpack(folder, commit):
+    with tarfile.open(archive_of(commit)) as archive:
+        archive.extractall(folder)
+
+
+def expect_it_goes_on(site):
+    def taken(*options):
+        return site.run("consume", "orders", "--exit", *options).stdout.splitlines()
+
+    expect(site.read("orders") == ORDERS, "the orders")
+    expect(taken("--group", "billing") == ORDERS[100:], "the group's offset")
+    expect(taken("--share-group", "workers") == ORDERS[50:], "the share group's start offset")
+    expect(site.read("plans") == ["silver", "free"], "the compacted topic")
+    expect("alice" in site.run("user", "list").stdout, "the user")
+    expect("alice" in site.run("acl", "list").stdout, "the ACL")
+    site.write("payments", ["new"], "--transactional-id", "payer")
+    site.wait("read_committed gives the committed payments", lambda: site.read(
+        "payments", "--isolation", "read_committed") == ["committed", "." * 900, "new"])
+    site.tier("sync")
+    site.tier("check", "--read-all")
+
+
+def test_a_node_of_7b8dc9ff_opens_with_its_store(folder):
+    with Site(folder, "old", 1, SETTINGS, start=False) as site:
+        unpack(folder, "7b8dc9ff")
+        site.start()
+        expect_it_goes_on(site)
+
+
+def test_a_store_of_7b8dc9ff_is_restored(folder):
+    unpack(folder, "7b8dc9ff")
+    with Site(folder, "new", 1, SETTINGS) as site:
+        site.restore(Site(folder, "old"), "--take-over")
+        expect_it_goes_on(site)

@@ -1,0 +1,48 @@
+"""A tiered cluster goes to this build and back, and a release restores what this build stored."""
+
+import pathlib
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tier"))
+
+from harness import MOLDAU, expect
+from releases import RELEASED, since
+from sites import Site
+
+
+def start_released(site):
+    for node in site:
+        node.command[0] = RELEASED
+    site.format()
+    site.start()
+
+
+@since(0, 6)
+def test_nodes_of_two_releases_share_a_store(folder):
+    written = []
+    with Site(folder, "site", 3, start=False) as site:
+        start_released(site)
+        site.tiered("orders", 3, "internal.segment.bytes=1000", "local.retention.ms=1")
+        site.tiered("plans", 3, "cleanup.policy=compact")
+        for binary in (MOLDAU, RELEASED, MOLDAU):
+            for node in site:
+                node.stop()
+                node.command[0] = binary
+                site.start(node)
+                site.wait_for_full_isr("orders", "plans")
+                for partition in range(3):
+                    written.append(f"{len(written):04}{'.' * 800}")
+                    site.write("orders", written[-1:], "-p", partition)
+                    site.write("plans", [f"{len(written)}:{written[-1]}"], "-K", ":")
+                site.run("group", "reset", "g", "-t", "orders", "--to", "end", "--execute")
+                site.tier("sync")
+                site.wait_until_cold("orders")
+                expect(sorted(site.read("orders")) == written, f"the orders, after node {node.id}")
+            site.tier("check", "--read-all")
+        site.lose()
+    with Site(folder, "new", start=False) as new:
+        start_released(new)
+        new.restore(site)
+        for topic in ("orders", "plans"):
+            expect(sorted(new.read(topic)) == written, f"the restored {topic}")
+        expect(new.read("orders", "--group", "g") == [], "the group's offsets")
