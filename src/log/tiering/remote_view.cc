@@ -225,10 +225,18 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(const storage::ReadRe
   const Downloads::Asker self = shared_from_this();
   if (committed && segment->has_aborted) std::ignore = downloads.index(self, *segment, false);
   std::size_t chunk = chunk_at(*segment, request.from);
-  Download* download = TRY(arrived(downloads.chunk(self, *segment, chunk, false)));
-  const std::size_t window = download->ahead
-                                 ? downloads.window_bytes()
-                                 : std::min(kFirstWindowBytes, downloads.window_bytes());
+  const auto go_ahead = [&](std::size_t window) {
+    if (request.bytes_max <= 1) return;
+    read_ahead(segment, chunk, std::min(request.upto, local_start),
+               std::min(window, downloads.window_bytes()), committed);
+  };
+  Download* download = downloads.chunk(self, *segment, chunk, false);
+  // A reader that waits would otherwise lose a further round trip to the store.
+  if (download != nullptr && !download->ended) {
+    go_ahead(download->ahead ? SIZE_MAX : kFirstWindowBytes);
+  }
+  download = TRY(arrived(download));
+  bool goes_on = download->ahead;
   storage::ReadResult result{.next_offset = request.from};
   if (committed) {
     TRY(add_aborted(*segment, {request.from, segment->end()}, result.aborted));
@@ -244,15 +252,14 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(const storage::ReadRe
     }
     download = downloads.chunk(self, *segment, chunk + 1, true);
     if (download == nullptr || download->chunk.empty()) break;
+    goes_on = true;
     ++chunk;
   }
   std::erase_if(result.aborted,
                 [&](const auto& txn) { return txn.first_offset >= result.next_offset; });
   ++downloads.counters().hits;
   last_error_.clear();
-  if (request.bytes_max > 1) {
-    read_ahead(segment, chunk, std::min(request.upto, local_start), window, committed);
-  }
+  go_ahead(goes_on ? SIZE_MAX : kFirstWindowBytes);
   return result;
 }
 

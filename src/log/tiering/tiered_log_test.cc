@@ -244,10 +244,9 @@ TEST(TieredLog, ReadsWithoutWaitingWhenAskedTo) {
   EXPECT_TRUE(replica.run(replica.log().read(request)).value().awaits_tier);
   EXPECT_LT(replica.loop().now() - before, 1ms);
   world.simulation.run_for(1s);
-  EXPECT_EQ(replica.run(replica.log().read(request)).value().next_offset, Offset(2));
-  // It has gone on ahead.
-  world.simulation.run_for(1s);
+  // It has gone on ahead, without waiting for the first chunk.
   world.set_fault(BucketFault::kFail);
+  EXPECT_EQ(replica.run(replica.log().read(request)).value().next_offset, Offset(2));
   EXPECT_EQ(replica.read_all().value().size(), 55U);
 }
 
