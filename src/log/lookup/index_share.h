@@ -25,6 +25,7 @@ inline constexpr std::size_t kOpenRunsMax = 512;
 inline constexpr std::size_t kIndexReadsMax = 16;
 inline constexpr std::size_t kIndexStepsMin = 4;
 inline constexpr std::size_t kIndexMergesMax = 2;
+inline constexpr std::size_t kIndexDownloadsMax = 4;
 
 // Of one loop; less in a small container.
 struct IndexLimits {
@@ -38,7 +39,8 @@ struct IndexShare {
         limits(most),
         reads(on, kIndexReadsMax),
         merges(on, kIndexMergesMax),
-        steps(on, std::max(kIndexReadsMax * most.entries_max / kLoopEntriesMax, kIndexStepsMin)) {}
+        steps(on, std::max(kIndexReadsMax * most.entries_max / kLoopEntriesMax, kIndexStepsMin)),
+        downloads(on, kIndexDownloadsMax) {}
 
   rt::Loop* loop;
   IndexLimits limits;
@@ -46,6 +48,8 @@ struct IndexShare {
   rt::Semaphore merges;  // and rebuilds after compaction
   // Of indexes that take in a piece of their log, which may be far more than their tables hold.
   rt::Semaphore steps;
+  // The same for pieces in tiered storage, so that a slow store holds up no other index.
+  rt::Semaphore downloads;
   record::CodecContexts contexts;
   std::size_t indexes = 0;
   std::size_t open_files = 0;

@@ -80,6 +80,7 @@ void KeyIndex::forget() {
   table_ = std::make_shared<internal::KeyTable>();
   indexed_ = base::Offset(0);
   aborts_.clear();
+  aborts_from_ = base::Offset(0);
   appended_.notify_all();
   runs_changed_.notify_all();
   changed_.notify_all();
@@ -145,18 +146,35 @@ rt::Task<> KeyIndex::follow() {
     } else if (loaded_ && indexed_ >= log_->end_offset()) {
       co_await appended_.wait(token);
       co_await rt::sleep_for(*share_->loop, kGatherTime, token);
-    } else if (auto advanced = co_await advance(log_->end_offset()); !advanced) {
-      co_await after_failure(std::move(advanced).error());
+    } else {
+      auto advanced = co_await (needs_store() ? advance_from_store() : advance(log_->end_offset()));
+      if (!advanced) co_await after_failure(std::move(advanced).error());
     }
   }
+}
+
+bool KeyIndex::needs_store() const {
+  return loaded_ && indexed_ >= log_->log_start_offset() &&
+         indexed_ < log_->local_log_start_offset();
 }
 
 rt::Task<KeyIndex::Result<void>> KeyIndex::advance(base::Offset wanted) {
   const auto turn = co_await advancing_.lock();
   co_await share_->steps.acquire(1);
-  auto stepped = co_await step(wanted);
+  Result<void> stepped;
+  if (!needs_store()) stepped = co_await step(wanted);
   co_await wait_for_flush();
   share_->steps.release(1);
+  co_return stepped;
+}
+
+rt::Task<KeyIndex::Result<void>> KeyIndex::advance_from_store() {
+  if (!co_await share_->downloads.acquire(1, rt::StopToken(stop_))) co_return Result<void>();
+  const auto turn = co_await advancing_.lock();
+  auto stepped = co_await step(log_->end_offset());
+  co_await wait_for_flush();
+  share_->downloads.release(1);
+  changed_.notify_all();
   co_return stepped;
 }
 
@@ -243,7 +261,10 @@ rt::Task<KeyIndex::Result<void>> KeyIndex::load() {
 
 rt::Task<KeyIndex::Result<void>> KeyIndex::learn_aborts(base::Offset from, base::Offset upto) {
   const std::uint64_t generation = generation_;
-  const auto aborted = CO_TRY(co_await log_->aborted_between(from, upto));
+  const base::Offset local = std::max(from, std::min(log_->local_log_start_offset(), upto));
+  if (local > from) aborts_from_ = local;
+  if (local >= upto) co_return Result<void>();
+  const auto aborted = CO_TRY(co_await log_->aborted_between(local, upto));
   if (is_outdated(generation)) co_return Result<void>();
   for (const logstate::AbortedTxn& txn : aborted) {
     aborts_[{txn.producer_id, txn.last_offset}] = txn.first_offset;

@@ -111,8 +111,11 @@ class KeyIndex {
   [[nodiscard]] bool is_full(const internal::KeyTable& table) const;
   [[nodiscard]] internal::Coverage coverage_of(base::Offset from, base::Offset upto) const;
   rt::Task<> follow();
-  // One step towards the log's end.
+  // The next keys are only in tiered storage. follow() alone reads those: a lookup has a deadline.
+  [[nodiscard]] bool needs_store() const;
+  // One step towards the log's end, unless that needs the store.
   rt::Task<Result<void>> advance(base::Offset wanted);
+  rt::Task<Result<void>> advance_from_store();
   rt::Task<Result<void>> step(base::Offset wanted);
   // While the loop has too many entries that wait for their files.
   rt::Task<> wait_for_flush();
@@ -154,6 +157,8 @@ class KeyIndex {
   rt::Task<Result<std::optional<internal::KeyedRecord>>> read_in_batch(base::Offset offset);
   rt::Task<Outcome<bool>> counts(Search* search, base::Offset offset,
                                  std::optional<base::ProducerId> producer);
+  // Of a record whose transaction has ended below `indexed_`.
+  rt::Task<Outcome<bool>> is_committed(base::Offset offset, base::ProducerId producer);
 
   IndexShare* share_;
   storage::Log* log_;
@@ -167,8 +172,10 @@ class KeyIndex {
   std::deque<TableRef> sealed_;
   TableRef table_;
   base::Offset indexed_{0};
-  // By producer and marker: the first offset. All whose markers lie below `indexed_`.
+  // By producer and marker: the first offset. All whose markers lie from `aborts_from_` to
+  // `indexed_`. The store is asked about earlier ones only when a lookup meets their records.
   std::map<std::pair<base::ProducerId, base::Offset>, base::Offset> aborts_;
+  base::Offset aborts_from_{0};
   std::size_t writers_ = 0;  // of run files
   std::size_t finders_ = 0;
   std::string last_failure_;

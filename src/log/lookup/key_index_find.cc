@@ -90,7 +90,7 @@ rt::Task<KeyIndex::Outcome<void>> KeyIndex::catch_up(base::Instant deadline) {
                                     done * 100 / std::max<std::int64_t>(wanted - start, 1),
                                     last_failure_.empty() ? "" : "; ", last_failure_));
     }
-    if (sealed_.size() >= kSealedTablesMax) {
+    if (sealed_.size() >= kSealedTablesMax || needs_store()) {
       co_await changes_before(deadline);
     } else if (auto advanced = co_await advance(wanted); !advanced) {
       co_return failure_of(std::move(advanced).error());
@@ -281,8 +281,20 @@ rt::Task<KeyIndex::Outcome<bool>> KeyIndex::counts(Search* search, base::Offset 
   }
   if (base::planted(base::PlantedBug::kLookupSeesAborted)) co_return true;
   CO_TRY(co_await catch_up(search->question.deadline));  // With its marker.
-  const auto next = aborts_.lower_bound({id, offset});
-  co_return next == aborts_.end() || next->first.first != id || next->second > offset;
+  co_return co_await is_committed(offset, id);
+}
+
+rt::Task<KeyIndex::Outcome<bool>> KeyIndex::is_committed(base::Offset offset,
+                                                         base::ProducerId producer) {
+  if (offset >= aborts_from_) {
+    const auto next = aborts_.lower_bound({producer, offset});
+    co_return next == aborts_.end() || next->first.first != producer || next->second > offset;
+  }
+  auto aborted = co_await log_->aborted_between(offset, offset + 1);
+  // The log tells nothing of what was deleted meanwhile.
+  if (offset < log_->log_start_offset()) co_return false;
+  if (!aborted) co_return failure_of(std::move(aborted).error());
+  co_return std::ranges::count(*aborted, producer, &logstate::AbortedTxn::producer_id) == 0;
 }
 
 }  // namespace moldau::lookup
