@@ -108,7 +108,9 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   bool read_now(Partition& partition, const ReadTerms& terms, bool on_loop, bool& may_read);
   static rt::Task<> read_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
                                std::uint64_t load);
-  rt::Task<ReadOutcome> read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold);
+  // Others have the memory, and the caller's unit of `turn`, while it waits for a download.
+  rt::Task<ReadOutcome> read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold,
+                                         rt::Semaphore* turn = nullptr);
 
   // share_partition_state.cc
   rt::Task<> load();

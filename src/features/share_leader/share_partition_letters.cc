@@ -103,7 +103,7 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::read_originals(
        .bytes_max = std::min(static_cast<std::size_t>(span) * bytes_per_offset_, kLetterBatchBytes),
        .at_least_one_batch = true,
        .first_bytes_max = AnswerBudget::kBatchBytesUsual},
-      hold);
+      hold, &shares_->letter_writes());
   if (read.error != wire::ErrorCode::kNone || read.next_offset <= from) {
     const wire::ErrorCode error =
         read.error == wire::ErrorCode::kNone ? wire::ErrorCode::kOffsetNotAvailable : read.error;

@@ -121,7 +121,8 @@ void SharePartition::drop_read() {
   if (!reading_) hold_.set(0);
 }
 
-rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold) {
+rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold,
+                                                       rt::Semaphore* turn) {
   AnswerBudget& budget = shares_->shard().answer_budget();
   const rt::StopToken token = shares_->scope().token();
   // Memory that waited for a slow object store would be missing for the fetches of other
@@ -137,7 +138,10 @@ rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBu
     if (outcome.withheld_bytes == 0 && !outcome.awaits_tier) co_return outcome;
     hold->set(0);
     if (outcome.awaits_tier) {
-      if (co_await rt::sleep_for(shares_->loop(), download.next(), token)) continue;
+      if (turn != nullptr) turn->release(1);
+      const bool slept = co_await rt::sleep_for(shares_->loop(), download.next(), token);
+      if (turn != nullptr) co_await turn->acquire(1);
+      if (slept) continue;
       co_return ReadOutcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
     }
     terms.bytes_max = 0;
