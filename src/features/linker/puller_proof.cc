@@ -88,6 +88,7 @@ rt::Task<std::optional<record::BatchHeader>> source_batch_at(client::Cluster* cl
   const client::PartitionInfo* info = leader_of(*cluster, *target);
   if (info == nullptr) co_return std::nullopt;
   wire::FetchRequest request;
+  request.min_bytes = 1;  // So the source waits a little for a download from its tier.
   request.max_bytes = 1;
   request.topics.emplace_back().topic = target->source_name;
   auto& asked = request.topics.back().partitions.emplace_back();

@@ -40,6 +40,7 @@ rt::Task<ClientResult<LogPiece>> piece_at(Cluster* cluster, base::BrokerId leade
                                           const PieceWanted* wanted) {
   wire::FetchRequest request;
   request.max_wait_ms = base::Milliseconds32(0);
+  request.min_bytes = 1;  // So the leader waits a little for a download from its tier.
   request.max_bytes = wanted->bytes_max;
   request.isolation_level = wanted->committed ? 1 : 0;
   auto& topic = request.topics.emplace_back();

@@ -28,6 +28,9 @@ constexpr std::int16_t kFetchByNameVersion = 12;
 // Then a page ends with what it has, and its cursor goes on.
 constexpr auto kSearchStepTime = std::chrono::milliseconds(700);
 constexpr auto kPageTime = std::chrono::seconds(5);
+// A leader sends no records while it downloads them from tiered storage.
+constexpr auto kDownloadPause = std::chrono::milliseconds(20);
+constexpr auto kDownloadTime = std::chrono::seconds(5);
 constexpr auto kFollowPause = std::chrono::seconds(1);
 constexpr std::int64_t kHistogramBuckets = 60;
 
@@ -174,6 +177,7 @@ rt::Task<FetchRound> fetch_round(Call* call, const TopicMetadata* topic,
   for (const auto& [leader, of_leader] : by_leader) {
     wire::FetchRequest request;
     request.max_wait_ms = {};
+    request.min_bytes = 1;  // So the leader waits a little for a download.
     request.max_bytes = kRoundBytesOfLeader;
     request.isolation_level = committed ? 1 : 0;
     request.topics.push_back({.topic = base::TopicName(call->name)});
@@ -201,10 +205,14 @@ const wire::FetchResponse::PartitionData* fetched_of(const wire::FetchResponse& 
   return nullptr;
 }
 
-// Yields the lanes whose offsets are gone.
-std::vector<std::size_t> take_round(RecordScan& scan, const TopicMetadata& topic,
-                                    const FetchRound& round) {
-  std::vector<std::size_t> out_of_range;
+// The lanes that a round has not moved.
+struct LanesLeft {
+  std::vector<std::size_t> gone;    // their offsets are out of range
+  std::vector<std::size_t> silent;  // their leaders have sent no record at all
+};
+
+LanesLeft take_round(RecordScan& scan, const TopicMetadata& topic, const FetchRound& round) {
+  LanesLeft left;
   for (std::size_t i = 0; i < round.asks.size(); ++i) {
     const auto& response = round.responses[i];
     bool moved = false;
@@ -220,17 +228,15 @@ std::vector<std::size_t> take_round(RecordScan& scan, const TopicMetadata& topic
         scan.fail(ask.lane, response ? "the leader's response omits the partition"
                                      : response.error().message);
       } else if (fetched->error_code == wire::ErrorCode::kOffsetOutOfRange) {
-        out_of_range.push_back(ask.lane);
+        left.gone.push_back(ask.lane);
       } else {
         scan.fail(ask.lane, wire::to_string(fetched->error_code));
       }
     }
-    // A leader sends at least one batch if it has one, unless a quota holds it back.
-    if (!moved && response->throttle_time_ms.count() == 0) {
-      scan.fail(round.asks[i][0].lane, "its leader sends no records");
-    }
+    if (moved || response->throttle_time_ms.count() > 0) continue;
+    for (const RecordScan::Ask& ask : round.asks[i]) left.silent.push_back(ask.lane);
   }
-  return out_of_range;
+  return left;
 }
 
 rt::Task<std::vector<ShownRecord>> run_scan(Call* call, const TopicMetadata* topic,
@@ -240,6 +246,7 @@ rt::Task<std::vector<ShownRecord>> run_scan(Call* call, const TopicMetadata* top
       call->loop().now() + (wish->scan.filters() ? base::Duration(kSearchStepTime) : kPageTime);
   std::vector<ShownRecord> records;
   const std::int64_t offsets = scan->offsets_left();
+  base::Instant heard_at = call->loop().now();
   for (;;) {
     while (records.size() < wish->scan.limit) {
       auto record = scan->pop();
@@ -252,9 +259,17 @@ rt::Task<std::vector<ShownRecord>> run_scan(Call* call, const TopicMetadata* top
     if (records.size() == wish->scan.limit || asks.empty() || late || call->cluster->closing())
       break;
     const FetchRound round = co_await fetch_round(call, topic, std::move(asks), wish->committed);
-    const auto gone =
+    const auto [gone, silent] =
         co_await rt::run_work(call->loop(), [&] { return take_round(*scan, *topic, round); });
     for (const serde::SchemaName& name : scan->take_awaited()) co_await decoder->fetch(name);
+    if (silent.empty()) {
+      heard_at = call->loop().now();
+    } else if (!co_await call->cluster->pause(kDownloadPause, heard_at + kDownloadTime)) {
+      for (const std::size_t lane : silent) {
+        scan->fail(lane,
+                   "its leader sends no records, as when the store of a tiered topic is slow");
+      }
+    }
     if (gone.empty()) continue;
     const PartitionOffsets starts = co_await ask_offsets(call, topic, kEarliestOffsets, false);
     for (const std::size_t lane : gone) {
@@ -464,7 +479,9 @@ rt::Task<Reply> view_histogram(Call* call) {
       counts[i] += std::max<std::int64_t>(0, at(i + 1) - at(i));
     }
   }
-  if (missing > 0) not_seen.push_back(fmt::format("{} partitions without a leader", missing));
+  if (missing > 0) {
+    not_seen.push_back(fmt::format("{} partitions whose offsets no leader has told", missing));
+  }
   call->pause = 5 * kShortestPause + std::chrono::milliseconds(500 * topic.partitions.size());
   co_return json::object{{"from", first},
                          {"step_ms", step},
