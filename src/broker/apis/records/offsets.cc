@@ -69,16 +69,21 @@ base::Offset tiered_offset(const Partition& partition, base::Timestamp which) {
   return known ? std::max(status.copied_upto, status.log_start) : base::kNoOffset;
 }
 
+// A new leader may have committed records beyond its high watermark, so it cannot tell where the
+// log ends, or that no record is as late as some time.
+wire::ErrorCode doubt_about_end(const Partition& partition, const ListTerms& terms) {
+  using enum wire::ErrorCode;
+  if (terms.replica != kConsumer || !partition.replica()->high_watermark_lags()) return kNone;
+  return terms.version >= kOffsetNotAvailableVersion ? kOffsetNotAvailable : kLeaderNotAvailable;
+}
+
 rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& listed) {
   storage::Log& log = *partition.log();
   const base::Offset end = visible_end(partition, terms);
+  const wire::ErrorCode doubt = doubt_about_end(partition, terms);
   if (terms.timestamp == kLatest) {
-    if (terms.replica == kConsumer && partition.replica()->high_watermark_lags()) {
-      listed.error_code = terms.version >= kOffsetNotAvailableVersion
-                              ? wire::ErrorCode::kOffsetNotAvailable
-                              : wire::ErrorCode::kLeaderNotAvailable;
-      co_return;
-    }
+    listed.error_code = doubt;
+    if (doubt != wire::ErrorCode::kNone) co_return;
     set(listed, {.offset = end, .leader_epoch = log.latest_epoch().value_or(base::kNoLeaderEpoch)});
     co_return;
   }
@@ -103,6 +108,8 @@ rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& li
     listed.error_code = error_of(found.error());
   } else if (*found && (*found)->offset < end) {
     set(listed, **found);
+  } else {
+    listed.error_code = doubt;
   }
 }
 
