@@ -19,6 +19,15 @@ constexpr auto kShareWait = std::chrono::milliseconds(200);
 // many empty fetches such a partition counts as having nothing for it.
 constexpr std::uint64_t kEmptyFetchesOfEnd = 10;
 
+// A leader of Moldau stores the start offset once it has found it, which may need a slow store.
+rt::Task<bool> is_led_by_kafka(client::Cluster* cluster, base::TopicPartition partition) {
+  const auto topic = co_await cluster->topic(partition.topic);
+  const auto index = static_cast<std::size_t>(partition.partition.value());
+  if (!topic || index >= topic->partitions.size()) co_return false;
+  const auto channel = co_await cluster->channel(topic->partitions[index].leader);
+  co_return channel && !(*channel)->common_version(wire::ApiKey::kVisitSource, 0, 0).has_value();
+}
+
 }  // namespace
 
 rt::Task<client::ClientResult<void>> ConsumeRun::read_shared() {
@@ -127,9 +136,13 @@ rt::Task<client::ClientResult<bool>> ConsumeRun::reached_share_ends(std::uint64_
     const auto start =
         std::ranges::lower_bound(*starts, partition, {}, &client::CommittedOffset::partition);
     const bool told = start != starts->end() && start->partition == partition;
-    const bool done =
-        told ? start->offset >= end || start->unfinished == 0 : empty_fetches >= kEmptyFetchesOfEnd;
-    if (!done) co_return false;
+    if (told) {
+      if (start->offset < end && start->unfinished != 0) co_return false;
+    } else if (empty_fetches < kEmptyFetchesOfEnd) {
+      co_return false;
+    } else if (!co_await is_led_by_kafka(cluster_, partition)) {
+      co_return false;
+    }
   }
   // A new group begins in a partition with its first fetch, which also finds a truncation.
   co_return printed_ > 0 || empty_fetches > 0;
