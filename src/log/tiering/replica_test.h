@@ -38,7 +38,10 @@ struct World {
     config.retention_time = base::Milliseconds64(-1);
     config.local_retention_bytes = 1;
     config.file_delete_delay = 1s;
+    put_marker();
   }
+
+  void put_marker() { bucket.objects().try_emplace(tier::marker_key(kCluster)); }
 
   [[nodiscard]] static std::string prefix() { return tier::partition_prefix(kCluster, kId); }
   [[nodiscard]] tier::Manifest manifest() {

@@ -388,6 +388,19 @@ TEST(TieredLog, DropsNoCompactedLogForABackupThatIsDamagedOrOfAnotherHistory) {
   }
 }
 
+TEST(TieredLog, FreesNothingForAStoreThatHasLostTheMarker) {
+  World world;
+  Replica replica(world);
+  world.bucket.objects().clear();
+  replica.fill(30);
+  replica.sync();
+  EXPECT_FALSE(replica.sync());
+  EXPECT_EQ(replica.local_start(), Offset(0));
+  world.put_marker();
+  ASSERT_TRUE(replica.sync());
+  EXPECT_GT(replica.local_start(), Offset(0));
+}
+
 TEST(TieredLog, ReadsFromAStoreThatHasBegunAnew) {
   World world;
   Replica replica(world);
@@ -396,6 +409,7 @@ TEST(TieredLog, ReadsFromAStoreThatHasBegunAnew) {
     ASSERT_TRUE(replica.sync());
   }
   world.bucket.objects().clear();
+  world.put_marker();
   const Offset start = replica.log().end_offset();
   ASSERT_TRUE(replica.run(replica.log().delete_records_to(start)));
   Values written;
@@ -532,7 +546,7 @@ TEST(TieredLog, ExpiresAndCutsAcrossPages) {
 
   const Archive archive = replica.tier().archive(kId, {});
   ASSERT_TRUE(replica.run(archive.erase()));
-  EXPECT_EQ(world.bucket.objects().size(), 1U);
+  EXPECT_EQ(world.bucket.objects().size(), 2U);  // the marker and the manifest
   replica.fill(1);
   EXPECT_FALSE(replica.sync());
   EXPECT_EQ(world.manifest().state, tier::State::kDeleted);
@@ -738,7 +752,7 @@ TEST(TieredLog, DeletesItsObjectsWhenTurnedOffAndBeginsAgain) {
   replica.configure();
   EXPECT_EQ(replica.log().log_start_offset(), local_start);
   ASSERT_TRUE(replica.visit());
-  EXPECT_EQ(world.bucket.objects().size(), 1U);
+  EXPECT_EQ(world.bucket.objects().size(), 2U);  // the marker and the manifest
   world.config.remote_storage = true;
   replica.configure();
   replica.fill(30, &written);
