@@ -20,6 +20,13 @@ base::Offset common_end(const Manifest& manifest, std::span<const logstate::Epoc
   return std::min(manifest.end, comparable ? epochs.front().start_offset : log_end);
 }
 
+bool is_last_copy(const ObjectId& orphan, std::span<const logstate::EpochEntry> epochs,
+                  base::Offset log_end) {
+  const auto later =
+      std::ranges::upper_bound(epochs, orphan.writer, {}, &logstate::EpochEntry::epoch);
+  return orphan.base >= (later == epochs.end() ? log_end : later->start_offset);
+}
+
 CopyPlan plan_copy(const CopyRules& rules, const CopyFacts& facts) {
   const CopyPlan all{.all_upto = facts.stable, .full_upto = facts.stable};
   const bool lags = rules.lag_ms > 0 && rules.lag_bytes > 0;

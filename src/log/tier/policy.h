@@ -21,6 +21,11 @@ inline constexpr std::size_t kGarbageMax = 1024;
                                       std::span<const logstate::EpochEntry> epochs,
                                       base::Offset log_end);
 
+// Whether an object that no manifest names begins with a batch that such a log lacks. Only
+// committed batches are uploaded, so it may be the last copy of acknowledged records.
+[[nodiscard]] bool is_last_copy(const ObjectId& orphan,
+                                std::span<const logstate::EpochEntry> epochs, base::Offset log_end);
+
 struct CopyRules {
   std::int64_t sync_ms = 0;       // moldau.tier.sync.ms, less the time between two looks
   std::int64_t lag_ms = 0;        // remote.copy.lag.ms, with -1 resolved; 0: at once

@@ -407,7 +407,8 @@ rt::Task<Result<std::vector<std::string>>> Archive::list_keys() const {
   co_return keys;
 }
 
-rt::Task<Result<std::size_t>> Archive::remove_orphans(tier::Manifest manifest) const {
+rt::Task<Result<std::size_t>> Archive::remove_orphans(
+    tier::Manifest manifest, std::function<bool(const tier::ObjectId&)> spares) const {
   // Nonces are random. Should two be equal, an orphan stays.
   std::set<std::uint64_t> named;
   for (const tier::Segment& segment : manifest.segments) named.insert(segment.id.nonce);
@@ -432,7 +433,7 @@ rt::Task<Result<std::size_t>> Archive::remove_orphans(tier::Manifest manifest) c
     for (objects::Entry& entry : page.entries) {
       const auto id = tier::parse_object_key(entry.key);
       if (!id || id->writer > manifest.leader_epoch || named.contains(id->nonce)) continue;
-      orphans.push_back(std::move(entry.key));
+      if (!spares(*id)) orphans.push_back(std::move(entry.key));
     }
     request.from = std::move(page.next);
   } while (!request.from.empty());

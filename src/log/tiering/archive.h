@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -81,8 +82,10 @@ class Archive {
 
   [[nodiscard]] rt::Task<Result<void>> remove(std::vector<tier::Garbage> garbage) const;
   // Deletes the objects under the prefix that the manifest does not name, unless a later leader has
-  // written them. Only right after a commit of that manifest, with no write under way.
-  [[nodiscard]] rt::Task<Result<std::size_t>> remove_orphans(tier::Manifest manifest) const;
+  // written them or they are spared. Only right after a commit of that manifest, with no write
+  // under way.
+  [[nodiscard]] rt::Task<Result<std::size_t>> remove_orphans(
+      tier::Manifest manifest, std::function<bool(const tier::ObjectId&)> spares) const;
   // For a deleted topic: deletes all, and leaves a manifest that says so. It leaves alone what was
   // taken over. Several brokers may do this at once.
   [[nodiscard]] rt::Task<Result<void>> erase() const;

@@ -464,9 +464,29 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   CO_TRY(co_await commit(visit, std::move(next)));
   tier_->counters().deleted_objects += going.size();
   if (!sweeps) co_return Done();
-  const std::size_t orphans = CO_TRY(co_await visit->store().remove_orphans(manifest()));
-  if (orphans > 0) tier_->loop().mark("orphans removed");
+  CO_TRY(co_await sweep(visit));
   leading_.sweep_at = leading_.last_sweep_at > began ? leading_.last_sweep_at : base::kNever;
+  co_return Done();
+}
+
+rt::Task<TieredLog::Done> TieredLog::sweep(Visit* visit) {
+  CO_TRY(of_log(co_await access_.load()));
+  const auto& entries = log_->epochs().entries();
+  const std::vector<logstate::EpochEntry> epochs(entries.begin(), entries.end());
+  const base::Offset end = log_->end_offset();
+  std::size_t spared = 0;
+  const auto spares = [&](const tier::ObjectId& id) {
+    const bool stays = visit->facts.tiered && tier::is_last_copy(id, epochs, end);
+    if (stays) ++spared;
+    return stays;
+  };
+  const std::size_t orphans = CO_TRY(co_await visit->store().remove_orphans(manifest(), spares));
+  if (orphans > 0) tier_->loop().mark("orphans removed");
+  if (spared == 0) co_return Done();
+  LOG_WARN(tier_->loop().log(), "tier",
+           "{count} objects of {topic}-{partition} are in no manifest, and stay because they may "
+           "have records that its leader lacks; `moldau tier check` lists them",
+           spared, visit->facts.topic, id_.partition);
   co_return Done();
 }
 

@@ -141,6 +141,7 @@ class TieredLog {
   rt::Task<Done> set_aside(Visit* visit, tier::Manifest stored, base::Offset from, std::string why);
   rt::Task<Done> expire(Visit* visit);
   rt::Task<Done> clean_up(Visit* visit);
+  rt::Task<Done> sweep(Visit* visit);
   rt::Task<Done> wind_down(Visit* visit);
 
   // tiered_log_copy.cc

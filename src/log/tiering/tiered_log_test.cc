@@ -660,6 +660,31 @@ TEST(TieredLog, KeepsObjectsWhoseManifestIsLostWithTheDisk) {
   EXPECT_EQ(replica.read_all(), written);
 }
 
+TEST(TieredLog, KeepsObjectsThatAnOlderManifestLacksWhenTheDiskIsLostToo) {
+  for (const int count : {0, 60}) {
+    World world;
+    const std::string key = tier::manifest_key(World::prefix());
+    {
+      Replica lost(world);
+      lost.fill(20);
+      ASSERT_TRUE(lost.sync());
+      const sim::Bucket::Stored older = world.bucket.objects().at(key);
+      lost.fill(30);
+      ASSERT_TRUE(lost.sync());
+      world.bucket.objects().at(key) = older;
+    }
+    const std::vector<std::string> keys = world.keys(".log");
+    Replica replica(world);
+    replica.epoch = LeaderEpoch(1);
+    ASSERT_TRUE(replica.run(replica.tiered().catch_up(replica.facts(), Look::kMust)));
+    replica.fill(count);
+    ASSERT_TRUE(replica.sync());
+    world.simulation.run_for(11min);
+    ASSERT_TRUE(replica.visit());
+    EXPECT_TRUE(std::ranges::includes(world.keys(".log"), keys)) << count;
+  }
+}
+
 rt::Task<> spoil_first_batch(rt::Disk* disk, std::string directory) {
   const auto file =
       co_await disk->open(directory + "/00000000000000000000.log", rt::OpenMode::kReadWrite);
