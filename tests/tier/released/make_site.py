@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Writes a node and its store for test_released.py, with the binary of a release and named after its
-commit. The node gets kill -9 after a sync, while a transaction is open.
+"""Writes a node and its store for test_released.py, with the binary of a release and named after
+its commit. The node gets kill -9 after a sync, while a transaction is open.
 
 usage: MOLDAU=$(tests/upgrade/released.sh 0.6.0) tests/tier/released/make_site.py 7b8dc9ff
 """
