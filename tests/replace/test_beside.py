@@ -3,7 +3,7 @@
 import json
 import sys
 
-from harness import ROOT, expect
+from harness import ROOT, expect, thorough
 from mixed import MixedCluster
 
 sys.path.append(str(ROOT / "tests/kafka/refusals"))
@@ -74,7 +74,7 @@ def expect_last_replica_to_lead_again(cluster, kafka, ours):
     cluster.run("produce", "damaged", text="third\n")
 
 
-def test_moldau_joins_a_default_kafka(folder):
+def join_kafka(folder, step):
     with MixedCluster(folder, "4.4.0", 2, SETTINGS, dynamic=True) as cluster:
         kafka, ours = cluster
         kafka.format("--standalone")
@@ -90,8 +90,16 @@ def test_moldau_joins_a_default_kafka(folder):
         summary = json.loads(ours.get("/v1/cluster")[1])["summary"]
         expect("down" not in summary, summary)
         cluster.run("quorum", "remove", ours.id)
-        expect_audit_entry_at_kafka(cluster, kafka, ours)
-        expect_last_replica_to_lead_again(cluster, kafka, ours)
+        step(cluster, kafka, ours)
         ours.stop()
         cluster.run("quorum", "unregister", ours.id)
         cluster.expect_no_private_requests()
+
+
+def test_moldau_joins_a_default_kafka(folder):
+    join_kafka(folder, expect_audit_entry_at_kafka)
+
+
+@thorough
+def test_a_damaged_last_replica_leads_again(folder):
+    join_kafka(folder, expect_last_replica_to_lead_again)

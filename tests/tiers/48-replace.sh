@@ -7,7 +7,7 @@ versions=(4.4.0)
 names=(beside)
 if is_named; then
   versions+=(4.0.2 4.3.1)
-  names+=(kafka_4_4 kafka_4_0)
+  names+=(last_replica kafka_4_4 kafka_4_0)
 else
   forbidden 2 "replacing three nodes under load; ./test replace does it"
 fi
