@@ -88,9 +88,11 @@ def test_sync_waits_for_the_marker_of_committed_offsets(folder):
         expect("no marker yet" in found(result, "behind", "__consumer_offsets")[0], result)
         old.start()
         old.tier("sync")
+        groups.stop()
+        old.tier("sync", "--timeout", 1, status=1)
         old.lose()
     with Site(folder, "new") as new:
-        new.restore(old)
+        expect("older than the backup" in found(new.restore(old), "note", "groups")[0], "their age")
         expect(offsets_of(new, "g") == {("orders", 0): 7}, offsets_of(new, "g"))
 
 
@@ -150,6 +152,45 @@ def test_topics_that_were_deleted_before_a_sync_stay_deleted(folder):
         new.restore(old)
         expect("gone" not in new.topics() and new.read("again") == [], new.topics())
         expect(offsets_of(new, "g") == {("plain", 0): 0}, "the group skips no new record")
+
+
+@thorough
+def test_a_take_over_that_has_failed_goes_on_without_a_lost_object(folder):
+    with Site(folder, "old") as old:
+        old.tiered("orders", 3)
+        for partition in (0, 1):
+            old.write("orders", [partition], "-p", partition)
+        old.tier("sync")
+    old.objects("*.log")[1].unlink()
+    with Site(folder, "new", 1, {"moldau.partitions.max": 2}) as new:
+        expect(found(new.restore(old, "--take-over", status=1), "not-restored", "orders"), "room")
+        new[1].stop()
+        del new[1].settings["moldau.partitions.max"]
+        new.start()
+        new.restore(old, "--take-over")
+        expect(new.read("orders", "-p", 0) == ["0"], "the other records")
+        expect(found(new.tier("check", status=1), "missing", "orders-1"), "check names the loss")
+
+
+@thorough
+def test_a_partition_that_is_not_tiered_again_costs_only_its_own_records(folder):
+    with Site(folder, "old") as old:
+        old.tiered("orders", 2)
+        for partition in (0, 1):
+            old.write("orders", [partition], "-p", partition)
+        old.tier("sync")
+        manifest = old.objects("manifest")[0]
+        live = manifest.read_bytes()
+        old.run("config", "set", "topic", "orders", "remote.storage.enable=false",
+                "remote.log.delete.on.disable=true")
+        off = old.wait("the manifest says so",
+                       lambda: (now := manifest.read_bytes()) != live and now)
+        old.run("config", "set", "topic", "orders", "remote.storage.enable=true")
+        old.tier("sync")
+    manifest.write_bytes(off)
+    with Site(folder, "new") as new:
+        result = new.restore(old, status=None)
+        expect(new.read("orders") == ["1"] and found(result, "not-restored", "orders-0"), result)
 
 
 @thorough

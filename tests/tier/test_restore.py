@@ -138,7 +138,8 @@ def test_a_damaged_compacted_log_is_mended_at_the_next_start(folder):
         segment.write_bytes(spoiled)
         node.start()
         expect(site.read("table") == ["b"], "the damage is not found")
-        expect("lost records" in found(site.tier("status", status=1), "behind")[0], "no finding")
+        site.wait("status tells of the damage", lambda: "lost records" in str(
+            found(site.tier("status", status=1), "behind")))
         write("c")
         node.stop()
         node.start()

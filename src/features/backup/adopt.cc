@@ -73,7 +73,7 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::take_over(tiering::Stored old
   }
   tier::set_homes(old.manifest, terms_.from);
   // An earlier topic of this cluster has owned them, and may have deleted some.
-  if (taken) CO_TRY(co_await check_present(old.manifest));
+  if (taken && !terms_.resumes) CO_TRY(co_await check_present(old.manifest));
   job_->step(old.manifest.bytes());
   co_return std::move(old.manifest);
 }
@@ -148,6 +148,7 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::attempt() {
     co_return tiering::refusal("the new topic was deleted meanwhile");
   }
   tiering::Stored old = CO_TRY(co_await from_.load());
+  if (terms_.was_off && old.manifest.state == tier::State::kOff) old = {};
   // The old cluster may have gone on since an earlier run has made it.
   const bool outdated = !terms_.end && old.version && old.manifest.end != made.manifest.end &&
                         made.manifest.leader_epoch == base::kNoLeaderEpoch;

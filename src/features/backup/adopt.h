@@ -20,6 +20,11 @@ struct Adoption {
   std::int32_t partitions = 0;
   // The old manifest is marked, and the new one names its objects. Else the store copies them.
   bool take_over = false;
+  // An earlier run has begun that take-over, and no topic has come of it that could have deleted
+  // objects. So one that is lost does not keep the others from being restored.
+  bool resumes = false;
+  // The old manifest was seen as State::kOff, and the restore names the partition as empty.
+  bool was_off = false;
   // Of a fork.
   base::Offset start{0};
   std::optional<base::Offset> end = std::nullopt;

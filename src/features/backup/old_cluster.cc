@@ -170,6 +170,8 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
       topic.partitions = std::max(topic.partitions, static_cast<std::int32_t>(index) + 1);
     }
   }
+  const bool tiered_in_backup = topic.tiered;
+  bool has_off = false;
   for (std::int32_t index = 0; index < topic.partitions; ++index) {
     tiering::Stored stored;
     if (candidate->in_store) {
@@ -183,12 +185,16 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
       break;
     }
     if (stored.manifest.state == tier::State::kOff) {
-      topic.tiered = false;
-      candidate->stored.ends.clear();
-      break;
+      has_off = true;
+      continue;
     }
     take_manifest(*candidate, stored.manifest);
     candidate->stored.ends[static_cast<std::size_t>(index)] = stored.manifest.end;
+  }
+  // A topic that was tiered again may have a partition whose leader has not said so yet.
+  if (has_off && (!tiered_in_backup || candidate->stored.ends.empty())) {
+    topic.tiered = false;
+    candidate->stored.ends.clear();
   }
   co_return Outcome<void>();
 }

@@ -86,6 +86,13 @@ std::vector<Filling> fillings_of(Job& job, const wire::TierBackup& backup,
                 "their coordinator had not responded to any backup");
       continue;
     }
+    if (const base::Timestamp time = backup.coordinators[i].time; time < backup.time) {
+      const std::int64_t older = backup.time.value() - std::max<std::int64_t>(time.value(), 0);
+      job.remark(word::kNote, "the groups of __consumer_offsets-" + std::to_string(i),
+                 fmt::format("their offsets are {} s older than the backup, because their "
+                             "coordinator did not respond",
+                             older / 1000));
+    }
     for (wire::TierGroups::Group& group : groups->groups) {
       if (fit_to_topics(job, group, topics)) add_fillings(std::move(group), fillings);
     }

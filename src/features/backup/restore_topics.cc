@@ -39,6 +39,7 @@ struct Restoration {
   Attempt attempt;
   bool exists = false;
   bool from_earlier_run = false;
+  bool resumes_take_over = false;
   std::string problem;  // why it is not restored
 
   [[nodiscard]] const OldTopic& old() const { return stored->topic; }
@@ -162,6 +163,7 @@ rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
         "this cluster already has a topic of that name, which stays as it is");
   }
   CO_TRY(co_await check_not_deleted(topic));
+  topic->resumes_take_over = std::ranges::any_of(topic->note.attempts, &Attempt::take_over);
   topic->plan = CO_TRY(plan_topic(old, {.image = image.get(),
                                         .layers = &node->publisher().layers(),
                                         .store_region = store_region(node->shard(0))}));
@@ -197,7 +199,9 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
              .to = tier::partition_prefix(job_->node()->cluster_id(), {topic->id(), partition}),
              .topic = old.name,
              .partitions = old.partitions,
-             .take_over = topic->attempt.take_over});
+             .take_over = topic->attempt.take_over,
+             .resumes = topic->resumes_take_over,
+             .was_off = !topic->stored->ends.contains(place)});
   if (!manifest) {
     topic->problem = fmt::format("partition {}: {}", place, manifest.error());
     co_return;
@@ -348,7 +352,7 @@ void TopicRestore::tell(const Restoration& topic) {
          .aborted = static_cast<std::int32_t>(partition.open.size())});
     if (!topic.stored->ends.contains(i)) {
       job_->alarm(word::kNotRestored, partition_text(old.name, i),
-                  "the store has no manifest of it, so it begins empty");
+                  "the store has no manifest of it that is in use, so it begins empty");
     }
     for (const auto& open : partition.open) {
       if (open.aborted) continue;
