@@ -1,6 +1,7 @@
 """Deleted topics and stops, while the store is away, full or hangs."""
 
 import os
+import shutil
 import signal
 
 from stores import Proxy, S3Server, s3_error
@@ -56,6 +57,26 @@ def test_a_deletion_outlives_an_outage_and_a_tier_that_is_off(folder):
         site.start()
         site.wait("only the earlier life has records", lambda: site.objects("*.log") == needed, 30)
         site.wait("the file goes", lambda: not (site[1].data / "moldau.deleted-topics").exists())
+
+
+@thorough
+def test_a_mount_that_goes_between_two_proofs_is_not_taken_for_the_store(folder):
+    with Site(folder, "main", settings={"remote.log.manager.task.interval.ms": 60_000}) as site:
+        fill(site, "deleted")
+        mounted = folder / "mounted"
+        site.store.rename(mounted)
+        site.run("topic", "delete", "deleted")
+        site.tiered("new")
+        site.write("new", ["record"])
+        site.tier("sync", "--timeout", 3, status=None)
+        expect(not site.objects("*.log"), "records were copied below the mount point")
+        site[1].kill()
+        expect((site[1].data / "moldau.deleted-topics").exists(), "the deletion is forgotten")
+        shutil.rmtree(site.store, ignore_errors=True)
+        mounted.rename(site.store)
+        site.start()
+        site.tier("sync")
+        site.tier("check")
 
 
 @thorough

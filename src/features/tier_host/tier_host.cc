@@ -13,6 +13,7 @@
 #include "rt/call.h"
 #include "rt/sleep.h"
 #include "storage/storage.h"
+#include "tier/names.h"
 #include "tier_host/pending_deletions.h"
 #include "tier_host/store_proof.h"
 #include "tier_host/tier_report.h"
@@ -182,6 +183,7 @@ class TierHost final : public Feature {
 
   rt::Task<> tell_loops() {
     settings_ = config::resolve_tier(broker_->publisher().layers());
+    told_.marker = tier::marker_key(broker_->cluster_id());
     broker_->throttles().tier_copy.set_rate(settings_.copy_bytes_a_second);
     broker_->throttles().tier_fetch.set_rate(settings_.fetch_bytes_a_second);
     for (std::size_t i = 0; i < broker_->shard_count(); ++i) {

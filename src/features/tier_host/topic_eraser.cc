@@ -56,6 +56,8 @@ rt::Task<objects::Result<void>> TopicEraser::note_pending() {
   while (!pending_->topics().empty()) {
     const base::TopicId topic = *pending_->topics().begin();
     const auto folders = CO_TRY(co_await folders_of(topic));
+    CO_TRY(
+        co_await tiering::find_marker(&store(), tier::marker_key(broker_->cluster_id()), limit_));
     // A cluster that has gone back to older metadata has the topic again.
     if (!folders.empty() && broker_->image()->topic(topic) == nullptr) {
       const auto put = co_await store().put_if(

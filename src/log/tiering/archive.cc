@@ -71,8 +71,21 @@ bool is_damage(const objects::Error& error) {
          error.message.contains(" is damaged: ");
 }
 
-Archive::Archive(rt::Loop& loop, objects::Store& store, std::string prefix, objects::Limit limit)
-    : loop_(&loop), store_(&store), prefix_(std::move(prefix)), limit_(limit) {}
+rt::Task<Result<void>> find_marker(objects::Store* store, std::string key, objects::Limit limit) {
+  const auto size = co_await store->size(key, limit);
+  if (size) co_return Result<void>();
+  if (size.error().kind != Kind::kAbsent) co_return std::unexpected(size.error());
+  co_return refusal(store->url() + " no longer has the object " + key +
+                    ": mount the store again, or put its objects back");
+}
+
+Archive::Archive(rt::Loop& loop, objects::Store& store, std::string prefix, objects::Limit limit,
+                 std::string marker)
+    : loop_(&loop),
+      store_(&store),
+      prefix_(std::move(prefix)),
+      limit_(limit),
+      marker_(std::move(marker)) {}
 
 tier::ObjectId Archive::new_id(base::Offset base, base::LeaderEpoch writer) const {
   return {.home = {},
@@ -84,7 +97,10 @@ tier::ObjectId Archive::new_id(base::Offset base, base::LeaderEpoch writer) cons
 rt::Task<Result<Stored>> Archive::load() const {
   const std::string key = tier::manifest_key(prefix_);
   auto object = co_await store_->get(key, limit_);
-  if (!object && object.error().kind == Kind::kAbsent) co_return Stored();
+  if (!object && object.error().kind == Kind::kAbsent) {
+    if (!marker_.empty()) CO_TRY(co_await find_marker(store_, marker_, limit_));
+    co_return Stored();
+  }
   if (!object) co_return std::unexpected(std::move(object).error());
   tier::Manifest manifest = CO_TRY(decoded<tier::Manifest>(key, object->bytes.span()));
   co_return Stored{.manifest = std::move(manifest), .version = std::move(object->version)};

@@ -22,6 +22,11 @@ using objects::Result;
 // A refusal because of what an object holds. The store's own say nothing about that.
 [[nodiscard]] bool is_damage(const objects::Error& error);
 
+// A mount that is gone looks like an empty store. So an absence counts only if the cluster's marker
+// is found after it.
+[[nodiscard]] rt::Task<Result<void>> find_marker(objects::Store* store, std::string key,
+                                                 objects::Limit limit);
+
 struct Stored {
   tier::Manifest manifest;
   std::optional<objects::Version> version;  // nothing: the store has no manifest
@@ -38,7 +43,9 @@ struct CutTerms {
 
 class Archive {
  public:
-  Archive(rt::Loop& loop, objects::Store& store, std::string prefix, objects::Limit limit);
+  // With the key of a marker, load() uses find_marker().
+  Archive(rt::Loop& loop, objects::Store& store, std::string prefix, objects::Limit limit,
+          std::string marker = {});
 
   [[nodiscard]] const std::string& prefix() const { return prefix_; }
 
@@ -107,6 +114,7 @@ class Archive {
   objects::Store* store_;
   std::string prefix_;
   objects::Limit limit_;
+  std::string marker_;
 };
 
 }  // namespace moldau::tiering

@@ -48,7 +48,7 @@ objects::Store& Tier::store() const {
 }
 
 Archive Tier::archive(const base::TopicIdPartition& id, objects::Limit limit) const {
-  return {*loop_, store(), tier::partition_prefix(parts_.cluster_id, id), limit};
+  return {*loop_, store(), tier::partition_prefix(parts_.cluster_id, id), limit, trouble_.marker};
 }
 
 rt::Task<> Tier::wait_judged(base::Instant deadline, rt::StopToken token) {

@@ -38,8 +38,9 @@ struct Counters {
 // What keeps this broker from using the store, as clauses. Empty: nothing.
 struct Trouble {
   std::string reading;
-  std::string writing;  // not empty either, if `reading` is not
-  bool judged = false;  // the broker has tried
+  std::string writing;      // not empty either, if `reading` is not
+  bool judged = false;      // the broker has tried
+  std::string marker = {};  // the key of the object by which it has
 
   friend bool operator==(const Trouble&, const Trouble&) = default;
 };
