@@ -127,6 +127,7 @@ def test_a_directory_that_has_just_been_unmounted_gets_no_only_copy(folder):
             site.wait("it has noticed", lambda: first_local(site[1], "t") > 0
                       or "/marker" in site[1].log.read_text())
             expect(first_local(site[1], "t") == 0, f"its records are only in {bare}")
+            expect(not list(bare.rglob("manifest")), "it has begun a manifest there")
         cold.restart(site)
         site.tier("sync")
         site.wait_until_cold("t")

@@ -164,7 +164,7 @@ def test_a_new_leader_does_not_deny_a_time_that_lies_beyond_its_high_watermark(f
         site.write("t", [json.dumps({"value": "late", "timestamp": cold.time_of(COUNT)})],
                    "--json-lines", "--acks", 1)
         site.wait("the second has it", lambda: second.digest("t", 0)[0] > size)
-        first.stop()
+        first.kill()
         site.wait("the second leads", lambda: site.leader("t") is second)
         expect(cold.list_offset(second, "t", cold.time_of(7))[:2] == (0, 7), "an early time")
         found = cold.list_offset(second, "t", cold.time_of(COUNT))

@@ -7,6 +7,12 @@
 
 namespace moldau::tiering {
 
+rt::Task<Result<void>> check_has_marker(objects::Store* store, std::string cluster_id,
+                                        objects::Limit limit) {
+  CO_TRY(co_await store->size(tier::marker_key(cluster_id), limit));
+  co_return Result<void>();
+}
+
 rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string prefix,
                                             base::Offset from, objects::Limit limit) {
   objects::ListRequest request{.prefix = prefix};

@@ -6,6 +6,10 @@
 
 namespace moldau::tiering {
 
+// A directory may have been unmounted since the broker's last look, and its place takes writes too.
+[[nodiscard]] rt::Task<Result<void>> check_has_marker(objects::Store* store, std::string cluster_id,
+                                                      objects::Limit limit);
+
 // For a partition without a manifest: an error if it has an object from this offset on. A leader
 // commits a manifest before its first upload, so the manifest is lost, and the objects are no
 // orphans.

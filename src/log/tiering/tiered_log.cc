@@ -323,6 +323,8 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     co_return lacks("the store has no manifest of the partition", local_start);
   }
   if (!leading_.version) {
+    CO_TRY(
+        co_await check_has_marker(&tier_->store(), tier_->cluster_id(), {.token = visit->token()}));
     CO_TRY(co_await check_has_no_objects(&tier_->store(), visit->store().prefix(), base::Offset(0),
                                          {.token = visit->token()}));
   }

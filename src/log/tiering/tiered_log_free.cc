@@ -133,10 +133,8 @@ rt::Task<TieredLog::Done> TieredLog::check_objects(Visit* visit, const tier::Man
 
 rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bool whole_segments) {
   const std::uint64_t past = log_->past_changes();
-  // A directory may have been unmounted since the broker's last look, and have a new manifest now.
-  const auto marker = co_await tier_->store().size(tier::marker_key(tier_->cluster_id()),
-                                                   {.token = visit->token()});
-  if (!marker) co_return std::unexpected(marker.error());
+  CO_TRY(
+      co_await check_has_marker(&tier_->store(), tier_->cluster_id(), {.token = visit->token()}));
   Stored stored = CO_TRY(co_await visit->store().load());
   if (leading_.claimed && stored.version != leading_.version) {
     co_return refusal("somebody else has changed the manifest");

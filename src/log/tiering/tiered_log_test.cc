@@ -388,10 +388,15 @@ TEST(TieredLog, DropsNoCompactedLogForABackupThatIsDamagedOrOfAnotherHistory) {
   }
 }
 
-TEST(TieredLog, FreesNothingForAStoreThatHasLostTheMarker) {
+TEST(TieredLog, BeginsAndFreesNothingInAStoreThatHasLostTheMarker) {
   World world;
   Replica replica(world);
   world.bucket.objects().clear();
+  EXPECT_FALSE(replica.sync());
+  EXPECT_TRUE(world.bucket.objects().empty());
+  world.put_marker();
+  ASSERT_TRUE(replica.sync());
+  world.bucket.objects().erase(tier::marker_key(kCluster));
   replica.fill(30);
   replica.sync();
   EXPECT_FALSE(replica.sync());
