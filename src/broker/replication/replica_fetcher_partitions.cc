@@ -229,6 +229,7 @@ rt::Task<> ReplicaFetcher::truncate(Ticket ticket, Truncation truncation,
                                     std::vector<record::StoredBatch> then_append) {
   Followed* followed = find(ticket);
   if (followed == nullptr) co_return;
+  const bool advances = truncation.end > followed->partition->log()->end_offset();
   auto done = co_await followed->partition->truncate(truncation);
   followed = find(ticket);
   if (followed != nullptr && done && !then_append.empty()) {
@@ -237,6 +238,8 @@ rt::Task<> ReplicaFetcher::truncate(Ticket ticket, Truncation truncation,
   }
   if (followed == nullptr) co_return;
   if (!done) co_return retry_later(*followed, done.error().message);
+  // During a longer pause the leader's log start may pass this log's end again, for ever.
+  if (advances && truncation.everything) followed->backoff.reset();
   // With the backoff growing, a truncation that changes nothing cannot spin.
   retry_later(*followed, "");
 }
