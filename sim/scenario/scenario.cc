@@ -238,7 +238,7 @@ constexpr std::array<Scenario, 43> kScenarios = {{
      .needs_cluster = true},
     of_cluster("lookups", run_lookups, kLookupMarks, 20),
     of_cluster("queue", run_queue, kQueueMarks, 8),
-    of_cluster("tier", run_tier, kTierMarks, 40),
+    of_cluster("tier", run_tier, kTierMarks, 200),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
     {.name = "one-address-groups",

@@ -100,7 +100,7 @@ class TierWorld {
  public:
   explicit TierWorld(const WorldOptions& options)
       : rng_(options.seed ^ kTierStream),
-        paged_(rng_.chance(1, 8)),
+        paged_(rng_.chance(1, 32)),
         world_(options, tier_shape(paged_, rng_)),
         bucket_(trial().world()),
         watch_(trial(), bucket_) {
