@@ -1,6 +1,7 @@
-// A follower that has been away, while DeleteRecords keeps moving its leader's log start.
+// A follower that has to begin from the store, while its leader keeps freeing local segments.
 #include <gtest/gtest.h>
 
+#include "sim/runtime/bucket.h"
 #include "sim/scenario/cluster_world.h"
 
 namespace moldau::sim {
@@ -8,25 +9,38 @@ namespace {
 
 using namespace std::chrono_literals;
 
-void trim_all(WorkloadOptions& options, base::Rng& /*rng*/) {
-  options.topics = {{.name = base::TopicName("kept"), .partitions = 1, .trimmed = true}};
-  options.pause_max = 10ms;
-  options.trim_pause_max = 30ms;
+void keep_little(WorkloadOptions& options, base::Rng& /*rng*/) {
+  options.topics = {{.name = base::TopicName("kept"), .partitions = 1}};
+  options.topics.front().configs = {{"remote.storage.enable", "true"},
+                                    {"internal.segment.bytes", "1000"},
+                                    {"local.retention.bytes", "1"}};
+  options.value_bytes_max = 40;
+  options.batch_bytes = 150;
 }
 
-bool outlive_followers(ClusterWorld& world) {
-  for (std::size_t server = 0; server < world.servers().size(); ++server) {
-    world.crash(server, CrashKind::kProcess);
-    if (!world.trial().run_for(1s) || !world.heal()) return false;
-  }
-  return true;
-}
-
-TEST(MovingLogStart, KeepsNoFollowerOutOfTheIsr) {
-  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
-    ClusterWorld world({.seed = seed, .nodes = 3, .on_log = {}}, {.change_workload = &trim_all});
-    EXPECT_EQ(world.run(&outlive_followers).problems, std::vector<std::string>()) << seed;
-  }
+// The outage makes the follower's pauses as long as they get.
+TEST(MovingLocalStart, KeepsNoFollowerOutOfTheIsrAfterAnOutageOfTheStore) {
+  ClusterWorld world({.seed = 1, .nodes = 3, .on_log = {}},
+                     {.more = {{"remote.log.storage.system.enable", "true"},
+                               {"remote.log.manager.task.interval.ms", "100"}},
+                      .change_workload = &keep_little});
+  Trial& trial = world.trial();
+  Bucket bucket(trial.world());
+  BucketFault fault = BucketFault::kNone;
+  bucket.choose_fault = [&fault](auto&&...) { return fault; };
+  world.servers().use_stores([&bucket](rt::Loop& loop) { return bucket.open(loop); });
+  const auto script = [&] {
+    world.crash(0, CrashKind::kProcess);
+    if (!trial.run_for(3s)) return false;
+    fault = BucketFault::kFail;
+    trial.start();
+    const bool ran = trial.run_for(4s);
+    fault = BucketFault::kNone;
+    return ran;
+  };
+  const WorldReport report = world.run_then(script, [] {});
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_TRUE(report.marks.contains("follower begins from the store"));
 }
 
 }  // namespace

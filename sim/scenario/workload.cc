@@ -326,8 +326,7 @@ rt::Task<> Workload::trim(base::Rng rng) {
   const auto topic = std::ranges::find(options_.topics, true, &WorkloadTopic::trimmed);
   while (topic != options_.topics.end() && producing_ > 0) {
     co_await trim_once(cluster, *topic, rng);
-    const auto longest = static_cast<std::uint64_t>(options_.trim_pause_max / 1us);
-    co_await rt::sleep_for(loop, std::chrono::microseconds(rng.below(longest)));
+    co_await rt::sleep_for(loop, std::chrono::microseconds(rng.below(200'000)));
   }
   co_await cluster.close();
   --running_;

@@ -59,7 +59,6 @@ struct WorkloadOptions {
   base::Duration linger{0};
   base::Duration pause_max = std::chrono::milliseconds(1);  // of a producer between two records
   base::Duration passing_pause_max = std::chrono::milliseconds(200);  // before a topic comes again
-  base::Duration trim_pause_max = std::chrono::milliseconds(200);     // between two DeleteRecords
 };
 
 class Workload {

@@ -90,6 +90,7 @@ def test_sync_waits_for_the_marker_of_committed_offsets(folder):
         old.tier("sync")
         groups.stop()
         old.tier("sync", "--timeout", 1, status=1)
+        old.lose()
     with Site(folder, "new") as new:
         expect("older than the backup" in found(new.restore(old), "note", "groups")[0], "their age")
         expect(offsets_of(new, "g") == {("orders", 0): 7}, offsets_of(new, "g"))
