@@ -32,7 +32,7 @@ struct Fault {
 
 Fault fault_of(const objects::Error& error) {
   if (error.kind == ErrorKind::kAbsent) return {word::kMissing, error.message};
-  return {tiering::is_damage(error) ? word::kDamaged : word::kNotRead, error.message};
+  return {error.is_damage ? word::kDamaged : word::kNotRead, error.message};
 }
 
 class Check {

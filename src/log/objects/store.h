@@ -52,6 +52,8 @@ struct Error {
   // A clause for an operator, without secrets: the object, the cause, and the remedy if there is
   // one. What the server said in it is cut and printable.
   std::string message;
+  // A reader has refused what the object holds. The store's own refusals say nothing about that.
+  bool is_damage = false;
 };
 template <class T>
 using Result = std::expected<T, Error>;

@@ -25,7 +25,9 @@ constexpr std::int64_t kTombstoneMs = 86'400'000;
 constexpr std::size_t kUnsealedMin = 5 * tier::kMergedSegments;
 
 std::unexpected<objects::Error> damaged(std::string_view key, std::string_view why) {
-  return refusal("the object " + std::string(key) + " is damaged: " + std::string(why));
+  auto refused = refusal("the object " + std::string(key) + " is damaged: " + std::string(why));
+  refused.error().is_damage = true;
+  return refused;
 }
 
 template <class T>
@@ -64,11 +66,6 @@ Result<base::SharedBytes> batches_below(const base::SharedBytes& batches, const 
 
 std::unexpected<objects::Error> refusal(std::string message) {
   return std::unexpected(objects::Error{.kind = Kind::kRefused, .message = std::move(message)});
-}
-
-bool is_damage(const objects::Error& error) {
-  return error.kind == Kind::kRefused && error.message.starts_with("the object ") &&
-         error.message.contains(" is damaged: ");
 }
 
 rt::Task<Result<void>> find_marker(objects::Store* store, std::string key, objects::Limit limit) {

@@ -19,8 +19,6 @@ using objects::Result;
 
 // An error that an operator has to look into.
 [[nodiscard]] std::unexpected<objects::Error> refusal(std::string message);
-// A refusal because of what an object holds. The store's own say nothing about that.
-[[nodiscard]] bool is_damage(const objects::Error& error);
 
 // A mount that is gone looks like an empty store. So an absence counts only if the cluster's marker
 // is found after it.
