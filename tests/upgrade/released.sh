@@ -10,7 +10,7 @@ case ${1:-} in
   0.4.0) COMMIT=5841f41a7fd467c30ca9d03a6039d3d864001337 ;;
   0.5.0) COMMIT=b46eaf4f964e4548141cae852881239ecb18f8d1 ;;
   0.6.0) COMMIT=7b8dc9ff319c3db8525a3b4b3f467b0e4c9f83bc ;;
-  *) echo "usage: tests/upgrade/released.sh 0.1.0|0.2.0|0.2.1|0.3.0|0.4.0|0.5.0|0.6.0" >&2 && exit 2 ;;
+  *) echo "usage: tests/upgrade/released.sh VERSION, from 0.1.0 to 0.6.0" >&2 && exit 2 ;;
 esac
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source tools/setup.sh
