@@ -274,7 +274,8 @@ class TierWorld {
       rule_ = nullptr;
       if (!world_.heal() || !world_.run_up_to(2s)) return false;
     }
-    if (rng_.chance(1, 4) && !cluster_script(world_)) return false;
+    clocks_jump_ = rng_.chance(1, 4);
+    if (clocks_jump_ && !cluster_script(world_)) return false;
     stray_percent_ = 0;
     return world_.heal() && trial().run_until([this] { return keyed_.finished(); }, kProgressLimit,
                                               "the writers of keys do not end");
@@ -302,6 +303,11 @@ class TierWorld {
       const std::string behind = watch_.behind();
       if (behind.empty() || behind == std::exchange(before, behind)) break;
       if (!trial().run_for(kCatchUpRound)) return false;
+    }
+    // As in Kafka, a marker from a clock that was ahead keeps its segment until that time has come.
+    if (clocks_jump_ && watch_.behind().contains("segments of")) {
+      world_.skip_time(1h);
+      if (!trial().run_for(3s) || !trial().wait_until_serving()) return false;
     }
     return trial().run_while([this] { return watch_.behind(); }, kCatchUpLimit,
                              "copying does not catch up");
@@ -387,6 +393,7 @@ class TierWorld {
   std::uint64_t stray_percent_ = 0;  // of all other calls
   std::optional<std::size_t> victim_;
   bool put_for_deleted_topic_ = false;
+  bool clocks_jump_ = false;
 };
 
 }  // namespace
