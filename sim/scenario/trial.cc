@@ -22,8 +22,9 @@ constexpr base::Duration kHurtPatience = 5s;
 constexpr base::Duration kSettleLimit = 1min;
 constexpr base::Duration kLimitsLookEvery = 100ms;
 constexpr base::Duration kReplicasLookEvery = 20ms;
-// Open beside segments: locks, what cleaners read, and up to 256 files at a replay of the journal.
-constexpr std::size_t kOtherFilesMax = 300;
+// Open beside segments: locks, what cleaners read, up to 256 files that a replay of the journal
+// keeps, and as many that the journal opens to sync the others.
+constexpr std::size_t kOtherFilesMax = 44 + 2 * 256;
 // The tail cache counts so much for each batch beside its bytes; pending bytes are without.
 constexpr std::size_t kCacheEntryBytes = 80;
 // Budgets of memory may be passed by what a few requests have under way.
