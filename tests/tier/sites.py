@@ -29,7 +29,8 @@ class Site(Cluster):
 
     def lose(self):
         for node in self:
-            node.kill()
+            if node.process is not None:
+                node.kill()
             node.erase()
 
     def tiered(self, topic, partitions=1, *settings):

@@ -393,7 +393,8 @@ def test_a_restore_outlives_the_broker_that_runs_it(folder):
             with subprocess.Popen([MOLDAU, "tier", "restore", "--from", old.id, "-b",
                                    new.bootstrap], stdout=subprocess.DEVNULL,
                                   stderr=subprocess.PIPE, text=True) as command:
-                expect("copying bytes" in command.stderr.readline(), "it shows its progress")
+                expect(any("copying bytes" in line for line in command.stderr),
+                       "it shows its progress")
                 next(node for node in new if "began to restore" in node.log.read_text()).kill()
                 proxy.heal()
                 errors = command.communicate()[1]
