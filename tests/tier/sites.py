@@ -4,7 +4,7 @@ import base64
 import contextlib
 import json
 
-from harness import Cluster, expect
+from harness import WAIT_SECONDS_MAX, Cluster, expect
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS"}
@@ -46,6 +46,9 @@ class Site(Cluster):
                         *options).stdout.splitlines()
 
     def tier(self, *arguments, status=0):
+        # SeaweedFS lets racing writes wait for seconds, so a broker may have to probe it again.
+        if arguments == ("sync",) and status == 0:
+            arguments += ("--timeout", WAIT_SECONDS_MAX)
         done = self.run("tier", *arguments, "--json", status=None)
         expect(status in (None, done.returncode), f"tier {arguments}: {done.stdout}{done.stderr}")
         return json.loads(done.stdout or "null")
