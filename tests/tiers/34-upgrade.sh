@@ -3,7 +3,7 @@
 # shellcheck source=tests/tiers/lib.sh
 source "$(dirname "$0")/lib.sh"
 if ! is_named; then
-  forbidden 49 "rolling upgrades; ./test upgrade builds the releases and runs them"
+  forbidden 54 "rolling upgrades; ./test upgrade builds the releases and runs them"
   finish
 fi
 need build python
