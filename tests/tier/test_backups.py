@@ -267,3 +267,21 @@ def test_check_and_restore_go_through_pages_and_long_listings(folder):
         last.restore(heir, "--take-over")
         expect(last.read("orders") == [*many, "heir"], "the records of a restore of a restore")
         expect(not last.tier("check")["findings"], "its objects")
+
+
+@thorough
+def test_backups_that_are_unreadable_for_a_moment_begin_no_new_life(folder):
+    with Site(folder, "site") as site:
+        site.tiered("orders")
+        site.tier("sync")
+        site[1].stop()
+        backups = {path: path.read_bytes() for path in site.objects("0001-*")}
+        for path, whole in backups.items():
+            path.write_bytes(whole[:-1])
+        site.start()
+        result = site.tier("sync", "--timeout", 2, status=1)
+        expect("checksum" in found(result, "backup")[0], result)
+        for path, whole in backups.items():
+            path.write_bytes(whole)
+        site.tier("sync")
+        expect(not site.objects("0002-*"), "the cluster has begun a second life")

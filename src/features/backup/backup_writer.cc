@@ -18,6 +18,8 @@
 namespace moldau::backup {
 namespace {
 
+// Backups that cannot be read may be this cluster's own. A new life would make each restore choose.
+constexpr base::Duration kUnreadableLifePatience = std::chrono::seconds(20);
 // After a change of topics, settings or access, and after a failure.
 constexpr base::Duration kBackupPauseMin = std::chrono::seconds(10);
 constexpr int kBackupRacesMax = 5;
@@ -70,7 +72,12 @@ rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node, Shelf* 
     if (found.backup && continues(*found.backup, *node->image(), node->image_offset())) {
       co_return found;
     }
-    if (!found.backup && life + 1 == none.life) none.damaged = std::move(found.damaged);
+    if (found.backup || life + 1 != none.life) continue;
+    none.damaged = std::move(found.damaged);
+    if (none.damaged.empty()) {
+      none.damaged.push_back("the store lists backups of life " + std::to_string(life) +
+                             ", and yields none of them");
+    }
   }
   co_return none;
 }
@@ -136,6 +143,13 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   CO_TRY(co_await shelf.list());
   const base::Timestamp time = node_->loop0().wall_now();
   NewestBackup last = CO_TRY(co_await own_backup(node_, &shelf));
+  if (last.backup || last.damaged.empty()) {
+    new_life_at_.reset();
+  } else {
+    const base::Instant now = node_->loop0().now();
+    new_life_at_ = new_life_at_.value_or(now + kUnreadableLifePatience);
+    if (now < *new_life_at_) co_return std::unexpected(last.damaged.front());
+  }
   const broker::ImagePtr image = node_->image();
   const base::Offset offset = node_->image_offset();
   const std::int32_t life = last.life;

@@ -55,6 +55,7 @@ class BackupWriter {
   bool outdated_ = false;
   bool running_ = false;
   base::Timestamp written_{0};  // when the last whole backup began, or this broker's turn
+  std::optional<base::Instant> new_life_at_;  // while no backup of the last life can be read
   std::string problem_;
   std::uint64_t failures_ = 0;
   rt::Scope scope_;  // last: its frame uses the members above
