@@ -19,6 +19,8 @@ namespace {
 // When all disks are full, each new leader refuses too: the leadership must not go round and round.
 constexpr base::Duration kWithdrawAgainAfter = std::chrono::seconds(30);
 constexpr base::Duration kRepairLook = std::chrono::milliseconds(100);
+// With doubling pauses these outlast a request's timeout.
+constexpr int kReturnReportsMax = 10;
 
 void log_wait_for_copy(rt::Loop& loop, const Partition& partition,
                        const replica::RepairFacts& facts) {
@@ -65,8 +67,11 @@ bool has_controller_of_kafka(const metadata::Image& image) {
 
 // A controller of Apache Kafka elects by the directories from before a report. So it records the
 // replica's return and leaves the partition without a leader, until it hears the same again.
+// A report that is made while the first one awaits its response is not sent, so it takes several.
 rt::Task<> repeat_return_for_kafka(ReplicaManager* replicas, Partition* partition,
                                    const replica::PartitionState* state) {
+  int reports = 0;
+  base::Instant due = replicas->loop().now();
   while (!state->stopped() && !state->withdrawn() && !partition->handed_over()) {
     const ImagePtr image = replicas->image();
     const metadata::Partition* registration = image->partition(partition->id());
@@ -75,9 +80,10 @@ rt::Task<> repeat_return_for_kafka(ReplicaManager* replicas, Partition* partitio
         !registration->replicas.contains(replicas->node_id()) || !has_controller_of_kafka(*image)) {
       co_return;
     }
-    if (!replicas->is_offline(*registration)) {
+    if (!replicas->is_offline(*registration) && replicas->loop().now() >= due) {
       replicas->tell_directory(partition->id(), log->directory_id());
-      co_return;
+      if (++reports == kReturnReportsMax) co_return;
+      due = replicas->loop().now() + kRepairLook * (1 << reports);
     }
     co_await wait_before_next_look(&replicas->loop(), partition);
   }
