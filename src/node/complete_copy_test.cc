@@ -21,6 +21,7 @@ std::string lose_the_log_of_the_leader(TestCluster& cluster, const std::string& 
   return whole;
 }
 
+// Guards: damaged-replica
 TEST(CompleteCopy, ADamagedReplicaWaitsForTheEligibleOne) {
   TestCluster cluster;
   const std::string whole = lose_the_log_of_the_leader(cluster, "false");

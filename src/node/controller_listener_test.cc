@@ -95,6 +95,7 @@ class ControllerListener : public ServingNodeTest {
   }
 };
 
+// Guards: repeated-change
 TEST_F(ControllerListener, ServesTheQuorumsOwnRequests) {
   const std::string cluster = broker_->cluster_id();
   const raft::ReplicaKey other{.id = base::BrokerId(9), .directory = {}};

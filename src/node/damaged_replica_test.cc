@@ -39,6 +39,7 @@ class DamagedReplica : public ::testing::Test {
 };
 
 // Regression: an append woke the old fetch, and the replica was in the ISR when it truncated.
+// Guards: damaged-replica
 TEST_F(DamagedReplica, DoesNotRejoinByAFetchFromBeforeItWithdrew) {
   cluster_.world.run_for(2500ms);  // The fetch that waits now has not looked at the partition.
   turn(3, 1, record::kBatchHeaderBytes);

@@ -80,6 +80,7 @@ class DeposedBroker : public ::testing::Test {
   int third = 0;
 };
 
+// Guards: replaced-process, deposed-leader, deposed-coordinator
 TEST_F(DeposedBroker, ServesNoReadWhenItIsCutOff) {
   create({leader, third, active});
   cluster.isolate(leader);

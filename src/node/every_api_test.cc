@@ -664,6 +664,7 @@ constexpr std::string_view kRightsAsked =
     "RemoveRaftVoter: 7 of 4 kafka-cluster\n"
     "UnregisterController: 7 of 4 kafka-cluster\n";
 
+// Guards: access
 TEST_F(Rights, AreAskedForByEveryApi) {
   ask_each(*this);
   EXPECT_EQ(told_, kRightsAsked);

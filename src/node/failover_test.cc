@@ -33,6 +33,7 @@ wire::CreateTopicsRequest creation_of(const std::string& name) {
   return request;
 }
 
+// Guards: crash
 TEST(Failover, AKilledLeaderIsReplacedWithinASecond) {
   for (const bool is_controller : {false, true}) {
     TestCluster cluster;

@@ -35,6 +35,7 @@ ErrorCode remove(TestNode& node, const std::string& topic) {
 }
 
 // Regression: the metadata log was refused as well, and the node ended for it.
+// Guards: full-disk
 TEST(FullDisk, RefusesRecordsAndNothingElse) {
   TestNode node(1, {{"moldau.disk.reserve.bytes", "4194304"}});
   node.create("t", 1);

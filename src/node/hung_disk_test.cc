@@ -20,6 +20,7 @@ int partition_epoch_of_t(TestCluster& cluster) {
 }
 
 // One of the three is the active controller.
+// Guards: hung-disk
 TEST(HungDisk, ItsNodeHandsOverAndReturns) {
   for (const int victim : {1, 2, 3}) {
     SCOPED_TRACE(victim);

@@ -32,6 +32,7 @@ void begin_move(TestCluster& cluster, const Ids& replicas) {
   ASSERT_TRUE(cluster.eventually([&] { return !cluster.partition(1, "t")->replica()->is_sole(); }));
 }
 
+// Guards: moves
 TEST(MovingMinIsr, WritesGoOnWhileTheNewReplicaCopies) {
   TestCluster cluster;
   begin_move(cluster, {3});

@@ -60,6 +60,7 @@ class PeerConnections : public ::testing::Test {
   bool silenced_ = false;
 };
 
+// Guards: stale-name, repeated-change
 TEST_F(PeerConnections, ASilentHeartbeatFencesNobody) {
   silence_next(wire::ApiKey::kBrokerHeartbeat, leader_, active_);
   EXPECT_FALSE(cluster_.eventually([&] { return fenced(leader_); }, 10s));

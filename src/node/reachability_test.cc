@@ -39,6 +39,7 @@ std::size_t reported_unreachable(TestCluster& cluster) {
   return health.of(HealthKind::kUnreachable).count;
 }
 
+// Guards: cut-link
 TEST(Unreachable, BothEndsOfACutLinkGoOnWithTheThirdBroker) {
   for (const char* wait : {"500", "20000"}) {
     TestCluster cluster(TestCluster::Settings{{"replica.fetch.wait.max.ms", wait}});

@@ -93,6 +93,7 @@ class ReturningReplica : public ::testing::Test {
   int leader_ = 1;
 };
 
+// Guards: long-absence
 TEST_F(ReturningReplica, BringsBackNothingThatWasDeletedOrAborted) {
   create({{"delete.retention.ms", "500"}});
   put("kept", "x");

@@ -13,6 +13,7 @@ std::vector<base::BrokerId> brokers_in(std::string_view digits) {
   return brokers;
 }
 
+// Guards: damaged-replica
 TEST(Repair, TheNextStepOfBroker1) {
   using enum RepairStep;
   struct Row {

@@ -238,6 +238,7 @@ class ShareModel {
   Deliveries deliveries_{Stored{}, Rules{}};
 };
 
+// Guards: queue
 TEST(DeliveriesModel, NoRecordIsLostLockedTwiceOrDeliveredAfterAConfirmation) {
   for (std::uint64_t seed = 1; seed <= 60 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);

@@ -55,6 +55,7 @@ class BackupTest : public testing::Test {
   config::Layers layers_;
 };
 
+// Guards: restore
 TEST_F(BackupTest, HoldsNoPasswordOfABrokerOrALink) {
   set(4, "1", "listener.name.users.ssl.key.password", "secret");
   set(4, "", "some.plugin.key", "secret");

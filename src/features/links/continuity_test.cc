@@ -35,6 +35,7 @@ Shown shown_range(std::int64_t start, std::int64_t end, std::int64_t epoch_end) 
           .epoch_end = Offset(epoch_end)};
 }
 
+// Guards: link-source
 TEST(LinkContinuity, ABatchThatTheSourceHasDecidesWhateverItsEpoch) {
   const Mark last = Mark::of(copied_header());
   EXPECT_EQ(judged_with(last, [](auto&) {}), Continuity::kSameBatch);

@@ -37,6 +37,7 @@ std::string boundary_between(const Lineage& own, const Lineage& other) {
 
 const Lineage kFirst(Term{.id = "a"});
 
+// Guards: one-writer
 TEST(Lineage, AWriterThatMissedTermsKeepsOnlyWhatAllOfThemKept) {
   const Lineage third =
       kFirst.followed_by(term_from("b", 1, {10, 10})).followed_by(term_from("c", 2, {7, 30, 5}));

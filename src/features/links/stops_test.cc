@@ -107,6 +107,7 @@ class LinkStops : public testing::Test {
   Peer peer_{.link = "eu", .cluster_id = "c", .topic_id = source_};
 };
 
+// Guards: link-source
 TEST_F(LinkStops, ANoteHasItsFrozenText) {
   const std::string text =
       "o5:2 e3:5 e4:40 s2:99:70:10:3:5:8:77:1000:60:4:10:9:-1:-1 r1:30:7:-1:0:0:-1:-1 k0:1:5:98 "

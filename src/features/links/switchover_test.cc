@@ -72,6 +72,7 @@ class Switchovers : public testing::Test {
   wire::DescribeLinksResponse::Link told_;
 };
 
+// Guards: links
 TEST_F(Switchovers, ATopicWaitsForThoseOfItsCommandOnly) {
   drain("a", "first", true);
   drain("b", "first", false);

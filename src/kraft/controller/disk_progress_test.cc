@@ -23,6 +23,7 @@ class RolledBackDiskTest : public ReplicatedTest {
   }
 };
 
+// Guards: restored-disk
 TEST_F(RolledBackDiskTest, AWipedLastLeaderLosesEvenAnUncleanElection) {
   stop_all("1");
   restart(3, {.report = wire::DiskReport{.rolled_back = {directory(3)}}});

@@ -12,6 +12,7 @@ namespace {
 
 constexpr base::Uuid kReceiptId{.msb = 1, .lsb = 2};
 
+// Guards: repeated-change
 TEST(Receipts, PassThroughTheLogAndGoWithAnUncommittedBatch) {
   wire::DeleteTopicsResponse response;
   response.responses.emplace_back().name = base::TopicName("orders");

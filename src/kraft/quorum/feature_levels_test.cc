@@ -33,6 +33,7 @@ class UnservedLevel : public ::testing::Test {
   int follower_ = 0;
 };
 
+// Guards: unserved-data
 TEST_F(UnservedLevel, InTheirLogsKeepsVotersFromElectingALeader) {
   const base::LeaderEpoch epoch = quorum_.driver(leader_).leader_and_epoch().epoch;
   quorum_.crash(sim::CrashKind::kProcess);
@@ -43,6 +44,7 @@ TEST_F(UnservedLevel, InTheirLogsKeepsVotersFromElectingALeader) {
   EXPECT_LE(quorum_.driver(follower_).leader_and_epoch().epoch, epoch + 1);
 }
 
+// Guards: unserved-data
 TEST(FeatureLevels, OneThatWasLoweredAgainStopsNobody) {
   TestQuorum quorum({.voters = 3});
   ASSERT_TRUE(quorum.start(1) && quorum.start(2));

@@ -7,6 +7,7 @@ namespace {
 
 // The space that is left decides which file meets the end of the disk: a segment, an index, a
 // producer snapshot, the leader epochs or quorum-state.
+// Guards: full-disk
 TEST(MetadataOnAFullDisk, EveryWriteFallsBackOnTheReserve) {
   for (std::uint64_t left = 0; left < 4'000; left += 50) {
     SCOPED_TRACE(left);

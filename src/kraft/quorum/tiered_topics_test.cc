@@ -35,6 +35,7 @@ std::string start_after(const std::vector<wire::MetadataRecord>& records,
   return quorum.start(1) ? "" : quorum.error;
 }
 
+// Guards: unserved-data
 TEST(TieredTopics, ADirectoryWithOneIsRefused) {
   const auto topic = history_topic();
   const auto on = history_tiered(" TRUE");

@@ -65,6 +65,7 @@ class DiskSwap : public testing::TestQuorum {
   }
 };
 
+// Guards: standalone-voter, lost-quorum
 TEST(Lineage, SurvivesItsTag) {
   Lineage lineage{.replica = {.id = base::BrokerId(7),
                               .directory = base::DirectoryId(base::Uuid{.msb = 1, .lsb = 2})}};

@@ -223,6 +223,7 @@ class CrashWorld {
   std::uint64_t acknowledged_ = 0;
 };
 
+// Guards: crash
 TEST(Crash, WhatWasAcknowledgedIsServedAgain) {
   std::map<std::string, std::uint64_t> marks;
   std::uint64_t acknowledged = 0;

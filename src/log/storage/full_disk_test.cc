@@ -35,6 +35,7 @@ INSTANTIATE_TEST_SUITE_P(Sizes, FullDisk, ::testing::Values(5'000, 200'000), [](
   return info.index == 0 ? "Journaled" : "InPlace";
 });
 
+// Guards: full-disk
 TEST_P(FullDisk, StopsTheLogUntilThereIsSpaceAndNothingElse) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
@@ -65,6 +66,7 @@ TEST_P(FullDisk, StopsTheLogUntilThereIsSpaceAndNothingElse) {
   }
 }
 
+// Guards: full-disk
 TEST(FullDiskLog, BeginsWhenThereIsSpaceForItsDirectory) {
   World world(1);
   world.start();

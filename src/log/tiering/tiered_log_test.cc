@@ -19,6 +19,7 @@ void begin_from_store(Replica& follower, Replica& leader) {
   ASSERT_TRUE(follower.run(access.begin_at(*seed)));
 }
 
+// Guards: tier
 TEST(TieredLog, ServesFromTheStoreWhatItHasGivenUp) {
   World world;
   Replica replica(world);

@@ -42,6 +42,7 @@ class AclsTest : public ::testing::Test {
   TestNode node{1, with_authorizer({{"moldau.acls.max", "3"}})};
 };
 
+// Guards: access
 TEST_F(AclsTest, WhatWasAllowedEndsWithItsAcl) {
   EXPECT_EQ(write_as("alice"), kTopicAuthorizationFailed);
   ASSERT_EQ(add(allowing("alice", AclOperation::kWrite, "t", "10.0.0.1")), kNone);
@@ -117,6 +118,7 @@ rt::Task<bool> describes_acls_at(rt::Loop* loop, std::string host) {
 }
 
 // Without its ACLs the node would find each resource open.
+// Guards: access
 TEST(AclsAtAStart, NobodyIsServedBeforeTheyAreLoaded) {
   TestCluster cluster(with_authorizer({{"allow.everyone.if.no.acl.found", "true"}}));
   for (const int id : {1, 2, 3}) cluster.crash(id);

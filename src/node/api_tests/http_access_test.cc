@@ -41,6 +41,7 @@ std::map<std::string, std::string> with_http_users(std::map<std::string, std::st
   return with_authorizer(std::move(more));
 }
 
+// Guards: access
 TEST(HttpAccess, TakesTheUsersAndTheAclsOfTheListeners) {
   TestNode node(1, with_http_users({{"moldau.http.data", "true"}}));
   const HttpCaller alice = http_caller(basic_header("alice:a:b"));

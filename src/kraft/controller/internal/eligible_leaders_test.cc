@@ -23,6 +23,7 @@ class EligibleLeadersTest : public ReplicatedTest {
   }
 };
 
+// Guards: crash, empty-disk
 TEST_F(EligibleLeadersTest, AReplicaThatSyncsStaysEligibleAfterACrash) {
   lose_all();
   restart(1, {});

@@ -31,6 +31,7 @@ class MovesTest : public ReplicatedTest {
   std::size_t listed() { return serve(wire::ListPartitionReassignmentsRequest()).topics.size(); }
 };
 
+// Guards: moves
 TEST_F(MovesTest, AMoveEndsWhenTheNewReplicasAreInSync) {
   EXPECT_EQ(move_to({4, 5, 3}), ErrorCode::kNone);
   EXPECT_EQ(replicas(), "45312 +45 -12");

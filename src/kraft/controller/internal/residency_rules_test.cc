@@ -58,6 +58,7 @@ class RegionsTest : public ControllerTest {
   }
 };
 
+// Guards: residency
 TEST_F(RegionsTest, ReplicasArePlacedInTheRegionsOrNotAtAll) {
   for (int index = 0; index < 8; ++index) {
     for (const BrokerId id : partition("t", index).replicas) EXPECT_LE(id.value(), 2);

@@ -36,6 +36,7 @@ class RestoreTest : public ReplicatedTest {
   }
 };
 
+// Guards: restored-controllers
 TEST_F(RestoreTest, AnOperatorElectsARestoredReplica) {
   restore_the_isr();
   restart(1, {});

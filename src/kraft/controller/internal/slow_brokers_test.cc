@@ -24,6 +24,7 @@ class SlowBrokers : public ReplicatedTest {
   }
 };
 
+// Guards: hung-disk, slow-nodes
 TEST_F(SlowBrokers, OneWhoseDiskHangsIsFencedUntilTheDiskResponds) {
   EXPECT_FALSE(fenced_after_stall(1, seconds(8)));
   EXPECT_TRUE(fenced_after_stall(1, seconds(9)));
