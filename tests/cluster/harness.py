@@ -44,9 +44,20 @@ def expect(condition, message):
         raise Failure(message)
 
 
+# ./test reads these three marks from the source (tools/tidylib/claims.py).
 def thorough(test):
-    """Marks a test that runs only with --all, as in `./test cluster`."""
+    """Marks breadth, which CI leaves to `./test all` and to the named tier."""
     test.is_thorough = True
+    return test
+
+
+def guards(*promises, short=False):
+    """Claims promises of docs/guarantees.md. CI runs the test, and plain ./test a short one."""
+    return lambda test: test
+
+
+def alone(test):
+    """Marks a test that measures, so that ./test starts no other test beside it."""
     return test
 
 
