@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 from balancers import ROOT, Balanced, stream_through
-from harness import expect, thorough
+from harness import expect, guards, thorough
 import matrix
 
 sys.path.insert(0, str(ROOT / "tests" / "suites"))
@@ -15,7 +15,6 @@ import judge  # noqa: E402
 
 # One that gets the real view of the cluster, and one that gets the single view.
 QUICK_CLIENTS = ("franz-go", "kcat")
-SUITES = ("librdkafka", "kafka-go", "kafka-python", "franz-go", "kfake")
 SUITE_SECONDS_MAX = 900
 # kafka-python wrote these for a cluster of one broker. The README says why they cannot pass here.
 FOR_ONE_BROKER = ("test_alter_partition_reassignments", "test_alter_replica_log_dirs")
@@ -63,6 +62,7 @@ def test_the_other_clients_of_the_matrix(folder):
     run_matrix(folder, [each for each in matrix.read_clients([]) if each.name not in QUICK_CLIENTS])
 
 
+@guards("crash")
 def test_no_record_is_lost_doubled_or_reordered_while_nodes_are_killed(folder):
     with Balanced(folder) as front:
         cluster = front.cluster
@@ -103,9 +103,26 @@ def run_suite(folder, suite):
         expect(done.returncode == 0, done.stdout[-3000:] + done.stderr[-1000:])
 
 
-for each_suite in SUITES:
-    def one_suite(folder, suite=each_suite):
-        run_suite(folder, suite)
+@thorough
+def test_the_quick_suite_of_librdkafka(folder):
+    run_suite(folder, "librdkafka")
 
-    one_suite.__name__ = f"test_the_quick_suite_of_{each_suite.replace('-', '_')}"
-    globals()[one_suite.__name__] = thorough(one_suite)
+
+@thorough
+def test_the_quick_suite_of_kafka_go(folder):
+    run_suite(folder, "kafka-go")
+
+
+@thorough
+def test_the_quick_suite_of_kafka_python(folder):
+    run_suite(folder, "kafka-python")
+
+
+@thorough
+def test_the_quick_suite_of_franz_go(folder):
+    run_suite(folder, "franz-go")
+
+
+@thorough
+def test_the_quick_suite_of_kfake(folder):
+    run_suite(folder, "kfake")

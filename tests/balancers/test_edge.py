@@ -9,7 +9,7 @@ import time
 
 from balancers import (ROOT, Edge, add_listener, make_certificates, moldau, scram_client, stores,
                        stream_through, wait_until, write_properties)
-from harness import WAIT_SECONDS_MAX, Cluster, expect, thorough
+from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 import ports
 import segments
 
@@ -67,6 +67,7 @@ def test_a_client_that_sends_with_acks_0_and_leaves_at_once_loses_nothing(folder
                 "consume", "t", "--from", "beginning", "--exit").stdout == 21 * "a\n")
 
 
+@guards("crash")
 def test_killing_the_edge_or_its_broker_loses_nothing(folder):
     with Cluster(folder, 3, start=False) as cluster:
         servers = add_listener(cluster, "EDGES", settings=OPEN_TO_EDGES).values()
@@ -90,7 +91,7 @@ def test_killing_the_edge_or_its_broker_loses_nothing(folder):
             stream_through(edge.bootstrap, "t", [kill_edge, stop_edge, kill_its_broker])
 
 
-@thorough
+@guards("lost-machine")
 def test_an_edge_leaves_a_broker_that_hangs_and_is_not_ready_without_a_link(folder):
     with Cluster(folder, 3, start=False) as cluster:
         servers = add_listener(cluster, "EDGES", settings=OPEN_TO_EDGES).values()
@@ -108,6 +109,7 @@ def test_an_edge_leaves_a_broker_that_hangs_and_is_not_ready_without_a_link(fold
             edge.wait("/readyz is back", lambda: edge.get("/readyz")[0] == 200)
 
 
+@guards("access")
 def test_logins_and_who_may_be_an_edge(folder):
     make_certificates(folder, "broker", "edge", "stranger")
     settings = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

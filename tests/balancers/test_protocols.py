@@ -2,7 +2,7 @@
 that know only the balancer's address."""
 
 from balancers import Balanced
-from harness import thorough
+from harness import guards, thorough
 import test_consumer_protocol
 import test_transactions
 
@@ -20,7 +20,7 @@ class BehindBalancer:
         return iter(self.cluster)
 
 
-@thorough
+@guards("crash")
 def test_copiers_write_exactly_once_while_nodes_are_killed(folder):
     with Balanced(folder, test_transactions.SETTINGS) as front:
         front.wait_until_served()

@@ -7,7 +7,7 @@ import struct
 import subprocess
 
 from balancers import BALANCER_HOST, PROXIED, Balanced, Haproxy, add_listener, moldau, wait_until
-from harness import MOLDAU, Cluster, expect
+from harness import MOLDAU, Cluster, expect, guards
 import ports
 
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 7, -1)
@@ -35,6 +35,7 @@ def is_served(connection, sent):
         return False
 
 
+@guards("access")
 def test_headers_and_what_is_refused(folder):
     with Cluster(folder, 1, {"max.connections.per.ip.overrides": "192.0.2.7:2"},
                  start=False) as cluster, contextlib.ExitStack() as held:
@@ -64,6 +65,7 @@ def test_headers_and_what_is_refused(folder):
                "HAProxy's checksum is refused")
 
 
+@guards("access")
 def test_the_clients_address_reaches_acls_groups_and_the_audit_trail(folder):
     settings = {"authorizer.class.name": AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}
     front = Balanced(folder, settings)

@@ -6,7 +6,7 @@ import re
 import shutil
 
 from balancers import ROOT, Process, add_listener, moldau, stream_through
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards, thorough
 import ports
 
 MANUAL = ROOT / "docs" / "operating" / "load-balancers.md"
@@ -66,6 +66,7 @@ def stream_behind(folder, balancer_command):
         expect(min(relayed) > 0, f"the relay's bytes are not counted: {relayed}")
 
 
+@guards("crash")
 def test_the_recipe_for_haproxy(folder):
     stream_behind(folder, haproxy)
 

@@ -2,7 +2,7 @@
 
 import json
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards
 
 ELR = "eligible.leader.replicas.version"
 THROTTLE_BYTES = 10_000
@@ -40,6 +40,7 @@ def on_one_broker(cluster, topic):
     return source, [node.id for node in cluster if node.id != source]
 
 
+@guards("moves")
 def test_a_partition_moves_and_gains_a_replica(folder):
     with Cluster(folder) as cluster:
         _, others = on_one_broker(cluster, "orders")
@@ -48,7 +49,7 @@ def test_a_partition_moves_and_gains_a_replica(folder):
         expect(read_all(cluster, "orders") == RECORDS, "the records differ after the move")
 
 
-@thorough
+@guards("moves")
 def test_a_throttled_move_is_listed_cancelled_and_done_again(folder):
     with Cluster(folder, settings={"replica.fetch.max.bytes": 100_000}) as cluster:
         source, others = on_one_broker(cluster, "orders")
@@ -73,7 +74,6 @@ def test_a_throttled_move_is_listed_cancelled_and_done_again(folder):
         expect(read_all(cluster, "orders") == RECORDS, "the records differ after the move")
 
 
-@thorough
 def test_preferred_and_unclean_elections_on_demand(folder):
     with Cluster(folder, ["controller", "broker", "broker"],
                  {"min.insync.replicas": 1}) as cluster:
@@ -106,7 +106,6 @@ def test_preferred_and_unclean_elections_on_demand(folder):
         expect(read == "one\nthree\n", read)
 
 
-@thorough
 def test_an_older_cluster_upgrades_to_eligible_leader_replicas(folder):
     with Cluster(folder, start=False) as cluster:
         for node in cluster:

@@ -4,7 +4,7 @@ import contextlib
 import json
 import subprocess
 
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, kafka_tool, thorough
+from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards, kafka_tool
 from verifiable import account, places_of
 
 TOPIC, GROUP, PARTITIONS = "orders", "billing", 6
@@ -107,6 +107,7 @@ class Group(contextlib.ExitStack):
         expect(len(self.consumed()) == self.produced, "a record was read again after its commit")
 
 
+@guards("crash")
 def test_three_clients_share_a_group_while_its_coordinators_are_killed(folder):
     with Cluster(folder, settings=SETTINGS) as cluster, Group(cluster) as group:
         java = group.join("java")
@@ -128,7 +129,7 @@ def test_three_clients_share_a_group_while_its_coordinators_are_killed(folder):
         group.expect_each_record_once()
 
 
-@thorough
+@guards("crash")
 def test_members_keep_their_partitions_when_all_nodes_are_killed(folder):
     with Cluster(folder, settings=SETTINGS) as cluster, Group(cluster) as group:
         members = [group.join(client) for client in ("java", "librdkafka", "franz-go")]

@@ -2,7 +2,7 @@
 
 import shutil
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards
 
 
 def expect_no_loss(folder, harm, disk=0, end="kill", dies_once=False):
@@ -73,46 +73,51 @@ def restore(directory, backup):
     shutil.copytree(backup, directory)
 
 
+@guards("restored-disk")
 def test_a_crash_without_the_journal(folder):
     expect_no_loss(folder, lose_journal)
 
 
+@guards("restored-disk")
 def test_one_wiped_disk_that_keeps_its_id(folder):
     expect_no_loss(folder, wipe, disk=1, end="stop")
 
 
+@guards("restored-disk")
 def test_a_wipe_that_leaves_the_marker_of_the_clean_stop(folder):
     expect_no_loss(folder, wipe_with_a_star, disk=1, end="stop")
 
 
-@thorough
+@guards("restored-disk")
 def test_such_a_wipe_of_the_disk_that_had_the_metadata_log(folder):
     expect_no_loss(folder, wipe_with_a_star, end="stop")
 
 
-@thorough
+@guards("restored-disk")
 def test_a_wiped_disk_that_had_the_metadata_log(folder):
     expect_no_loss(folder, wipe)
 
 
+@guards("restored-disk", short=True)
 def test_one_disk_from_a_backup(folder):
     expect_no_loss(folder, restore, disk=1, end="stop")
 
 
+@guards("restored-disk")
 def test_a_backup_whose_first_start_dies_before_it_registers(folder):
     expect_no_loss(folder, restore, disk=1, end="stop", dies_once=True)
 
 
-@thorough
+@guards("restored-disk")
 def test_one_disk_from_a_backup_after_a_crash(folder):
     expect_no_loss(folder, restore, disk=1)
 
 
-@thorough
+@guards("restored-disk")
 def test_the_disk_of_the_metadata_log_from_a_backup(folder):
     expect_no_loss(folder, restore, end="stop")
 
 
-@thorough
+@guards("restored-disk")
 def test_a_removed_partition(folder):
     expect_no_loss(folder, lambda directory, _: shutil.rmtree(partition_in(directory)))

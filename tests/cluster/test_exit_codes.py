@@ -3,7 +3,7 @@
 import pathlib
 import socket
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
+from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
 
 UNIT = pathlib.Path(__file__).resolve().parents[2] / "packaging/moldau.service"
 
@@ -26,6 +26,7 @@ def is_restarted(node):
     return str(status) not in unit_setting("RestartPreventExitStatus")
 
 
+@guards("replaced-process")
 def test_systemd_restarts_a_failed_broker_but_not_a_replaced_one(folder):
     with Cluster(folder, ["controller", "broker"]) as cluster:
         old = cluster[2]

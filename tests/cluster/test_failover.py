@@ -1,6 +1,6 @@
 """Nodes fail under the load of Kafka's verifiable clients, and no acknowledged record is lost."""
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards, thorough
 from verifiable import Load
 
 
@@ -33,16 +33,19 @@ def fail_a_leader_and_the_controller(cluster, load, fault):
     cluster.wait("the quorum has a new epoch", lambda: cluster.query("quorum")["epoch"] > epoch)
 
 
+@guards("crash")
 def test_kill_of_a_leader_and_of_the_active_controller(folder):
     with Cluster(folder) as cluster, Load(cluster) as load:
         fail_a_leader_and_the_controller(cluster, load, kill_and_restart)
 
 
+@guards("lost-machine")
 def test_pause_of_a_leader_and_of_the_active_controller(folder):
     with Cluster(folder) as cluster, Load(cluster) as load:
         fail_a_leader_and_the_controller(cluster, load, pause_and_resume)
 
 
+@guards("crash")
 def test_rolling_restart(folder):
     with Cluster(folder) as cluster, Load(cluster) as load:
         for node in cluster:
@@ -51,6 +54,7 @@ def test_rolling_restart(folder):
             cluster.wait_for_full_isr(load.topic, "__consumer_offsets")
 
 
+@guards("crash")
 def test_a_group_carries_on_when_its_coordinator_moves(folder):
     def coordinator():
         return next((cluster.if_up(each["coordinator"]) for each in cluster.query("group", "list")
@@ -81,6 +85,7 @@ def test_a_group_carries_on_when_its_coordinator_moves(folder):
         cluster.start(second)
 
 
+@guards("empty-disk")
 def test_an_emptied_disk_is_copied_back(folder):
     """On a broker that is no voter: a voter of a static quorum must not lose its log."""
     with Cluster(folder, ["broker,controller", "broker", "broker"]) as cluster, \
@@ -94,7 +99,7 @@ def test_an_emptied_disk_is_copied_back(folder):
         cluster.wait_for_full_isr(load.topic)
 
 
-@thorough
+@guards("crash")
 def test_kill_of_all_nodes_at_once(folder):
     with Cluster(folder) as cluster, Load(cluster) as load:
         for _ in range(3):
@@ -104,7 +109,7 @@ def test_kill_of_all_nodes_at_once(folder):
             load.wait_for_progress()
 
 
-@thorough
+@guards("crash")
 def test_separate_controllers(folder):
     with Cluster(folder, ["controller"] * 3 + ["broker"] * 3) as cluster, Load(cluster) as load:
         fail_a_leader_and_the_controller(cluster, load, kill_and_restart)

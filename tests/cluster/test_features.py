@@ -1,6 +1,6 @@
 """`moldau cluster features upgrade` and `downgrade`."""
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect
 
 NAMES = ("group.version", "transaction.version")
 
@@ -42,7 +42,6 @@ def test_a_release_raises_what_is_lower_and_nothing_else(folder):
             cluster.run("cluster", "features", "upgrade", *wrong, status=2)
 
 
-@thorough
 def test_a_running_controller_registers_again(folder):
     with Cluster(folder, roles=2, dynamic=True) as cluster:
         other = cluster[3 - cluster.active_controller().id]

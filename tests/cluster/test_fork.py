@@ -4,7 +4,7 @@ import json
 import subprocess
 import time
 
-from harness import MOLDAU, Cluster, expect, thorough
+from harness import MOLDAU, Cluster, expect, guards
 from test_lookup import COMPACTED, LOOKUP, QUICK_CLEANER, get, put, wait_for_compaction
 from test_txn_commands import SETTINGS, left_open
 
@@ -101,7 +101,7 @@ def test_open_transactions_and_compaction(folder):
         expect(not list(folder.glob("**/*-fork-*")), "staged files are left")
 
 
-@thorough
+@guards("crash")
 def test_a_crash_leaves_a_fork_whole_or_absent(folder):
     with Cluster(folder) as cluster:
         cluster.create_topic("orders", 6, *SMALL_SEGMENTS)

@@ -3,7 +3,7 @@
 import pathlib
 import tarfile
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards, thorough
 
 STORED = pathlib.Path(__file__).resolve().parent / "stored"
 SERVERS, VOTERS = "controller.quorum.bootstrap.servers", "controller.quorum.voters"
@@ -77,14 +77,17 @@ def grow(folder, stored):
         cluster.wait_for_full_isr("orders")
 
 
+@guards("upgrade", "moves")
 def test_a_standalone_node_of_85bdf1c_grows(folder):
     grow(folder, "standalone")
 
 
+@guards("upgrade", "moves")
 def test_a_fixed_voter_of_85bdf1c_grows(folder):
     grow(folder, "static")
 
 
+@guards("empty-disk", short=True)
 def test_a_dead_node_is_replaced(folder):
     with Cluster(folder, dynamic=True) as cluster:
         cluster.create_topic("orders", 3)

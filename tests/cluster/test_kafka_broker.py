@@ -6,7 +6,7 @@ import struct
 import sys
 import threading
 
-from harness import CLUSTER_ID, ROOT, Cluster, expect, thorough
+from harness import CLUSTER_ID, ROOT, Cluster, expect, guards
 
 sys.path.append(str(ROOT / "tests/kafka/refusals"))
 
@@ -88,20 +88,23 @@ def expect_refusal(folder, settings, acls_error, cause):
         expect(REFUSAL in cluster[1].log.read_text(), "the log does not say what to do")
 
 
+@guards("access")
 def test_node_lends_no_login_to_a_broker_with_an_authorizer(folder):
     expect_refusal(folder, {}, 0, "that broker has an authorizer")
 
 
+@guards("access")
 def test_node_lends_its_login_to_a_broker_without_an_authorizer(folder):
     with beside_kafka(folder, {}, SECURITY_DISABLED) as (cluster, kafka):
         cluster.wait("the console reaches it", lambda: console_connects(cluster, kafka))
 
 
+@guards("access")
 def test_node_with_super_users_lends_no_login_to_others(folder):
     expect_refusal(folder, {"super.users": "User:node"}, SECURITY_DISABLED, "would apply the ACLs")
 
 
-@thorough
+@guards("access")
 def test_node_lends_no_login_when_an_authorizer_fails_or_refuses_it(folder):
     for error in (-1, 31):  # UNKNOWN_SERVER_ERROR, CLUSTER_AUTHORIZATION_FAILED
         expect_refusal(folder / str(error), {}, error, "that broker has an authorizer")

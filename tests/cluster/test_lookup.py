@@ -6,7 +6,7 @@ import time
 import urllib.parse
 import urllib.request
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, thorough
+from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 from test_txn_commands import SETTINGS, left_open
 
 LOOKUP = ("--config", "moldau.lookup=true")
@@ -40,6 +40,7 @@ def wait_for_compaction(cluster, topic):
                  cluster.leader(topic).log.read_text())
 
 
+@guards("deposed-leader")
 def test_every_node_has_each_acknowledged_value_also_after_a_failover(folder):
     with Cluster(folder) as cluster:
         cluster.create_topic("users", 3, "--config", "internal.segment.bytes=8192")
@@ -89,6 +90,7 @@ def test_every_node_has_each_acknowledged_value_also_after_a_failover(folder):
         cluster.wait("the index is gone", lambda: not list(folder.glob("**/users-*/*.keys")))
 
 
+@guards("access")
 def test_only_committed_values_count_and_the_past_ends_at_compaction(folder):
     with Cluster(folder, 1, {**SETTINGS, **QUICK_CLEANER, **AUTHORIZER,
                              "transaction.state.log.replication.factor": 1,
@@ -141,7 +143,7 @@ def test_only_committed_values_count_and_the_past_ends_at_compaction(folder):
         expect("AUTHORIZATION" in said, said)
 
 
-@thorough
+@guards("deposed-leader", short=True)
 def test_a_leader_that_is_cut_off_gives_no_old_value(folder):
     with Cluster(folder) as cluster:
         cluster.create_topic("users", 1, *LOOKUP)

@@ -2,7 +2,7 @@
 
 import shutil
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards
 from test_quorum import has_logged, topics
 
 
@@ -27,6 +27,7 @@ def expect_record(cluster):
     expect(read.startswith("kept\n"), f"orders holds {read!r}")
 
 
+@guards("standalone-voter", short=True)
 def test_the_majority_serves_beside_a_voter_that_founded_a_quorum(folder):
     with Cluster(folder, dynamic=True,
                  settings={"controller.quorum.auto.join.enable": "true"}) as cluster:
@@ -74,15 +75,17 @@ def rebuild_from_the_last_voter(folder, dynamic):
         expect_record(cluster)
 
 
+@guards("lost-quorum", short=True)
 def test_a_static_quorum_is_rebuilt_from_its_last_voter(folder):
     rebuild_from_the_last_voter(folder, dynamic=False)
 
 
-@thorough
+@guards("lost-quorum")
 def test_a_dynamic_quorum_is_rebuilt_from_its_last_voter(folder):
     rebuild_from_the_last_voter(folder, dynamic=True)
 
 
+@guards("lost-quorum")
 def test_a_broker_follows_a_restored_controller_only_when_told(folder):
     with Cluster(folder, ["controller", "broker"]) as cluster:
         controller, broker = cluster

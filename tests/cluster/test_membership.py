@@ -1,6 +1,6 @@
 """How brokers join, leave and die, as the controller sees it."""
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, thorough
+from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 # No session ends during a test, so whatever is fenced was found dead.
 ENDLESS_SESSIONS = {"broker.session.timeout.ms": 3_600_000}
@@ -24,7 +24,6 @@ def test_a_killed_broker_is_fenced_without_waiting_for_its_session(folder):
             cluster.wait_for_full_isr("orders")
 
 
-@thorough
 def test_a_second_process_with_a_node_id_is_told_what_to_do(folder):
     with Cluster(folder, ["controller", "broker"]) as cluster:
         twin = cluster.add_node("broker")
@@ -38,7 +37,7 @@ def test_a_second_process_with_a_node_id_is_told_what_to_do(folder):
         expect(cluster.brokers() == {2}, "the first process serves on")
 
 
-@thorough
+@guards("empty-disk")
 def test_an_emptied_disk_is_not_elected(folder):
     with Cluster(folder, APART) as cluster:
         cluster.create_topic("orders", 1)
@@ -66,7 +65,7 @@ def test_an_emptied_disk_is_not_elected(folder):
         expect(read == "one\n", read)
 
 
-@thorough
+@guards("crash", short=True)
 def test_two_of_three_nodes_serve_after_all_were_killed(folder):
     with Cluster(folder) as cluster:
         cluster.create_topic("orders")

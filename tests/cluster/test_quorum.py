@@ -5,7 +5,7 @@ import socket
 import struct
 import threading
 
-from harness import CLUSTER_ID, COMBINED, Cluster, expect, thorough
+from harness import CLUSTER_ID, COMBINED, Cluster, alone, expect, guards, thorough
 
 OTHER_CLUSTER_ID = "b3RoZXItY2x1c3Rlci0xMg"
 ONE_REPLICA = {"default.replication.factor": 1, "min.insync.replicas": 1,
@@ -136,6 +136,7 @@ def test_a_longer_list_of_voters_is_refused(folder):
         expect_refusal(cluster[1], "could outvote", "moldau quorum add")
 
 
+@guards("standalone-voter")
 def test_a_second_quorum_is_not_founded(folder):
     with Cluster(folder, 1, dynamic=True) as cluster:
         second = cluster.add_node()
@@ -164,7 +165,7 @@ def test_five_and_seven_voters(folder):
             create_everywhere(cluster, "topic")
 
 
-@thorough
+@guards("lost-machine")
 def test_a_broker_finds_the_successor_of_a_controller_that_hangs(folder):
     with Cluster(folder, ["controller"] * 3 + ["broker"], ONE_REPLICA) as cluster:
         leader = cluster.active_controller()
@@ -188,7 +189,7 @@ def validate_topic(address, together, responses):
         responses.append(len(connection.recv(1000)))
 
 
-@thorough
+@alone
 def test_a_flood_of_admin_requests_fences_nobody(folder):
     """It also costs the quorum no election."""
     with Cluster(folder, settings=ONE_REPLICA) as cluster:

@@ -5,7 +5,7 @@ import json
 import signal
 import subprocess
 
-from harness import COMBINED, MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
+from harness import COMBINED, MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
 from test_growth import SERVERS, join, voters
 
 SMALL = {"transaction.state.log.num.partitions": 2, "moldau.cores": 1}
@@ -66,6 +66,7 @@ def copying(cluster, topic, *arguments):
         expect(process.wait(WAIT_SECONDS_MAX) == 1, "an interrupted command reports success")
 
 
+@guards("moves")
 def test_a_grown_cluster_outlives_its_first_node(folder):
     with Cluster(folder, 1, SMALL, dynamic=True) as cluster:
         cluster.create_topic("strict", 1, "--config", "min.insync.replicas=2")
@@ -114,6 +115,7 @@ def test_later_topics_are_safe_whatever_the_files_say(folder):
         expect(replication_fixes(cluster) == [], replication_fixes(cluster))
 
 
+@guards("residency")
 def test_residency_limits_the_replicas(folder):
     settings = SMALL | {"default.replication.factor": 1, "min.insync.replicas": 1}
     cluster = Cluster(folder, [COMBINED, "broker", "broker"], settings)
@@ -146,6 +148,7 @@ def fill(cluster, topic, *options):
     return sorted(map(str, range(100)))
 
 
+@guards("moves", short=True)
 def test_the_active_controller_is_removed_while_it_runs(folder):
     with Cluster(folder, 4, SMALL, dynamic=True) as cluster:
         written = fill(cluster, "orders")
@@ -163,6 +166,7 @@ def test_the_active_controller_is_removed_while_it_runs(folder):
         expect(len(voters(cluster)) == 3, "a refused removal took a vote")
 
 
+@guards("moves")
 def test_a_dead_node_is_removed_unless_it_has_the_only_copy(folder):
     cluster = Cluster(folder, 4, SMALL)
     for node in cluster:

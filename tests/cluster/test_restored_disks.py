@@ -4,7 +4,7 @@ import contextlib
 import shutil
 import subprocess
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards
 from test_eligibility import restore, wipe
 
 ROLES = ["controller", "broker", "broker"]
@@ -16,6 +16,7 @@ def expect_both_records(cluster):
     expect(read == "first\nsecond\n", f"the topic holds {read!r}")
 
 
+@guards("restored-disk")
 def test_a_wiped_last_leader_waits_for_the_operator(folder):
     with Cluster(folder, ROLES, settings={"min.insync.replicas": 1}) as cluster:
         last, other = cluster[2], cluster[3]
@@ -32,6 +33,7 @@ def test_a_wiped_last_leader_waits_for_the_operator(folder):
         expect_both_records(cluster)
 
 
+@guards("restored-disk")
 def test_a_wiped_data_disk_without_synced_writes_does_not_lead(folder):
     settings = {"moldau.log.sync": "os", "min.insync.replicas": 1}
     with Cluster(folder, ROLES, settings=settings, start=False) as cluster:
@@ -52,7 +54,7 @@ def test_a_wiped_data_disk_without_synced_writes_does_not_lead(folder):
         expect_both_records(cluster)
 
 
-@thorough
+@guards("crash")
 def test_an_early_crash_without_synced_writes_is_no_wipe(folder):
     with Cluster(folder, ROLES, settings={"moldau.log.sync": "os"}) as cluster:
         cluster.create_topic("a", 2)
@@ -62,6 +64,7 @@ def test_an_early_crash_without_synced_writes_is_no_wipe(folder):
         cluster.wait_for_full_isr("a")
 
 
+@guards("restored-disk")
 def test_the_signs_of_a_wipe_expire_with_a_clean_stop(folder):
     """An older release that runs in between leaves moldau.unregistered in place."""
     with Cluster(folder, ROLES, settings={"min.insync.replicas": 1}, start=False) as cluster:
@@ -86,7 +89,7 @@ def metadata_end(cluster):
     return cluster.query("quorum")["high_watermark"]
 
 
-@thorough
+@guards("restored-disk")
 def test_a_snapshot_is_noticed_by_a_restarted_controller(folder):
     settings = {"broker.heartbeat.interval.ms": 200, "min.insync.replicas": 2}
     with Cluster(folder, ROLES, settings=settings) as cluster:
@@ -110,7 +113,7 @@ def test_a_snapshot_is_noticed_by_a_restarted_controller(folder):
         expect_both_records(cluster)
 
 
-@thorough
+@guards("restored-disk")
 def test_a_whole_cluster_from_backups_of_different_moments(folder):
     with Cluster(folder, settings={"broker.heartbeat.interval.ms": 200}) as cluster:
         cluster.create_topic("a", 1)
@@ -132,6 +135,7 @@ def test_a_whole_cluster_from_backups_of_different_moments(folder):
         expect_both_records(cluster)
 
 
+@guards("restored-disk")
 def test_the_longest_log_is_elected_and_not_the_one_that_kept_its_disk(folder):
     settings = {"min.insync.replicas": 1, "broker.heartbeat.interval.ms": 200}
     with Cluster(folder, ROLES, settings=settings) as cluster:
@@ -161,6 +165,7 @@ def test_the_longest_log_is_elected_and_not_the_one_that_kept_its_disk(folder):
         expect_both_records(cluster)
 
 
+@guards("damaged-replica", short=True)
 def test_a_damaged_log_counts_up_to_its_damage_in_an_election(folder):
     with Cluster(folder, ROLES, settings={"min.insync.replicas": 2}) as cluster:
         cluster.create_topic("a", 1)
@@ -190,6 +195,7 @@ def test_a_damaged_log_counts_up_to_its_damage_in_an_election(folder):
         expect(read == "first\nsecond\nfourth\n", f"the topic holds {read!r}")
 
 
+@guards("restored-controllers", short=True)
 def test_controllers_from_a_backup_give_no_producer_id_or_epoch_again(folder):
     """The steps of "Give up a node's newer metadata" in docs/operating/quorum-recovery.md."""
     with Cluster(folder, ROLES, settings={"min.insync.replicas": 1}) as cluster:

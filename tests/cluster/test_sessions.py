@@ -5,7 +5,7 @@ import socket
 import threading
 import time
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect
+from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 ROLES = ["controller", "broker", "broker", "broker"]
 
@@ -47,6 +47,7 @@ class Proxy:
             sink.shutdown(socket.SHUT_RDWR)
 
 
+@guards("slow-nodes")
 def test_a_proxy_that_restarts_fences_nobody(folder):
     with Cluster(folder, ROLES, {"broker.session.timeout.ms": 3_600_000}, start=False) as cluster:
         proxies = [Proxy(cluster[number]) for number in (2, 3, 4)]
@@ -67,6 +68,7 @@ def test_a_proxy_that_restarts_fences_nobody(folder):
         cluster.wait_until_out_of_isr(cluster[4], "orders")
 
 
+@guards("replaced-process", short=True)
 def test_a_replaced_broker_ends_and_its_old_disk_costs_no_record(folder):
     with Cluster(folder, ROLES) as cluster:
         old = cluster[2]

@@ -3,7 +3,7 @@
 import concurrent.futures
 import sys
 
-from harness import ROOT, Cluster, expect, thorough
+from harness import ROOT, Cluster, expect, guards
 from share_wire import (ACCEPT, FAST, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER,
                         REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED, SESSION_NOT_FOUND, Member,
                         Queue, ask, batch, batches_in, port_of)
@@ -135,6 +135,7 @@ def check_starts_and_limits(cluster):
     same(members(queue, cluster[1], "ann")[0].fetch(), [(2, 3, 1)])
 
 
+@guards("queue")
 def test_one_node(folder):
     with Cluster(folder, 1, FAST | {"group.share.max.share.sessions": 3}) as cluster:
         check_admin_changes(check_locks(cluster))
@@ -148,7 +149,7 @@ def fetch_until_records(cluster, member, **given):
     return cluster.wait("records come", lambda: member.fetch_all(wait=500, **given))
 
 
-@thorough
+@guards("queue")
 def test_a_reset_after_changes_of_leader(folder):
     with Cluster(folder, 3, FAST) as cluster:
         queue = Queue(cluster, "work")
@@ -163,7 +164,7 @@ def test_a_reset_after_changes_of_leader(folder):
             reset(queue)
 
 
-@thorough
+@guards("queue")
 def test_a_state_that_stays_loaded_follows_the_admin(folder):
     with Cluster(folder, 1, FAST) as cluster:
         node = cluster[1]
@@ -191,7 +192,7 @@ def test_a_state_that_stays_loaded_follows_the_admin(folder):
             "dead-letters" not in cluster.run("check", "--json", status=None).stdout))
 
 
-@thorough
+@guards("queue")
 def test_letters_stay_due_when_the_level_falls(folder):
     with Cluster(folder, 1, FAST) as cluster:
         queue = Queue(cluster, "work", 1, "errors.deadletterqueue.topic.name=dlq.work")
@@ -205,6 +206,7 @@ def test_letters_stay_due_when_the_level_falls(folder):
         same(len(queue.letters("dlq.work")), 2)
 
 
+@guards("queue")
 def test_one_address_and_a_killed_leader(folder):
     cluster = Cluster(folder, 3, FAST)
     ports = add_listener(cluster, "ANY", settings={"moldau.routing": "any"})
@@ -243,6 +245,7 @@ def test_one_address_and_a_killed_leader(folder):
         same(queue.start_offset(), 10)
 
 
+@guards("queue")
 def test_dead_letters_wait_for_their_topic_across_a_crash(folder):
     with Cluster(folder, 1, FAST | {"broker.rack": "eu/1"}) as cluster:
         node = cluster[1]
@@ -282,7 +285,7 @@ def test_dead_letters_wait_for_their_topic_across_a_crash(folder):
         expect("dead-letters" not in cluster.run("check", "--json", status=None).stdout, "stays")
 
 
-@thorough
+@guards("queue")
 def test_dead_letters_go_to_a_new_topic_on_other_brokers(folder):
     with Cluster(folder, 3, FAST) as cluster:
         cluster.run("config", "set", "broker", "all",
@@ -299,7 +302,7 @@ def test_dead_letters_go_to_a_new_topic_on_other_brokers(folder):
              [[None, "work", partition, offset] for partition in "012" for offset in "01"])
 
 
-@thorough
+@guards("queue")
 def test_an_unclean_leader_delivers_the_offsets_that_it_gives_again(folder):
     with Cluster(folder, ["broker,controller"] * 3 + ["broker"] * 2, FAST) as cluster:
         first, second = cluster[4], cluster[5]
@@ -328,7 +331,7 @@ def test_an_unclean_leader_delivers_the_offsets_that_it_gives_again(folder):
         same(fetch_until_records(cluster, bob), {0: [(5, 24, 1)]})
 
 
-@thorough
+@guards("queue")
 def test_an_edge_a_large_batch_and_a_quota(folder):
     cluster = Cluster(folder, 1, FAST | {"message.max.bytes": 10_000_000})
     ports = add_listener(cluster, "EDGES", settings={"moldau.edge.principals": "User:ANONYMOUS"})

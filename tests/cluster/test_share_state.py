@@ -3,7 +3,7 @@ coordinators move, and goes with its topic and its group."""
 
 import re
 
-from harness import Cluster, expect
+from harness import Cluster, expect, guards
 
 STATE = "__share_group_state"
 SETTINGS = {
@@ -36,6 +36,7 @@ def stored_records(cluster):
                            "--format", "%o\\n").stdout.split())
 
 
+@guards("queue", short=True)
 def test_state_outlives_pruning_and_kills(folder):
     with Cluster(folder, 3, SETTINGS) as cluster:
         cluster.create_topic("jobs", 3)
@@ -55,6 +56,7 @@ def test_state_outlives_pruning_and_kills(folder):
         expect(take(cluster, "idle", 1) == [1], "the idle partition's state was pruned")
 
 
+@guards("queue")
 def test_state_follows_partitions_topics_and_the_group(folder):
     with Cluster(folder, 1, SETTINGS) as cluster:
         cluster.create_topic("jobs", 1)

@@ -2,7 +2,7 @@
 
 import tarfile
 
-from harness import expect
+from harness import expect, guards
 from stored.make_cluster import archive_of, clusters, lines, values
 
 
@@ -47,29 +47,36 @@ def expect_it_opens(folder, commit, has_schemas=False):
         expect(found == "gold\nfree\n", f"the lookup found {found}")
 
 
+@guards("upgrade")
 def test_a_cluster_of_1c967502_opens(folder):
     expect_it_opens(folder, "1c967502")
 
 
+@guards("upgrade")
 def test_a_cluster_of_b5d68b38_opens(folder):
     expect_it_opens(folder, "b5d68b38")
 
 
+@guards("upgrade")
 def test_a_cluster_of_19e3421d_opens(folder):
     expect_it_opens(folder, "19e3421d")
 
 
+@guards("upgrade")
 def test_a_cluster_of_5a91cc4d_opens(folder):
     expect_it_opens(folder, "5a91cc4d")
 
 
+@guards("upgrade")
 def test_a_cluster_of_5841f41a_opens(folder):
     expect_it_opens(folder, "5841f41a")
 
 
+@guards("upgrade")
 def test_a_cluster_of_b46eaf4f_opens(folder):
     expect_it_opens(folder, "b46eaf4f", has_schemas=True)
 
 
+@guards("upgrade", short=True)
 def test_a_cluster_of_7b8dc9ff_opens(folder):
     expect_it_opens(folder, "7b8dc9ff", has_schemas=True)

@@ -6,7 +6,7 @@ The clients compare key, value, offset and timestamp of every record (tests/clie
 import contextlib
 import time
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, thorough
+from harness import WAIT_SECONDS_MAX, Cluster, expect, guards, thorough
 import stream
 
 PARTITIONS = 6
@@ -63,6 +63,7 @@ def transfer(cluster, node, clients, megabytes):
 CLIENTS = [("go", "java", "kcat"), ("java", "go", "kcat"), ("kcat", "go", "java")]
 
 
+@guards("crash")
 def test_each_client_while_a_node_is_killed(folder):
     with Cluster(folder, settings={"log.segment.bytes": stream.SEGMENT_BYTES}) as cluster:
         for node, clients in zip(cluster, CLIENTS, strict=True):

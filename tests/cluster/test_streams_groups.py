@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import sys
 
-from harness import ROOT, Cluster, expect, kafka_tool, thorough
+from harness import ROOT, Cluster, expect, guards, kafka_tool
 
 sys.path += [str(ROOT / "tests" / each) for each in ("balancers", "kafka/refusals", "links")]
 
@@ -122,6 +122,7 @@ def test_one_address_finds_the_coordinator_and_its_successor(folder):
         expect(describe(entry, GROUP) == before, f"{before} has changed")
 
 
+@guards("links")
 def test_a_link_copies_the_offsets_and_the_application_goes_on_with_them(folder):
     with Region(folder, "eu", settings=SETTINGS) as eu, \
             Region(folder, "us", settings=SETTINGS) as us:
@@ -232,6 +233,7 @@ class Flights:
         expect(all(each["origin_name"] == each["origin"].lower() for each in flights), "the join")
 
 
+@guards("crash")
 def test_kafka_streams_goes_on_exactly_once_after_a_kill_of_its_node(folder):
     with Cluster(folder, roles=1, settings=SETTINGS) as cluster, Instances(cluster) as instances:
         flights = Flights(cluster)
@@ -273,7 +275,7 @@ def check_kafkas_tool(cluster, instances):
     expect("departures" not in cluster.run("topic", "list").stdout, deleted)
 
 
-@thorough
+@guards("crash")
 def test_enrichment_is_exact_with_standbys_while_instances_and_nodes_are_killed(folder):
     with Cluster(folder, settings=SETTINGS) as cluster, Instances(cluster) as instances:
         flights = Flights(cluster)

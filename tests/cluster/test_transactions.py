@@ -12,7 +12,7 @@ import subprocess
 import threading
 
 import frameworks
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, thorough
+from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards, thorough
 
 BUILT = ROOT / "build/clients"
 JAVA = ROOT / "tests/clients/java/run.sh"
@@ -132,6 +132,7 @@ def copy_with_each_client(cluster):
             check_copy(cluster, name, fed)
 
 
+@guards("crash")
 def test_copiers_on_three_nodes(folder):
     with Cluster(folder, settings=SETTINGS) as cluster:
         copy_with_each_client(cluster)
@@ -143,7 +144,7 @@ def test_copiers_on_one_node(folder):
         copy_with_each_client(cluster)
 
 
-@thorough
+@guards("crash")
 def test_copiers_with_version_1_of_the_protocol(folder):
     with Cluster(folder, settings=SETTINGS, start=False) as cluster:
         for node in cluster:

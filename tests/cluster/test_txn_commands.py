@@ -6,7 +6,7 @@ import socket
 import struct
 import subprocess
 
-from harness import MOLDAU, Cluster, expect, thorough
+from harness import MOLDAU, Cluster, expect, guards, thorough
 
 SETTINGS = {"transaction.state.log.num.partitions": 3}
 
@@ -127,6 +127,7 @@ def test_lag_leaves_out_markers_and_aborted_records(folder):
         expect(standing() == [(1, 1)] * 3, standing())
 
 
+@guards("crash")
 def test_input_is_committed_in_whole_transactions(folder):
     with Cluster(folder, 1, SETTINGS) as cluster:
         lines = "".join(json.dumps({"value": f"{n:0>200}"}) + "\n" for n in range(5))

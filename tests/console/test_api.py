@@ -10,7 +10,7 @@ import api as described
 import ports
 import scene
 from api import Api, segment
-from harness import ROOT, expect
+from harness import ROOT, expect, guards
 
 START = 1_700_000_000_000
 
@@ -189,6 +189,7 @@ def test_the_description_is_the_server(folder):
     expect(not untried, f"no request has shown that these are served: {untried}")
 
 
+@guards("access")
 def test_guards(folder):
     with scene.cluster_of(folder, moldau_console_write="false") as cluster:
         api = Api(cluster[1].http)

@@ -10,7 +10,7 @@ import time
 import scene
 from api import Api
 from browser import see, tab_of
-from harness import expect, thorough
+from harness import alone, expect, thorough
 
 COUNT = int(os.environ.get("CONSOLE_COUNT", "10000"))
 WATCH_SECONDS = int(os.environ.get("CONSOLE_WATCH_SECONDS", "60"))
@@ -47,6 +47,7 @@ def share_of_core(node):
 
 
 @thorough
+@alone
 def test_ten_thousand_topics_and_groups(folder):
     with scene.cluster_of(folder) as cluster:
         node, last = cluster[1], f"{COUNT - 1:05}"

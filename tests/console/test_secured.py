@@ -9,7 +9,7 @@ import time
 import ports
 from api import Api
 from browser import see, tab_of
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, thorough
+from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, thorough
 from polling import wait_for
 
 PASSWORD = "pässword: of alice"
@@ -187,10 +187,12 @@ def walk_secured(folder, pictures):
         walk_access(tab, node, pictures)
 
 
+@guards("access")
 def test_a_login_shows_what_its_acls_allow(folder):
     walk_secured(folder, pictures=False)
 
 
+@guards("access")
 def test_records_logs_and_keys_need_a_login_and_an_acl(folder):
     logs = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": [{}]}]}]})
     requests = (("POST", "/v1/topics/users/records?key=k", '"v"'), ("POST", "/v1/logs", logs),
@@ -230,7 +232,7 @@ def test_pictures_of_a_secured_cluster(folder):
     walk_secured(folder, pictures=True)
 
 
-@thorough
+@guards("access")
 def test_the_session_and_stream_of_a_removed_user_end(folder):
     with Secured(folder).serving() as node:
         alice = log_in(node.api(f"alice:{PASSWORD}"))

@@ -6,13 +6,14 @@ import os
 import ssl
 import sys
 
-from harness import ROOT, expect
+from harness import ROOT, expect, guards
 from senders import dial, entries, expect_refusal, post, records, syslog_cluster, with_syslog
 
 sys.path.insert(0, str(ROOT / "tests" / "security"))
 from authority import TlsCluster  # noqa: E402
 
 
+@guards("crash")
 def test_a_leaders_death_loses_and_repeats_nothing(folder):
     with syslog_cluster(folder, 3) as cluster:
         cluster.create_topic("logs", 6)
@@ -56,6 +57,7 @@ def test_a_large_batch_reaches_a_leader_on_another_node(folder):
         expect([each["value"] for each in records(cluster, "t")] == lines, "other records")
 
 
+@guards("access")
 def test_logins_and_acls_hold_on_the_leader_too(folder):
     cluster = with_syslog(
         TlsCluster(

@@ -7,7 +7,7 @@ import socket
 import subprocess
 import time
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect
+from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 from senders import NDJSON, entries, expect_refusal, opentelemetry_python, post, records
 
 RECORDS = "/v1/topics/t/records"
@@ -40,6 +40,7 @@ def curl(node, *arguments):
                           capture_output=True, text=True, timeout=WAIT_SECONDS_MAX).stdout
 
 
+@guards("access")
 def test_an_image_of_another_site_gets_no_key(folder):
     with Cluster(folder, 1) as cluster:
         status = subprocess.run(
@@ -50,6 +51,7 @@ def test_an_image_of_another_site_gets_no_key(folder):
         expect(status == "403", status)
 
 
+@guards("crash")
 def test_records_are_durable_when_their_offsets_come(folder):
     with Cluster(folder, 1) as cluster:
         node = cluster[1]

@@ -2,14 +2,14 @@
 
 import subprocess
 
-from harness import MOLDAU, expect, thorough
+from harness import MOLDAU, expect, guards
 from regions import Region
 from test_continuity import EAGER, EAGER_TABLE, KEYED, back_up, restore, stops
 
 COMMITTED = ("--isolation", "read_committed")
 
 
-@thorough
+@guards("link-source")
 def test_a_skipped_gap_aborts_the_transactions_that_were_open(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         # The source of "idle" has nothing behind its gap, and that of "split" a part of a batch.
@@ -63,7 +63,7 @@ def create_barred(region):
     region.write("barred", ["ann:yes", "bob:yes"], *KEYED)
 
 
-@thorough
+@guards("link-source")
 def test_a_former_writer_of_a_table_stops_if_it_has_missed_tombstones(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", settings=EAGER) as us:
         create_barred(eu)
@@ -77,7 +77,7 @@ def test_a_former_writer_of_a_table_stops_if_it_has_missed_tombstones(folder):
         eu.wait("the tables agree", lambda: eu.table("barred") == us.table("barred"))
 
 
-@thorough
+@guards("link-source")
 def test_a_mirror_of_a_mirror_has_missed_the_same_tombstones(folder):
     with (Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us,
           Region(folder, "ap") as ap):
@@ -93,7 +93,7 @@ def test_a_mirror_of_a_mirror_has_missed_the_same_tombstones(folder):
         ap.wait_for_state("us", "barred", "stopped", "delete.retention.ms")
 
 
-@thorough
+@guards("link-source")
 def test_a_rejoin_passes_over_the_name_of_a_mirrored_side_topic(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "ap") as ap:
         eu.create_topic("t", 1)

@@ -2,7 +2,7 @@
 
 import shutil
 
-from harness import expect, thorough
+from harness import expect, guards
 from regions import Region, merge_all, wait_until_merged
 
 KEYED = ("-K", ":")
@@ -47,6 +47,7 @@ def stops(region, link, topic):
     return ranges(region.wait_for_state(link, topic, "stopped")["stops"])
 
 
+@guards("link-source", short=True)
 def test_a_mirror_of_a_restored_source_stays_stopped_until_it_rejoins(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("bets", 2)
@@ -76,6 +77,7 @@ def test_a_mirror_of_a_restored_source_stays_stopped_until_it_rejoins(folder):
         us.refuses("has not stopped bets", "link", "rejoin", "eu", "--topic", "bets")
 
 
+@guards("link-source")
 def test_a_merge_with_a_restored_region_rejoins_and_its_tables_agree(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for region in (eu, us):
@@ -108,7 +110,7 @@ def test_a_merge_with_a_restored_region_rejoins_and_its_tables_agree(folder):
         us.wait("each record once", lambda: us.values("chat") == [*wanted, "last"])
 
 
-@thorough
+@guards("link-source")
 def test_a_stop_moves_back_when_the_source_is_restored_again(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("bets", 1)
@@ -129,6 +131,7 @@ def test_a_stop_moves_back_when_the_source_is_restored_again(folder):
         us.wait("the stop moves", lambda: stops(us, "eu", "bets") == [(0, "lost", 5, 14)])
 
 
+@guards("link-source")
 def test_each_gap_is_skipped_by_itself_and_is_kept(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         def trim_while_paused(topic, before, *options):
@@ -164,7 +167,7 @@ def test_each_gap_is_skipped_by_itself_and_is_kept(folder):
                "the text is silent")
 
 
-@thorough
+@guards("link-source")
 def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
     with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
         def compact_away(offset):
@@ -200,7 +203,7 @@ def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
         us.wait("the tables agree", lambda: us.table("scores") == eu.table("scores"))
 
 
-@thorough
+@guards("link-source")
 def test_both_sides_of_a_merge_recover_from_an_unclean_election(folder):
     risky = ("--replication-factor", 2, "-c", "min.insync.replicas=1",
              "-c", "unclean.leader.election.enable=true")
@@ -228,7 +231,7 @@ def test_both_sides_of_a_merge_recover_from_an_unclean_election(folder):
         eu.wait("eu has the records of us again", lambda: sorted(eu.values("chat")) == sorted(both))
 
 
-@thorough
+@guards("link-source")
 def test_what_a_mirror_never_had_is_no_gap_for_its_own_mirror(folder):
     with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
         eu.create_topic("bets", 1)

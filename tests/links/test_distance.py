@@ -7,7 +7,7 @@ import struct
 import sys
 import time
 
-from harness import ROOT, expect, thorough
+from harness import ROOT, expect, guards
 from regions import Region, balancers, free_ports
 
 sys.path.append(str(ROOT / "tests" / "bench"))
@@ -62,7 +62,7 @@ def test_an_idle_link_is_quiet_and_still_hears_of_every_change(folder):
         us.wait_for_state("eu", "t4", "stopped")
 
 
-@thorough
+@guards("links", "access", "residency")
 def test_an_idle_link_hears_of_its_rights_and_of_its_region(folder):
     (folder / "password").write_text("secret")
     with (Region(folder, "eu", start=False, settings={
@@ -90,7 +90,7 @@ def test_an_idle_link_hears_of_its_rights_and_of_its_region(folder):
         us.wait_for_state("eu", "orders", "refused", "lacks Read")
 
 
-@thorough
+@guards("links")
 def test_a_link_copies_from_a_source_that_has_no_session_for_it(folder):
     with (Region(folder, "eu", settings={"max.incremental.fetch.session.cache.slots": 0}) as eu,
           Region(folder, "us") as us):

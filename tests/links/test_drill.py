@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from harness import MOLDAU, POLL_SECONDS, ROOT, WAIT_SECONDS_MAX, expect, thorough
+from harness import MOLDAU, POLL_SECONDS, ROOT, WAIT_SECONDS_MAX, expect, guards
 from regions import free_ports
 
 sys.path.append(str(ROOT / "tests" / "manual"))
@@ -72,7 +72,7 @@ class Site:
                    for each in group.get("partitions", []))
 
 
-@thorough
+@guards("links", "access")
 def test_drill(folder):
     main, standby = sites = Site(folder, "main"), Site(folder, "standby")
     blocks = [block for block in read_blocks(PAGE) if "moldau " in block.text]

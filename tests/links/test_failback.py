@@ -3,7 +3,7 @@
 import contextlib
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect
+from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
 from regions import Region
 
 
@@ -21,6 +21,7 @@ def member(region, group, topic):
             process.kill()
 
 
+@guards("links")
 def test_failing_back_waits_for_the_members_of_a_group_that_must_move_back(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         def read(group):

@@ -2,10 +2,11 @@
 
 import subprocess
 
-from harness import WAIT_SECONDS_MAX, expect
+from harness import WAIT_SECONDS_MAX, expect, guards
 from regions import ROOT, free_ports
 
 
+@guards("links")
 def test_three_regions_agree_after_a_cut(folder):
     done = subprocess.run(["timeout", str(3 * WAIT_SECONDS_MAX), ROOT / "examples/game/run",
                            "--folder", folder / "game", "--port", str(free_ports(24)[0])],

@@ -1,6 +1,6 @@
 """What Moldau derives from a topic inherits its residency rule, and no rule is lifted unnoticed."""
 
-from harness import expect, thorough
+from harness import expect, guards
 from regions import Region, merge_all, wait_until_merged
 from test_tables import Running, diverge
 
@@ -20,6 +20,7 @@ def set_rule(topic, regions):
     return "config", "set", "topic", topic, f"moldau.residency={regions}"
 
 
+@guards("residency")
 def test_a_query_writes_only_where_all_of_its_topics_may_be(folder):
     with Region(folder, "eu", settings={**AUTO, "group.initial.rebalance.delay.ms": 0}) as eu:
         eu.create_topic("bets", 1, *ruled("eu,uk"))
@@ -45,6 +46,7 @@ def test_a_query_writes_only_where_all_of_its_topics_may_be(folder):
             query.fails("topic copy has no rule")
 
 
+@guards("residency")
 def test_new_topics_get_the_default_rule_however_they_are_made(folder):
     with Region(folder, "eu", settings=AUTO) as eu, Region(folder, "us") as us:
         eu.create_topic("old", 1)
@@ -66,7 +68,7 @@ def test_new_topics_get_the_default_rule_however_they_are_made(folder):
                "the log does not tell of it")
 
 
-@thorough
+@guards("residency")
 def test_a_side_topic_gets_a_rule_that_comes_later(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         diverge(eu, us)
@@ -79,7 +81,7 @@ def test_a_side_topic_gets_a_rule_that_comes_later(folder):
         eu.refuses("Change it at the source first", *set_rule("players", ""))
 
 
-@thorough
+@guards("residency")
 def test_the_rule_of_a_merged_topic_is_widened_as_the_refusal_says(folder):
     with Region(folder, "eu") as eu, Region(folder, "uk") as uk:
         pairs = ((eu, "uk"), (uk, "eu"))

@@ -5,11 +5,11 @@ import pathlib
 import types
 
 import verifiable
-from harness import expect, kafka_tool, thorough
+from harness import expect, guards, kafka_tool
 from regions import Region, balancers, free_ports, pair
 
 
-@thorough
+@guards("links")
 def test_a_java_group_moves_without_a_repeated_or_missed_record(folder):
     port = free_ports(2)[0]
     source = types.SimpleNamespace(name="kafka", folder=folder, bootstrap=f"127.0.0.1:{port}")

@@ -1,6 +1,6 @@
 """Who writes a topic after promotions, deletions and changes of a link; merges of a standby."""
 
-from harness import expect, thorough
+from harness import expect, guards
 from regions import Region, merge_all, wait_until_merged
 
 
@@ -18,6 +18,7 @@ def side_values(region, link, topic):
     return region.values(region.wait_for_state(link, topic, "mirroring")["side_topic"])
 
 
+@guards("one-writer")
 def test_a_deleted_topic_comes_back_only_on_request(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("t", 1)
@@ -39,6 +40,7 @@ def test_a_deleted_topic_comes_back_only_on_request(folder):
         has(us, "t", "abc")
 
 
+@guards("one-writer", short=True)
 def test_of_three_writers_the_last_one_stays_and_no_record_is_lost(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "ap") as ap:
         eu.create_topic("t", 1)
@@ -64,7 +66,7 @@ def test_of_three_writers_the_last_one_stays_and_no_record_is_lost(folder):
             expect(kept == [region.name], kept)
 
 
-@thorough
+@guards("one-writer")
 def test_a_writer_that_missed_two_terms_fails_back_and_so_does_its_mirror(folder):
     with (Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "ap") as ap,
           Region(folder, "near") as near):
@@ -88,7 +90,7 @@ def test_a_writer_that_missed_two_terms_fails_back_and_so_does_its_mirror(folder
             expect(kept == ["tail-1", "tail-2"], kept)
 
 
-@thorough
+@guards("links")
 def test_a_standby_takes_the_place_of_a_merging_region(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "spare") as spare:
         for region in (eu, us):
@@ -126,7 +128,7 @@ def test_a_standby_takes_the_place_of_a_merging_region(folder):
         has(us, "t", [*written, "returned"])
 
 
-@thorough
+@guards("links")
 def test_a_link_copies_only_what_its_pattern_matches_now(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for topic in ("kept", "left"):
@@ -144,7 +146,7 @@ def test_a_link_copies_only_what_its_pattern_matches_now(folder):
         has(us, "left", "a")
 
 
-@thorough
+@guards("links")
 def test_a_merged_topic_keeps_its_kind(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for region in (eu, us):

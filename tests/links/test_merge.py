@@ -2,7 +2,7 @@
 
 import collections
 
-from harness import expect, thorough
+from harness import expect, guards
 from regions import Region, merge_all, numbered, wait_until_merged
 
 KEYED = ("-K", ":", "--null")
@@ -15,6 +15,7 @@ def set_links(command, *regions):
             region.run("link", command, link["name"])
 
 
+@guards("links")
 def test_each_record_arrives_once_in_every_region(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
         regions = (eu, us, asia)
@@ -40,6 +41,7 @@ def test_each_record_arrives_once_in_every_region(folder):
             expect(sorted(region.values("chat")) == wanted, region.values("chat"))
 
 
+@guards("links")
 def test_tables_converge_and_keep_the_writes_that_lose(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         regions = (eu, us)
@@ -65,6 +67,7 @@ def test_tables_converge_and_keep_the_writes_that_lose(folder):
         eu.refuses("merges", "link", "switchover", "us")
 
 
+@guards("links")
 def test_conflicts_go_to_no_topic_that_the_link_has_not_created(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         def is_refused_until_the_topic_is_deleted():
@@ -92,7 +95,7 @@ def test_conflicts_go_to_no_topic_that_the_link_has_not_created(folder):
         expect(us.table("scores.conflicts") == {"ann": "eu"}, "the losing write is gone")
 
 
-@thorough
+@guards("links")
 def test_a_deleted_key_does_not_return_and_its_tombstone_goes(folder):
     eager = {"log.cleaner.backoff.ms": 100}
     with Region(folder, "eu", settings=eager) as eu, Region(folder, "us", settings=eager) as us:

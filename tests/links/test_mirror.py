@@ -2,12 +2,13 @@
 
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, thorough
+from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
 from regions import Region, balancers, free_ports, numbered
 
 KEYED = ("-K", ":")
 
 
+@guards("links")
 def test_a_mirror_has_the_same_bytes_settings_and_offsets_of_groups(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("orders", 2, "--config", "retention.ms=12345678")
@@ -45,6 +46,7 @@ def test_a_mirror_has_the_same_bytes_settings_and_offsets_of_groups(folder):
         expect(us.query("link", "list") == [] and len(us.values("orders")) == 108, "it deletes")
 
 
+@guards("links", short=True)
 def test_a_switchover_loses_nothing_and_goes_back(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("orders", 2)
@@ -62,6 +64,7 @@ def test_a_switchover_loses_nothing_and_goes_back(folder):
         expect(len(set(eu.values("orders"))) == len(eu.values("orders")) == 500, "records are lost")
 
 
+@guards("links")
 def test_a_group_that_has_read_further_in_the_mirror_stays_there(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         read = ("consume", "orders", "--group", "billing", "--from", "beginning", "--exit")
@@ -76,6 +79,7 @@ def test_a_group_that_has_read_further_in_the_mirror_stays_there(folder):
         expect(us.committed("billing") == {("orders", 0): 2}, "the group would repeat a record")
 
 
+@guards("links", "one-writer")
 def test_a_failover_tells_its_loss_and_failing_back_keeps_the_tail(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("orders", 1)
@@ -110,6 +114,7 @@ def link_metric(region, name, more_labels=""):
     return region[1].metric(f'moldau_link_{name}{{link="eu"{more_labels}}}')
 
 
+@guards("links")
 def test_a_promotion_names_what_a_full_cluster_has_refused(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", 1, {"moldau.partitions.max": 2}) as us:
         for command in ("switchover", "failover"):
@@ -126,6 +131,7 @@ def test_a_promotion_names_what_a_full_cluster_has_refused(folder):
             expect(f"topic {topic} " in said and "This cluster refuses it" in said, said)
 
 
+@guards("link-source")
 def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for topic in ("trimmed", "recreated"):
@@ -159,6 +165,7 @@ def test_a_link_that_must_stop_says_why_and_deletes_nothing(folder):
         us.refuses("There is no link", "link", "pause", "nowhere")
 
 
+@guards("access")
 def test_a_link_logs_in_and_its_credentials_cannot_be_read(folder):
     balancers.make_certificates(folder, "broker")
     secret = "never-to-be-seen"
@@ -204,7 +211,7 @@ def test_a_link_logs_in_and_its_credentials_cannot_be_read(folder):
         expect("sasl.password" in shown and secret not in shown, "the password can be read")
 
 
-@thorough
+@guards("links")
 def test_a_link_through_one_address_survives_failover_on_both_sides(folder):
     port = free_ports(1)[0]
     with Region(folder, "eu", 3, start=False) as eu, Region(folder, "us", 3) as us:

@@ -7,7 +7,7 @@ import pathlib
 import struct
 import subprocess
 
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, expect, kafka_tool, thorough
+from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, expect, guards, kafka_tool
 from regions import Region, free_ports, pair
 from test_failback import member
 
@@ -73,6 +73,7 @@ def named(remarks):
     return [each["topic"] for each in remarks]
 
 
+@guards("links")
 def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders", "gone", "taken")
@@ -101,6 +102,7 @@ def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
         expect("fenced topic orders" in eu[1].log.read_text(), "the log does not tell of fences")
 
 
+@guards("links")
 def test_a_switchover_waits_only_for_its_own_topics_and_carries_their_offsets(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "held", "first", "second")
@@ -124,7 +126,7 @@ def test_a_switchover_waits_only_for_its_own_topics_and_carries_their_offsets(fo
         expect(us.committed("wallet")["held", 0] == 7, us.committed("wallet"))
 
 
-@thorough
+@guards("links")
 def test_a_reset_outlives_restarts_and_the_way_home_and_a_reader_here_is_named(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders")
@@ -154,7 +156,7 @@ def test_a_reset_outlives_restarts_and_the_way_home_and_a_reader_here_is_named(f
         expect([each["group"] for each in told["groups_left_out"]] == ["near"], told)
 
 
-@thorough
+@guards("links")
 def test_a_switchover_names_a_copied_offset_that_the_source_no_longer_tells(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders")
@@ -168,7 +170,7 @@ def test_a_switchover_names_a_copied_offset_that_the_source_no_longer_tells(fold
         expect([each["group"] for each in told["groups_left_out"]] == ["deleted"], told)
 
 
-@thorough
+@guards("links")
 def test_a_cancelled_switchover_says_whether_the_source_has_confirmed_it(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders")
@@ -192,7 +194,7 @@ def test_a_cancelled_switchover_says_whether_the_source_has_confirmed_it(folder)
         eu.write("orders", ["taken"])
 
 
-@thorough
+@guards("links")
 def test_a_failover_tells_the_age_of_offsets_and_no_switchover_claims_its_topics(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "early", "late")
@@ -213,7 +215,7 @@ def test_a_failover_tells_the_age_of_offsets_and_no_switchover_claims_its_topics
         expect(not told["nothing_lost"] and named(told["doubts"]) == ["early", "late"], told)
 
 
-@thorough
+@guards("links")
 def test_a_switchover_names_a_skipped_range(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders")
@@ -232,7 +234,7 @@ def test_a_switchover_names_a_skipped_range(folder):
         expect("skipped offsets 10 to 12 of partition 0" in done.stderr, done.stderr)
 
 
-@thorough
+@guards("links")
 def test_apache_kafka_holds_no_switchover_for_other_offsets_and_late_records_are_reported(folder):
     port = free_ports(2)[0]
     address = f"127.0.0.1:{port}"

@@ -2,13 +2,14 @@
 
 import json
 
-from harness import expect
+from harness import expect, guards
 from regions import Region, balancers
 
 IN_EU = ("--config", "moldau.residency=eu,uk")
 RULE = "moldau.residency=eu,uk of topic patients"
 
 
+@guards("residency", short=True)
 def test_replicas_entry_nodes_and_edges_obey(folder):
     with Region(folder, "world", 3, start=False, racks=["eu/a", "uk/a", "us/a"]) as world:
         entries = balancers.add_listener(world, "FRONT", settings={"moldau.routing": "any"})
@@ -60,6 +61,7 @@ def test_replicas_entry_nodes_and_edges_obey(folder):
                    lambda: "moldau.residency does not allow" in world[2].log.read_text())
 
 
+@guards("residency")
 def test_a_source_refuses_links_topic_by_topic(folder):
     with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
         eu.create_topic("patients", 1, *IN_EU)
@@ -91,6 +93,7 @@ def test_a_source_refuses_links_topic_by_topic(folder):
         eu.run(*tighten)
 
 
+@guards("residency")
 def test_a_later_rule_stops_the_mirror_of_a_mirror(folder):
     with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
         eu.create_topic("patients", 1)
@@ -103,6 +106,7 @@ def test_a_later_rule_stops_the_mirror_of_a_mirror(folder):
         uk.run("residency", "report", status=1)
 
 
+@guards("residency")
 def test_a_later_rule_stops_a_merge_two_links_away(folder):
     with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
         for region in (eu, uk, us):
@@ -116,6 +120,7 @@ def test_a_later_rule_stops_a_merge_two_links_away(folder):
         uk.run("residency", "report", status=1)
 
 
+@guards("residency")
 def test_the_region_of_a_link_is_bound_to_its_principal(folder):
     balancers.make_certificates(folder, "broker", "london")
     with Region(folder, "eu", start=False) as eu, Region(folder, "uk") as uk:

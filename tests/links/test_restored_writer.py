@@ -1,6 +1,6 @@
 """A table fails back although its writer was restored, and the mirror never noticed."""
 
-from harness import expect, thorough
+from harness import expect, guards
 from regions import Region, numbered
 from test_continuity import EAGER, KEYED, TABLE, back_up, names, restore
 
@@ -10,7 +10,7 @@ def saved(region, link, topic):
     return region.values(side)
 
 
-@thorough
+@guards("link-source", "one-writer")
 def test_a_restored_writer_saves_what_it_wrote_below_the_boundary(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for topic in ("parted", "other", "same"):
@@ -35,7 +35,7 @@ def test_a_restored_writer_saves_what_it_wrote_below_the_boundary(folder):
             eu.wait("the tables agree", lambda topic=topic: eu.table(topic) == us.table(topic))
 
 
-@thorough
+@guards("link-source", "one-writer")
 def test_a_table_that_the_new_writer_has_compacted_saves_only_its_tail(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", settings=EAGER) as us:
         def is_thinned():

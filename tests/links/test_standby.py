@@ -7,7 +7,7 @@ import os
 import pathlib
 import types
 
-from harness import expect, kafka_tool, thorough
+from harness import expect, guards, kafka_tool
 from regions import Region, balancers, free_ports, numbered, pair
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -63,6 +63,7 @@ def pass_marker(source, copy, name):
     copy.wait(f"{name} is copied", lambda: copy.has("acl", name))
 
 
+@guards("access")
 def test_access_follows_the_source_and_spares_what_was_made_here(folder):
     with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
         main.create_topic("t", 1)
@@ -105,7 +106,7 @@ def test_access_follows_the_source_and_spares_what_was_made_here(folder):
         expect(standby.query("link", "list") == [], "the ledger has outlived its link")
 
 
-@thorough
+@guards("access")
 def test_a_source_that_cannot_tell_its_access_wipes_nothing(folder):
     with (Guarded(folder, "main", {"allow.everyone.if.no.acl.found": "true"}) as main,
           Guarded(folder, "standby") as standby):
@@ -148,7 +149,7 @@ def test_a_source_that_cannot_tell_its_access_wipes_nothing(folder):
         standby.refuses("but not 'groups'", *create, "--copy", "groups")
 
 
-@thorough
+@guards("access")
 def test_links_both_ways_keep_a_revocation_through_a_failover(folder):
     with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
         main.create_topic("t", 1)
@@ -176,6 +177,7 @@ def test_links_both_ways_keep_a_revocation_through_a_failover(folder):
         standby.wait("the standby follows again", lambda: not standby.has("acl", "mark-three"))
 
 
+@guards("access")
 def test_alter_changes_topics_and_credentials_in_place(folder):
     keys = folder / "keys"
     keys.write_bytes(base64.b64encode(os.urandom(32)))
@@ -215,7 +217,6 @@ def test_alter_changes_topics_and_credentials_in_place(folder):
         expect(not any(b"new-secret" in path.read_bytes() for path in stored), "it is readable")
 
 
-@thorough
 def test_a_full_cluster_pauses_and_limits_a_link(folder):
     with Region(folder, "main") as main, Region(folder, "standby") as standby:
         main.create_topic("t", 1)
@@ -233,7 +234,7 @@ def test_a_full_cluster_pauses_and_limits_a_link(folder):
         standby.run("link", "delete", "main")
 
 
-@thorough
+@guards("access")
 def test_acls_and_quotas_come_from_apache_kafka(folder):
     port = free_ports(2)[0]
     source = types.SimpleNamespace(name="kafka", bootstrap=f"127.0.0.1:{port}")
@@ -256,7 +257,7 @@ def test_acls_and_quotas_come_from_apache_kafka(folder):
         new.wait("the ACL is revoked", lambda: not new.has("acl", "ann"))
 
 
-@thorough
+@guards("access")
 def test_no_permission_comes_while_a_denial_has_no_room(folder):
     with (Guarded(folder, "main") as main,
           Guarded(folder, "standby", {"moldau.acls.max": 2500}) as standby):

@@ -2,7 +2,7 @@
 
 import json
 
-from harness import expect, thorough
+from harness import expect, guards
 from test_standby import ALL, Guarded, pass_marker
 
 
@@ -14,7 +14,7 @@ def set_up_anew(cluster):
     cluster.start()
 
 
-@thorough
+@guards("access")
 def test_a_new_topic_of_a_source_that_was_set_up_anew_wipes_nothing(folder):
     with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
         def expect_kept():
@@ -44,7 +44,7 @@ def test_a_new_topic_of_a_source_that_was_set_up_anew_wipes_nothing(folder):
         standby.wait("it follows the new source", lambda: not standby.has("user", "ann"))
 
 
-@thorough
+@guards("access")
 def test_a_main_region_that_is_rebuilt_with_its_old_id_gets_its_access_back(folder):
     with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
         main.create_topic("orders", 1)
@@ -66,7 +66,7 @@ def test_a_main_region_that_is_rebuilt_with_its_old_id_gets_its_access_back(fold
         expect(not standby.has("user", "bob"), "the standby does not follow the new main region")
 
 
-@thorough
+@guards("access")
 def test_revocations_go_on_when_the_first_topics_leave_the_link(folder):
     with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
         main.run("topic", "create", "first", "second", "--partitions", 1)
@@ -87,7 +87,7 @@ def test_revocations_go_on_when_the_first_topics_leave_the_link(folder):
         standby.wait("it is revoked", lambda: not standby.has("acl", "mark-one"))
 
 
-@thorough
+@guards("access")
 def test_no_promotion_leaves_a_revocation_behind_in_silence(folder):
     with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
         main.run("topic", "create", "orders", "other", "--partitions", 1)

@@ -5,7 +5,7 @@ import json
 import signal
 import subprocess
 
-from harness import MOLDAU, expect, thorough
+from harness import MOLDAU, expect, guards
 from regions import Region
 from test_failback import member
 
@@ -95,6 +95,7 @@ def truncated_without_a_source(eu, us):
     eu.wait("the table is truncated", lambda: eu.values("players") == [])
 
 
+@guards("links")
 def test_a_table_that_fails_back_is_whole_or_refuses(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         diverge(eu, us, *INDEXED)
@@ -109,7 +110,7 @@ def test_a_table_that_fails_back_is_whole_or_refuses(folder):
         expect(eu.run("get", "players", "ann", "bob").stdout == "barred\nbarred\n", "old values")
 
 
-@thorough
+@guards("links")
 def test_http_and_a_continuous_query_wait_for_a_whole_table(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         diverge(eu, us, *COMPACT)
@@ -124,7 +125,7 @@ def test_http_and_a_continuous_query_wait_for_a_whole_table(folder):
             expect(query.last_joined() == "barred", query.out.read_text())
 
 
-@thorough
+@guards("links")
 def test_a_new_mirror_of_a_table_refuses_during_its_first_copy(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", 3) as us:
         eu.create_topic("players", 2, *INDEXED)
@@ -136,6 +137,7 @@ def test_a_new_mirror_of_a_table_refuses_during_its_first_copy(folder):
         us.run("get", "players", "p0", "p11998", "p11999")
 
 
+@guards("links")
 def test_followers_that_miss_a_truncation_notice_it_afterwards(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         diverge(eu, us)
@@ -170,7 +172,7 @@ def test_a_query_forgets_a_trimmed_start_and_ends_at_another_topic(folder):
             query.fails("deleted and created again")
 
 
-@thorough
+@guards("links")
 def test_a_mirror_that_fails_back_with_its_source_keeps_its_table_until_that_is_whole(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "ap") as ap:
         diverge(eu, us, *INDEXED)
@@ -188,7 +190,6 @@ def test_a_mirror_that_fails_back_with_its_source_keeps_its_table_until_that_is_
         expect(ap.values(side) == ["lost", "lost"], ap.values(side))
 
 
-@thorough
 def test_a_busy_partition_keeps_no_large_batch_from_a_consumer(folder):
     with Region(folder, "eu") as eu:
         eu.create_topic("orders", 8, "--config", "max.message.bytes=4000000")

@@ -3,7 +3,7 @@
 import json
 import shutil
 
-from harness import expect, thorough
+from harness import expect, guards
 from regions import Region, merge_all, numbered, wait_until_merged
 
 KEYED = ("-K", ":", "--null")
@@ -19,6 +19,7 @@ def counts(topic):
     return topic["result"], topic["compared"], topic["behind"], topic["deleted"]
 
 
+@guards("links")
 def test_verify_names_the_first_difference_of_a_mirror(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("orders", 1)
@@ -56,6 +57,7 @@ def test_verify_names_the_first_difference_of_a_mirror(folder):
         expect("has no topic absent" in said, said)
 
 
+@guards("links")
 def test_verify_counts_what_merged_tables_still_owe_each_other(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         regions = (eu, us)
@@ -77,7 +79,7 @@ def test_verify_counts_what_merged_tables_still_owe_each_other(folder):
         expect(verified(eu, "us")["scores"]["newer_here"] == 2, "two keys are newer in eu")
 
 
-@thorough
+@guards("links")
 def test_verify_tells_of_a_gap_before_and_after_it_is_skipped(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("orders", 1)

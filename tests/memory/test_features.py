@@ -8,10 +8,12 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "links"))
 
 import loads
 from container import LIMIT, Connection, Watch, array, contained, frame, string
-from harness import expect, thorough
-from regions import Region
+from harness import expect, guards, thorough
 from test_batches import plain_batch
 from test_stored import SETTINGS, code, write_to
+
+# Last, because it puts tests/cluster first on the path, which has another test_stored.py.
+from regions import Region  # isort: skip
 
 QUICK_DISK = {"moldau.log.sync": "os", "moldau.journal.bytes": 16 << 20}
 
@@ -73,7 +75,7 @@ def test_as_many_links_as_may_be_copy_at_once(folder):
                 len(receiver.batches(topic, partition)) == 2 for partition in range(4)))
 
 
-@thorough
+@guards("links")
 def test_merged_tables_at_their_limit(folder):
     """Each partition has to know the time of all its keys to judge the one that is imported."""
     partitions = 500

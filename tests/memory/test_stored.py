@@ -325,7 +325,6 @@ def test_acls_members_transactions_and_producers_at_their_limits(folder):
     outlive_all_limits(folder, fill_members, fill_acls)
 
 
-@thorough
 def test_settings_offsets_transactions_and_producers_at_their_limits(folder):
     outlive_all_limits(folder, fill_offsets, fill_settings)
 
@@ -342,7 +341,6 @@ def test_as_many_partitions_as_fit_are_written(folder):
         burst(cluster, (3, 1, struct.pack(">i", -1)))
 
 
-@thorough
 def test_no_user_takes_all_tokens_and_all_can_be_listed(folder):
     users = [f"user{number}" for number in range(6)]
     address = f"127.0.0.1:{free_ports(1)[0]}"

@@ -5,7 +5,7 @@ import struct
 
 import loads
 from container import Connection, array, contained, string
-from harness import expect, thorough
+from harness import expect
 from test_batches import plain_batch
 from test_stored import SETTINGS, write_to
 
@@ -32,7 +32,6 @@ def test_a_large_batch_is_not_kept_out_by_a_partition_with_an_error(folder):
         expect(sizes[0] > 8_000_000, sizes)
 
 
-@thorough
 def test_the_first_partition_of_a_fetch_gets_its_turn_on_any_loop(folder):
     consumers, fetches = 48, 12
     with contained(folder, {**SETTINGS, "moldau.cores": 2}) as cluster:

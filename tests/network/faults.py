@@ -10,7 +10,7 @@ import confluent_kafka as kafka
 from confluent_kafka.admin import AdminClient
 
 from deployment import BROKER, CONTROLLER
-from harness import expect
+from harness import expect, guards
 from machines import CLIENTS, HangingDisk, MemoryDisk, RealDisk, run
 from node import MOLDAU
 from workload import PARTITIONS, create_topics, read_all, retry
@@ -38,6 +38,7 @@ def fault(**options):
     return register
 
 
+@guards("crash")
 @fault()
 def kill(trial, _cluster, victim):
     """kill -9, and a start on the same machine."""
@@ -46,6 +47,7 @@ def kill(trial, _cluster, victim):
     victim.launch()
 
 
+@guards("lost-machine", short=True)
 @fault()
 def vanished_machine(trial, cluster, victim):
     """A machine goes silent for good. Its node returns with its disk, under a new address."""
@@ -56,6 +58,7 @@ def vanished_machine(trial, cluster, victim):
     victim.launch()
 
 
+@guards("lost-machine")
 @fault()
 def hung_machine(trial, _cluster, victim):
     """A machine stops, with its network, and later continues."""
@@ -66,6 +69,7 @@ def hung_machine(trial, _cluster, victim):
     victim.resume()
 
 
+@guards("empty-disk")
 @fault()
 def replaced_disk(trial, cluster, victim):
     """A node returns with an empty disk, as the manual says."""
@@ -76,6 +80,7 @@ def replaced_disk(trial, cluster, victim):
     cluster.join_again(victim)
 
 
+@guards("standalone-voter")
 @fault()
 def standalone_disk(trial, cluster, victim):
     """All nodes restart. The first has an empty disk that was formatted with --standalone."""
@@ -102,6 +107,7 @@ def standalone_disk(trial, cluster, victim):
     cluster.join_again(victim)
 
 
+@guards("replaced-process")
 @fault()
 def replaced_broker(trial, cluster, victim):
     """A hung node is replaced. Its old process continues, and then the replacement restarts."""
@@ -125,6 +131,7 @@ def replaced_broker(trial, cluster, victim):
     replacement.launch()
 
 
+@guards("stale-name", short=True)
 @fault()
 def swapped_addresses(_trial, cluster, victim):
     """Two nodes restart with each other's addresses, and their names are stale for 5 s."""
@@ -140,6 +147,7 @@ def swapped_addresses(_trial, cluster, victim):
     cluster.network.names.stale = {}
 
 
+@guards("stale-name")
 @fault(settings={"connections.max.idle.ms": 5000})
 def slow_name_server(trial, cluster, victim):
     """Each lookup takes 5 s, and a node restarts."""
@@ -154,6 +162,7 @@ def slow_name_server(trial, cluster, victim):
     cluster.network.names.delay = 0
 
 
+@guards("hung-disk", short=True)
 @fault(disk=HangingDisk)
 def hung_disk(trial, _cluster, victim):
     """A node's disk completes no operation, and reports no error."""
@@ -162,6 +171,7 @@ def hung_disk(trial, _cluster, victim):
     victim.disk.resume()
 
 
+@guards("cut-link", short=True)
 @fault()
 def unreachable_leader(trial, _cluster, victim):
     """No node reaches the victim's ports. Clients do, and the victim's own connections work."""
@@ -170,6 +180,7 @@ def unreachable_leader(trial, _cluster, victim):
     victim.machine.reconnect()
 
 
+@guards("cut-link")
 @fault()
 def cut_link(trial, cluster, victim):
     """Two nodes lose each other, and both reach the third."""
@@ -180,6 +191,7 @@ def cut_link(trial, cluster, victim):
     victim.machine.reconnect()
 
 
+@guards("stale-name")
 @fault()
 def silent_connection(trial, cluster, victim):
     """One connection to a peer loses all packets, and new ones work. Each busy one has its turn."""
@@ -196,6 +208,7 @@ def silent_connection(trial, cluster, victim):
     victim.machine.reconnect()
 
 
+@guards("slow-nodes", short=True)
 @fault(has_victim=False, has_sidecars=True)
 def proxy_restart(_trial, cluster, _victim):
     """The load balancer, and a proxy before each inter-broker listener, are away for 0.3 s."""
@@ -206,6 +219,7 @@ def proxy_restart(_trial, cluster, _victim):
         proxy.start()
 
 
+@guards("slow-nodes")
 @fault(has_victim=False)
 def slow_nodes(_trial, cluster, _victim):
     """All nodes pause together for 1, 2, 4 and 6 s, and run for a second between."""
@@ -218,6 +232,7 @@ def slow_nodes(_trial, cluster, _victim):
             node.resume()
 
 
+@guards("slow-nodes")
 @fault(has_victim=False, disk=HangingDisk)
 def slow_disks(_trial, cluster, _victim):
     """All disks hang together for 10 s."""
@@ -228,6 +243,7 @@ def slow_disks(_trial, cluster, _victim):
         node.disk.resume()
 
 
+@guards("long-absence")
 @fault(settings={"log.cleaner.backoff.ms": 250})
 def long_absence(trial, cluster, victim):
     """A replica misses tombstones and abort markers for over delete.retention.ms, then leads."""

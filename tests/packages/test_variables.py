@@ -9,7 +9,7 @@ import tempfile
 
 from containers import ROOT, Containers
 from authority import Authority, is_served
-from harness import MOLDAU, expect
+from harness import MOLDAU, expect, guards
 
 HOSTS = ["a", "b", "c"]
 VOTERS = "1@a:9093,2@b:9093,3@c:9093"
@@ -50,6 +50,7 @@ def test_the_manual_names_every_variable(_):
     expect(names and not missing, f"containers.md lacks {missing}")
 
 
+@guards("emptied-containers", short=True)
 def test_static_voters_need_no_cluster_id(folder):
     with Containers(folder, three(KAFKA_CONTROLLER_QUORUM_VOTERS=VOTERS)) as cluster:
         cluster.start()
@@ -73,6 +74,7 @@ def test_static_voters_need_no_cluster_id(folder):
         cluster.expect_one()
 
 
+@guards("emptied-containers")
 def test_an_emptied_first_voter_does_not_count_as_the_old_one(folder):
     def directories():
         return {node["node"]: node["directory_id"] for node in cluster.query("quorum")["nodes"]
@@ -111,6 +113,7 @@ def test_a_broker_beside_its_controller(folder):
         cluster.run("produce", "orders", "--transactional-id", "writer", text="two\n")
 
 
+@guards("emptied-containers")
 def test_a_frozen_empty_voter_is_not_taken_for_a_formatted_one(folder):
     with Containers(folder, three(KAFKA_INITIAL_CONTROLLERS=FIRST_VOTERS)) as cluster:
         first, frozen = cluster[1], cluster[2]
@@ -127,6 +130,7 @@ def test_a_frozen_empty_voter_is_not_taken_for_a_formatted_one(folder):
             cluster.wait(f"node {node.id} is ready", node.is_ready)
 
 
+@guards("access")
 def test_bitnamis_users_and_certificates(folder):
     authority = Authority(folder)
     pem, certs = authority.issue("node").read_text(), folder / "config/certs"

@@ -5,7 +5,7 @@ import concurrent.futures
 import contextlib
 import json
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards, thorough
 from workers import (COMMANDS, SETTINGS, SHORT_LOCK_MS, Worker, produce, set_group,
                      wait_until_finished)
 
@@ -78,6 +78,7 @@ def try_clients(folder, cluster, bootstrap, prefix=()):
                       COMMANDS))
 
 
+@guards("queue")
 def test_verdicts_locks_and_dead_letters(folder):
     with Cluster(folder, 1, SETTINGS) as cluster:
         try_clients(folder, cluster, cluster.bootstrap)
@@ -103,7 +104,7 @@ def test_through_an_edge(folder):
             try_clients(folder, cluster, edge.bootstrap)
 
 
-@thorough
+@guards("queue")
 def test_kills_lose_nothing_and_repeat_nothing_that_was_confirmed(folder):
     with Cluster(folder, 3, SETTINGS) as cluster, contextlib.ExitStack() as running:
         cluster.create_topic("jobs", 6)

@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, thorough
+from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards, thorough
 from workers import SETTINGS, partitions_of, produce, set_group, wait_until_finished
 
 NUMBERS = [str(number) for number in range(20)]
@@ -21,6 +21,7 @@ def place(cluster):
     return only["committed"], only["end"], only["lag"]
 
 
+@guards("queue")
 def test_consume_accepts_what_it_has_printed_and_no_more(folder):
     with Cluster(folder, 1, SETTINGS) as cluster:
         cluster.create_topic("jobs", 1)
@@ -90,7 +91,6 @@ def test_group_commands_metrics_and_console(folder):
         expect(cluster.query("group", "list") == [], "the group stays")
 
 
-@thorough
 def test_lags_of_partitions_on_other_nodes(folder):
     with Cluster(folder, 3, SETTINGS) as cluster:
         cluster.create_topic("jobs", 3)

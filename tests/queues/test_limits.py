@@ -2,7 +2,7 @@
 
 import contextlib
 
-from harness import Cluster, expect, thorough
+from harness import Cluster, expect, guards
 from workers import COMMANDS, SETTINGS, Worker, produce, set_group, wait_until_finished
 
 from balancers import log_in_to_controllers  # isort: skip
@@ -12,7 +12,7 @@ def take(cluster, *options, status=0):
     return cluster.run("consume", "jobs", "--share-group", "workers", *options, status=status)
 
 
-@thorough
+@guards("access")
 def test_a_member_needs_read_on_its_group_and_its_topic(folder):
     acls = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "allow.everyone.if.no.acl.found": "true"}
@@ -39,7 +39,6 @@ def test_a_member_needs_read_on_its_group_and_its_topic(folder):
         expect("GROUP_AUTHORIZATION_FAILED" in said, said)
 
 
-@thorough
 def test_the_quota_for_fetches_holds_members_back(folder):
     with Cluster(folder, 1, SETTINGS) as cluster:
         cluster.create_topic("jobs", 1)
@@ -52,7 +51,7 @@ def test_the_quota_for_fetches_holds_members_back(folder):
                "no fetch was throttled")
 
 
-@thorough
+@guards("queue")
 def test_the_window_of_locks_and_the_size_of_a_group(folder):
     with (Cluster(folder, 1, SETTINGS | {"group.share.max.size": 2}) as cluster,
           contextlib.ExitStack() as running):

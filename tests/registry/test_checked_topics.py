@@ -9,7 +9,7 @@ import uuid
 
 from batches import (INVALID_RECORD, NOT_ENOUGH_REPLICAS, Record, batch, produce, produce_all,
                      varint)
-from harness import ROOT, Cluster, expect, thorough
+from harness import ROOT, Cluster, expect
 from registries import call, framed, ok, register, registry_cluster, with_registry
 
 sys.path.insert(0, str(ROOT / "tests" / "balancers"))
@@ -116,13 +116,11 @@ def test_a_bad_record_is_named_and_nothing_of_its_batch_is_stored(folder):
         expect("need moldau.version 4: a, b, bets, ids" in error, error)
 
 
-@thorough
 def test_a_costly_check_leaves_the_loop_and_has_a_limit(folder):
     with registry_cluster(folder) as cluster:
         check_costly_schema(cluster, cluster[1])
 
 
-@thorough
 def test_a_batch_cannot_hold_more_parsed_schemas_than_the_memory_limit_allows(folder):
     with registry_cluster(folder, 1, {"moldau.memory.limit.bytes": 256 << 20}) as cluster:
         node = cluster[1]
@@ -141,7 +139,6 @@ def test_a_batch_cannot_hold_more_parsed_schemas_than_the_memory_limit_allows(fo
         expect("more memory" in error.get("message", ""), error)
 
 
-@thorough
 def test_a_link_neither_copies_the_demand_nor_has_to_meet_it(folder):
     with with_registry(Region(folder, "eu")) as eu, Region(folder, "us") as us:
         eu.create_topic("t", 1, "--config", "retention.ms=987654321")
@@ -161,7 +158,6 @@ def test_a_link_neither_copies_the_demand_nor_has_to_meet_it(folder):
                 lambda: produce(us[1], "t", b"plain").error == INVALID_RECORD)
 
 
-@thorough
 def test_an_imported_schema_with_a_remote_ref_is_found_and_gets_versions(folder):
     def body(target, **more):
         schema = {"properties": {"a": {"$ref": f"https://schemas.invalid/{target}"}}} | more
@@ -181,7 +177,6 @@ def test_an_imported_schema_with_a_remote_ref_is_found_and_gets_versions(folder)
         expect_refused(produce(node, "t", framed(7, b"{}")), 0, "not among its references")
 
 
-@thorough
 def test_a_demand_without_a_registry_is_explained(folder):
     with Cluster(folder, 1) as cluster:
         create(cluster, "t", value="id")
@@ -191,7 +186,6 @@ def test_a_demand_without_a_registry_is_explained(folder):
             "produce", "t", "--timeout", 2, text="\0\0\0\0\1\n", status=1).stderr)
 
 
-@thorough
 def test_a_deleted_subject_stops_counting(folder):
     with registry_cluster(folder) as cluster:
         create(cluster, "t", value="id")
@@ -202,7 +196,6 @@ def test_a_deleted_subject_stops_counting(folder):
                      lambda: produce(cluster[1], "t", record).error == INVALID_RECORD)
 
 
-@thorough
 def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
     cluster = with_registry(Cluster(folder, ["controller", "broker", "broker"], start=False))
     routed = add_listener([cluster[2], cluster[3]], "ROUTED", settings={"moldau.routing": "any"})

@@ -3,7 +3,7 @@
 import shutil
 import sys
 
-from harness import ROOT, Cluster, expect, thorough
+from harness import ROOT, Cluster, expect, guards
 from registries import call, expect_equal, expect_in, ok, register, registry_cluster, with_registry
 
 sys.path.append(str(ROOT / "tests" / "links"))
@@ -22,6 +22,7 @@ def restore(node, backup, part=""):
     shutil.copytree(backup / part, node.data / part)
 
 
+@guards("schema-ids")
 def test_a_kill_keeps_the_ids_and_a_restore_is_followed_by_a_skip(folder):
     with registry_cluster(folder) as cluster:
         node = cluster[1]
@@ -49,7 +50,7 @@ def test_a_kill_keeps_the_ids_and_a_restore_is_followed_by_a_skip(folder):
         expect(add(node, 6) == highest + 1 > new + SKIPPED_MIN, highest)
 
 
-@thorough
+@guards("schema-ids")
 def test_a_backup_from_before_the_first_schema_and_a_lost_tail_skip_ids(folder):
     with registry_cluster(folder) as cluster:
         node = cluster[1]
@@ -74,7 +75,7 @@ def test_a_backup_from_before_the_first_schema_and_a_lost_tail_skip_ids(folder):
         expect_in("ends below an id that this broker has seen", node.log.read_text())
 
 
-@thorough
+@guards("schema-ids")
 def test_an_only_replica_that_was_wiped_skips_ids(folder):
     with with_registry(Cluster(folder, ["controller", "broker"])) as cluster:
         node = cluster[2]
@@ -86,7 +87,7 @@ def test_an_only_replica_that_was_wiped_skips_ids(folder):
         expect(add(node, 2) > SKIPPED_MIN, "it has not skipped")
 
 
-@thorough
+@guards("schema-ids")
 def test_elections_skip_no_ids_and_a_restore_of_all_nodes_does(folder):
     with registry_cluster(folder, 3) as cluster:
         for number, node in enumerate(cluster, 1):
@@ -110,7 +111,7 @@ def test_elections_skip_no_ids_and_a_restore_of_all_nodes_does(folder):
         expect(add(cluster[1], 5) > SKIPPED_MIN, "it has not skipped")
 
 
-@thorough
+@guards("schema-ids")
 def test_a_change_without_enough_replicas_names_them_and_is_not_made(folder):
     with with_registry(Cluster(folder, ["broker,controller", "broker"])) as cluster:
         cluster[2].stop()
@@ -121,6 +122,7 @@ def test_a_change_without_enough_replicas_names_them_and_is_not_made(folder):
         expect_equal(add(cluster[1], 1), 1)
 
 
+@guards("schema-ids")
 def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):
     with (with_registry(Region(folder, "eu")) as eu, with_registry(Region(folder, "us")) as us):
         add(eu[1], 1)
@@ -154,7 +156,7 @@ def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):
         expect_equal(call(eu[1], "GET", f"/schemas/ids/{lost}")[0], 404)
 
 
-@thorough
+@guards("schema-ids")
 def test_a_mirror_that_is_not_whole_calls_no_schema_unknown(folder):
     with (with_registry(Region(folder, "eu")) as eu, with_registry(Region(folder, "us")) as us):
         add(eu[1], 1)
@@ -169,7 +171,7 @@ def test_a_mirror_that_is_not_whole_calls_no_schema_unknown(folder):
         us.wait("it is unknown", lambda: call(us[1], "GET", "/schemas/ids/4")[0] == 404)
 
 
-@thorough
+@guards("schema-ids")
 def test_the_topic_is_not_merged(folder):
     with (with_registry(Region(folder, "eu")) as eu, with_registry(Region(folder, "us")) as us):
         add(eu[1], 1)
@@ -180,7 +182,7 @@ def test_the_topic_is_not_merged(folder):
         expect_equal(add(eu[1], 3), 2)
 
 
-@thorough
+@guards("schema-ids")
 def test_an_unclean_election_skips_ids(folder):
     roles = ["controller", "broker", "broker"]
     with with_registry(Cluster(folder, roles, {"min.insync.replicas": 1})) as cluster:
@@ -205,7 +207,7 @@ def test_an_unclean_election_skips_ids(folder):
         expect_equal(add(leader, 4), new + 1)
 
 
-@thorough
+@guards("schema-ids")
 def test_a_frozen_leader_gives_no_old_response_and_a_copy_outlasts_an_outage(folder):
     roles = ["controller", "broker", "broker"]
     with with_registry(Cluster(folder, roles, {"min.insync.replicas": 1})) as cluster:

@@ -9,7 +9,7 @@ import socket
 import subprocess
 import sys
 
-from harness import MOLDAU, ROOT, expect, thorough
+from harness import MOLDAU, ROOT, expect, guards
 import polling
 import ports
 from registries import (CONTENT_TYPE, call, exchange, expect_equal, expect_in, ok, register,
@@ -56,6 +56,7 @@ def test_calls_pass_and_refusals_are_a_registrys(folder):
                      (200, "application/json", b""))
 
 
+@guards("access")
 def test_tls_and_acls_hold_without_the_other_http_listener(folder):
     cluster = with_registry(TlsCluster(folder, 1, {
         "ssl.client.auth": "requested", "listener.name.http.ssl.client.auth": "requested",
@@ -112,7 +113,7 @@ def test_a_taken_port_stops_only_a_start_that_names_it(folder):
         expect_in("set moldau.registry.listener to another address", said)
 
 
-@thorough
+@guards("access")
 def test_a_secured_local_cluster_takes_passwords(folder):
     options = ["--cluster", 2, "--secure", "--port", ports.free_ports(10)[0], "--data-dir", folder]
     secrets = folder / "security"

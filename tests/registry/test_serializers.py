@@ -8,7 +8,7 @@ import os
 import subprocess
 import threading
 
-from harness import ROOT, WAIT_SECONDS_MAX, expect, thorough
+from harness import ROOT, WAIT_SECONDS_MAX, expect, guards, thorough
 from registries import (call, client_python, consume, decoded, expect_equal, ok, put, register,
                         registry_cluster, url_of)
 
@@ -59,6 +59,7 @@ def test_python_and_the_commands_read_each_other(folder):
                      {topic: [[KEY, BET], [KEY, BET], [KEY, ours]] for topic in topics})
 
 
+@guards("schema-ids", short=True)
 def test_no_acknowledged_id_is_lost_or_given_twice(folder):
     with registry_cluster(folder, 3) as cluster:
         register(cluster[1], "first", '"long"')

@@ -3,7 +3,7 @@
 import json
 import sys
 
-from harness import ROOT, Cluster, expect, thorough
+from harness import ROOT, Cluster, expect, guards, thorough
 from registries import call, expect_equal, expect_in, ok, register, with_registry
 
 sys.path.insert(0, str(ROOT / "tests" / "security"))
@@ -72,6 +72,7 @@ def test_the_topic_is_guarded_only_while_a_broker_has_the_listener(folder):
         cluster.run("topic", "delete", "_schemas")
 
 
+@guards("access")
 def test_rights_are_those_of_the_subjects_topic_on_every_broker(folder):
     cluster = with_registry(TlsCluster(folder, ["broker,controller", "broker"], {
         "ssl.client.auth": "requested", "listener.name.http.ssl.client.auth": "requested",

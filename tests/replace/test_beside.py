@@ -3,7 +3,7 @@
 import json
 import sys
 
-from harness import ROOT, expect, thorough
+from harness import ROOT, expect, guards
 from mixed import MixedCluster
 
 sys.path.append(str(ROOT / "tests/kafka/refusals"))
@@ -96,10 +96,11 @@ def join_kafka(folder, step):
         cluster.expect_no_private_requests()
 
 
+@guards("replace-kafka", short=True)
 def test_moldau_joins_a_default_kafka(folder):
     join_kafka(folder, expect_audit_entry_at_kafka)
 
 
-@thorough
+@guards("replace-kafka", "damaged-replica")
 def test_a_damaged_last_replica_leads_again(folder):
     join_kafka(folder, expect_last_replica_to_lead_again)

@@ -6,7 +6,7 @@ import ssl
 import urllib.error
 import urllib.request
 
-from harness import WAIT_SECONDS_MAX, CommandError, expect
+from harness import WAIT_SECONDS_MAX, CommandError, expect, guards, thorough
 from mixed import PASSWORD, Load, SecuredCluster
 
 TOPICS = {"plain": 3, "txn": 3, "held": 1, "counts": 1}
@@ -128,10 +128,12 @@ def there_and_back(folder, version, dynamic, groups):
         cluster.expect_no_private_requests()
 
 
+@guards("replace-kafka")
 def test_kafka_4_4(folder):
     there_and_back(folder, "4.4.0", True, ["classic", "consumer", "share", "streams"])
 
 
+@thorough
 def test_kafka_4_0(folder):
     """It has no share or streams groups."""
     there_and_back(folder, "4.0.2", False, ["classic", "consumer", "classic-streams"])

@@ -10,6 +10,7 @@ import base64
 import os
 import subprocess
 
+from harness import guards
 from node import ROOT
 from place import expect
 
@@ -44,6 +45,7 @@ def cases_of(name, place, node, delegation):
     return cases
 
 
+@guards("access")
 def test_clients(place):
     node = place.started("clients", [
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -2,6 +2,7 @@
 
 import time
 
+from harness import guards
 from node import NodeError
 from place import BEARER, SCRAM, expect, format_node, moldau, refusal, until
 from raw import Connection
@@ -21,6 +22,7 @@ def controller_login(password):
             f'{SCRAM} username="node" password="{password}";')
 
 
+@guards("access")
 def test_nodes_log_in_to_each_other(place):
     place.provider.lifetime = 8
     nodes = [place.node(f"node{number}", [

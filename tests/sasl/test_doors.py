@@ -14,6 +14,7 @@ import threading
 import urllib.request
 
 import raw
+from harness import guards
 from node import MOLDAU, ROOT, ports
 from place import PLAIN, PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
 from raw import Connection
@@ -135,6 +136,7 @@ def served(connections):
     return [door for door, connection in connections.items() if connection.is_served()]
 
 
+@guards("access")
 def test_a_changed_password_is_refused_at_every_door(place):
     limit = 3000
     node = node_with_all_doors(place, "changed", [f"connections.max.reauth.ms={limit}"])
@@ -158,6 +160,7 @@ def test_a_changed_password_is_refused_at_every_door(place):
     node.stop()
 
 
+@guards("access")
 def test_a_deleted_user_is_out_at_every_door(place):
     node = node_with_all_doors(place, "deleted")
     with edge_of(node, place.folder) as (edge, is_ready):
@@ -193,6 +196,7 @@ def test_a_deleted_user_is_out_at_every_door(place):
     node.stop()
 
 
+@guards("access")
 def test_a_deleted_user_gets_nothing_from_requests_under_way(place):
     node = node_with_all_doors(place, "under-way")
     moldau("topic", "create", "t", "--partitions", "1", "-b", node.open)
@@ -228,6 +232,7 @@ def test_a_deleted_user_gets_nothing_from_requests_under_way(place):
     node.stop()
 
 
+@guards("access")
 def test_a_removed_plain_user_stays_out_when_another_setting_is_wrong(place):
     node = place.started("moved")
     moldau("config", "set", "broker", "1", f"cordoned.log.dirs={node.data}",
@@ -242,6 +247,7 @@ def test_a_removed_plain_user_stays_out_when_another_setting_is_wrong(place):
     node.stop()
 
 
+@guards("access")
 def test_the_last_plain_user_can_be_removed(place):
     node = place.started("last", ["inter.broker.listener.name=OPEN"])
     bob = node.connect().plain("bob", "bob-secret")
@@ -252,6 +258,7 @@ def test_the_last_plain_user_can_be_removed(place):
     node.stop()
 
 
+@guards("access")
 def test_a_login_that_waits_cannot_use_an_old_password(place):
     node = place.started("waiting")
     key = "listener.name.sasl.plain.sasl.jaas.config"
@@ -272,6 +279,7 @@ def test_a_login_that_waits_cannot_use_an_old_password(place):
     node.stop()
 
 
+@guards("access")
 def test_nodes_keep_their_connections_when_their_user_is_deleted(place):
     node = place.node("own", [
         "listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-256",
@@ -288,6 +296,7 @@ def test_nodes_keep_their_connections_when_their_user_is_deleted(place):
     expect("was deleted" not in node.log.read_text(), "a node's connection was closed")
 
 
+@guards("access")
 def test_the_user_command_names_a_plain_password_that_stays(place):
     node = place.started("stays")
     for command, status in (("set", 0), ("delete", 0), ("delete", 1)):
@@ -301,6 +310,7 @@ def test_the_user_command_names_a_plain_password_that_stays(place):
     node.stop()
 
 
+@guards("access")
 def test_references_are_resolved_or_refused(place):
     reference = "${env:SECRET}"
     key = "listener.name.sasl.plain.sasl.jaas.config"
@@ -338,6 +348,7 @@ def test_references_are_resolved_or_refused(place):
     node.stop()
 
 
+@guards("access")
 def test_a_guard_that_needs_java_is_an_error_and_a_danger(place):
     own = "create.topic.policy.class.name"
     stored = "listener.name.open.principal.builder.class"
@@ -360,6 +371,7 @@ def routes_in_the_sources():
             for route in re.findall(pattern, file.read_text())}
 
 
+@guards("access")
 def test_every_route_needs_the_login_that_is_configured(place):
     node = node_with_all_doors(place, "routes", ["moldau.http.metrics.login=true",
                                                  "moldau.console.write=true"])

@@ -9,6 +9,7 @@ import time
 import urllib.request
 
 import raw
+from harness import guards
 from place import PLAIN_USERS, expect, format_node, moldau, refusal, until
 from provider import Signer, url64
 from raw import Connection
@@ -24,6 +25,7 @@ def stop_without_secrets(node, *secrets):
     return log, metrics
 
 
+@guards("access")
 def test_passwords(place):
     node = place.started("passwords", ["connection.failed.authentication.delay.ms=200"])
     moldau("config", "set", "logger", "1", "root=TRACE", "-b", node.open)
@@ -67,6 +69,7 @@ def test_passwords(place):
     expect(failed == 12, f"{failed} failed logins")
 
 
+@guards("access")
 def test_nothing_is_served_before_a_login(place):
     node = place.started("before", ["connection.failed.authentication.delay.ms=0",
                                     "moldau.sasl.login.timeout.ms=3000"])
@@ -95,6 +98,7 @@ def test_nothing_is_served_before_a_login(place):
     expect("the client does not use SASL" in log, "the log says what is wrong")
 
 
+@guards("access")
 def test_bearer_tokens(place):
     node = place.started("bearer", ["connection.failed.authentication.delay.ms=0"])
     rsa, now = place.rsa, int(time.time())
@@ -131,6 +135,7 @@ def test_bearer_tokens(place):
     stop_without_secrets(node, *(token.split(".")[2] for token in good))
 
 
+@guards("access")
 def test_sessions_end(place):
     node = place.started("sessions", ["listener.name.sasl.plain.connections.max.reauth.ms=1500"])
     renewing, idle, changing = (node.connect().plain("alice", "alice-secret") for _ in range(3))
@@ -145,6 +150,7 @@ def test_sessions_end(place):
     node.stop()
 
 
+@guards("access")
 def test_delegation_tokens(place):
     node = place.started("tokens", ["delegation.token.expiry.check.interval.ms=200"])
     alice, bob = (node.connect().plain(user, f"{user}-secret") for user in ("alice", "bob"))
@@ -183,6 +189,7 @@ def test_delegation_tokens(place):
     stop_without_secrets(node, password)
 
 
+@guards("access")
 def test_the_user_command(place):
     node = place.started("users")
     where = ("-b", node.open)
@@ -205,6 +212,7 @@ def test_the_user_command(place):
     stop_without_secrets(node, made["password"])
 
 
+@guards("access")
 def test_files(place):
     """A JAAS file as Kafka's scripts name it, and keys in a file, both as Windows saves them."""
     jaas, keys = place.folder / "server.jaas", place.folder / "keys.json"
@@ -227,6 +235,7 @@ def test_files(place):
     stop_without_secrets(node)
 
 
+@guards("access")
 def test_what_cannot_be_honoured_stops_the_start(place):
     own = "listener.name.sasl"
     for setting, named in (

@@ -10,7 +10,7 @@ import sys
 
 from authority import (Authority, TlsCluster, ask_versions, certify, client_context, endpoint,
                        joined, tls_settings)
-from harness import WAIT_SECONDS_MAX, expect
+from harness import WAIT_SECONDS_MAX, expect, guards
 import ports
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -116,12 +116,14 @@ class Doors(contextlib.ExitStack):
         self.cluster.wait(f"{door} tells of a {event} with {text}", is_told)
 
 
+@guards("access")
 def test_the_doors_are_all_that_shake_hands(_):
     found = {path.name for path in (ROOT / "src").rglob("*.cc")
              if re.search(r"\(\)\.start_tls\(", path.read_text()) and "_test" not in path.name}
     expect(found == set(HANDSHAKES), f"give each new listener a door in this file: {found}")
 
 
+@guards("access")
 def test_a_certificate_without_a_name_is_not_anonymous(folder):
     with Doors(folder, ["ca.pem"]) as doors:
         expect(sorted(doors.all) == sorted(sum(HANDSHAKES.values(), [])), "a door is missing")
@@ -149,6 +151,7 @@ def test_a_certificate_without_a_name_is_not_anonymous(folder):
         expect(lines.count("\n") == 1, f"others have written too: {lines}")
 
 
+@guards("access")
 def test_a_removed_authority_loses_every_door_also_while_the_key_is_unfit(folder):
     guests = Authority(folder, "guests")
     with Doors(folder, ["ca.pem", "guests.pem"]) as doors:
@@ -171,6 +174,7 @@ def test_a_removed_authority_loses_every_door_also_while_the_key_is_unfit(folder
             doors.wait_for_entry(door, "failed-login", "CN=guests is not trusted", len(contexts))
 
 
+@guards("access")
 def test_a_stored_trust_store_counts_from_the_start(folder):
     guests = Authority(folder, "guests")
     with Doors(folder, ["ca.pem", "guests.pem"], roles=2) as doors:

@@ -2,7 +2,7 @@
 
 import struct
 
-from harness import Cluster, expect
+from harness import Cluster, expect, guards
 from raw import Connection, array, blob, text
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -73,6 +73,7 @@ def test_the_largest_timestamp_is_of_a_record_that_is_left(folder):
         expect(struct.unpack_from(">hqq", response, 13) == (0, 3000, 2), f"{response}")
 
 
+@guards("access")
 def test_logins_and_rights_come_before_other_errors(folder):
     plain = "org.apache.kafka.common.security.plain.PlainLoginModule required"
     settings = {"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",

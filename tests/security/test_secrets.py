@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 from authority import Authority
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect
+from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
 from ports import free_ports
 from raw import Connection
 
@@ -31,6 +31,7 @@ HARMLESS = {"AlterClientQuotas request", "DescribeClientQuotas response", "Clien
             "StreamsGroupHeartbeat request", "StreamsGroupDescribe response"}  # and client tags
 
 
+@guards("access")
 def test_every_message_that_could_hold_a_secret_is_tried(_folder):
     suspects = set()
     for path in (ROOT / "schema").glob("*/*.schema"):
@@ -96,6 +97,7 @@ def plant_links(cluster, run, own):
         run("link", "describe", name, "--json", status=0)
 
 
+@guards("access")
 def test_no_output_shows_a_planted_secret(folder):
     own = Authority(folder).issue("link")
     cluster = Cluster(folder, 1, {
@@ -156,6 +158,7 @@ def test_no_output_shows_a_planted_secret(folder):
                   hmac.hex(), base64.b64encode(own.read_bytes()).decode()[60:120])
 
 
+@guards("access")
 def test_no_error_repeats_a_secret(folder):
     key = Authority(folder).issue("own").with_suffix(".key").read_text()
     sasl = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT\n" \
@@ -189,6 +192,7 @@ def new_key():
                           text=True).stdout
 
 
+@guards("access")
 def test_the_credentials_of_links_are_encrypted(folder):
     source = Region(folder, "west", settings={
         "inter.broker.listener.name": "PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",

@@ -7,10 +7,11 @@ import subprocess
 import time
 
 from authority import TlsCluster, tls_settings, tool
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, kafka_tool, thorough
+from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, kafka_tool, thorough
 import ports
 
 
+@guards("access")
 def test_nodes_replicate_and_refuse_one_with_the_wrong_name(folder):
     with TlsCluster(folder, 3, {"ssl.client.auth": "required"}) as cluster:
         cluster.create_topic("orders")
@@ -61,6 +62,7 @@ def command(*arguments, status=0, text="", **variables):
     return done.stdout + done.stderr
 
 
+@guards("access", short=True)
 def test_one_command_starts_a_secured_cluster(folder):
     port, secrets = ports.free_ports(12)[0], folder / "c" / "security"
     process = run_until(
@@ -161,6 +163,7 @@ def test_init_writes_a_node_and_renews_it(folder):
         process.wait()
 
 
+@guards("access")
 def test_the_user_command_manages_the_admin(folder):
     process = started_from_init(folder)
     try:
@@ -217,7 +220,7 @@ def test_kafkas_tools_take_the_admins_file(folder):
         process.wait()
 
 
-@thorough
+@guards("access")
 def test_an_open_cluster_is_secured_while_it_serves(folder):
     """The steps of docs/operating/security.md, each with a rolling restart."""
     cluster = TlsCluster(

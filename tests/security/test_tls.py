@@ -21,7 +21,7 @@ from authority import (
     serial,
     tool,
 )
-from harness import MOLDAU, expect
+from harness import MOLDAU, expect, guards
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
@@ -146,6 +146,7 @@ def test_old_ciphers_and_settings_with_which_kafka_serves(folder):
         expect(not is_served(addresses["ruleless"], cluster.authority, cluster.own), "no rule")
 
 
+@guards("access")
 def test_what_cannot_be_honoured_stops_the_start(folder):
     cluster = TlsCluster(folder, start=False)
     node, store = cluster[1], as_pkcs12(cluster.own)
@@ -196,6 +197,7 @@ def test_what_cannot_be_honoured_stops_the_start(folder):
         )
 
 
+@guards("access")
 def test_certificates_of_clients_are_checked_and_named(folder):
     settings = {
         "ssl.client.auth": "required",
@@ -246,6 +248,7 @@ def test_wrong_protocols_are_named_and_silence_blocks_nobody(folder):
             half.close()
 
 
+@guards("access")
 def test_new_certificates_are_taken_and_unfit_ones_are_not(folder):
     with TlsCluster(folder, settings={"moldau.tls.reload.ms": 100}) as cluster:
         node, authority = cluster[1], cluster.authority
@@ -286,6 +289,7 @@ def test_new_certificates_are_taken_and_unfit_ones_are_not(folder):
         cluster.wait("the stored one is shown", lambda: serial(node.bootstrap, authority) != short)
 
 
+@guards("access")
 def test_commands_refuse_a_broker_with_the_wrong_certificate(folder):
     cluster = TlsCluster(folder, start=False)
     authority = cluster.authority

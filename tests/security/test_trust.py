@@ -6,7 +6,7 @@ import subprocess
 import types
 
 from authority import PASSWORD, TlsCluster, as_pkcs12, certify, is_served, joined, keytool, tool
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect
+from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
 
 AUTHORITY = ["basicConstraints=critical,CA:TRUE"]
 HERE = ["subjectAltName=IP:127.0.0.1"]
@@ -55,6 +55,7 @@ def check_clients(cluster, cases, settings=None):
                 cluster.wait_for_line(cluster[1], f"listener {name.upper()},.*{refused[own]}")
 
 
+@guards("access")
 def test_a_store_trusts_the_entries_that_java_trusts(folder):
     with TlsCluster(folder, start=False) as cluster:
         keyed = as_pkcs12(renewed_intermediate(folder))
@@ -72,6 +73,7 @@ def test_a_store_trusts_the_entries_that_java_trusts(folder):
         expect(sorted(warned) == ["JKS", "PKCS12"], f"warned of {warned}")
 
 
+@guards("access")
 def test_no_trusted_certificate_hides_another(folder):
     with TlsCluster(folder, start=False) as cluster:
         renewed_intermediate(folder)
@@ -95,6 +97,7 @@ def test_no_trusted_certificate_hides_another(folder):
         })
 
 
+@guards("access")
 def test_unfit_and_weak_certificates_are_refused(folder):
     with TlsCluster(folder, start=False) as cluster:
         certify(folder, "root", "/CN=root", None, AUTHORITY, digest="sha1")
@@ -126,6 +129,7 @@ def test_unfit_and_weak_certificates_are_refused(folder):
         })
 
 
+@guards("access")
 def test_a_listeners_own_store_wins_and_an_empty_one_trusts_nobody(folder):
     with TlsCluster(folder, start=False) as cluster:
         certify(folder, "root", "/CN=root", None, AUTHORITY)
@@ -163,6 +167,7 @@ def test_a_key_shows_its_own_chain(folder):
             expect(is_served(address, types.SimpleNamespace(pem=folder / "root.crt")), name)
 
 
+@guards("access")
 def test_a_command_finds_the_systems_authorities_or_says_that_there_are_none(folder):
     if subprocess.run(["unshare", "-rm", "true"], capture_output=True, check=False).returncode:
         print("no mount namespace here: the system's bundle is not tested")

@@ -2,7 +2,7 @@
 
 import sys
 
-from harness import ROOT, expect, thorough
+from harness import ROOT, expect, guards
 from sites import ACLS, Site, found, moved_away
 
 sys.path.append(str(ROOT / "tests" / "kafka" / "refusals"))
@@ -25,7 +25,7 @@ def offsets_of(site, group):
             for each in site.query("group", "describe", group)[0]["partitions"]}
 
 
-@thorough
+@guards("restore", "access")
 def test_no_topic_comes_back_without_its_acls(folder):
     with Site(folder, "old", 1, ACLS) as old:
         old.tiered("orders")
@@ -49,7 +49,7 @@ def test_no_topic_comes_back_without_its_acls(folder):
         expect(new.query("acl", "list") == acls and new.read("orders") == ["secret"], "all is back")
 
 
-@thorough
+@guards("restore")
 def test_sync_waits_for_the_marker_of_committed_offsets(folder):
     single = {"default.replication.factor": 1, "min.insync.replicas": 1,
               "offsets.topic.replication.factor": 1, "transaction.state.log.num.partitions": 2}
@@ -96,7 +96,7 @@ def test_sync_waits_for_the_marker_of_committed_offsets(folder):
         expect(offsets_of(new, "g") == {("orders", 0): 7}, offsets_of(new, "g"))
 
 
-@thorough
+@guards("restore")
 def test_a_topic_that_no_backup_has_stays_in_its_life(folder):
     def live(site, life, topic):
         site.tiered(f"base{life}")
@@ -122,7 +122,7 @@ def test_a_topic_that_no_backup_has_stays_in_its_life(folder):
             expect(new.read(other) == [other], "the remedy works")
 
 
-@thorough
+@guards("restore")
 def test_topics_that_were_deleted_before_a_sync_stay_deleted(folder):
     with Site(folder, "old") as old:
         old.tiered("base")
@@ -154,7 +154,7 @@ def test_topics_that_were_deleted_before_a_sync_stay_deleted(folder):
         expect(offsets_of(new, "g") == {("plain", 0): 0}, "the group skips no new record")
 
 
-@thorough
+@guards("restore")
 def test_a_take_over_that_has_failed_goes_on_without_a_lost_object(folder):
     with Site(folder, "old") as old:
         old.tiered("orders", 3)
@@ -172,7 +172,7 @@ def test_a_take_over_that_has_failed_goes_on_without_a_lost_object(folder):
         expect(found(new.tier("check", status=1), "missing", "orders-1"), "check names the loss")
 
 
-@thorough
+@guards("restore")
 def test_a_partition_that_is_not_tiered_again_costs_only_its_own_records(folder):
     with Site(folder, "old") as old:
         old.tiered("orders", 2)
@@ -193,7 +193,7 @@ def test_a_partition_that_is_not_tiered_again_costs_only_its_own_records(folder)
         expect(new.read("orders") == ["1"] and found(result, "not-restored", "orders-0"), result)
 
 
-@thorough
+@guards("restore")
 def test_a_backup_above_64_mib(folder):
     settings = {"offset.metadata.max.bytes": 32_000, "offsets.topic.num.partitions": 1}
     groups, text = [f"g{number}" for number in range(36)], "x" * 32_000
@@ -228,7 +228,7 @@ def test_a_backup_above_64_mib(folder):
         expect(not large(), "the large objects go with their backups")
 
 
-@thorough
+@guards("restore")
 def test_check_and_restore_go_through_pages_and_long_listings(folder):
     many = [f"{number:0200}" for number in range(700)]
     with Site(folder, "old") as old:
@@ -269,7 +269,7 @@ def test_check_and_restore_go_through_pages_and_long_listings(folder):
         expect(not last.tier("check")["findings"], "its objects")
 
 
-@thorough
+@guards("restore")
 def test_backups_that_are_unreadable_for_a_moment_begin_no_new_life(folder):
     with Site(folder, "site") as site:
         site.tiered("orders")

@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 import sys
 
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, expect
+from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, expect, guards
 from sites import ACLS, Site
 
 sys.path.append(str(ROOT / "tests" / "manual"))
@@ -13,6 +13,7 @@ sys.path.append(str(ROOT / "tests" / "manual"))
 from pages import read_blocks
 
 
+@guards("restore", short=True)
 def test_drill(folder):
     blocks = [block for block in read_blocks("operating/tiered-storage.md")
               if "--profile" in block.text]

@@ -3,7 +3,7 @@
 import shutil
 import time
 
-from harness import expect, thorough
+from harness import expect, guards
 from sites import Site, found, moved_away
 
 NODES = ["controller", "broker", "broker"]
@@ -49,7 +49,7 @@ def go_on_and_back(site, folder):
     return later
 
 
-@thorough
+@guards("tier")
 def test_replicas_from_copies_of_their_disks_go_on_where_the_store_ends(folder):
     with Site(folder, "old", NODES, QUICK) as site:
         later = go_on_and_back(site, folder)
@@ -61,7 +61,7 @@ def test_replicas_from_copies_of_their_disks_go_on_where_the_store_ends(folder):
         expect(not found(site.tier("status"), "note", ".rescued"), "records were set aside")
 
 
-@thorough
+@guards("tier")
 def test_a_cluster_that_has_gone_on_without_its_store_keeps_both_histories(folder):
     with Site(folder, "old", NODES, QUICK) as site:
         later = go_on_and_back(site, folder)
@@ -80,7 +80,7 @@ def test_a_cluster_that_has_gone_on_without_its_store_keeps_both_histories(folde
         site.tier("check", "--read-all")
 
 
-@thorough
+@guards("tier")
 def test_the_last_replica_of_a_table_is_mended_from_its_backup(folder):
     with Site(folder, "table", NODES, QUICK) as site:
         site.create_topic("t", 1, "-r", 2, "-c", "remote.storage.enable=true",
@@ -104,7 +104,7 @@ def test_the_last_replica_of_a_table_is_mended_from_its_backup(folder):
         expect(site.read("t") == values, site.read("t"))
 
 
-@thorough
+@guards("tier", short=True)
 def test_an_object_that_is_damaged_before_its_segment_goes_is_written_again(folder):
     with Site(folder, "rot", NODES, QUICK) as site:
         site.create_topic("t", 1, "-r", 2, "-c", "remote.storage.enable=true",
@@ -119,7 +119,6 @@ def test_an_object_that_is_damaged_before_its_segment_goes_is_written_again(fold
         expect(site.read("t") == values, "the records")
 
 
-@thorough
 def test_the_status_of_an_idle_partition_follows_its_manifest(folder):
     with Site(folder, "idle", 1, QUICK) as site:
         site.tiered("t")
@@ -134,7 +133,6 @@ def test_the_status_of_an_idle_partition_follows_its_manifest(folder):
         site.wait("all is safe again", lambda: not site.tier("status", status=None)["findings"])
 
 
-@thorough
 def test_the_brokers_defaults_for_lags_and_local_retention_change_at_run_time(folder):
     with Site(folder, "defaults", 1, QUICK) as site:
         def change(*settings):

@@ -2,7 +2,7 @@
 
 import cold
 from cold import ALL, COUNT
-from harness import expect, thorough
+from harness import expect, guards
 from sites import Site
 from test_tiered_topics import EARLIEST, client, committed, first_local, local_bytes
 
@@ -22,7 +22,7 @@ def start_of(node, topic):
     return cold.list_offset(node, topic, EARLIEST, replica=-2)[1]
 
 
-@thorough
+@guards("tier", "moves")
 def test_a_sole_replica_moves_with_its_local_part_and_keeps_its_history(folder):
     with Site(folder, "site", ROLES, ONE_REPLICA) as site:
         cold.fill(site, "tail")
@@ -47,7 +47,7 @@ def test_a_sole_replica_moves_with_its_local_part_and_keeps_its_history(folder):
         site.tier("check", "--read-all")
 
 
-@thorough
+@guards("tier", "moves")
 def test_new_replicas_wait_for_the_store_and_build_their_key_index_from_it(folder):
     cold.mount(folder)
     with Site(folder, "site", ROLES, ONE_REPLICA) as site:
@@ -70,7 +70,7 @@ def test_new_replicas_wait_for_the_store_and_build_their_key_index_from_it(folde
         expect(client(site, "read", "t", 0) == committed(900), "the committed records")
 
 
-@thorough
+@guards("tier", "moves")
 def test_a_log_moves_to_another_directory_with_both_its_starts(folder):
     site = Site(folder, "site")
     node, second = site[1], folder / "second"
@@ -98,7 +98,7 @@ def test_a_log_moves_to_another_directory_with_both_its_starts(folder):
         site.tier("check", "--read-all")
 
 
-@thorough
+@guards("tier", "restore")
 def test_partitions_that_are_added_while_the_store_is_away_are_tiered_and_restored(folder):
     cold.mount(folder)
     with Site(folder, "site") as site, Site(folder, "new") as new:
@@ -115,7 +115,7 @@ def test_partitions_that_are_added_while_the_store_is_away_are_tiered_and_restor
             expect(found == [ALL, ALL, []], [len(numbers) for numbers in found])
 
 
-@thorough
+@guards("tier")
 def test_a_directory_that_has_just_been_unmounted_gets_no_only_copy(folder):
     cold.mount(folder)
     with Site(folder, "site", 1, {"remote.log.manager.task.interval.ms": 60_000}) as site:
@@ -134,7 +134,7 @@ def test_a_directory_that_has_just_been_unmounted_gets_no_only_copy(folder):
         expect(cold.read(site, "t") == ALL, "the records")
 
 
-@thorough
+@guards("tier")
 def test_a_trim_in_and_beyond_the_store_holds_on_every_replica(folder):
     def expect_start(start, end):
         for node in site:

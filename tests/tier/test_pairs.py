@@ -1,6 +1,6 @@
 """Tiered topics beside forks, mirrors and residency."""
 
-from harness import expect, thorough
+from harness import expect, guards
 from sites import Site, found
 
 COLD = ["retention.ms=-1", "local.retention.ms=1", "segment.bytes=1048576"]
@@ -8,6 +8,7 @@ COLD = ["retention.ms=-1", "local.retention.ms=1", "segment.bytes=1048576"]
 LARGE = [f"{number:0100000}" for number in range(25)]
 
 
+@guards("tier")
 def test_a_fork_at_a_time_that_is_only_in_the_tier(folder):
     with Site(folder, "site") as site:
         site.tiered("orders", 2, *COLD)
@@ -31,7 +32,7 @@ def test_a_fork_at_a_time_that_is_only_in_the_tier(folder):
         site.tier("check")
 
 
-@thorough
+@guards("restore")
 def test_a_compacted_topic_forks_on_the_disks(folder):
     with Site(folder, "site") as site, Site(folder, "new") as new:
         site.tiered("table", 1, "cleanup.policy=compact")
@@ -42,7 +43,7 @@ def test_a_compacted_topic_forks_on_the_disks(folder):
         expect(new.topics() == {"copy"} and new.read("copy") == ["1", "2"], "the restored fork")
 
 
-@thorough
+@guards("tier", "links", "restore")
 def test_a_mirror_gets_the_history_tiers_for_itself_and_is_restored(folder):
     with Site(folder, "source") as source:
         source.tiered("orders", 1, *COLD)
@@ -69,7 +70,7 @@ def test_a_mirror_gets_the_history_tiers_for_itself_and_is_restored(folder):
             new.wait("the mirror goes on", lambda: new.read("orders") == [*LARGE, "later"])
 
 
-@thorough
+@guards("tier", "queue", "restore")
 def test_a_share_group_reads_the_tier_and_is_restored(folder):
     with Site(folder, "old") as old, Site(folder, "new") as new:
         old.tiered("jobs", 1, *COLD)
@@ -81,6 +82,7 @@ def test_a_share_group_reads_the_tier_and_is_restored(folder):
         expect(taken == LARGE[3:], "it goes on at its start offset, in the store")
 
 
+@guards("residency")
 def test_residency_holds_for_the_store(folder):
     def refused(site, *arguments):
         done = site.run(*arguments, status=1)

@@ -4,7 +4,7 @@ import subprocess
 import sys
 
 from stores import ROOT, SECRET_KEY, Mock, expect, s3_error
-from harness import MOLDAU, Cluster
+from harness import MOLDAU, Cluster, guards
 
 sys.path.append(str(ROOT / "tests" / "commands"))
 
@@ -47,6 +47,7 @@ def test_a_container_without_a_volume_has_no_store(folder):
         expect(not list(folder.glob("*/*-tier")), "there is a store")
 
 
+@guards("access")
 def test_keys_from_variables_are_used_and_never_shown(folder):
     with Mock(lambda _: s3_error(403, "SignatureDoesNotMatch")) as s3, Cluster(folder, 1, {
             **TIER_ON, "moldau.tier.url": "s3://history", "moldau.tier.s3.endpoint": s3.url},

@@ -5,7 +5,7 @@ import time
 
 import cold
 from cold import ALL, COUNT
-from harness import ROOT, expect, thorough
+from harness import ROOT, expect, guards
 from sites import Site
 from test_tiered_topics import client, committed
 
@@ -38,7 +38,7 @@ def send_letters(site, group):
               errors_deadletterqueue_copy_record_enable="true", share_delivery_count_limit=2)
 
 
-@thorough
+@guards("tier", "queue")
 def test_share_groups_begin_are_reset_and_are_overtaken_in_the_store(folder):
     with Site(folder, "site", 1, QUEUES) as site:
         cold.fill(site, "jobs")
@@ -55,7 +55,7 @@ def test_share_groups_begin_are_reset_and_are_overtaken_in_the_store(folder):
         expect(take(site, "all", "--exit") == ALL[55:], "after a trim")
 
 
-@thorough
+@guards("tier", "queue")
 def test_a_queue_waits_for_the_store_and_then_redelivers_and_writes_letters(folder):
     verbs = {3: "release,accept", 4: "reject", 150: "release"}
     with cold.far_site(folder, 1, QUEUES) as (site, proxy):
@@ -79,7 +79,7 @@ def test_a_queue_waits_for_the_store_and_then_redelivers_and_writes_letters(fold
         expect(sorted(cold.read(site, "dlq.jobs")) == [4, 150], "the letters have their records")
 
 
-@thorough
+@guards("tier", "queue")
 def test_a_queue_passes_over_aborted_records_in_the_store_on_a_new_leader(folder):
     with Site(folder, "site", 3, QUEUES) as site:
         site.tiered("jobs", 1, *cold.SETTINGS)
@@ -92,7 +92,7 @@ def test_a_queue_passes_over_aborted_records_in_the_store_on_a_new_leader(folder
         expect(first + take(site, "workers", "--exit") == committed(900), "the committed records")
 
 
-@thorough
+@guards("tier", "queue")
 def test_letters_that_wait_for_the_store_hold_up_no_others(folder):
     def reject(topic, count):
         with Worker(folder, "python", site.bootstrap, topic, topic) as worker:

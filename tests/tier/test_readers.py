@@ -8,7 +8,7 @@ import sys
 
 import cold
 from cold import ALL, COUNT
-from harness import ROOT, WAIT_SECONDS_MAX, expect, thorough
+from harness import ROOT, WAIT_SECONDS_MAX, expect, guards
 from sites import Site
 from test_tiered_topics import CLIENT, client, committed, numbers_from
 
@@ -46,7 +46,7 @@ def scan(site, query):
     return offsets
 
 
-@thorough
+@guards("tier")
 def test_the_console_waits_for_a_slow_store_and_names_one_that_fails(folder):
     with cold.far_site(folder) as (site, proxy):
         cold.fill(site, "t", partitions=2)
@@ -66,7 +66,7 @@ def test_the_console_waits_for_a_slow_store_and_names_one_that_fails(folder):
             expect(newest["items"][0]["offset"] == COUNT - 1, newest)
 
 
-@thorough
+@guards("tier")
 def test_commands_and_links_wait_for_a_store_that_fails_and_then_is_slow(folder):
     commands = {
         "consume": ("consume", "t", "--from", "beginning", "--exit", "--format", "%o\\n"),
@@ -92,7 +92,7 @@ def test_commands_and_links_wait_for_a_store_that_fails_and_then_is_slow(folder)
         mirror.run("link", "verify", "in")
 
 
-@thorough
+@guards("tier")
 def test_followers_and_one_address_serve_the_store_and_lags_count_it(folder):
     site = Site(folder, "site", 3, {
         "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"})
@@ -123,7 +123,7 @@ def test_followers_and_one_address_serve_the_store_and_lags_count_it(folder):
             expect(cold.read(site, "t", "-b", f"127.0.0.1:{port}") == ALL, f"through {port}")
 
 
-@thorough
+@guards("tier")
 def test_a_store_that_stalls_holds_up_no_lookup_of_a_local_record(folder):
     with cold.far_site(folder) as (site, proxy):
         site.tiered("t", 1, *cold.SETTINGS, "moldau.lookup=true", "local.retention.bytes=1500000")
@@ -153,7 +153,7 @@ def test_a_store_that_stalls_holds_up_no_lookup_of_a_local_record(folder):
         expect(cold.numbers_in(found) == committed(900), "with the store")
 
 
-@thorough
+@guards("tier")
 def test_a_new_leader_does_not_deny_a_time_that_lies_beyond_its_high_watermark(folder):
     with Site(folder, "site", ["controller", "broker", "broker", "broker"],
               {"broker.session.timeout.ms": 120_000, "replica.lag.time.max.ms": 120_000}) as site:

@@ -2,7 +2,7 @@
 
 import tarfile
 
-from harness import expect
+from harness import expect, guards
 from released.make_site import ORDERS, SETTINGS, archive_of
 from sites import Site
 
@@ -29,6 +29,7 @@ def expect_it_goes_on(site):
     site.tier("check", "--read-all")
 
 
+@guards("upgrade", "tier")
 def test_a_node_of_7b8dc9ff_opens_with_its_store(folder):
     with Site(folder, "old", 1, SETTINGS, start=False) as site:
         unpack(folder, "7b8dc9ff")
@@ -36,6 +37,7 @@ def test_a_node_of_7b8dc9ff_opens_with_its_store(folder):
         expect_it_goes_on(site)
 
 
+@guards("upgrade", "restore")
 def test_a_store_of_7b8dc9ff_is_restored(folder):
     unpack(folder, "7b8dc9ff")
     with Site(folder, "new", 1, SETTINGS) as site:

@@ -4,7 +4,7 @@ import json
 import shutil
 import subprocess
 
-from harness import MOLDAU, expect, thorough
+from harness import MOLDAU, expect, guards
 from sites import ACLS, Site, found, moved_away
 from stores import Proxy, S3Server
 from ports import free_ports
@@ -17,6 +17,7 @@ def committed(site, group):
             for each in site.query("group", "describe", group)[0]["partitions"]}
 
 
+@guards("restore")
 def test_a_restore_only_adds_and_can_be_repeated(folder):
     with Site(folder, "old", 1, {"log.retention.ms": -1}) as old:
         for topic in ("orders", "taken", "deleted"):
@@ -71,6 +72,7 @@ def test_a_restore_only_adds_and_can_be_repeated(folder):
         expect("60 in orders-0" in found(again, "not-restored", "group g")[0], again)
 
 
+@guards("restore")
 def test_a_cluster_with_its_old_id_keeps_the_old_backups(folder):
     with Site(folder, "old") as old:
         old.tiered("orders")
@@ -97,6 +99,7 @@ def test_a_cluster_with_its_old_id_keeps_the_old_backups(folder):
         expect(third.read("orders") == NUMBERS, "the records, by way of the second life")
 
 
+@guards("tier")
 def test_check_names_missing_damaged_and_orphaned_objects(folder):
     with Site(folder, "site") as site:
         expect(found(site.tier("status", status=1), "backup"), "nothing is tiered")
@@ -120,7 +123,7 @@ def test_check_names_missing_damaged_and_orphaned_objects(folder):
         expect(found(site.tier("check"), "orphaned", "orders-0"), "orphaned")
 
 
-@thorough
+@guards("tier")
 def test_a_damaged_compacted_log_is_mended_at_the_next_start(folder):
     with Site(folder, "site") as site:
         def write(key):
@@ -146,7 +149,6 @@ def test_a_damaged_compacted_log_is_mended_at_the_next_start(folder):
         expect(site.read("table") == ["a", "b", "c"], site.read("table"))
 
 
-@thorough
 def test_check_tells_how_to_delete_a_topic_whose_note_was_lost(folder):
     with Site(folder, "site") as site:
         site.tiered("orders")
@@ -163,7 +165,7 @@ def test_check_tells_how_to_delete_a_topic_whose_note_was_lost(folder):
         expect(any(topic.rglob("*.log")), "the living topic has lost its objects")
 
 
-@thorough
+@guards("restore")
 def test_a_later_run_gets_or_names_what_the_store_has_got_since(folder):
     with Site(folder, "old") as old, Site(folder, "new") as new:
         for topic in ("done", "halfway"):
@@ -190,7 +192,7 @@ def test_a_later_run_gets_or_names_what_the_store_has_got_since(folder):
         expect(sorted(new.read("done")) == ["first", "other", "second"], "the remedy works")
 
 
-@thorough
+@guards("restore")
 def test_a_topic_of_an_earlier_life_does_not_replace_its_successor(folder):
     with Site(folder, "old") as old:
         old.tiered("base")
@@ -212,7 +214,7 @@ def test_a_topic_of_an_earlier_life_does_not_replace_its_successor(folder):
         expect(third.read("newer") == ["first", "second"], "the second life's records")
 
 
-@thorough
+@guards("restore", "access")
 def test_a_restore_names_an_heir_and_acls_that_nothing_enforces(folder):
     with Site(folder, "old", 1, ACLS) as old:
         old.tiered("orders")
@@ -229,7 +231,7 @@ def test_a_restore_names_an_heir_and_acls_that_nothing_enforces(folder):
         expect(heir.id in found(result, "note", "orders")[0], result)
 
 
-@thorough
+@guards("restore")
 def test_a_life_whose_topics_are_all_deleted_needs_no_choice(folder):
     with Site(folder, "old") as old:
         # Without any of its topics, it cannot tell that it has written the first backups.
@@ -258,7 +260,7 @@ def open_transaction(site, topic, value):
     return producer
 
 
-@thorough
+@guards("restore")
 def test_a_transaction_without_its_marker_is_aborted_and_named(folder):
     with Site(folder, "old") as old, Site(folder, "new") as new:
         old.tiered("orders")
@@ -288,7 +290,7 @@ def producer_ids(site, topic):
             for path in (site[1].data / f"{topic}-0").glob("*.log") if path.stat().st_size > 0}
 
 
-@thorough
+@guards("restore")
 def test_many_segments_come_back_and_producer_ids_are_raised(folder):
     many = [f"{number:0200}" for number in range(400)]
     with Site(folder, "old") as old:
@@ -310,7 +312,7 @@ def test_many_segments_come_back_and_producer_ids_are_raised(folder):
             expect(min(producer_ids(new, "late")) > highest + 1000, "producer ids")
 
 
-@thorough
+@guards("restore")
 def test_a_take_over_copies_nothing_and_fences_the_old_cluster(folder):
     with Site(folder, "old", 3) as old, Site(folder, "new") as new, Site(folder, "late") as late:
         old.tiered("orders", 3, "min.insync.replicas=2")
@@ -334,7 +336,7 @@ def test_a_take_over_copies_nothing_and_fences_the_old_cluster(folder):
                "deleted objects are not restored")
 
 
-@thorough
+@guards("restore")
 def test_a_restore_goes_on_after_crashes_through_one_address(folder):
     with S3Server(folder) as s3, Proxy(s3) as proxy:
         with Site(folder, "old", 1, s3.settings()) as old:
@@ -380,7 +382,7 @@ def test_a_restore_goes_on_after_crashes_through_one_address(folder):
             expect(len(new.read("orders")) == 400, "the records")
 
 
-@thorough
+@guards("restore")
 def test_a_restore_outlives_the_broker_that_runs_it(folder):
     with S3Server(folder) as s3, Proxy(s3) as proxy:
         with Site(folder, "old", 1, s3.settings()) as old:
@@ -401,7 +403,7 @@ def test_a_restore_outlives_the_broker_that_runs_it(folder):
             expect(command.returncode == 0 and new.read("orders") == NUMBERS, errors)
 
 
-@thorough
+@guards("restore", "access")
 def test_restored_acls_do_not_end_the_restore(folder):
     plain = "org.apache.kafka.common.security.plain.PlainLoginModule"
     with Site(folder, "old", 1, ACLS | {"moldau.registry.listener": "127.0.0.1:0"}) as old:
@@ -434,7 +436,7 @@ def test_restored_acls_do_not_end_the_restore(folder):
             expect("needs the permission" in refusal, refusal)
 
 
-@thorough
+@guards("tier")
 def test_a_failing_store_shows_everywhere(folder):
     with (S3Server(folder) as s3, Proxy(s3) as proxy,
           Site(folder, "site", 1, s3.settings(proxy) | {"moldau.tier.sync.ms": 1000}) as site):

@@ -3,9 +3,6 @@
 import concurrent.futures
 import contextlib
 import email.utils
-import functools
-import itertools
-import os
 import random
 import socket
 import subprocess
@@ -15,22 +12,14 @@ import urllib.parse
 
 from driver import Driver
 from stores import (ACCESS_KEY, SECRET_KEY, Mock, Proxy, Reply, S3Server, expect, s3_error)
-from harness import thorough
+from harness import guards
 
 LARGE = random.Random(1).randbytes((16 << 20) + 1)  # three parts
-numbers = itertools.count()
-
-
-@functools.cache
-def shared_server(logs):
-    return S3Server(logs / f"store-{os.getpid()}").__enter__()
 
 
 def empty_bucket(folder):
-    """One server serves all tests of this file, each under a prefix of its own."""
-    s3 = shared_server(folder.parent)
-    s3.prefix = f"test/{next(numbers)}"
-    return s3
+    """The server ends with this process."""
+    return S3Server(folder).__enter__()
 
 
 def count_of(proxy, method, containing=""):
@@ -91,6 +80,7 @@ def check_racing_processes(folder, settings):
         expect(int(store.get("counter").split()[0]) == wins >= 25, f"{wins} writes succeeded")
 
 
+@guards("tier")
 def test_a_directory_keeps_the_promises(folder):
     settings = {"moldau.tier.url": f"file://{folder}/new/store"}
     with Driver(folder, settings) as store:
@@ -100,13 +90,14 @@ def test_a_directory_keeps_the_promises(folder):
     check_racing_processes(folder, settings)
 
 
+@guards("tier")
 def test_s3_keeps_the_promises(folder):
     s3 = empty_bucket(folder)
     check_promises(folder, s3.settings())
     check_racing_processes(folder, s3.settings())
 
 
-@thorough
+@guards("tier")
 def test_a_listing_comes_in_pages(folder):
     s3 = empty_bucket(folder)
     keys = sorted(f"p/{number % 7}{'/-.'[number % 3]}{number}" for number in range(1100))
@@ -118,6 +109,7 @@ def test_a_listing_comes_in_pages(folder):
     expect(len(pages) == 2 and sorted(found) == keys, f"{len(found)} keys in {len(pages)} pages")
 
 
+@guards("tier")
 def test_passing_errors_are_tried_again(folder):
     s3 = empty_bucket(folder)
     with Proxy(s3) as proxy, Driver(folder, s3.settings(proxy)) as store:
@@ -144,6 +136,7 @@ def test_passing_errors_are_tried_again(folder):
         expect(proxy.connections < connections + 10, "connections are not kept")
 
 
+@guards("tier")
 def test_the_server_sees_bytes_that_change_on_the_way(folder):
     s3 = empty_bucket(folder)
     with Proxy(s3) as proxy, Driver(folder, s3.settings(proxy)) as store:
@@ -158,6 +151,7 @@ def test_the_server_sees_bytes_that_change_on_the_way(folder):
         s3.delete("object")
 
 
+@guards("tier")
 def test_a_conditional_write_whose_response_is_lost(folder):
     s3 = empty_bucket(folder)
     with Proxy(s3) as proxy, Driver(folder, s3.settings(proxy)) as store:
@@ -177,6 +171,7 @@ def test_a_conditional_write_whose_response_is_lost(folder):
         store.fails("condition_failed", "put_if", "manifest", b"of a deleted object", version)
 
 
+@guards("tier")
 def test_each_failure_has_its_kind(folder):
     s3 = empty_bucket(folder)
     for change, saying in [({"moldau.tier.s3.secret.key": "wrong"}, "access key and its secret"),
@@ -203,8 +198,8 @@ def test_each_failure_has_its_kind(folder):
         store.fails("full", "put", "a", b"x")
         for rule in [proxy.fail, proxy.stall]:
             proxy.rule = rule
-            store.fails("unavailable", "get", "a", b"", timeout=0.2)
-            store.fails("unknown", "put_if", "a", b"x", None, timeout=0.2)
+            store.fails("unavailable", "get", "a", b"", timeout=1)
+            store.fails("unknown", "put_if", "a", b"x", None, timeout=1)
         proxy.heal()
         proxy.once(s3_error(403, "AccessDenied"), "PUT", "partNumber=2")
         store.fails("refused", "put", "large", LARGE)
@@ -228,6 +223,7 @@ def test_a_wrong_clock_is_corrected(folder):
         expect(len(mock.requests) == 3, f"{len(mock.requests)} requests")
 
 
+@guards("tier")
 def test_the_probe_finds_a_store_that_ignores_conditions(folder):
     s3 = empty_bucket(folder)
     with Proxy(s3) as proxy, Driver(folder, s3.settings(proxy)) as store:
@@ -274,6 +270,7 @@ def certificate(folder, name, address):
     return both
 
 
+@guards("access")
 def test_tls_verifies_the_server(folder):
     s3 = empty_bucket(folder)
     with Proxy(s3, certificate=certificate(folder, "right", "127.0.0.1")) as proxy:
@@ -358,7 +355,7 @@ def test_a_web_identity_is_exchanged_and_renewed(folder):
             store.do("put", "c", b"x")
 
 
-@thorough
+@guards("access")
 def test_a_call_that_has_waited_for_its_key_still_uses_tls(folder):
     leases, beginnings = Leases(), []
 

@@ -5,7 +5,7 @@ import shutil
 import signal
 
 from stores import Proxy, S3Server, s3_error
-from harness import expect, thorough
+from harness import expect, guards
 from sites import Site, moved_away
 
 SNAPSHOTS = {"metadata.log.max.snapshot.interval.ms": 300}
@@ -38,7 +38,7 @@ def segments(s3):
     return [key for key in s3.objects() if key.endswith((".log", ".idx"))]
 
 
-@thorough
+@guards("tier")
 def test_a_deletion_outlives_an_outage_and_a_tier_that_is_off(folder):
     with Site(folder, "same") as earlier:
         fill(earlier, "of-an-earlier-life")
@@ -59,7 +59,7 @@ def test_a_deletion_outlives_an_outage_and_a_tier_that_is_off(folder):
         site.wait("the file goes", lambda: not (site[1].data / "moldau.deleted-topics").exists())
 
 
-@thorough
+@guards("tier")
 def test_a_mount_that_goes_between_two_proofs_is_not_taken_for_the_store(folder):
     with Site(folder, "main", settings={"remote.log.manager.task.interval.ms": 60_000}) as site:
         fill(site, "deleted")
@@ -79,7 +79,6 @@ def test_a_mount_that_goes_between_two_proofs_is_not_taken_for_the_store(folder)
         site.tier("check")
 
 
-@thorough
 def test_deleting_a_topic_makes_room_in_a_full_store(folder):
     with S3Server(folder) as s3, Proxy(s3) as proxy, Site(folder, "main", 1,
                                                           s3.settings(proxy)) as site:
@@ -97,7 +96,6 @@ def test_deleting_a_topic_makes_room_in_a_full_store(folder):
         site.wait("both deletions are noted", lambda: len(s3.objects(f"{site.id}/deleted/")) == 2)
 
 
-@thorough
 def test_objects_that_cannot_be_deleted_are_a_finding(folder):
     with S3Server(folder) as s3, Proxy(s3) as proxy, Site(folder, "main", 1,
                                                           s3.settings(proxy)) as site:
@@ -110,7 +108,7 @@ def test_objects_that_cannot_be_deleted_are_a_finding(folder):
         site.wait("the objects go", lambda: not segments(s3) and not says(site, "deleted topics"))
 
 
-@thorough
+@guards("tier")
 def test_a_directory_that_hangs_holds_up_neither_partitions_nor_a_clean_stop(folder):
     with Site(folder, "main") as site:
         node = site[1]

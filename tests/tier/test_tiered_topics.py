@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from stores import Proxy, S3Server
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, thorough
+from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
 from sites import Site
 
 CLIENT = [ROOT / "build/clients/python/bin/python", ROOT / "tests/tier/tiered_user.py"]
@@ -110,6 +110,7 @@ def findings(node, kind):
     return node.metric(f'moldau_problems{{kind="{kind}"}}')
 
 
+@guards("tier")
 def test_a_topic_lives_in_a_directory_from_its_creation_to_its_deletion(folder):
     with Cluster(folder, 1, in_directory(folder)) as cluster:
         node = cluster[1]
@@ -140,6 +141,7 @@ def test_a_topic_lives_in_a_directory_from_its_creation_to_its_deletion(folder):
         cluster.wait("the topic's objects go", lambda: not stored(folder))
 
 
+@guards("tier")
 def test_an_s3_server_that_fails_delays_only_the_readers_of_its_records(folder):
     with S3Server(folder) as s3, Proxy(s3) as proxy:
         with Cluster(folder, 1, {**ON, **s3.settings(proxy)}) as cluster:
@@ -163,7 +165,7 @@ def test_an_s3_server_that_fails_delays_only_the_readers_of_its_records(folder):
             cluster.wait("the lag ends", lambda: findings(node, "tier-lag") == 0)
 
 
-@thorough
+@guards("tier")
 def test_a_slow_store_holds_up_no_local_partition_of_a_fetch(folder):
     with S3Server(folder) as s3, Proxy(s3, delay=0.1) as proxy:
         with Cluster(folder, 1, {**ON, **s3.settings(proxy), "moldau.cores": 1}) as cluster:
@@ -187,7 +189,7 @@ def test_a_slow_store_holds_up_no_local_partition_of_a_fetch(folder):
             proxy.heal()
 
 
-@thorough
+@guards("tier")
 def test_a_replaced_broker_copies_only_the_local_part(folder):
     with Cluster(folder, 3, in_directory(folder)) as cluster:
         create(cluster, "t", TIERED, "-r", 3)
@@ -215,7 +217,7 @@ def test_a_replaced_broker_copies_only_the_local_part(folder):
         expect_all(cluster, "t", 3900)
 
 
-@thorough
+@guards("tier")
 def test_a_broker_without_the_clusters_store_gives_up_nothing(folder):
     with Cluster(folder, 1, in_directory(folder)) as cluster:
         node = cluster[1]
@@ -246,7 +248,7 @@ def test_a_broker_without_the_clusters_store_gives_up_nothing(folder):
         expect_all(cluster, "t", count)
 
 
-@thorough
+@guards("tier")
 def test_a_sole_replica_that_has_lost_its_disk_goes_on_from_the_store(folder):
     with Cluster(folder, ["controller", "broker"], in_directory(folder, **{
             "transaction.state.log.replication.factor": 1})) as cluster:
@@ -267,7 +269,7 @@ def test_a_sole_replica_that_has_lost_its_disk_goes_on_from_the_store(folder):
         expect(cluster.run("get", "table", 7).stdout.split()[-1] == "7", "the lookup")
 
 
-@thorough
+@guards("tier")
 def test_lookups_and_sql_read_the_store_and_tiering_can_be_turned_off(folder):
     with Cluster(folder, 1, in_directory(folder)) as cluster:
         node = cluster[1]
@@ -297,7 +299,6 @@ def test_lookups_and_sql_read_the_store_and_tiering_can_be_turned_off(folder):
                == [number for number in committed(2400) if number >= first], "after both changes")
 
 
-@thorough
 def test_limits_and_lags_hold_copies_back(folder):
     with Cluster(folder, 1, in_directory(folder)) as cluster:
         limit = "remote.log.manager.{}.max.bytes.per.second={}".format
@@ -330,7 +331,7 @@ def large(name, count):
     return [f"{name}{number}".ljust(100_000, ".") for number in range(count)]
 
 
-@thorough
+@guards("tier", "links")
 def test_a_failback_cuts_a_tail_that_is_only_in_the_store(folder):
     common, lost, later = large("common", 15), large("lost", 25), large("later", 25)
     with Site(folder, "eu", 2) as eu, Site(folder, "us") as us:
@@ -356,7 +357,7 @@ def test_a_failback_cuts_a_tail_that_is_only_in_the_store(folder):
         eu.tier("check", "--read-all")
 
 
-@thorough
+@guards("tier")
 def test_an_unclean_leader_and_an_old_disk_go_on_where_the_store_ends(folder):
     with Cluster(folder, ["controller", "broker", "broker"], in_directory(folder)) as cluster:
         settings = {**TIERED, "unclean.leader.election.enable": "true", "min.insync.replicas": 1}
@@ -390,7 +391,7 @@ def test_an_unclean_leader_and_an_old_disk_go_on_where_the_store_ends(folder):
             expect(read == [*values, "last"], f"{topic} has {len(read)} records")
 
 
-@thorough
+@guards("tier")
 def test_a_node_that_goes_back_to_a_copy_of_its_disk_keeps_both_the_store_and_new_records(folder):
     with Cluster(folder, 1, in_directory(folder)) as cluster:
         node, values = cluster[1], []
@@ -411,7 +412,7 @@ def test_a_node_that_goes_back_to_a_copy_of_its_disk_keeps_both_the_store_and_ne
         expect(read == values, read)
 
 
-@thorough
+@guards("tier")
 def test_a_cluster_that_goes_back_to_copies_of_its_disks_serves_and_copies_again(folder):
     with Cluster(folder, ["controller", "broker", "broker"], in_directory(folder)) as cluster:
         create(cluster, "t", {**TIERED, "min.insync.replicas": 1}, "-r", 2)

@@ -4,7 +4,7 @@ import contextlib
 import struct
 import sys
 
-from harness import MOLDAU, ROOT, Cluster, expect
+from harness import MOLDAU, ROOT, Cluster, expect, guards
 from releases import RELEASED
 
 sys.path.append(str(ROOT / "tests" / "bench"))
@@ -29,6 +29,7 @@ def ask_once_to_be_fenced(port, broker):
         wire.exchange(port, simulated_brokers.HEARTBEAT, 0, body, timeout=0.2)
 
 
+@guards("upgrade")
 def test_half_a_fencing_leaves_no_partition_offline(folder):
     cluster = Cluster(folder, ["controller"] * 2, start=False, settings={
         "broker.session.timeout.ms": 120_000, "controller.quorum.fetch.timeout.ms": 5000,

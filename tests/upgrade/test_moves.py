@@ -3,10 +3,11 @@
 import os
 import subprocess
 
-from harness import COMBINED, MOLDAU, Cluster, expect
+from harness import COMBINED, MOLDAU, Cluster, expect, guards
 from test_resizing import BULK, SMALL, min_isr
 
 
+@guards("upgrade")
 def test_writes_go_on_while_a_released_leader_is_removed(folder):
     cluster = Cluster(folder, [COMBINED, "broker"], SMALL)
     for node in cluster:

@@ -6,7 +6,7 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "links"))
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
+from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
 from regions import Region, balancers, free_ports
 from workload import PARTITIONS, Reader, TransactionalWriter, Writer, login
 
@@ -167,9 +167,11 @@ def upgrade_and_roll_back(folder, dynamic, controller_first):
               f"{transactional.transactions} transactions")
 
 
+@guards("upgrade")
 def test_a_dynamic_quorum_with_the_active_controller_last(folder):
     upgrade_and_roll_back(folder, dynamic=True, controller_first=False)
 
 
+@guards("upgrade")
 def test_a_static_quorum_with_the_active_controller_first(folder):
     upgrade_and_roll_back(folder, dynamic=False, controller_first=True)

@@ -5,7 +5,7 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tier"))
 
-from harness import MOLDAU, expect
+from harness import MOLDAU, expect, guards
 from releases import RELEASED, since
 from sites import Site
 
@@ -18,6 +18,7 @@ def start_released(site):
 
 
 @since(0, 6)
+@guards("upgrade")
 def test_nodes_of_two_releases_share_a_store(folder):
     written = []
     with Site(folder, "site", 3, start=False) as site:
