@@ -1,14 +1,21 @@
-"""Free ports for servers that tests start, kill and start again on the same ports."""
+"""Free ports for servers that tests start, kill and start again on the same ports.
+
+As a program, `ports.py COUNT COMMAND...` runs the command with the first of so many ports as its
+last argument.
+"""
 
 import os
 import socket
+import subprocess
+import sys
 import threading
 
 FIRST, SPAN, TRIED_MAX = 20000, 10000, 2000
-# Ports that a program asks for come from its own stretch, as long as that lasts: a server that is
-# down keeps nobody from taking its port.
+# Programs begin to look at different places, so that they seldom meet.
 STRETCH = 97
-given = set()
+# A server that is down keeps nobody from taking its port. So this process holds a name for each
+# port that it was given, until it ends. Abstract names belong to a network namespace, as ports do.
+claims = []
 asking = threading.Lock()
 
 
@@ -22,14 +29,31 @@ def is_free(port):
     return True
 
 
+def claim(port):
+    name = socket.socket(socket.AF_UNIX)
+    try:
+        name.bind(f"\0moldau-test-port-{port}")
+    except OSError:
+        name.close()
+        return False
+    claims.append(name)
+    return is_free(port)
+
+
 def free_ports(count):
-    """Neighbours that nobody here was given, below the ephemeral range: from that no client's own
-    port can collide with them while a server is down."""
+    """Neighbours that no running test was given, below the ephemeral range: from that no client's
+    own port can collide with them while a server is down."""
     first = FIRST + os.getpid() * STRETCH % SPAN
     with asking:
+        held = len(claims)
         for port in range(first, first + TRIED_MAX):
             wanted = range(port, port + count)
-            if given.isdisjoint(wanted) and all(is_free(each) for each in wanted):
-                given.update(wanted)
+            if all(claim(each) for each in wanted):
                 return list(wanted)
+            while len(claims) > held:
+                claims.pop().close()
     raise RuntimeError(f"no {count} free ports from {first} on")
+
+
+if __name__ == "__main__":
+    sys.exit(subprocess.call([*sys.argv[2:], str(free_ports(int(sys.argv[1]))[0])]))

@@ -41,7 +41,7 @@ class Build(unittest.TestCase):
     def setUp(self):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.root = self.work / "project"
-        for name in "tools/build.sh", "tools/setup.sh", "cmake/ccache.sh", "tests/tiers/lib.sh":
+        for name in "tools/build.sh", "tools/setup.sh", "cmake/ccache.sh", "tests/tiers/build.sh":
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, self.root / name)
         (self.root / "CMakeLists.txt").write_text(PROJECT)
@@ -81,15 +81,16 @@ class Build(unittest.TestCase):
         self.assertTrue(self.build()[1] != before[1], "the object has the old value")
 
     def test_a_warning_fails_only_the_tests(self):
-        tier = "source tests/tiers/lib.sh; timed_build release small; finish"
+        tier = "tests/tiers/build.sh release small"
+        failure = "unused variable 'forgotten'.*\n0 passed, 1 failed\n$"
         (self.root / "small.cc").write_text("void idle() { int forgotten; }\n")
         before = self.build()
-        self.assertIn("unused variable 'forgotten'", self.shell(tier, status=1))
+        self.assertRegex(self.shell(tier), failure)
         self.assertEqual(self.object.stat().st_mtime_ns, before[0])
         self.object.unlink()  # It now comes from the compiler's cache.
-        self.assertIn("unused variable 'forgotten'", self.shell(tier, status=1))
+        self.assertRegex(self.shell(tier), failure)
         (self.root / "small.cc").write_text("void idle() {}\n")
-        self.shell(tier)
+        self.assertNotIn("failed", self.shell(tier))
 
     def test_another_compiler_is_used(self):
         before = self.build()

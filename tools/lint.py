@@ -3,6 +3,7 @@
 
   tools/lint.py                        everything, and that each exempt file exists
   tools/lint.py src/kraft/raft tools/a.py    only these folders and files
+  tools/lint.py --since COMMIT         clang-tidy skips the units whose inputs are as they were
   tools/lint.py --refresh              rewrites the list after exempt files were moved or deleted
 
 clang-tidy needs a build tree with the generated headers: tools/build.sh release wire.
@@ -17,7 +18,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
-from lintlib import clang, exempt
+from lintlib import changes, clang, exempt
 from tidylib.files import list_files
 
 TOOLS = pathlib.Path(__file__).resolve().parent
@@ -64,6 +65,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--build", default="build/release", help="has compile_commands.json")
     parser.add_argument("--only", action="append", choices=list(LINTERS), help="one linter")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="clang-tidy runs at once")
+    parser.add_argument("--since", metavar="COMMIT", help="one that had no findings")
     parser.add_argument("--refresh", action="store_true", help="rewrite the list, lint nothing")
     parser.add_argument("--root", type=pathlib.Path, default=TOOLS.parent)
     options = parser.parse_args()
@@ -82,6 +84,7 @@ def main() -> int:
         print(f"{exempt.LIST}: {exempt.refresh(root, paths)} files")
         return 0
     _, old = exempt.read(root)
+    touched = changes.touched_since(root, options.since, paths) if options.since else set(paths)
     findings = []
     if options.paths:
         paths = [path for path in paths
@@ -101,7 +104,7 @@ def main() -> int:
             build = (root / options.build).resolve()
             if not (build / "compile_commands.json").exists():
                 sys.exit(f"{build} is not configured: run tools/build.sh release wire")
-            findings += clang.check(root, build, files, options.jobs)
+            findings += clang.check(root, build, files, touched, options.jobs)
         else:
             findings += (check_types if linter == "mypy" else run)(programs / linter, root, files)
     print(*findings, f"{len(checked)} files, {len(findings)} findings", sep="\n")

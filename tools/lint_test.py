@@ -94,6 +94,21 @@ class LintTest(unittest.TestCase):
         self.assertRegex(output, r"src/m/new.h:1:.*bugprone-sizeof-expression")
         self.assertIn("2 files, 2 findings", output)
 
+    def test_since_a_commit_only_units_with_changed_inputs_are_checked(self):
+        self.make_old()
+        self.write("src/low/deep.h", "")
+        self.write("src/low/near.h", '#include "low/deep.h"\n')
+        self.write("src/m/a.cc", '#include "low/near.h"\n' + SIZEOF.format("a"))
+        self.configure("src/m/a.cc")
+        self.commit()
+        self.lint(0, "src/m", "--since", "HEAD")
+        self.lint(1, "src/m", "--since", "a-commit-that-this-clone-lacks")
+        for path, status in ("src/low/other.h", 0), ("src/low/deep.h", 1), (".clang-tidy", 1):
+            with open(self.root / path, "a") as file:
+                file.write("\n")
+            self.lint(status, "src/m", "--since", "HEAD")
+            self.commit()
+
     def test_a_file_that_clang_tidy_cannot_check_is_a_finding(self):
         self.make_old()
         self.write("src/m/broken.cc", '#include "m/missing.h"\n')

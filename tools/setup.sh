@@ -19,8 +19,9 @@
 #   lint      clang-tidy, ruff, mypy and shellcheck
 #   duckdb    DuckDB for Python, to compare `moldau sql` with
 #   serde     json-schema-test-suite, and the Avro and JSON Schema libraries of Python
-#   schemas   the schemas of compose and Kubernetes files; helm, if micromamba is there
-#   minio     MinIO, if micromamba is there  seaweedfs SeaweedFS, likewise
+#   schemas   the schemas of compose and Kubernetes files
+#   minio, seaweedfs, helm                   these programs, if micromamba is there
+#   debootstrap                              what makes a bare Debian
 #
 # It installs on Debian 12 and 13, and on Ubuntu 24.04, which is untested. On other systems it only
 # lists what it does not find.
@@ -225,8 +226,6 @@ use_schemas() {
   local home
   home=$(pinned_venv schemas "${SCHEMA_PACKAGES[@]}") || return
   export MOLDAU_SCHEMAS=$home/bin
-  # Debian has no helm. Without it, the tier leaves the chart out.
-  pinned_program MOLDAU_HELM "$HELM_PACKAGE" helm
 }
 
 use_duckdb() {
@@ -353,7 +352,9 @@ missing_of() {
     serde) missing_packages python3-venv ca-certificates json-schema-test-suite ;;
     schemas) missing_packages python3-venv ca-certificates ;;
     minio | seaweedfs) missing_commands openssl=openssl ;;
-    lint) missing_packages clang-tidy-19 python3-venv ca-certificates ;;
+    lint) missing_packages clang-tidy-19 python3-venv ca-certificates git ;;
+    helm) ;;
+    debootstrap) missing_packages debootstrap git iproute2 ;;
     *)
       echo "setup: unknown group '$1'" >&2
       return 2
@@ -361,11 +362,17 @@ missing_of() {
   esac
 }
 
-# One call of apt for all groups; then what is new enough is put first on PATH.
-need() {
+# One call of apt for all groups.
+install_packages() {
   local group missing
   missing=$(for group in "$@"; do missing_of "$group" || exit; done) || return
-  install_lines "$missing" || return
+  install_lines "$missing"
+}
+
+# The packages; then what is new enough is put first on PATH.
+need() {
+  local group
+  install_packages "$@" || return
   for group in "$@"; do
     case $group in
       java) use_java ;;
@@ -377,6 +384,7 @@ need() {
       browser) use_browser ;;
       network) use_network ;;
       nginx) use_nginx ;;
+      helm) pinned_program MOLDAU_HELM "$HELM_PACKAGE" helm ;;
       minio) pinned_program MOLDAU_MINIO "$MINIO_PACKAGE" minio ;;
       seaweedfs) pinned_program MOLDAU_SEAWEEDFS "$SEAWEEDFS_PACKAGE" weed ;;
       rust) cargo_is_new_enough || export PATH="$CARGO_FOLDER:$PATH" ;;

@@ -302,7 +302,47 @@ def twice(what, module):
     return change
 
 
+ROW = "| `crash` | a | b |\n"
+GUARD = '@guards("crash")\ndef test_a(folder): ...\n'
+SHORT = "test sim scenario:a crash\n"
+IN_CI = SHORT + "ci a tests/a/test_a.py:test_a crash\n"
+SUITE = "// Guards: crash\nTEST(A, B) {}\nTEST(A, C) {}\n"
+UNIT = SHORT + "ci a src/core/a_test.cc:A.B crash\n"
+# name: (whether it is reported; rows of promises; what ./test ci --list says; path; text)
+PROMISES = {
+    "claimed promise": (False, ROW, IN_CI, "tests/a/test_a.py", GUARD),
+    "row without a name": (True, ROW + "| a | b |\n", IN_CI, "tests/a/test_a.py", GUARD),
+    "name of two rows": (True, ROW + ROW, IN_CI, "tests/a/test_a.py", GUARD),
+    "promise without a test": (True, ROW + "| `other` | a |\n", IN_CI, "tests/a/test_a.py", GUARD),
+    "promise without a short test": (True, ROW, IN_CI[len(SHORT):], "tests/a/test_a.py", GUARD),
+    "claim of no promise": (True, ROW, SHORT + "ci a a typo\n", "tests/a/test_a.py", ""),
+    "guard outside CI": (True, ROW, SHORT, "tests/a/test_a.py", GUARD),
+    "guard among breadth": (True, ROW, IN_CI.replace("ci", "breadth"), "tests/a/test_a.py", GUARD),
+    "claim by a variable": (True, ROW, IN_CI, "tests/a/test_a.py", GUARD.replace('"', "")),
+    "generated test": (True, ROW, SHORT, "tests/a/test_a.py", "globals()['test_a'] = print\n"),
+    "suite in CI": (False, ROW, UNIT + "ci a src/core/a_test.cc:A.C\n", "src/core/a_test.cc",
+                    SUITE),
+    "part of a suite outside CI": (True, ROW, UNIT, "src/core/a_test.cc", SUITE),
+    "disabled guard": (True, ROW, UNIT + "ci a src/core/a_test.cc:A.DISABLED_C\n",
+                       "src/core/a_test.cc", SUITE.replace(" C", " DISABLED_C")),
+    "claim above no test": (True, ROW, SHORT, "src/core/a_test.cc", "// Guards: crash\nint a;\n"),
+}
+
+
+def with_promises(rows, listed, path, text):
+    def change(root):
+        write(root, "docs/guarantees.md",
+              f"| name | a |\n|---|---|\n{rows}\n## Not promised\n| a |\n")
+        write(root, "test", f"#!/bin/sh\ncat <<END\n{listed}END\n")
+        (root / "test").chmod(0o755)
+        write(root, path, text)
+
+    return change
+
+
 def run():
+    for name, (is_reported, *case) in PROMISES.items():
+        yield name, "promise" if is_reported else None, findings(with_promises(*case))
     yield "clean tree", None, findings(lambda root: None)
     for name, (rule, path, text) in CASES.items():
         change = lambda root, path=path, text=text: write(root, path, text)  # noqa: E731

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the functions test_*(folder) of the files tests/cluster/test_*.py.
 
-usage: tests/cluster/run.py LOG_FOLDER [--all] [--folder FOLDER] [NAME...]
+usage: tests/cluster/run.py LOG_FOLDER [--all] [--folder FOLDER] [--only FILE.FUNCTION | NAME...]
 
 With NAMEs, only the tests whose `file.function` contains one of them. Tests marked `thorough` run
 with --all or by a NAME that is part of the function's name. MOLDAU=PATH chooses the binary.
@@ -20,12 +20,15 @@ sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 
 
-def find_tests(folder):
-    for path in sorted(folder.glob("test_*.py")):
+def find_tests(folder, only):
+    for path in sorted(folder.glob(f"{only.partition('.')[0]}.py" if only else "test_*.py")):
         # An earlier file's imports may have put a folder with a file of this name in front.
         sys.path.insert(0, str(folder))
         for name, test in list(vars(importlib.import_module(path.stem)).items()):
-            if name.startswith("test_") and callable(test):
+            if only and only != f"{path.stem}.{name}":
+                continue
+            # tests/upgrade/releases.py puts None in the place of a test that does not apply.
+            if name.startswith("test_") and (callable(test) or test is None):
                 yield f"{path.stem}.{name}", test
 
 
@@ -35,15 +38,17 @@ def main():
     parser.add_argument("logs", type=pathlib.Path)
     parser.add_argument("names", nargs="*")
     parser.add_argument("--all", action="store_true")
+    parser.add_argument("--only", help="exactly this test, thorough or not, as ./test runs it")
     parser.add_argument("--folder", type=pathlib.Path, default=HERE, help="of other test files")
     options = parser.parse_intermixed_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     passed = failed = skipped = 0
-    for name, test in find_tests(options.folder.resolve()):
+    for name, test in find_tests(options.folder.resolve(), options.only):
         if options.names and not any(wanted in name for wanted in options.names):
             continue
-        is_wanted = options.all or any(wanted in test.__name__ for wanted in options.names)
-        if getattr(test, "is_thorough", False) and not is_wanted:
+        is_wanted = options.all or options.only or any(
+            wanted in name.partition(".")[2] for wanted in options.names)
+        if test is None or (getattr(test, "is_thorough", False) and not is_wanted):
             skipped += 1
             continue
         folder = options.logs.resolve() / name
@@ -58,7 +63,7 @@ def main():
             failed += 1
             print(f"{traceback.format_exc()}FAIL  {name}: logs in {folder}", flush=True)
     if passed + failed + skipped == 0:
-        sys.exit(f"no test has one of {options.names} in its name")
+        sys.exit(f"no test has one of {options.only or options.names} in its name")
     print(f"{passed} passed, {failed} failed, {skipped} skipped")
     return 1 if failed else 0
 

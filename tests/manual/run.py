@@ -68,20 +68,18 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("logs", type=pathlib.Path, help="gets a folder for each recipe")
     parser.add_argument("names", nargs="*", help=f"default: all of {', '.join(RECIPES)}")
-    parser.add_argument("--probe", action="store_true",
-                        help="only print the number of tests, and why this machine forbids them")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_intermixed_args()
     if unknown := set(options.names) - set(RECIPES):
         parser.error(f"no recipe {', '.join(sorted(unknown))}: choose from {', '.join(RECIPES)}")
     os.environ["PATH"] += ":/usr/sbin"
     logs = options.logs.resolve()
-    if options.probe:
-        hidden = logs.is_relative_to("/var/lib") and "each host's own /var/lib would hide the build"
-        print(len(RECIPES) + 1, hidden or why_forbidden(MemoryDisk) or "")
-        return 0
     if options.inside:
         run_inside(logs, *options.names)
+        return 0
+    hidden = logs.is_relative_to("/var/lib") and "each host's own /var/lib would hide the build"
+    if reason := hidden or why_forbidden(MemoryDisk):
+        print(f"!!!! NOT RUN: {reason}\n0 passed, 0 failed, {len(RECIPES) + 1} skipped")
         return 0
     with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
         results = list(pool.map(lambda name: run_isolated(logs / name, name),

@@ -27,9 +27,6 @@ from isolation import ISOLATED, why_forbidden
 from machines import run
 
 ROLES = ["follower", "controller"]
-QUICK = [("vanished-machine", "controller"), ("standalone-disk", "follower"),
-         ("swapped-addresses", "controller"), ("hung-disk", "follower"),
-         ("unreachable-leader", "follower"), ("proxy-restart", "all"), ("planted-loss", "all")]
 COLUMNS = {"writes": 16, "transactions": 16, "commits": 16, "whole": 7, "fenced": 8, "records": 9}
 TRIAL_SECONDS_MAX = 900
 
@@ -41,8 +38,7 @@ def parse_options():
                                        for name, fault in FAULTS.items()))
     add = parser.add_argument
     add("logs", type=pathlib.Path, help="gets a folder for each trial")
-    add("faults", nargs="*", help="default: a choice that takes two minutes")
-    add("--all", action="store_true", help="every fault")
+    add("faults", nargs="*", help="default: every fault")
     add("--victim", choices=ROLES, help="its role in the quorum (default: one trial for each)")
     add("--rounds", type=int, default=1, help="how often each trial runs")
     add("--limit", type=float, default=60, metavar="SECONDS",
@@ -51,17 +47,15 @@ def parse_options():
         help="count fencings under a saturating load (default: 600)")
     add("--kafka", nargs="?", const="4.4.0", metavar="VERSION", help="the nodes are Apache Kafka")
     add("--set", action="append", default=[], metavar="KEY=VALUE", help="a setting of all nodes")
-    add("--probe", action="store_true",
-        help="only print how many trials this machine allows, how many it forbids, and why")
     options = parser.parse_intermixed_args()
     known = [name for name in FAULTS if name != "saturation"]
     if unknown := set(options.faults) - set(known):
         parser.error(f"no fault {', '.join(sorted(unknown))}: choose from {', '.join(known)}")
     if options.rounds < 1 or not all("=" in each for each in options.set):
         parser.error("--rounds takes a positive number, and --set takes KEY=VALUE")
-    if not options.probe and not shutil.which(MOLDAU):
+    if not shutil.which(MOLDAU):
         parser.error(f"{MOLDAU} is no program: build it, or set MOLDAU")
-    if options.all:
+    if not options.faults and not options.saturate:
         options.faults = known
     if options.saturate:
         options.faults.append("saturation")
@@ -69,10 +63,8 @@ def parse_options():
 
 
 def choose_trials(options):
-    if not options.faults and not options.victim:
-        return QUICK
     roles = [options.victim] if options.victim else ROLES
-    return [(name, role) for name in options.faults or dict(QUICK)
+    return [(name, role) for name in options.faults
             for role in (roles if FAULTS[name].has_victim else ["all"])]
 
 
@@ -109,9 +101,6 @@ def main():
     allowed = [(name, role) for name, role in trials if not reasons[FAULTS[name].disk]]
     skipped = (len(trials) - len(allowed)) * options.rounds
     reason = "; ".join(sorted(set(filter(None, reasons.values()))))
-    if options.probe:
-        print(len(allowed), skipped, reason)
-        return 0
     if skipped:
         print(f"     !!!! NOT RUN: {skipped} trials: {reason}")
     options.flights = run(ROOT / "tests/clients/flights.sh").splitlines()[-1]

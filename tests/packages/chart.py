@@ -1,7 +1,8 @@
 """packaging/helm/moldau: helm renders it, the result fits Kubernetes' schemas, and its variables
 start processes. No Kubernetes takes part: this file plays its part in a rollout.
 
-usage: MOLDAU_HELM=HELM PYTHON tests/packages/chart.py LOG_FOLDER [CHECK...]   after `need schemas`
+usage: MOLDAU_HELM=HELM PYTHON tests/packages/chart.py LOG_FOLDER [CHECK...]
+after `need schemas helm`
 """
 
 import os

@@ -11,6 +11,9 @@ import sys
 import time
 import traceback
 
+# For the marks of harness.py.
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+
 from place import Place
 
 
@@ -34,6 +37,7 @@ def main():
             except Exception:
                 failed += 1
                 print(f"FAIL {name}\n{traceback.format_exc()}", flush=True)
+    print(f"{ran - failed} passed, {failed} failed, 0 skipped")
     return 1 if failed or not ran else 0
 
 

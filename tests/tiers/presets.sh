@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# presets.sh FOLDER: each preset of CMakePresets.json that no tier builds is at least configured,
+# presets.sh FOLDER PRESET...: each of these presets, which CI does not build, can be configured
 # without a warning, and is one for `cmake --workflow`, too. FOLDER is for what that makes.
 set -euo pipefail
 folder=${1:?FOLDER}
@@ -7,7 +7,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 passed=0 failed=0
 
 names() { cmake --list-presets="$1" | sed -nE 's/^  "([^"]+)".*/\1/p'; }
-is_built() { grep -qE "timed_build $1 " tests/tiers/[0-9]*.sh; }
 configures() {
   cmake --preset "$1" -B "$folder/$1" >"$folder/$1.log" 2>&1 &&
     ! grep -i 'warning' "$folder/$1.log" >&2 && [ -f "$folder/$1/build.ninja" ]
@@ -15,8 +14,7 @@ configures() {
 
 mkdir -p "$folder"
 workflows=$(names workflow)
-for preset in $(names configure); do
-  is_built "$preset" && continue
+for preset in "${@:2}"; do
   if configures "$preset" && grep -qx "$preset" <<<"$workflows"; then
     passed=$((passed + 1))
   else

@@ -2,17 +2,12 @@
 # Prints the path of a release's binary, which is built from the git history once and kept in
 # $MOLDAU_CACHE:   released.sh VERSION
 set -euo pipefail
-case ${1:-} in
-  0.1.0) COMMIT=1c967502342da0828a51e7a34f05c32e7ea3a297 ;;
-  0.2.0) COMMIT=b5d68b38900fae9952ad295ac4247ed6b37b5b12 ;;
-  0.2.1) COMMIT=19e3421d773e5f5a98e313495efdba3254f1ced6 ;;
-  0.3.0) COMMIT=5a91cc4de5e2de5f999f36e7de7ce071f11f3b46 ;;
-  0.4.0) COMMIT=5841f41a7fd467c30ca9d03a6039d3d864001337 ;;
-  0.5.0) COMMIT=b46eaf4f964e4548141cae852881239ecb18f8d1 ;;
-  0.6.0) COMMIT=7b8dc9ff319c3db8525a3b4b3f467b0e4c9f83bc ;;
-  *) echo "usage: tests/upgrade/released.sh VERSION, from 0.1.0 to 0.6.0" >&2 && exit 2 ;;
-esac
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+COMMIT=$(sed -n "s/^${1:-none} //p" tests/upgrade/releases.txt)
+if [ -z "$COMMIT" ]; then
+  echo "usage: tests/upgrade/released.sh VERSION, one of tests/upgrade/releases.txt" >&2
+  exit 2
+fi
 source tools/setup.sh
 home=$MOLDAU_CACHE/released-${COMMIT:0:8}
 mkdir -p "$home"

@@ -4,7 +4,7 @@ import base64
 import os
 import re
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
+from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
 from polling import wait_for
 from releases import RELEASED, before
 
@@ -16,7 +16,6 @@ def restart_as(cluster, node, binary):
 
 
 @before(0, 3)
-@guards("upgrade")
 def test_credentials_are_encrypted_only_when_every_node_can_read_them(folder):
     (folder / "keys").write_bytes(base64.b64encode(os.urandom(32)))
     (folder / "password").write_text("secret\n")
@@ -58,7 +57,6 @@ def test_credentials_are_encrypted_only_when_every_node_can_read_them(folder):
 
 
 @before(0, 3)
-@guards("upgrade")
 def test_the_trail_goes_on_under_settings_that_had_stopped_it(folder):
     cluster = Cluster(folder, 1, {"moldau.audit.enable": "true"})
     cluster[1].command[0] = RELEASED

@@ -1,13 +1,12 @@
 """A cluster of an earlier release gets the levels of Kafka 4.4 by one command, and only then."""
 
-from harness import MOLDAU, Cluster, expect, guards
+from harness import MOLDAU, Cluster, expect
 from releases import RELEASED, before
 
 RAISE = ("cluster", "features", "upgrade", "--release-version", "4.4")
 
 
 @before(0, 6)
-@guards("upgrade")
 def test_levels_rise_when_all_nodes_serve_them(folder):
     cluster = Cluster(folder, ["controller", "broker", "broker"], {"min.insync.replicas": 1})
     for node in cluster:

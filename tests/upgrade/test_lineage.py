@@ -6,7 +6,7 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "links"))
 
-from harness import MOLDAU, expect, guards
+from harness import MOLDAU, expect
 from regions import Region
 from releases import RELEASED, before
 
@@ -23,7 +23,6 @@ def level(region):
 
 
 @before(0, 4)
-@guards("upgrade")
 def test_a_topic_moves_between_releases_and_levels(folder):
     written = []
 

@@ -2,13 +2,12 @@
 
 import json
 
-from harness import MOLDAU, expect, guards
+from harness import MOLDAU, expect
 from releases import before
 from test_rolling import Region, start_released
 
 
 @before(0, 4)
-@guards("upgrade")
 def test_a_switchover_claims_no_more_than_released_brokers_have_checked(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", start=False) as us:
         start_released(us)

@@ -2,14 +2,13 @@
 
 import re
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
+from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
 from polling import wait_for
 from ports import free_ports
 from releases import RELEASED, before
 
 
 @before(0, 5)
-@guards("upgrade")
 def test_an_old_leader_of_the_schemas_is_named(folder):
     (folder / "a.avsc").write_text('"long"')
     add = "schema", "add", "a", folder / "a.avsc"
@@ -34,7 +33,6 @@ def test_an_old_leader_of_the_schemas_is_named(folder):
 
 
 @before(0, 5)
-@guards("upgrade")
 def test_a_topic_demands_schemas_only_while_every_node_checks_them(folder):
     cluster = Cluster(folder, ["controller", "broker", "broker"])
     controller, broker, other = cluster

@@ -10,7 +10,8 @@ import shlex
 import subprocess
 import tempfile
 
-UNIT_SECONDS_MAX = 800
+# Not by the clock: at idle priority a unit may wait for a core for long.
+UNIT_CPU_SECONDS_MAX = 800
 FINDING = re.compile(r"^(\S+?):(\d+:\d+: (?:error|warning): .*)$", re.MULTILINE)
 COMPILE_ERROR = "[clang-diagnostic-error]"
 # clang-tidy 19 does not see that ASSERT_TRUE(optional) returns, and reports every later access.
@@ -81,14 +82,12 @@ def run_on(root: pathlib.Path, unit: Unit, included: list[str]) -> list[str]:
     with tempfile.NamedTemporaryFile("w", suffix=".cc") as file:
         file.writelines(f'#include "{root / path}"\n' for path in included)
         file.flush()
-        command = ["clang-tidy-19", "--quiet", f"--config-file={root / '.clang-tidy'}",
-                   "--header-filter=.*", *([f"--checks={NOT_FOR_TESTS}"] if unit.is_test else []),
+        command = ["prlimit", f"--cpu={UNIT_CPU_SECONDS_MAX}", "clang-tidy-19", "--quiet",
+                   f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",
+                   *([f"--checks={NOT_FOR_TESTS}"] if unit.is_test else []),
                    file.name, "--", *unit.flags]
-        try:
-            done = subprocess.run(command, cwd=unit.directory, capture_output=True, text=True,
-                                  errors="replace", timeout=UNIT_SECONDS_MAX, check=False)
-        except subprocess.TimeoutExpired:
-            return [f"{unit.name}: clang-tidy did not end within {UNIT_SECONDS_MAX} s"]
+        done = subprocess.run(command, cwd=unit.directory, capture_output=True, text=True,
+                              errors="replace", check=False)
     found = [(os.path.relpath(pathlib.Path(unit.directory, name), root), text)
              for name, text in FINDING.findall(done.stdout)]
     if done.returncode < 0 or (done.returncode != 0 and not found):
@@ -106,7 +105,9 @@ def check_unit(root: pathlib.Path, unit: Unit) -> list[str]:
     return findings
 
 
-def check(root: pathlib.Path, build: pathlib.Path, paths: list[str], jobs: int) -> list[str]:
+def check(root: pathlib.Path, build: pathlib.Path, paths: list[str], touched: set[str],
+          jobs: int) -> list[str]:
+    """Checks the units in which one of the paths is touched."""
     units = read_units(root, build)
     findings = []
     for path in paths:
@@ -114,7 +115,9 @@ def check(root: pathlib.Path, build: pathlib.Path, paths: list[str], jobs: int) 
             unit.checked.append(path)
         else:
             findings.append(f"{path}:1:1: error: no target in {build} compiles this file")
-    due = sorted((unit for unit in units if unit.checked), key=lambda unit: -len(unit.checked))
+    due = sorted((unit for unit in units if touched.intersection(unit.checked)),
+                 key=lambda unit: -len(unit.checked))
+    print(f"clang-tidy checks {len(due)} of {sum(bool(unit.checked) for unit in units)} units")
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         for found in pool.map(lambda unit: check_unit(root, unit), due):
             findings += found

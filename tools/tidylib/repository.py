@@ -64,7 +64,7 @@ def check_tests_listed(paths, read):
             if not is_globbed(path, lists) and not any(name in text for text in lists.values()):
                 yield Finding(path, 1, "unlisted", "no CMakeLists.txt builds this test")
         elif name.endswith("_test.py") and name not in tiers:
-            yield Finding(path, 1, "unlisted", "no script in tests/tiers runs this test")
+            yield Finding(path, 1, "unlisted", "no tier in tests/tiers/plan.py runs this test")
 
 
 def count_left_out(path, text):
