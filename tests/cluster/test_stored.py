@@ -77,6 +77,11 @@ def test_a_cluster_of_b46eaf4f_opens(folder):
     expect_it_opens(folder, "b46eaf4f", has_schemas=True)
 
 
-@guards("upgrade", short=True)
+@guards("upgrade")
 def test_a_cluster_of_7b8dc9ff_opens(folder):
     expect_it_opens(folder, "7b8dc9ff", has_schemas=True)
+
+
+@guards("upgrade", short=True)
+def test_a_cluster_of_ed7885bb_opens(folder):
+    expect_it_opens(folder, "ed7885bb", has_schemas=True)

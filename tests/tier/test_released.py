@@ -29,17 +29,35 @@ def expect_it_goes_on(site):
     site.tier("check", "--read-all")
 
 
-@guards("upgrade", "tier")
-def test_a_node_of_7b8dc9ff_opens_with_its_store(folder):
+def expect_it_opens(folder, commit):
     with Site(folder, "old", 1, SETTINGS, start=False) as site:
-        unpack(folder, "7b8dc9ff")
+        unpack(folder, commit)
         site.start()
         expect_it_goes_on(site)
 
 
-@guards("upgrade", "restore")
-def test_a_store_of_7b8dc9ff_is_restored(folder):
-    unpack(folder, "7b8dc9ff")
+def expect_it_is_restored(folder, commit):
+    unpack(folder, commit)
     with Site(folder, "new", 1, SETTINGS) as site:
         site.restore(Site(folder, "old"), "--take-over")
         expect_it_goes_on(site)
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_7b8dc9ff_opens_with_its_store(folder):
+    expect_it_opens(folder, "7b8dc9ff")
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_7b8dc9ff_is_restored(folder):
+    expect_it_is_restored(folder, "7b8dc9ff")
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_ed7885bb_opens_with_its_store(folder):
+    expect_it_opens(folder, "ed7885bb")
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_ed7885bb_is_restored(folder):
+    expect_it_is_restored(folder, "ed7885bb")

@@ -5,7 +5,7 @@
 #   tests/walk/bare.sh FOLDER [MIRROR]      as root; the root is FOLDER/root, 6 GB while it runs
 #
 # Nothing may listen on the ports of README.md. `WALK_BARE=1 ./test walk` runs it, too.
-# With EVERY_TIER=1 a plain ./test is all that is typed there; its logs stay in FOLDER/test-logs.
+# With EVERY_TIER=1 .ci/run is all that is typed there; its logs stay in FOLDER/test-logs.
 set -euo pipefail
 folder=$(realpath -m "${1:?FOLDER}")
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -21,7 +21,7 @@ git clone -q . "$root/srv/moldau"
 
 inside() { tests/walk/root.sh run "$root" "cd /srv/moldau && $1"; }
 if [ -n "${EVERY_TIER:-}" ]; then
-  inside ./test
+  inside .ci/run
 else
   inside './run --build'
   inside './test walk'
