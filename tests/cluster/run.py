@@ -21,6 +21,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 
 
 def find_tests(folder, only):
+    # It puts the folders of the shared helpers on the path.
+    importlib.import_module("harness")
     for path in sorted(folder.glob(f"{only.partition('.')[0]}.py" if only else "test_*.py")):
         # An earlier file's imports may have put a folder with a file of this name in front.
         sys.path.insert(0, str(folder))
