@@ -82,6 +82,26 @@ TEST_F(PeerConnections, AForwardedChangeIsNotOvertakenByItsRetry) {
   EXPECT_GT(cluster_.world.now() - began, 8s);
 }
 
+// The next controller knows of the first attempt only from the metadata log. If it executed the
+// retry, the client would get TOPIC_ALREADY_EXISTS.
+TEST_F(PeerConnections, AForwardedChangeIsNotExecutedAgainByTheNextController) {
+  silence_next(wire::ApiKey::kEnvelope, leader_, active_, {.requests_pass = true});
+  bool committed_before_crash = false;
+  cluster_.world.after(1s, [&] {
+    committed_before_crash = cluster_.broker(follower_).image()->topic("u") != nullptr;
+    cluster_.crash(active_);
+  });
+  wire::CreateTopicsRequest request;
+  request.timeout_ms = 20s;
+  auto& topic = request.topics.emplace_back();
+  topic.name = base::TopicName("u");
+  topic.num_partitions = 1;
+  topic.replication_factor = 1;
+  const auto response = cluster_.ask<wire::CreateTopicsResponse>(leader_, request);
+  EXPECT_TRUE(committed_before_crash);
+  EXPECT_EQ(response.topics.at(0).error_code, wire::ErrorCode::kNone);
+}
+
 TEST_F(PeerConnections, AMarkerThatArrivesAfterItsRetryIsNotWritten) {
   const std::int64_t end = cluster_.durable_end(leader_, "t");
   silence_next(wire::ApiKey::kWriteTxnMarkers, follower_, leader_, {.length = 8s});

@@ -12,7 +12,7 @@ from batches import batch
 from messages import Connection
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
-NOT_LEADER, INVALID_REQUEST, INVALID_RECORD_STATE = 6, 42, 121
+NOT_LEADER, INVALID_REQUEST, POLICY_VIOLATION, INVALID_RECORD_STATE = 6, 42, 44, 121
 SESSION_NOT_FOUND, INVALID_SESSION_EPOCH, SESSION_LIMIT_REACHED = 122, 123, 133
 FAST = {"group.share.min.record.lock.duration.ms": 1000, "group.share.assignment.interval.ms": 0,
         "share.coordinator.state.topic.num.partitions": 3, "moldau.cores": 2}

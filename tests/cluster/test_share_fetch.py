@@ -5,8 +5,8 @@ import sys
 
 from harness import ROOT, Cluster, expect, guards
 from share_wire import (ACCEPT, FAST, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER,
-                        REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED, SESSION_NOT_FOUND, Member,
-                        Queue, ask, batch, batches_in, port_of)
+                        POLICY_VIOLATION, REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED,
+                        SESSION_NOT_FOUND, Member, Queue, ask, batch, batches_in, port_of)
 
 sys.path.append(str(ROOT / "tests" / "balancers"))
 
@@ -243,6 +243,27 @@ def test_one_address_and_a_killed_leader(folder):
         same(taken, [3, 4])
         same(bob.acknowledge([(3, 4, ACCEPT)], epoch=-1), 0)
         same(queue.start_offset(), 10)
+
+
+@guards("residency")
+def test_no_record_is_acquired_through_a_broker_of_another_region(folder):
+    cluster = Cluster(folder, ["broker,controller", "broker"], FAST | {
+        "offsets.topic.replication.factor": 1, "min.insync.replicas": 1,
+        "share.coordinator.state.topic.replication.factor": 1,
+        "share.coordinator.state.topic.min.isr": 1})
+    cluster[1].settings["broker.rack"], cluster[2].settings["broker.rack"] = "eu/a", "us/a"
+    ports = add_listener(cluster, "ANY", settings={"moldau.routing": "any"})
+    with cluster:
+        cluster.create_topic("work", 1, "-r", 1, "--config", "moldau.residency=eu")
+        queue = Queue(cluster, "work", is_new=False)
+        queue.produce(3)
+        abroad = Member(queue, ports[2], "abroad")
+        same(abroad.fetch(), [])
+        entry = abroad.entries[0]
+        expect(entry["error_code"] == POLICY_VIOLATION and not entry["records"], entry)
+        expect("broker 2" in entry["error_message"], entry)
+        # A delivery count of 1 shows that the refused fetch has locked nothing.
+        same(fetch_until_records(cluster, Member(queue, ports[1], "home")), {0: [(0, 2, 1)]})
 
 
 @guards("queue")

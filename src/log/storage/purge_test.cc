@@ -147,6 +147,7 @@ class PurgingReplicas {
   int fresh_copies = 0;
 };
 
+// Guards: long-absence
 TEST(Purge, IsRememberedThroughAMoveAndACrash) {
   for (const bool sends_marks : {true, false}) {
     PurgingReplicas replicas(1);
