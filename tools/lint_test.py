@@ -109,6 +109,14 @@ class LintTest(unittest.TestCase):
             self.lint(status, "src/m", "--since", "HEAD")
             self.commit()
 
+    def test_since_a_commit_a_file_that_is_no_longer_exempt_is_checked(self):
+        self.write("src/m/a.cc", SIZEOF.format("a"))
+        self.make_old()
+        self.configure("src/m/a.cc")
+        self.commit()
+        self.write("tools/lint_exempt.txt", "commit none\n")
+        self.assertIn("a.cc:1:", self.lint(1, "--since", "HEAD"))
+
     def test_a_file_that_clang_tidy_cannot_check_is_a_finding(self):
         self.make_old()
         self.write("src/m/broken.cc", '#include "m/missing.h"\n')

@@ -1,6 +1,6 @@
 """Nodes fail under the load of Kafka's verifiable clients, and no acknowledged record is lost."""
 
-from harness import Cluster, expect, guards, thorough
+from harness import Cluster, expect, guards
 from verifiable import Load
 
 
@@ -115,7 +115,7 @@ def test_separate_controllers(folder):
         fail_a_leader_and_the_controller(cluster, load, kill_and_restart)
 
 
-@thorough
+@guards("crash")
 def test_five_voters_outlive_two(folder):
     settings = {"default.replication.factor": 5, "offsets.topic.replication.factor": 5}
     with Cluster(folder, 5, settings) as cluster, Load(cluster) as load:
@@ -125,7 +125,7 @@ def test_five_voters_outlive_two(folder):
         cluster.start()
 
 
-@thorough
+@guards("crash")
 def test_each_node_in_turn(folder):
     with Cluster(folder) as cluster, Load(cluster) as load:
         for fault in kill_and_restart, pause_and_resume:

@@ -6,7 +6,7 @@ The clients compare key, value, offset and timestamp of every record (tests/clie
 import contextlib
 import time
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards, thorough
+from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 import stream
 
 PARTITIONS = 6
@@ -70,7 +70,7 @@ def test_each_client_while_a_node_is_killed(folder):
             transfer(cluster, node, clients, MEGABYTES)
 
 
-@thorough
+@guards("crash")
 def test_each_client_while_the_active_controller_is_killed(folder):
     with Cluster(folder) as cluster:
         for clients in CLIENTS:

@@ -12,7 +12,7 @@ import subprocess
 import threading
 
 import frameworks
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards, thorough
+from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
 
 BUILT = ROOT / "build/clients"
 JAVA = ROOT / "tests/clients/java/run.sh"
@@ -138,7 +138,7 @@ def test_copiers_on_three_nodes(folder):
         copy_with_each_client(cluster)
 
 
-@thorough
+@guards("crash")
 def test_copiers_on_one_node(folder):
     with Cluster(folder, 1, SETTINGS) as cluster:
         copy_with_each_client(cluster)
@@ -153,7 +153,7 @@ def test_copiers_with_version_1_of_the_protocol(folder):
         copy_with_each_client(cluster)
 
 
-@thorough
+@guards("crash")
 def test_streams_counts_exactly(folder):
     with Cluster(folder, settings=SETTINGS) as cluster:
         for topic in ("input", "counts"):
@@ -172,7 +172,7 @@ def test_streams_counts_exactly(folder):
         expect(counts == wanted, f"counts of {fed} records: {dict(counts)}")
 
 
-@thorough
+@guards("crash")
 def test_connect_has_an_exactly_once_source(folder):
     settings = ("exactly.once.source.support=enabled\nscheduled.rebalance.max.delay.ms=0\n" +
                 "".join(f"{topic}.storage.replication.factor=3\n{topic}.storage.partitions=1\n"

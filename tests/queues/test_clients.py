@@ -5,7 +5,7 @@ import concurrent.futures
 import contextlib
 import json
 
-from harness import Cluster, expect, guards, thorough
+from harness import Cluster, expect, guards
 from workers import (COMMANDS, SETTINGS, SHORT_LOCK_MS, Worker, produce, set_group,
                      wait_until_finished)
 
@@ -84,7 +84,7 @@ def test_verdicts_locks_and_dead_letters(folder):
         try_clients(folder, cluster, cluster.bootstrap)
 
 
-@thorough
+@guards("queue")
 def test_through_one_address(folder):
     for view in ("real", "single"):
         (folder / view).mkdir()
@@ -93,7 +93,7 @@ def test_through_one_address(folder):
             try_clients(folder / view, front.cluster, front.bootstrap, front.prefix)
 
 
-@thorough
+@guards("queue")
 def test_through_an_edge(folder):
     with Cluster(folder, 3, SETTINGS, start=False) as cluster:
         servers = add_listener(cluster, "EDGES",

@@ -72,6 +72,7 @@ class Job:
     last_minute: int | None = None
 
     def __post_init__(self):
+        assert not self.guards or self.level <= Level.CI, f"CI would skip the guard {self.title}"
         if not self.tests and not self.step:
             self.tests = [Test(self.title, tuple(self.guards))]
 

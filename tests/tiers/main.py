@@ -13,6 +13,7 @@ It closes with `N passed, N failed, N skipped`. tests/README.md says more.
 
 import argparse
 import collections
+import fcntl
 import os
 import shutil
 import signal
@@ -58,13 +59,13 @@ def left_out(jobs, chosen, words):
     """For each larger command a line with what it adds."""
     if not COMMANDS.keys() & words:
         return []
-    highest = max(job.level for job in chosen)
+    taken = {*chosen, *(job.replaces for job in chosen)}
     lines = []
-    for command, levels in (("./test", {Level.SHORT}), ("./test ci", COMMANDS["ci"]),
+    for command, levels in (("./test", COMMANDS[""]), ("./test ci", COMMANDS["ci"]),
                             ("./test all", {Level.ALL})):
         tiers = collections.Counter()
         for job in jobs:
-            if job.level in levels and job.level > highest and job not in chosen:
+            if job.level in levels and job not in taken:
                 tiers[job.tier] += len(job.tests)
         if tiers:
             counts = ", ".join(f"{tier} {count}" for tier, count in tiers.items())
@@ -78,8 +79,35 @@ def print_list(jobs):
             print(f"{WHEN[job.level]:8}{job.tier:10}{test.name}  {' '.join(test.promises)}".strip())
 
 
+def wait_for_other_runs():
+    """Runs share their logs and what they install. The lock ends with this process."""
+    LOGS.mkdir(parents=True, exist_ok=True)
+    lock = os.open(LOGS / "lock", os.O_CREAT | os.O_RDWR, 0o666)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        print("Another ./test runs in this folder. This one waits until it has ended.")
+        fcntl.flock(lock, fcntl.LOCK_EX)
+
+
+def end_on_signals():
+    def end(number, _):
+        # A second Ctrl-C must not keep the scheduler from ending the jobs.
+        for each in numbers:
+            signal.signal(each, signal.SIG_IGN)
+        sys.exit(128 + number)
+
+    numbers = [signal.SIGINT, signal.SIGTERM]
+    if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # as under nohup
+        numbers.append(signal.SIGHUP)
+    for number in numbers:
+        signal.signal(number, end)
+
+
 def run(jobs, chosen, words):
-    os.environ.update(SANITIZER_OPTIONS)
+    wait_for_other_runs()
+    # MOLDAU is for tests that are run by hand. These run on the binary that is built here.
+    os.environ.update(SANITIZER_OPTIONS, MOLDAU=str(plan.MOLDAU))
     needed = with_needs(chosen)
     for tier in {job.tier for job in needed}:
         shutil.rmtree(LOGS / tier, ignore_errors=True)
@@ -106,7 +134,6 @@ def main():
     for word in options.words:
         if word not in plan.TIERS and word not in COMMANDS:
             parser.error(f"no tier '{word}' (./test --list)")
-    signal.signal(signal.SIGPIPE, signal.SIG_DFL if options.list else signal.SIG_IGN)
     if options.list and not options.words:
         for name, tier in plan.TIERS.items():
             print(f"{name:14}{tier.__doc__}")
@@ -118,10 +145,13 @@ def main():
         print_list(choose(jobs, [*words, ""] if "ci" in words else words))
         return 0
     sys.stdout.reconfigure(line_buffering=True)
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        signal.signal(number, lambda number, _: sys.exit(128 + number))
+    end_on_signals()
     return run(jobs, choose(jobs, words), words)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except BrokenPipeError:
+        # Its reader has gone, as `head` does. The jobs are ended by now.
+        os._exit(128 + signal.SIGPIPE)

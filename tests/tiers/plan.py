@@ -151,7 +151,7 @@ def upgrade():
 @tier
 def queues():
     """share groups with real clients: kills, one address, an edge, ACLs and limits"""
-    yield from python_jobs("queues", all_clients(), thorough=tools("balancers"))
+    yield from python_jobs("queues", [*all_clients(), tool("balancers")])
 
 
 @tier
@@ -247,8 +247,7 @@ def disks():
                    "nobody may mount anything: a container has to be started with CAP_SYS_ADMIN")
     fuse = probe("disks", "fuse", "[[ -r /dev/fuse && -w /dev/fuse ]]",
                  "there is no /dev/fuse that this user may open")
-    disk = helper("forgetful_disk")
-    disk.needs = [moldau(), tool("disks")]
+    disk = helper("forgetful_disk", "disks")
     yield program("disks", "power_loss", *apart, "tests/disks/power_loss.py", logs,
                   needs=[disk, mounts, fuse, tool("kcat")], guards=["crash"], shows=True)
     yield program("disks", "full_disk", *apart, "tests/disks/full_disk.py", logs,
@@ -334,6 +333,7 @@ def sim():
     yield from (sanitized, *batches)
     check = "tests/tiers/sim_checks.sh"
     yield program("sim", "pinned-world", check, "pinned_world", level=Level.QUICK)
+    yield program("sim", "every-scenario", check, "every_scenario", *scenarios(), level=Level.QUICK)
     yield program("sim", "same-worlds", check, "same_worlds", needs=[sanitized, *batches])
     yield program("sim", "nothing-planted", check, "only_planted_there", needs=[planted])
 
@@ -386,17 +386,19 @@ def tsan():
 @tier
 def lint():
     """clang-tidy, ruff, mypy and shellcheck on all files but those of tools/lint_exempt.txt"""
-    def linter(name, *options, **more):
-        # The build gives the generated headers and compile_commands.json.
+    def linter(name, *options, needs=(), **more):
         return Job("lint", name, ["tools/lint.py", *options], load=Load.IDLE,
-                   needs=[*tools("lint"), build("release", "wire")], **more)
+                   needs=[tool("lint"), *needs], **more)
 
     yield Job("lint", "lint_test", ["tools/lint_test.py"], needs=tools("build", "lint"))
     for name in "ruff", "mypy", "shellcheck":
         yield linter(name, "--only", name)
+    # The build gives the generated headers and compile_commands.json.
+    needs = [build("release", "wire")]
     yield (changed := linter("clang-tidy", "--only", "clang-tidy", "--since", releases()[0][1],
-                             is_long=True))
-    yield linter("clang-tidy-of-all", "--only", "clang-tidy", level=Level.ALL, replaces=changed)
+                             needs=needs, is_long=True))
+    yield linter("clang-tidy-of-all", "--only", "clang-tidy", needs=needs, level=Level.ALL,
+                 replaces=changed)
 
 
 @tier
@@ -466,7 +468,7 @@ def packages():
 def dev():
     """each file compiled by itself, which finds the includes that a unity build hides"""
     yield Job("dev", "builds", ["tests/tiers/build.sh", "dev"], Level.ALL, tools("build"),
-              Load.IDLE, holds=["compiler", "dev"], seconds_max=7200)
+              Load.IDLE, holds=["compiler", "dev"], seconds_max=4 * 3600)
 
 
 @tier

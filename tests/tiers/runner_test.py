@@ -81,7 +81,7 @@ class Runs(unittest.TestCase):
 
     def test_a_program_that_hangs_fails_and_leaves_nothing_behind(self):
         self.expect("0 passed, 1 failed, 0 skipped",
-                    job("a", "trap 'exit 0' TERM; sleep 600 & wait", seconds_max=0.3))
+                    job("a", "trap 'exit 0' INT; sleep 600 & wait", seconds_max=0.3))
         self.expect("1 passed, 0 failed, 0 skipped",
                     job("b", "exec 9>lock; flock 9; (trap '' TERM; sleep 600) & true"))
         subprocess.run(["flock", "--wait", "60", self.folder / "lock", "true"], check=True)
@@ -137,8 +137,27 @@ class Runs(unittest.TestCase):
     def test_only_breadth_gives_way_to_the_clock(self):
         made = job("a", "true"), job("b", "true", Level.BREADTH)
         self.expect("2 passed, 0 failed, 0 skipped", *made, minute=70)
-        self.expect("1 passed, 0 failed, 1 skipped", *made, minute=89)
+        self.expect("1 passed, 0 failed, 1 skipped", *made, minute=76)
         self.assertIn("NOT RUN: 1 test: no time was left", self.output)
+        self.expect("0 passed, 1 failed, 1 skipped", *made, minute=89.5)
+
+    def test_what_still_runs_at_the_end_of_the_time(self):
+        def is_past(_, minute):
+            return (self.folder / "late").exists()
+
+        self.enterContext(mock.patch.object(scheduler.Scheduler, "is_past", is_past))
+        for level, said, last_line in [(Level.BREADTH, "ok", "0 passed, 0 failed, 1 skipped"),
+                                       (Level.BREADTH, "FAIL a", "0 passed, 1 failed, 0 skipped"),
+                                       (Level.CI, "ok", "0 passed, 1 failed, 0 skipped")]:
+            self.expect(last_line, job("a", f"echo {said}; touch late; sleep 600", level,
+                                       load=Load.IDLE))
+            (self.folder / "late").unlink()
+
+    def test_a_job_that_waits_for_room_keeps_its_turn_at_what_it_holds(self):
+        others = [job(str(number), "sleep 0.3") for number in range(5)]
+        self.expect("7 passed, 0 failed, 0 skipped", *others,
+                    job("first", "touch first", load=Load.BUSY, holds=["it"]),
+                    job("second", "test -e first", load=Load.IDLE, holds=["it"]))
 
     def test_the_last_line_names_a_release_that_was_not_built(self):
         step = job("old", "true", step=Step.BUILDS, last_minute=55)
@@ -175,14 +194,16 @@ class Commands(unittest.TestCase):
         self.assertEqual(every, self.chosen(*plan.TIERS))
 
     def test_no_program_that_claims_a_promise_can_be_left_out(self):
-        for each in self.jobs:
-            if any(test.promises for test in each.tests):
-                self.assertLessEqual(each.level, Level.CI, each.title)
+        for level in Level.BREADTH, Level.ALL:
+            self.assertRaisesRegex(AssertionError, "CI would skip", job, "a", "true", level,
+                                   guards=["crash"])
 
     def test_what_is_left_out_is_said_with_its_command(self):
         lines = main.left_out(self.jobs, self.chosen(""), [""])
         self.assertEqual([line.partition(":")[0] for line in lines],
                          ["Left out, and run by ./test ci", "Left out, and run by ./test all"])
+        self.assertIn("run by ./test:", main.left_out(self.jobs, self.chosen("ci"), ["ci"])[0])
+        self.assertEqual(main.left_out(self.jobs, self.chosen("all"), ["all"]), [])
 
 
 class Ports(unittest.TestCase):

@@ -6,7 +6,9 @@ simulator run at idle priority, in the time that those tests leave.
 
 import contextlib
 import dataclasses
+import math
 import os
+import re
 import signal
 import string
 import subprocess
@@ -18,13 +20,17 @@ from results import Result
 
 SLOTS_OF = {Load.WAITS: 1, Load.BUSY: 2}
 SLOTS_MAX = 17
-# An idle job may have to wait for a core for as long as the others run.
+# An idle job may have to wait for a core for as long as the others run, so its own limit counts
+# CPU time.
 IDLE_SECONDS_MAX = 5400
+# A Python program then says where it was, and ends its servers, which have their own sessions.
+END = signal.SIGINT
 GRACE_SECONDS = 10
 POLL_SECONDS = 0.05
 # The build server ends a run after 90 minutes.
 BREADTH_STARTS_UNTIL_MINUTE = 75
 BREADTH_ENDS_AT_MINUTE = 86
+ALL_ENDS_AT_MINUTE = 89
 
 
 @dataclasses.dataclass
@@ -32,6 +38,7 @@ class Running:
     process: subprocess.Popen
     began: float
     ended_at: float | None = None  # when the scheduler told it to end
+    reason: str = ""
     is_dropped: bool = False
 
 
@@ -70,7 +77,9 @@ class Scheduler:
         return self.began is not None and time.time() - self.began > 60 * minute
 
     def start_some(self):
-        is_full = False
+        # A job that lacks only room keeps its place. Otherwise small jobs would take each slot
+        # before it has two, and idle jobs what it is to hold.
+        is_full, reserved = False, set()
         for job in list(self.waiting):
             if not all(needed in self.results for needed in job.needs):
                 continue
@@ -79,12 +88,12 @@ class Scheduler:
                 self.finish(job, lacking)
             elif job.parts:
                 self.expand(job)
-            elif not self.is_blocked(job):
+            elif not self.is_blocked(job) and reserved.isdisjoint(job.holds):
                 if self.has_room(job) and (job.load is Load.IDLE or not is_full):
                     self.start(job)
                 elif job.load in SLOTS_OF:
-                    # Otherwise small jobs would take each slot before a large one has two.
                     is_full = True
+                    reserved.update(job.holds)
 
     def why_not(self, job):
         """The result of a job that will not run."""
@@ -102,6 +111,8 @@ class Scheduler:
             minute = BREADTH_STARTS_UNTIL_MINUTE
         if minute is not None and self.is_past(minute):
             return Result(skipped=count, reason=f"no time was left after minute {minute}")
+        if self.is_past(ALL_ENDS_AT_MINUTE):
+            return Result(failed=1, reason=f"it had not started by minute {ALL_ENDS_AT_MINUTE}")
         return None
 
     def expand(self, job):
@@ -132,7 +143,8 @@ class Scheduler:
         environment = {**self.environment, **job.environment}
         command = [string.Template(str(word)).safe_substitute(environment) for word in job.command]
         if job.load is Load.IDLE:
-            command = ["chrt", "--idle", "0", *command]
+            limit = [] if job.step else ["prlimit", f"--cpu={math.ceil(job.seconds_max)}"]
+            command = ["chrt", "--idle", "0", *limit, *command]
         job.log.parent.mkdir(parents=True, exist_ok=True)
         with open(job.log, "wb") as log:
             try:
@@ -169,21 +181,24 @@ class Scheduler:
             if now - running.ended_at > GRACE_SECONDS:
                 signal_group(running.process, signal.SIGKILL)
             return
-        running.is_dropped = (self.levels[job] is Level.BREADTH
-                              and self.is_past(BREADTH_ENDS_AT_MINUTE))
-        if running.is_dropped or now - running.began > self.seconds_max(job):
-            running.ended_at = now
-            signal_group(running.process, signal.SIGTERM)
+        if self.levels[job] is Level.BREADTH and self.is_past(BREADTH_ENDS_AT_MINUTE):
+            running.reason = f"no time was left after minute {BREADTH_ENDS_AT_MINUTE}"
+            running.is_dropped = True
+        elif self.is_past(ALL_ENDS_AT_MINUTE):
+            running.reason = f"{job.title} had not ended by minute {ALL_ENDS_AT_MINUTE}"
+        elif now - running.began > self.seconds_max(job):
+            running.reason = f"{job.title} did not end within {self.seconds_max(job):g} s"
+        else:
+            return
+        running.ended_at = now
+        signal_group(running.process, END)
 
     def judge(self, job, running):
-        if running.is_dropped:
-            return Result(skipped=len(job.tests),
-                          reason=f"no time was left after minute {BREADTH_ENDS_AT_MINUTE}")
         text = job.log.read_text(errors="replace")
-        if running.ended_at is not None:
-            result = results.count(text, 1)
-            result.reason = f"{job.title} did not end within {self.seconds_max(job):g} s"
-            return result
+        if running.is_dropped and not re.search(r"^FAIL\b", text, re.MULTILINE):
+            return Result(skipped=len(job.tests), reason=running.reason)
+        if running.reason:
+            return dataclasses.replace(results.count(text, 1), reason=running.reason)
         status = running.process.returncode
         is_excused = job.step is Step.PROBES or (
             job.step is Step.FETCHES and self.environment.get("CI") != "true")
@@ -214,7 +229,7 @@ class Scheduler:
     def end_all(self):
         """After Ctrl-C, which the jobs do not hear in their own process groups."""
         for running in self.running.values():
-            signal_group(running.process, signal.SIGTERM)
+            signal_group(running.process, END)
         deadline = time.monotonic() + GRACE_SECONDS
         for running in self.running.values():
             with contextlib.suppress(subprocess.TimeoutExpired):

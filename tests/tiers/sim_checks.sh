@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# sim_checks.sh CHECK: one of the checks below, of the simulator itself.
+# sim_checks.sh CHECK [ARGUMENT...]: one of the checks below, of the simulator itself.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 moldau=build/release/moldau logs=build/test-logs/sim
@@ -13,6 +13,11 @@ case ${1:?CHECK} in
       echo "  $moldau sim --scenario produce-consume | grep ^seed >sim/scenario/pinned_world.txt"
       exit 1
     fi
+    ;;
+  every_scenario)
+    # ./test reads the scenarios from the source. One that it does not see would never run.
+    known=$("$moldau" sim --help | grep -A 3 -e '--scenario' | grep -om 1 '{.*}' | tr -s '{,}' '\n')
+    diff <(grep . <<<"$known" | sort) <(printf '%s\n' all "${@:2}" | sort)
     ;;
   same_worlds)
     # And in every build: sim_test, under the sanitizers, says the same of some worlds.

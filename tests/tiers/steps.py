@@ -68,32 +68,32 @@ def all_clients():
     return [*map(client, CLIENT_PARTS), tool("kcat"), flights()]
 
 
-def compiles(name, command, needs=(), holds=(), **more):
-    return Job("build", name, command, needs=[tool("build"), *needs], step=Step.BUILDS,
-               load=Load.IDLE, holds=["compiler", *holds], **more)
+def compiles(name, command, needs=(), holds=(), load=Load.IDLE, **more):
+    return Job("build", name, command, needs=[tool("build"), *needs], step=Step.BUILDS, load=load,
+               holds=["compiler", *holds], **more)
+
+
+def targets_of(preset, targets, **more):
+    """A job that calls a build itself holds the name of the tree, or it would wait for the lock."""
+    return compiles("-".join([preset, *targets]), ["tests/tiers/build.sh", preset, *targets],
+                    holds=[preset], **more)
 
 
 @functools.cache
 def build(preset, *targets):
-    """A job that calls a build itself holds the name of the tree, or it would wait for the lock."""
-    if preset != "release":
-        needs = tools("check")
-    else:
-        # Most jobs wait for the binary, so it comes first.
-        needs = [] if targets == ("moldau",) else [moldau()]
-    return compiles("-".join([preset, *targets]), ["tests/tiers/build.sh", preset, *targets],
-                    needs, holds=[preset])
+    return targets_of(preset, targets, needs=() if preset == "release" else tools("check"))
 
 
+@functools.cache
 def moldau():
-    return build("release", "moldau")
+    """Most jobs wait for it, so it comes before the other builds."""
+    return targets_of("release", ["moldau"], is_long=True)
 
 
-def helper(program):
+def helper(program, *groups):
     """A small program of the release tree. At idle priority its tests would wait for too long."""
-    step = build("release", program)
-    step.load, step.is_long = Load.BUSY, True
-    return step
+    return targets_of("release", [program], needs=tools(*groups), load=Load.BUSY, is_long=True,
+                      seconds_max=3600)
 
 
 def releases():

@@ -5,9 +5,10 @@ import pathlib
 import re
 import subprocess
 
-from lintlib.exempt import git
+from lintlib.exempt import LIST, git
 
-SETTINGS = {".clang-tidy", "cmake/toolchain.cmake", "cmake/dependencies.cmake"}
+SETTINGS = {".clang-tidy", "CMakePresets.json", "cmake/dependencies.cmake", "cmake/modules.cmake",
+            "cmake/toolchain.cmake"}
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]', re.MULTILINE)
 # The headers of this module are generated from that folder.
 GENERATED, SCHEMA = "wire/", "schema/"
@@ -19,6 +20,9 @@ def touched_since(root: pathlib.Path, commit: str, paths: list[str]) -> set[str]
     try:
         changed = {*git(root, "diff", "--no-renames", "--name-only", commit, "--"),
                    *git(root, "ls-files", "--others", "--exclude-standard")}
+        # A file that is no longer exempt has never been checked.
+        changed.update(line[1:] for line in git(root, "diff", commit, "--", LIST)
+                       if line.startswith("-"))
     except subprocess.CalledProcessError:
         return set(paths)
     if changed & SETTINGS:

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 PAGE = "docs/guarantees.md"
 FAULTS = "tests/network/faults.py"
 SCENARIOS = "sim/scenario/scenario.cc"
-PYTHON_TESTS = re.compile(r"tests/[^/]+/test_\w+\.py")
+PYTHON_TESTS = re.compile(r"tests/(.+/)?test_\w+\.py")
 COMMENT = re.compile(r"^ *// Guards: (.*)\n", re.MULTILINE)
 CPP_TEST = re.compile(
     r"^(?:// Guards: (.*)\n)?(?:TYPED_)?TEST(?:_[FP])?\(\s*(\w+),\s*(\w+)\)", re.MULTILINE)
@@ -100,6 +100,26 @@ def tests_in(path: str, text: str) -> list[Test]:
 
 def read_tests(root: pathlib.Path, path: str) -> list[Test]:
     return tests_in(path, (root / path).read_text(encoding="utf-8"))
+
+
+def hidden_tests(text: str) -> list[int]:
+    """The lines of a Python file that make a test, or claim a promise, where functions() does not
+    look. Such a test would never run."""
+    tree = ast.parse(text)
+    # Of two functions with one name only the last is left.
+    found = {node.name: node for node in tree.body
+             if isinstance(node, ast.FunctionDef) and node.name.startswith("test_")}.values()
+    seen = {inner for node in found for each in node.decorator_list for inner in ast.walk(each)}
+
+    def is_hidden(node: ast.Name | ast.FunctionDef) -> bool:
+        if isinstance(node, ast.FunctionDef):
+            return node.name.startswith("test_") and node not in found
+        if isinstance(node.ctx, ast.Store):
+            return node.id.startswith("test_")
+        return node.id in ("guards", "globals") and node not in seen
+
+    return [node.lineno for node in ast.walk(tree)
+            if isinstance(node, ast.Name | ast.FunctionDef) and is_hidden(node)]
 
 
 def unattached_claims(path: str, text: str) -> list[int]:

@@ -15,6 +15,9 @@ RULE = "promise"
 # The first word of a listed line. CI drops `breadth` when its time runs out.
 PLAIN, ALWAYS = "test", ("test", "ci")
 
+# The marks of a Python test that CI may leave out.
+NOT_IN_CI = {"thorough", "before"}
+
 
 class Listed(NamedTuple):
     when: str
@@ -52,14 +55,18 @@ def check_source(source: Source, always: set[str]) -> Iterator[Finding]:
     if source.suffix == ".cc":
         for line in claims.unattached_claims(source.path, source.text):
             yield Finding(source.path, line, RULE, "a claim stands directly above its test")
-    if claims.PYTHON_TESTS.fullmatch(source.path) and "globals()" in source.text:
-        yield Finding(source.path, 1, RULE, "./test finds only tests that are defined with def")
+    is_python_test = claims.PYTHON_TESTS.fullmatch(source.path)
+    for line in claims.hidden_tests(source.text) if is_python_test else ():
+        yield Finding(source.path, line, RULE,
+                      "./test finds only `def test_*` at the top of a file, each name once")
     for test in claims.tests_in(source.path, source.text):
         if "guards" in test.marks and not test.promises:
             yield Finding(source.path, test.line, RULE, "@guards takes names as literal strings")
         if test.promises and (test.name not in always or "DISABLED_" in test.name):
             yield Finding(source.path, test.line, RULE,
                           f"CI would skip this test, which claims `{test.promises[0]}`")
+        elif is_python_test and test.name not in always and not test.marks.keys() & NOT_IN_CI:
+            yield Finding(source.path, test.line, RULE, "no tier runs this test in CI")
 
 
 def check(root: pathlib.Path, sources: dict[str, Source]) -> Iterator[Finding]:
