@@ -13,6 +13,7 @@
 #include "sim/scenario/plan.h"
 #include "sim/scenario/silent_connections.h"
 #include "sim/scenario/swarm_faults.h"
+#include "sim/scenario/swarm_feature.h"
 
 namespace moldau::sim {
 namespace {
@@ -20,7 +21,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint64_t kSwarmStream = 0x737761726D000000ULL;
-constexpr int kSwarmRounds = 2;
 constexpr int kFaultsOfRound = 10;
 // All of a world's skips stay below producer.id.expiration.ms, a day.
 constexpr int kSkipsOfRoundMax = 5;
