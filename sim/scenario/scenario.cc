@@ -152,7 +152,9 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
   return scenario;
 }
 
+// The comment above a scenario names the promises of docs/guarantees.md that it checks.
 constexpr std::array<Scenario, 43> kScenarios = {{
+    // Guards: crash
     {.name = "produce-consume",
      .unit = "batches",
      .run = run_produce_consume,
@@ -188,35 +190,47 @@ constexpr std::array<Scenario, 43> kScenarios = {{
      .crashes_min = 3,
      .seeds_for_marks = 200,
      .required_marks = kCompactionMarks},
+    // Guards: full-disk
     {.name = "full-disk",
      .unit = "batches",
      .run = run_any_full_disk,
      .acknowledged_min = kBatchesOnFullDisk,
      .crashes_min = 1,
-     .seeds_for_marks = 100,
+     .seeds_for_marks = 150,
      .required_marks = kFullDiskMarks},
     {.name = "damage",
      .unit = "batches",
      .run = run_any_damage,
      .acknowledged_min = kBatchesBeforeDamage,
      .crashes_min = 0,
-     .seeds_for_marks = 100,
+     .seeds_for_marks = 150,
      .required_marks = kDamageMarks},
+    // Guards: crash, empty-disk
     of_cluster("cluster", run_cluster, kClusterMarks, 50),
+    // Guards: crash, empty-disk, replaced-process, damaged-replica
     of_cluster("swarm", run_swarm, kSwarmMarks, 40),
+    // Guards: crash, deposed-coordinator
     of_cluster("swarm-transfers", run_swarm_transfers, kLeaderMarks, 5),
     of_cluster("swarm-lookups", run_swarm_lookups, kLeaderMarks, 5),
+    // Guards: long-absence
     of_cluster("returning-replica", run_returning_replica, kReturningReplicaMarks),
     of_cluster("voter-changes", run_voter_changes, kVoterMarks),
     of_cluster("isolated-leader", run_isolated_leader, kLeaderMarks),
+    // Guards: empty-disk
     of_cluster("last-replica", run_last_replica, kLastReplicaMarks),
+    // Guards: crash
     of_cluster("retried-batch", run_retried_batch, kLeaderMarks),
+    // Guards: crash
     of_cluster("diverged-log", run_diverged_log, kLeaderMarks),
+    // Guards: moves
     of_cluster("moving-replicas", run_moving_replicas, kReassignmentMarks),
+    // Guards: moves
     of_cluster("moved-leader", run_moved_leader, kReassignmentMarks),
+    // Guards: crash
     of_cluster("power-loss", run_power_loss, kLeaderMarks),
     of_cluster("damaged-replica", run_damaged_replica, kDamagedReplicaMarks),
     of_cluster("damaged-snapshot", run_damaged_snapshot, kDamagedSnapshotMarks),
+    // Guards: crash
     of_cluster("transfers", run_transfers, kTransfersMarks, 20),
     of_cluster("late-produce", run_late_produce, kLateProduceMarks, 5),
     of_cluster("late-end", run_late_end, kLateEndMarks, 5),
@@ -225,9 +239,13 @@ constexpr std::array<Scenario, 43> kScenarios = {{
     of_cluster("aborted-read", run_aborted_read, kLeaderMarks, 5),
     of_cluster("aborted-codecs", run_aborted_codecs, kLeaderMarks, 5),
     of_cluster("unclean-election", run_unclean_election, kUncleanMarks, 5),
+    // Guards: links
     of_regions("mirror", run_mirror, kMirrorMarks),
+    // Guards: links
     of_regions("merge", run_merge, kMergeMarks),
+    // Guards: residency
     of_regions("residency", run_residency, kResidencyMarks),
+    // Guards: links, link-source, one-writer
     {.name = "operator",
      .unit = "records",
      .run = run_operator,
@@ -236,8 +254,11 @@ constexpr std::array<Scenario, 43> kScenarios = {{
      .seeds_for_marks = 100,
      .required_marks = kOperatorMarks,
      .needs_cluster = true},
+    // Guards: deposed-leader
     of_cluster("lookups", run_lookups, kLookupMarks, 20),
+    // Guards: queue
     of_cluster("queue", run_queue, kQueueMarks, 8),
+    // Guards: tier, restore
     of_cluster("tier", run_tier, kTierMarks, 200),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
