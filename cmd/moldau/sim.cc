@@ -1,5 +1,6 @@
 // moldau sim: runs worlds of scenarios in virtual time, in several processes at once: a world that
 // ends its process is one failure, and the others go on.
+#include <algorithm>
 #include <charconv>
 #include <cstdio>
 #include <memory>
@@ -14,6 +15,7 @@
 #include "io/processes.h"
 #include "io/runtime.h"
 #include "sim/scenario/seeds.h"
+#include "sim/scenario/swarm.h"
 
 namespace moldau::cmd {
 namespace {
@@ -21,6 +23,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::string_view kAll = "all";
+constexpr std::string_view kSeedsForMarks = "marks";
 
 struct Seeds {
   std::uint64_t first = 1;
@@ -30,6 +33,7 @@ struct Seeds {
 struct SimOptions {
   std::string scenario{kAll};
   std::string seeds = "1";
+  std::string with;
   std::size_t nodes = 1;
   std::size_t jobs = 0;
   std::uint64_t steps_max = sim::kWorldStepsMax;
@@ -58,6 +62,7 @@ json::object document_of(const sim::Scenario& scenario, const sim::WorldReport& 
   return {{"scenario", scenario.name},
           {"seed", world.seed},
           {"nodes", world.nodes},
+          {"with", world.with},
           {"trace_hash", fmt::format("{:016x}", world.trace_hash)},
           {"steps", world.steps},
           {"simulated_ms", world.simulated / std::chrono::milliseconds(1)},
@@ -74,6 +79,7 @@ sim::WorldReport world_of(const sim::Scenario& scenario, const json::object& doc
   };
   sim::WorldReport world{.seed = count("seed"),
                          .nodes = count("nodes"),
+                         .with = json::value_to<std::string>(document.at("with")),
                          .steps = count("steps"),
                          .simulated = std::chrono::milliseconds(count("simulated_ms")),
                          .acknowledged = count("acknowledged_" + std::string(scenario.unit)),
@@ -90,16 +96,22 @@ sim::WorldReport world_of(const sim::Scenario& scenario, const json::object& doc
 // The worlds of all chosen scenarios, one after the other.
 class SimRun {
  public:
-  SimRun(const SimOptions& options, Seeds seeds) : options_(&options), seeds_(seeds) {
+  explicit SimRun(const SimOptions& options) : options_(&options) {
     for (const sim::Scenario& scenario : sim::scenarios()) {
       if (options.scenario != kAll && options.scenario != scenario.name) continue;
-      reports_.push_back({.scenario = &scenario, .nodes = options.nodes});
+      reports_.push_back(
+          {.scenario = &scenario, .nodes = options.nodes, .features_fixed = !options.with.empty()});
+      const Seeds seeds = options.seeds == kSeedsForMarks
+                              ? Seeds{.first = 1, .last = scenario.seeds_for_marks}
+                              : *seeds_of(options.seeds);
+      first_seed_ = seeds.first;
+      first_pieces_.push_back(first_pieces_.back() + (seeds.last - seeds.first + 1));
     }
   }
 
   int run() {
     const auto took = io::run_in_processes(
-        {.count = reports_.size() * seeds_each(),
+        {.count = first_pieces_.back(),
          .jobs = options_->jobs > 0 ? options_->jobs : io::available_cores(),
          .cpu_time_max = cpu_time_max(),
          .work = [this](std::size_t piece, const io::Say& say) { live(piece, say); },
@@ -108,6 +120,7 @@ class SimRun {
              [this](std::size_t piece, const std::string& how) {
                take(piece, {.seed = seed_of(piece),
                             .nodes = options_->nodes,
+                            .with = options_->with,
                             .problems = {"its process died: " + how}});
              }});
     if (!took) {
@@ -130,11 +143,14 @@ class SimRun {
     return kForDefaultSteps *
            std::clamp<std::uint64_t>(options_->steps_max / sim::kWorldStepsMax, 1, kTimesMax);
   }
-  [[nodiscard]] std::size_t seeds_each() const { return seeds_.last - seeds_.first + 1; }
-  [[nodiscard]] std::uint64_t seed_of(std::size_t piece) const {
-    return seeds_.first + piece % seeds_each();
+  [[nodiscard]] std::size_t scenario_of(std::size_t piece) const {
+    const auto next = std::ranges::upper_bound(first_pieces_, piece);
+    return static_cast<std::size_t>(next - first_pieces_.begin()) - 1;
   }
-  sim::SeedsReport& report_of(std::size_t piece) { return reports_[piece / seeds_each()]; }
+  [[nodiscard]] std::uint64_t seed_of(std::size_t piece) const {
+    return first_seed_ + (piece - first_pieces_[scenario_of(piece)]);
+  }
+  sim::SeedsReport& report_of(std::size_t piece) { return reports_[scenario_of(piece)]; }
 
   // In another process. A text is a line of the log; an object comes last and is the report.
   void live(std::size_t piece, const io::Say& say) {
@@ -142,7 +158,8 @@ class SimRun {
     sim::WorldOptions world{.seed = seed_of(piece),
                             .nodes = options_->nodes,
                             .steps_max = options_->steps_max,
-                            .on_log = {}};
+                            .on_log = {},
+                            .with = options_->with};
     if (options_->trace) {
       world.on_log = [&say](std::string_view line) { say(json::serialize(json::string(line))); };
     }
@@ -228,7 +245,9 @@ class SimRun {
   }
 
   const SimOptions* options_;
-  Seeds seeds_;
+  std::uint64_t first_seed_ = 1;
+  // Worlds are numbered through all scenarios: the first number of each, and then their count.
+  std::vector<std::size_t> first_pieces_{0};
   std::vector<sim::SeedsReport> reports_;
   json::array worlds_;
 };
@@ -246,13 +265,23 @@ void add_sim(CLI::App& app, Action& action) {
       ->check(CLI::IsMember(names))
       ->capture_default_str();
   command
-      ->add_option("--seeds,--seed", options->seeds,
-                   "A seed, or the first and the last: a world each; the same seed, the same world")
+      ->add_option(
+          "--seeds,--seed", options->seeds,
+          "A seed, or the first and the last: a world each; the same seed, the same world. "
+          "With 'marks', as many as the scenario needs to reach its required marks")
       ->check([](const std::string& text) {
-        return seeds_of(text) ? std::string() : "'" + text + "' is neither 7 nor 1..300";
+        if (text == kSeedsForMarks || seeds_of(text)) return std::string();
+        return "'" + text + "' is neither 7, 1..300 nor marks";
       })
       ->type_name("A..B")
       ->capture_default_str();
+  command
+      ->add_option(
+          "--with", options->with,
+          "The features of the scenario swarm, in place of drawn ones: one or two of tier, "
+          "transactions, lookups, forks, queue, registry and links, or none")
+      ->check([](const std::string& text) { return sim::wrong_features(text); })
+      ->type_name("A,B");
   command
       ->add_option("--nodes", options->nodes,
                    "Servers in each world; with 1, a scenario that needs a cluster draws 3 to 5")
@@ -272,11 +301,16 @@ void add_sim(CLI::App& app, Action& action) {
       "  moldau sim --scenario groups --seeds 7 --trace\n"
       "  moldau sim --scenario produce-consume --seeds 1..300\n"
       "  moldau sim --scenario groups --nodes 3 --seeds 1..20\n"
+      "  moldau sim --scenario swarm --with tier,queue --seeds 1..20\n"
+      "  moldau sim --scenario tier --seeds marks\n"
       "  moldau sim --seeds 1..1000 --jobs 8\n\n"
       "A world that fails tells the command that shows it again. A run of many worlds also fails "
       "when a required mark was reached by none of them.");
   command->callback([options, &action] {
-    action = [options] { return SimRun(*options, *seeds_of(options->seeds)).run(); };
+    if (!options->with.empty() && options->scenario != "swarm") {
+      throw CLI::ValidationError("--with", "only --scenario swarm has features");
+    }
+    action = [options] { return SimRun(*options).run(); };
   });
 }
 

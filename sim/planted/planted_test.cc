@@ -46,6 +46,7 @@ struct Plant {
   PlantedBug bug;
   std::string_view scenario;      // that finds it
   std::string_view problem = {};  // words of the checker that has to; empty: of any
+  std::string_view with = {};     // the features of a swarm
 };
 
 bool has_broken_promise(const WorldReport& world, std::string_view words) {
@@ -58,16 +59,18 @@ struct PlantedBugs : ::testing::TestWithParam<Plant> {};
 
 TEST_P(PlantedBugs, AreFound) {
   const Scenario& scenario = *find_scenario(GetParam().scenario);
+  const std::string with(GetParam().with);
   std::optional<WorldReport> found;
   for (std::uint64_t seed = 1; seed <= kSeeds && !found; ++seed) {
     const WithBug bug(GetParam().bug);
-    WorldReport world = run_world(scenario, {.seed = seed, .on_log = {}});
+    WorldReport world = run_world(scenario, {.seed = seed, .on_log = {}, .with = with});
     if (has_broken_promise(world, GetParam().problem)) found = std::move(world);
   }
   ASSERT_TRUE(found.has_value()) << "no world of " << kSeeds << " seeds noticed";
   std::printf("found by seed %llu of %s: %s\n", static_cast<unsigned long long>(found->seed),
               std::string(scenario.name).c_str(), found->problems.front().c_str());
-  const WorldReport control = run_world(scenario, {.seed = found->seed, .on_log = {}});
+  const WorldReport control =
+      run_world(scenario, {.seed = found->seed, .on_log = {}, .with = with});
   EXPECT_TRUE(control.problems.empty()) << "it fails without the bug too";
 }
 
@@ -106,12 +109,14 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kDamagedReplicaStays, "damaged-replica"},
                       Plant{PlantedBug::kSnapshotNotChecked, "damaged-snapshot"}));
 
-// Each takes several faults in a certain order, which no script gives.
+// Each takes several faults in a certain order, which no script gives. Features would only cost
+// time.
 INSTANTIATE_TEST_SUITE_P(
     OfTheSwarm, PlantedBugs,
-    ::testing::Values(Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica"},
-                      Plant{PlantedBug::kReplacedBrokerGoesOn, "swarm", "two processes lead"},
-                      Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset"}));
+    ::testing::Values(Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none"},
+                      Plant{PlantedBug::kReplacedBrokerGoesOn, "swarm", "two processes lead",
+                            "none"},
+                      Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none"}));
 
 INSTANTIATE_TEST_SUITE_P(OfLinks, PlantedBugs,
                          ::testing::Values(Plant{PlantedBug::kMirrorSkipsBatch, "mirror"},

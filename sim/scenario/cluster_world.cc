@@ -151,21 +151,21 @@ void ClusterWorld::note(const std::string& text) {
   LOG_INFO(operator_.loop(0).log(), "sim", "{text}", text);
 }
 
+bool ClusterWorld::await_absence(std::size_t server) {
+  constexpr base::Duration kSettled = 1s;
+  const auto missing = [&] {
+    const bool fenced = !servers().setup().is_broker(server) ||
+                        servers().newest_image()->broker(id_of_server(server))->fenced;
+    return fenced && servers().controller() != server ? "" : "it still counts";
+  };
+  return trial_.run_while(missing, kProgressLimit, "a node is dead") && trial_.run_for(kSettled);
+}
+
 // A static quorum cannot tell a voter's new disk from its old one: what the old one had voted for
 // or acknowledged has to be settled among the others first.
 bool ClusterWorld::replace_disk(std::size_t server) {
   const ClusterSetup& setup = servers().setup();
-  if (setup.is_voter(server) && !setup.dynamic_quorum) {
-    constexpr base::Duration kSettled = 1s;
-    const auto missing = [&] {
-      const bool fenced = !setup.is_broker(server) ||
-                          servers().newest_image()->broker(id_of_server(server))->fenced;
-      return fenced && servers().controller() != server ? "" : "it still counts";
-    };
-    if (!trial_.run_while(missing, kProgressLimit, "a node is dead") || !trial_.run_for(kSettled)) {
-      return false;
-    }
-  }
+  if (setup.is_voter(server) && !setup.dynamic_quorum && !await_absence(server)) return false;
   note(servers().machine(server).name() + " gets an empty disk");
   trial_.mark("disk emptied");
   servers().empty_disk(server);

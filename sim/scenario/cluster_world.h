@@ -71,6 +71,8 @@ class ClusterWorld {
   // A line in the world's log.
   void note(const std::string& text);
   void crash(std::size_t server, CrashKind kind);
+  // Of a server that has ended: until it is fenced, and the other voters have gone on without it.
+  [[nodiscard]] bool await_absence(std::size_t server);
   // Of a server that has ended, while the others can keep a quorum.
   [[nodiscard]] bool replace_disk(std::size_t server);
   // Of a server that has ended: the last or any of the files in `directory` with that suffix.

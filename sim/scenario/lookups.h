@@ -1,6 +1,4 @@
-// A cluster under all troubles, in which keys are written, also in transactions, looked up, now and
-// as of earlier times, and their topic is forked. Every answer must fit the LookupLedger; a fork is
-// whole or absent, and stays what it was.
+// The scenario lookups: the clients of a TableLoad, in a cluster with all troubles of `cluster`.
 #pragma once
 
 #include <array>
@@ -16,6 +14,5 @@ inline constexpr std::array<std::string_view, 8> kLookupMarks = {
 };
 
 [[nodiscard]] WorldReport run_lookups(const WorldOptions& options);
-[[nodiscard]] WorldReport run_swarm_lookups(const WorldOptions& options);
 
 }  // namespace moldau::sim

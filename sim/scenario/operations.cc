@@ -19,6 +19,8 @@
 namespace moldau::sim {
 namespace {
 
+constexpr std::int8_t kDeleteConfig = 1;
+
 wire::ErrorCode outcome_of(const wire::AlterPartitionReassignmentsResponse& response) {
   if (response.error_code != wire::ErrorCode::kNone) return response.error_code;
   if (response.responses.empty() || response.responses.front().partitions.empty()) {
@@ -112,8 +114,24 @@ bool elect_unclean(ClusterWorld& world, const base::TopicPartition& partition) {
   return world.trial().problems().empty();
 }
 
+bool set_topic_config(ClusterWorld& world, const base::TopicName& topic, const std::string& key,
+                      const std::optional<std::string>& value) {
+  wire::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kTopic);
+  resource.resource_name = topic.value();
+  auto& config = resource.configs.emplace_back();
+  config.name = key;
+  config.value = value.value_or("");
+  if (!value) config.config_operation = kDeleteConfig;
+  const wire::ErrorCode code = operate<wire::IncrementalAlterConfigsResponse>(world, request);
+  if (code != wire::ErrorCode::kNone) {
+    world.trial().problems().add(key + " cannot be changed: " + wire::to_string(code));
+  }
+  return world.trial().problems().empty();
+}
+
 bool throttle_replication(ClusterWorld& world, std::optional<int> rate) {
-  constexpr std::int8_t kDeleteConfig = 1;
   wire::IncrementalAlterConfigsRequest request;
   const auto change = [&](metadata::ResourceType type, const std::string& name,
                           const std::string& key, const std::string& value) {

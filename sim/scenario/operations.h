@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
@@ -17,6 +18,11 @@ namespace moldau::sim {
 
 // Of any replica that runs, in sync or not.
 [[nodiscard]] bool elect_unclean(ClusterWorld& world, const base::TopicPartition& partition);
+
+// Without a value the topic gets the cluster's default again.
+[[nodiscard]] bool set_topic_config(ClusterWorld& world, const base::TopicName& topic,
+                                    const std::string& key,
+                                    const std::optional<std::string>& value);
 
 // Limits what replicas outside the ISR copy of the topic that keeps all, in bytes a second. Without
 // a rate it lifts the limit.

@@ -52,6 +52,14 @@ void QueueLedger::delivered(const Delivery& delivery) {
                          .until = delivery.received});
 }
 
+void QueueLedger::truncated(JobPlace from) {
+  auto job = jobs_.lower_bound(from);
+  while (job != jobs_.end() && job->first.partition == from.partition) {
+    if (!job->second.tenures.empty()) lost_.insert(job->first);
+    job = jobs_.erase(job);
+  }
+}
+
 void QueueLedger::decided(JobPlace place, client::Verdict verdict) {
   Job& job = jobs_[place];
   job.accept_sent = job.accept_sent || verdict == client::Verdict::kAccept;

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -79,6 +80,11 @@ class QueueLedger {
   void responded(const Response& response);
   // A fetch may have acquired records that nobody saw.
   void fetch_lost(base::Instant at) { lost_fetches_.push_back(at); }
+  // The log has lost the records from this offset on. Those that get their offsets are new to the
+  // group, whatever it has said of the lost ones.
+  void truncated(JobPlace from);
+  // Whether a member had a record at this offset that the log has lost since.
+  [[nodiscard]] bool is_reused(JobPlace place) const { return lost_.contains(place); }
 
   // When the group says that it has finished all of `log`. `letters`: their delivery counts.
   void judge(const JobLog& log, const std::map<JobPlace, int>& letters);
@@ -118,6 +124,7 @@ class QueueLedger {
   QueueRules rules_;
   Problems* problems_;
   std::map<JobPlace, Job> jobs_;
+  std::set<JobPlace> lost_;
   std::vector<base::Instant> lost_fetches_;  // in order
   std::uint64_t confirmed_ = 0;
 };

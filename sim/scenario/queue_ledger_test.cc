@@ -50,6 +50,23 @@ class QueueLedgerTest : public ::testing::Test {
   QueueLedger ledger_{"g", {.delivery_limit = 3}, problems_};
 };
 
+TEST_F(QueueLedgerTest, DemandsTheRecordAtAReusedOffset) {
+  QueueLedger::Delivery lost = delivery("a", 100);
+  lost.value = "lost";
+  ledger_.delivered(lost);
+  say("a", 100, 150, Verdict::kAccept);
+  ledger_.truncated({.partition = kJob.partition, .offset = kJob.offset + 1});
+  EXPECT_FALSE(ledger_.is_reused(kJob));
+  ledger_.truncated(kJob);
+  EXPECT_TRUE(ledger_.is_reused(kJob));
+  judge();
+  EXPECT_EQ(found(), "job is lost: nobody accepted or rejected it in 0 deliveries");
+  ledger_.delivered(delivery("b", 300));
+  say("b", 300, 350, Verdict::kAccept);
+  judge();
+  EXPECT_EQ(found(), "");
+}
+
 TEST_F(QueueLedgerTest, FindsTwoLocksAtOnce) {
   ledger_.delivered(delivery("a", 100));
   ledger_.delivered(delivery("b", 200, 2));

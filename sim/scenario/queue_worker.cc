@@ -27,9 +27,12 @@ JobPlace job_place_of(const client::RecordLock& lock) {
 void QueueDesk::look_at_leaders() {
   const Servers& servers = trial_->servers();
   std::vector<std::set<base::LeaderEpoch>> epochs;
-  for (std::size_t i = 0; i < servers.brokers(); ++i) {
-    if (!servers.process(i).serving()) continue;
-    const auto image = servers.process(i).broker().image();
+  std::vector<const BrokerProcess*> processes;
+  for (std::size_t i = 0; i < servers.brokers(); ++i) processes.push_back(&servers.process(i));
+  for (const FormerServer& former : servers.former()) processes.push_back(former.process.get());
+  for (const BrokerProcess* process : processes) {
+    if (!process->serving()) continue;
+    const auto image = process->broker().image();
     const metadata::Topic* topic = image->topic(topic_.view());
     if (topic == nullptr) continue;
     epochs.resize(topic->partitions.size());
@@ -38,6 +41,9 @@ void QueueDesk::look_at_leaders() {
       epochs[p].insert(topic->partitions.find(index)->leader_epoch);
     }
   }
+  // When the servers' clocks leap, locks end before their time by the members' clocks.
+  const std::uint64_t skips = trial_->marked("long outage");
+  if (std::exchange(time_skips_, skips) != skips) agreed_.clear();
   agreed_.resize(epochs.size());
   for (std::size_t p = 0; p < epochs.size(); ++p) {
     const auto epoch = epochs[p].size() == 1 ? std::optional(*epochs[p].begin()) : std::nullopt;
@@ -99,6 +105,10 @@ rt::Task<> QueueWorker::live() {
   const auto exactly_max = rng_.chance(1, 4) ? std::optional(one_of(rng_, {3, 20})) : std::nullopt;
   while (!leaving_) {
     if (held_.empty()) {
+      if (desk_->tiered()) {
+        local_starts_ = desk_->trial().watch().local_starts(desk_->topic());
+        local_starts_at_ = loop().now();
+      }
       const auto fetched = co_await consumer_->fetch(loop().now() + 500ms, exactly_max);
       if (!fetched) {
         desk_->trial().problems().add(name_ + " cannot go on: " + fetched.error().message);
@@ -146,8 +156,14 @@ void QueueWorker::collect() {
     LOG_INFO(loop().log(), "sim", "{member} has {partition} at {offset} for time {count}", name_,
              from.partition.to_string(), one.lock.offset.value(), one.delivery_count);
     if (one.delivery_count > 1) loop().mark("record delivered again");
+    const JobPlace place = job_place_of(one.lock);
+    if (ledger_->is_reused(place)) loop().mark("reused offset delivered");
+    if (from.asked >= local_starts_at_ &&
+        is_only_in_store(local_starts_, place.partition, place.offset)) {
+      loop().mark("queue delivered from the store");
+    }
     ledger_->delivered({.member = name_,
-                        .place = job_place_of(one.lock),
+                        .place = place,
                         .value = value,
                         .count = one.delivery_count,
                         .asked = of_world(from.asked),

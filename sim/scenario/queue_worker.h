@@ -23,10 +23,12 @@ inline constexpr std::chrono::milliseconds kJobLockTime{1'000};
 // What the clients of a world know together.
 class QueueDesk {
  public:
-  QueueDesk(Trial& trial, base::TopicName topic) : trial_(&trial), topic_(std::move(topic)) {}
+  QueueDesk(Trial& trial, base::TopicName topic, bool tiered)
+      : trial_(&trial), topic_(std::move(topic)), tiered_(tiered) {}
 
   [[nodiscard]] Trial& trial() const { return *trial_; }
   [[nodiscard]] const base::TopicName& topic() const { return topic_; }
+  [[nodiscard]] bool tiered() const { return tiered_; }
 
   // Into the metadata of all brokers; often.
   void look_at_leaders();
@@ -45,7 +47,9 @@ class QueueDesk {
 
   Trial* trial_;
   base::TopicName topic_;
+  bool tiered_;
   std::vector<Agreement> agreed_;  // by partition
+  std::uint64_t time_skips_ = 0;
 };
 
 class QueueWorker {
@@ -83,6 +87,8 @@ class QueueWorker {
   std::unique_ptr<rt::Scope> scope_;
   std::string name_;  // of the process
   std::vector<client::RecordLock> held_;
+  ReplicaWatch::LocalStarts local_starts_;  // of a tiered topic
+  base::Instant local_starts_at_;
   std::uint64_t failed_fetches_ = 0;
   bool leaving_ = false;
   bool ended_ = false;

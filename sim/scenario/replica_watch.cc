@@ -107,6 +107,19 @@ std::map<base::TopicIdPartition, ReplicaWatch::Copies> ReplicaWatch::all_copies(
   return all;
 }
 
+ReplicaWatch::LocalStarts ReplicaWatch::local_starts(const base::TopicName& topic) const {
+  LocalStarts starts;
+  for (const auto& [id, copies] : all_copies()) {
+    if (copies.size() < kReplicationFactor || copies.begin()->second->topic() != topic) continue;
+    for (const auto& [server, copy] : copies) {
+      const base::Offset local = copy->log()->local_log_start_offset();
+      base::Offset& start = starts.try_emplace(id.partition, local).first->second;
+      start = std::min(start, local);
+    }
+  }
+  return starts;
+}
+
 void ReplicaWatch::look() {
   for (std::size_t server = 0; server < servers_->size(); ++server) {
     const BrokerProcess& process = servers_->process(server);

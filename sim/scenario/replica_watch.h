@@ -40,6 +40,7 @@ class ReplicaWatch {
   [[nodiscard]] Rejoining rejoining(std::size_t server, const base::TopicName& topic) const;
   // The disk has damaged a file of this server: what its files hold proves nothing.
   void spare(std::size_t server) { spared_.insert(server); }
+  [[nodiscard]] const std::set<std::size_t>& spared() const { return spared_; }
   // An unclean election may take committed records of this topic.
   void spare(const base::TopicName& topic) { spared_topics_.insert(topic); }
   // Another cluster has taken the place of the one that it has watched.
@@ -49,6 +50,10 @@ class ReplicaWatch {
   using Copies = std::map<std::size_t, const broker::Partition*>;
 
   [[nodiscard]] std::map<base::TopicIdPartition, Copies> all_copies() const;
+  // By partition, the offset below which no replica has records on its disk. A partition is left
+  // out while one of its replicas is down.
+  using LocalStarts = std::map<base::PartitionIndex, base::Offset>;
+  [[nodiscard]] LocalStarts local_starts(const base::TopicName& topic) const;
   ReplicaLedger& ledger(const base::TopicIdPartition& id, std::string_view topic);
 
  private:
@@ -66,5 +71,11 @@ class ReplicaWatch {
   std::set<std::size_t> spared_;
   std::set<base::TopicName> spared_topics_;
 };
+
+[[nodiscard]] inline bool is_only_in_store(const ReplicaWatch::LocalStarts& starts,
+                                           base::PartitionIndex partition, base::Offset offset) {
+  const auto start = starts.find(partition);
+  return start != starts.end() && offset < start->second;
+}
 
 }  // namespace moldau::sim

@@ -207,7 +207,7 @@ constexpr std::array<Scenario, 43> kScenarios = {{
      .required_marks = kDamageMarks},
     // Guards: crash, empty-disk
     of_cluster("cluster", run_cluster, kClusterMarks, 50),
-    // Guards: crash, empty-disk, replaced-process, damaged-replica
+    // Guards: crash, empty-disk, restored-disk, replaced-process, damaged-replica, queue, tier
     of_cluster("swarm", run_swarm, kSwarmMarks, 40),
     // Guards: crash, deposed-coordinator
     of_cluster("swarm-transfers", run_swarm_transfers, kLeaderMarks, 5),
@@ -259,7 +259,7 @@ constexpr std::array<Scenario, 43> kScenarios = {{
     // Guards: queue
     of_cluster("queue", run_queue, kQueueMarks, 8),
     // Guards: tier, restore
-    of_cluster("tier", run_tier, kTierMarks, 200),
+    of_cluster("tier", run_tier, kTierMarks, 9),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
     {.name = "one-address-groups",

@@ -46,11 +46,13 @@ struct WorldOptions {
   Front front = Front::kNone;  // of a cluster; the scenario sets it
   // Its servers divide decisions and check reads ahead, as otherwise only large ones do. Likewise.
   bool acts_large = false;
+  std::string with = {};  // the features of a swarm, as "tier,queue"; empty: the seed decides
 };
 
 struct WorldReport {
   std::uint64_t seed = 0;
   std::size_t nodes = 1;  // as asked for
+  std::string with = {};  // likewise
   std::uint64_t trace_hash = 0;
   std::uint64_t steps = 0;
   base::Duration simulated{0};     // time of the world

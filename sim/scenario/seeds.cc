@@ -9,6 +9,7 @@ namespace moldau::sim {
 WorldReport run_world(const Scenario& scenario, const WorldOptions& options) {
   WorldReport world = scenario.run(options);
   world.nodes = options.nodes;
+  world.with = options.with;
   if (!world.problems.empty()) return world;
   if (world.acknowledged < scenario.acknowledged_min) {
     world.problems.push_back("only " + std::to_string(world.acknowledged) + " " +
@@ -23,7 +24,8 @@ WorldReport run_world(const Scenario& scenario, const WorldOptions& options) {
 std::string to_text(const Scenario& scenario, const WorldReport& world) {
   const std::string name(scenario.name);
   const std::string nodes = std::to_string(world.nodes);
-  const std::string title = world.nodes == 1 ? name : name + " on " + nodes + " nodes";
+  const std::string title = name + (world.with.empty() ? "" : " with " + world.with) +
+                            (world.nodes == 1 ? "" : " on " + nodes + " nodes");
   char line[250];
   std::snprintf(line, sizeof line,
                 "seed %" PRIu64 " of %s: trace hash %016" PRIx64 ", %" PRIu64
@@ -35,6 +37,7 @@ std::string to_text(const Scenario& scenario, const WorldReport& world) {
   for (const std::string& problem : world.problems) text += "\n  " + problem;
   if (world.problems.empty()) return text;
   return text + "\n  again: moldau sim --scenario " + name +
+         (world.with.empty() ? "" : " --with " + world.with) +
          (world.nodes == 1 ? "" : " --nodes " + nodes) + " --seeds " + std::to_string(world.seed) +
          " --trace";
 }
@@ -49,6 +52,7 @@ void SeedsReport::add(const WorldReport& world) {
 std::vector<std::string> SeedsReport::missing_marks() const {
   std::vector<std::string> missing;
   if (nodes > 1 && !scenario->needs_cluster) return missing;  // Its marks are those of one node.
+  if (features_fixed) return missing;
   for (const std::string_view name : scenario->required_marks) {
     if (!marks.contains(name)) missing.emplace_back(name);
   }

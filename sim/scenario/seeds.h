@@ -25,6 +25,7 @@ namespace moldau::sim {
 struct SeedsReport {
   const Scenario* scenario = &scenarios().front();
   std::size_t nodes = 1;
+  bool features_fixed = false;  // the required marks are those of all pairs together
   std::uint64_t worlds = 0;
   std::uint64_t failed_worlds = 0;
   base::Duration simulated{0};

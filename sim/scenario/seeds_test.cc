@@ -37,6 +37,9 @@ TEST(Seeds, AFailureTellsHowToSeeItAgain) {
   world.nodes = 3;
   EXPECT_TRUE(to_text(scenario, world).starts_with("seed 7 of groups on 3 nodes: "));
   EXPECT_TRUE(to_text(scenario, world).ends_with("groups --nodes 3 --seeds 7 --trace"));
+  world.with = "tier,queue";
+  EXPECT_TRUE(to_text(*find_scenario("swarm"), world)
+                  .ends_with("swarm --with tier,queue --nodes 3 --seeds 7 --trace"));
 }
 
 }  // namespace

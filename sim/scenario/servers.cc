@@ -101,7 +101,10 @@ std::vector<rt::Endpoint> bootstrap_of(const Simulation& world) {
 }
 
 Servers::Servers(Simulation& world, const ServersOptions& options, base::Rng& rng)
-    : world_(&world), setup_(draw_setup(options, rng)), cluster_id_(kSimulatedClusterId) {
+    : world_(&world),
+      setup_(draw_setup(options, rng)),
+      cluster_id_(kSimulatedClusterId),
+      disks_lost_(setup_.servers.size()) {
   for (std::size_t i = 0; i < setup_.servers.size(); ++i) {
     Node& machine = world.add_node({.name = setup_.servers[i].host, .loops = options.loops});
     machines_.push_back(&machine);
@@ -155,7 +158,21 @@ void Servers::stop(std::size_t server) {
 
 void Servers::empty_disk(std::size_t server) {
   for (const std::string& disk : setup_.servers[server].disks) machine(server).wipe(disk);
+  ++disks_lost_[server];
   format_as_member(server, false);
+}
+
+std::vector<Backup> Servers::back_up(std::size_t server) const {
+  std::vector<Backup> backups;
+  for (const std::string& disk : setup_.servers[server].disks) {
+    backups.emplace_back(machine(server), disk);
+  }
+  return backups;
+}
+
+void Servers::restore(std::size_t server, const std::vector<Backup>& backups) {
+  for (const Backup& backup : backups) backup.restore(machine(server));
+  ++disks_lost_[server];
 }
 
 void Servers::found_anew(std::string cluster_id) {
@@ -168,6 +185,7 @@ void Servers::found_anew(std::string cluster_id) {
 }
 
 void Servers::use_stores(const objects::Stores::Opener& opener) {
+  stores_ = opener;
   for (const auto& one : processes_) one->use_stores(opener);
 }
 
@@ -184,6 +202,8 @@ void Servers::replace_machine(std::size_t server, bool same_host) {
   const base::BrokerEpoch epoch = process(server).broker().broker_epoch();
   auto next = std::make_unique<BrokerProcess>(*world_, fresh, setup_.config_of(server),
                                               broker::Guards(), process(server).store_options());
+  next->use_stores(stores_);
+  ++disks_lost_[server];
   former_.push_back({.server = server,
                      .machine = std::exchange(machines_[server], &fresh),
                      .process = std::exchange(processes_[server], std::move(next)),

@@ -19,6 +19,7 @@
 #include "rt/loop.h"
 #include "rt/net.h"
 #include "rt/task.h"
+#include "sim/runtime/backup.h"
 #include "sim/runtime/node.h"
 #include "sim/runtime/simulation.h"
 #include "sim/scenario/broker_process.h"
@@ -58,6 +59,12 @@ class Servers {
   void stop(std::size_t server);
   // Of one that does not run: it gets new disks.
   void empty_disk(std::size_t server);
+  // Of each of its disks; the server may run.
+  [[nodiscard]] std::vector<Backup> back_up(std::size_t server) const;
+  // Of one that does not run: its disks go back to that moment.
+  void restore(std::size_t server, const std::vector<Backup>& backups);
+  // How often the disk with its metadata log was emptied, restored, or replaced with its machine.
+  [[nodiscard]] int disks_lost(std::size_t server) const { return disks_lost_[server]; }
   // While none runs: all get new disks, and will found a cluster with this id.
   void found_anew(std::string cluster_id);
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
@@ -101,6 +108,8 @@ class Servers {
   std::vector<Node*> machines_;
   std::vector<std::unique_ptr<BrokerProcess>> processes_;
   std::vector<FormerServer> former_;
+  std::vector<int> disks_lost_;
+  objects::Stores::Opener stores_;
   base::Offset committed_before_{0};  // as processes knew it that have ended
 };
 

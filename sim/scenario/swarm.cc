@@ -1,9 +1,11 @@
 // When the faults of the swarm begin and end, and where.
 #include "sim/scenario/swarm.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,6 +16,7 @@
 #include "sim/scenario/silent_connections.h"
 #include "sim/scenario/swarm_faults.h"
 #include "sim/scenario/swarm_feature.h"
+#include "sim/scenario/swarm_pairs.h"
 
 namespace moldau::sim {
 namespace {
@@ -21,6 +24,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint64_t kSwarmStream = 0x737761726D000000ULL;
+constexpr std::uint64_t kFeatureStream = 0x6665617475726500ULL;
 constexpr int kFaultsOfRound = 10;
 // All of a world's skips stay below producer.id.expiration.ms, a day.
 constexpr int kSkipsOfRoundMax = 5;
@@ -28,11 +32,14 @@ constexpr base::Duration kSkipMax = 2h;
 constexpr base::Duration kVictimLookEvery = 40ms;
 constexpr base::Duration kReplacedEndsWithin = 1min;
 
+using Features = std::vector<std::unique_ptr<SwarmFeature>>;
+
 // Begins with a whole cluster, and leaves one.
 class SwarmRound {
  public:
   // Only the victim loses records.
-  SwarmRound(ClusterWorld& world, std::size_t victim) : world_(&world), victim_(victim) {
+  SwarmRound(ClusterWorld& world, const Features& features, std::size_t victim)
+      : world_(&world), features_(&features), victim_(victim) {
     for (std::uint64_t left = 1 + rng().below(4); left > 0; --left) {
       outages_.push_back(any_of(outages()));
     }
@@ -75,6 +82,10 @@ class SwarmRound {
     const std::size_t server = loss || rng().chance(1, 2) ? victim_ : world_->any_leader();
     FaultEnd end = any_of(loss ? losses_ : outages_)(*world_, server);
     if (end) open_.push_back(std::move(end));
+    for (const auto& feature : *features_) {
+      if (!rng().chance(1, 4)) continue;
+      if (FaultEnd own = feature->strike()) open_.push_back(std::move(own));
+    }
   }
 
   [[nodiscard]] bool wait() const {
@@ -124,6 +135,7 @@ class SwarmRound {
   }
 
   ClusterWorld* world_;
+  const Features* features_;
   std::size_t victim_;
   std::vector<SwarmFault> outages_;
   std::vector<SwarmFault> losses_;
@@ -149,7 +161,8 @@ bool end_replaced_processes(ClusterWorld& world) {
                                  "a process whose id another has taken does not end");
 }
 
-bool run_swarm_round(ClusterWorld& world, std::size_t victim, bool with_fault_plan) {
+bool run_swarm_round(ClusterWorld& world, const Features& features, std::size_t victim,
+                     bool with_fault_plan) {
   Trial& trial = world.trial();
   // A starting broker gives up on a controller that it does not reach, or that has its id in use.
   trial.excuse_ends({"initial.broker.registration.timeout.ms", "is taken"});
@@ -161,7 +174,7 @@ bool run_swarm_round(ClusterWorld& world, std::size_t victim, bool with_fault_pl
     std::erase_if(spared, [](Fault fault) { return !hurts(fault); });
     trial.begin_faults(spared);
   }
-  if (!SwarmRound(world, victim).run()) return false;
+  if (!SwarmRound(world, features, victim).run()) return false;
   trial.cease_faults();
   trial.start();
   if (!end_replaced_processes(world)) return false;
@@ -171,16 +184,14 @@ bool run_swarm_round(ClusterWorld& world, std::size_t victim, bool with_fault_pl
   return true;
 }
 
-}  // namespace
-
-ClusterShape swarm_shape(const WorldOptions& options, ClusterShape load) {
-  load.dynamic_quorum = base::Rng(options.seed ^ kSwarmStream).chance(2, 3);
-  load.sole_controller = true;
-  load.light_load = true;
-  return load;
+bool each_feature(const Features& features, bool (SwarmFeature::*step)()) {
+  return std::ranges::all_of(features, [step](const auto& one) { return (*one.*step)(); });
 }
 
-bool swarm_script(ClusterWorld& world) {
+bool swarm_script(ClusterWorld& world, const Features& features) {
+  for (const auto& feature : features) {
+    if (!feature->begin(world)) return false;
+  }
   base::Rng& rng = world.rng();
   std::size_t victim = 0;
   for (int round = 0; round < kSwarmRounds; ++round) {
@@ -188,13 +199,50 @@ bool swarm_script(ClusterWorld& world) {
     if (world.trial().marked("file damaged") == 0) {
       victim = rng.chance(1, 4) ? world.any_leader() : rng.below(world.servers().brokers());
     }
-    if (!run_swarm_round(world, victim, round == 0 && rng.chance(1, 3))) return false;
+    if (!run_swarm_round(world, features, victim, round == 0 && rng.chance(1, 3))) return false;
+    for (const auto& feature : features) {
+      if (!feature->episode(round) || !world.heal()) return false;
+    }
   }
-  return true;
+  return each_feature(features, &SwarmFeature::finish);
+}
+
+WorldReport run_swarm_with(const WorldOptions& options, std::optional<FeaturePair> pair) {
+  ClusterShape shape{.dynamic_quorum = base::Rng(options.seed ^ kSwarmStream).chance(2, 3),
+                     .sole_controller = true,
+                     .light_load = true};
+  std::optional<ClusterWorld> world;  // It outlives the features, which shape it first.
+  Features features;
+  if (pair) features = make_features(*pair, base::Rng(options.seed ^ kFeatureStream));
+  for (const auto& feature : features) feature->shape(shape);
+  world.emplace(options, shape);
+  if (pair) world->trial().mark("with " + to_text(*pair));
+  for (const auto& feature : features) feature->attach(*world);
+  const auto epilogue = [&features] {
+    static_cast<void>(each_feature(features, &SwarmFeature::verify) &&
+                      each_feature(features, &SwarmFeature::epilogue));
+  };
+  return world->run_then([&] { return swarm_script(*world, features); }, epilogue);
+}
+
+}  // namespace
+
+std::string wrong_features(std::string_view text) {
+  const auto pair = parse_pair(text);
+  return pair ? std::string() : pair.error();
 }
 
 WorldReport run_swarm(const WorldOptions& options) {
-  return ClusterWorld(options, swarm_shape(options)).run(swarm_script);
+  return run_swarm_with(options, options.with.empty() ? pair_of_seed(options.seed)
+                                                      : parse_pair(options.with).value());
+}
+
+WorldReport run_swarm_transfers(const WorldOptions& options) {
+  return run_swarm_with(options, parse_pair("transactions").value());
+}
+
+WorldReport run_swarm_lookups(const WorldOptions& options) {
+  return run_swarm_with(options, parse_pair("lookups,forks").value());
 }
 
 }  // namespace moldau::sim

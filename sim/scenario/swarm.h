@@ -1,17 +1,18 @@
 // The scenario swarm has no story. Each round draws a few kinds of fault and a victim, and piles
 // faults of these kinds on each other. Few kinds make a given sequence of three or four faults
-// likely, where all kinds at once would mostly keep the cluster down.
+// likely, where all kinds at once would mostly keep the cluster down. Most worlds also run two
+// features under these faults (swarm_pairs.h).
 #pragma once
 
 #include <array>
+#include <string>
 #include <string_view>
 
-#include "sim/scenario/cluster_world.h"
 #include "sim/scenario/scenario.h"
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 14> kSwarmMarks = {
+inline constexpr auto kSwarmMarks = std::to_array<std::string_view>({
     "separate controllers",
     "several disks",
     "timeouts differ between nodes",
@@ -26,12 +27,20 @@ inline constexpr std::array<std::string_view, 14> kSwarmMarks = {
     "file damaged",
     "two processes with one id",
     "replaced process ended by itself",
-};
+    // Where two features meet.
+    "older disk ends before the store",
+    "queue delivered from the store",
+    "key looked up in the store",
+    "fork has records from the store",
+    "reused offset delivered",
+});
 
-// For other scenarios, which put their own load under these faults.
-[[nodiscard]] ClusterShape swarm_shape(const WorldOptions& options, ClusterShape load = {});
-[[nodiscard]] bool swarm_script(ClusterWorld& world);
+// Why the text cannot be WorldOptions::with; empty when it can.
+[[nodiscard]] std::string wrong_features(std::string_view text);
 
 [[nodiscard]] WorldReport run_swarm(const WorldOptions& options);
+// The swarm with transactions alone, and with lookups and forks.
+[[nodiscard]] WorldReport run_swarm_transfers(const WorldOptions& options);
+[[nodiscard]] WorldReport run_swarm_lookups(const WorldOptions& options);
 
 }  // namespace moldau::sim

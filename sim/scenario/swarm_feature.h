@@ -1,5 +1,5 @@
 // SwarmFeature is how a feature of the product joins a world of the swarm: with settings, a
-// workload, episodes of its own, and a checker. A world has two features or none.
+// workload, episodes of its own, and a checker. A world has two features, one, or none.
 //
 // The swarm calls the steps below in their order, each for both features in the order of Feature.
 // A step that yields false has found a problem, and the world is at its end. Problems go to
@@ -9,8 +9,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <string>
-#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -22,20 +20,18 @@ namespace moldau::sim {
 
 enum class Feature : std::uint8_t {
   kTier,
-  kQueue,
+  kTransactions,
   kLookups,
   kForks,
-  kTransactions,
+  kQueue,
   kRegistry,
   kLinks,
 };
 
-using TopicConfigs = std::vector<std::pair<std::string, std::string>>;
-
 // What the two features of a world share, so that they work on the same topics. It outlives both.
 struct FeaturePair {
   Feature first = Feature::kTier;
-  Feature second = Feature::kQueue;
+  Feature second = Feature::kQueue;  // the same as `first` in a world with one feature
   // Added in shape(). A feature appends them to the configs of each topic that its checker reads.
   // Tiering puts `remote.storage.enable` and a short local retention here.
   TopicConfigs topic_configs;

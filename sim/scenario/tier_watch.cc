@@ -19,8 +19,10 @@ std::string folder_of_key(const std::string& key) { return key.substr(0, key.rfi
 
 bool is_keyed(std::string_view topic) { return topic.starts_with(kCompactedTopic); }
 
-// The scenario tiers all topics but Kafka's own.
-bool is_tiered_here(const broker::Partition& copy) { return !copy.topic().view().starts_with('_'); }
+bool is_tiered_in(const metadata::Image& image, const broker::Partition& copy) {
+  return image.configs(metadata::ResourceType::kTopic, copy.topic().view())
+      .contains("remote.storage.enable");
+}
 
 std::string name_of_copy(const broker::Partition& copy) {
   return fmt::format("{}-{}", copy.topic().view(), copy.id().partition.value());
@@ -175,7 +177,8 @@ void TierWatch::look() {
   if (!noted_.empty()) trial_->mark("deletion noted in the store");
   const auto image = trial_->servers().newest_image();
   for (const auto& [id, copies] : trial_->watch().all_copies()) {
-    if (!is_tiered_here(*copies.begin()->second) || image->partition(id) == nullptr) continue;
+    if (!is_tiered_in(*image, *copies.begin()->second) || image->partition(id) == nullptr) continue;
+    memories_.try_emplace(id.topic_id);
     if (!starts_.contains(id)) partitions_.emplace(prefix_of(id), id);
     base::Offset& start = starts_.try_emplace(id, 0).first->second;
     for (const auto& [server, copy] : copies) {
@@ -195,12 +198,43 @@ void TierWatch::look() {
           name_of_copy(*copy), server + 1, local.value(), stored.value()));
     }
   }
+  look_at_deletions();
+}
+
+void TierWatch::look_at_deletions() {
+  const Servers& servers = trial_->servers();
+  for (std::size_t server = 0; server < servers.brokers(); ++server) {
+    if (!servers.process(server).serving()) continue;
+    const auto image = servers.process(server).broker().image();
+    const int disks_lost = servers.disks_lost(server);
+    for (auto& [topic, memories] : memories_) {
+      const auto memory = memories.find(server);
+      if (image->topic(topic) != nullptr) {
+        memories[server] = {.disks_lost = disks_lost};
+      } else if (memory != memories.end() && memory->second.disks_lost == disks_lost) {
+        memory->second.saw_deletion = true;
+      }
+    }
+  }
+}
+
+// Until the store has a note of a deletion, only the disks of the brokers know of it.
+bool TierWatch::is_forgotten(const base::TopicId& topic) const {
+  if (noted_.contains(topic.to_string())) return false;
+  bool lost = false;
+  for (const auto& [server, memory] : memories_.at(topic)) {
+    const bool has_disk = memory.disks_lost == trial_->servers().disks_lost(server);
+    if (has_disk && memory.saw_deletion) return false;
+    lost = lost || !has_disk;
+  }
+  return lost;
 }
 
 std::string TierWatch::behind() const {
+  const auto image = trial_->servers().newest_image();
   for (const auto& [id, copies] : trial_->watch().all_copies()) {
     for (const auto& [server, copy] : copies) {
-      if (!is_tiered_here(*copy)) continue;
+      if (!is_tiered_in(*image, *copy)) continue;
       const storage::Log& log = *copy->log();
       if (copied(id) < log.high_watermark()) {
         return fmt::format("{} is committed up to {}, and copied up to {}", name_of_copy(*copy),
@@ -225,9 +259,7 @@ std::string TierWatch::orphan() const {
     if (!prefix.starts_with(cluster) || !tier::parse_object_key(key)) continue;
     const auto id = partitions_.find(prefix);
     if (id == partitions_.end() || image->partition(id->second) == nullptr) {
-      // The objects stay when all replicas crash before the store has taken a note of the deletion.
-      const auto is_its = [&prefix](const std::string& topic) { return prefix.contains(topic); };
-      if (std::ranges::none_of(noted_, is_its)) continue;
+      if (id != partitions_.end() && is_forgotten(id->second.topic_id)) continue;
       return key + " belongs to a deleted topic";
     }
     const auto known = manifests_.find(prefix);

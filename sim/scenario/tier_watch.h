@@ -29,11 +29,19 @@ class TierWatch {
   [[nodiscard]] std::string orphan() const;
   // A leader whose manifest is behind, and whose status does not say so; empty when there is none.
   [[nodiscard]] std::string hidden_lag() const;
+  // The end of the partition's manifest; -1 without one.
+  [[nodiscard]] base::Offset copied(const base::TopicIdPartition& id) const;
 
  private:
   struct Known {
     tier::Manifest manifest;
     std::set<std::string> needs;  // keys
+  };
+
+  // What a broker knows of a topic, for as long as it keeps its disk.
+  struct Memory {
+    int disks_lost = 0;
+    bool saw_deletion = false;
   };
 
   void changed(const std::string& key);
@@ -43,7 +51,8 @@ class TierWatch {
   void look();
   [[nodiscard]] bool is_deleted(const std::string& prefix) const;
   [[nodiscard]] std::string prefix_of(const base::TopicIdPartition& id) const;
-  [[nodiscard]] base::Offset copied(const base::TopicIdPartition& id) const;
+  void look_at_deletions();
+  [[nodiscard]] bool is_forgotten(const base::TopicId& topic) const;
 
   Trial* trial_;
   Bucket* bucket_;
@@ -53,6 +62,7 @@ class TierWatch {
   std::map<std::string, base::TopicIdPartition> partitions_;  // by prefix
   std::map<base::TopicIdPartition, base::Offset> starts_;     // the highest of any replica
   std::set<std::string> noted_;                               // ids of deleted topics
+  std::map<base::TopicId, std::map<std::size_t, Memory>> memories_;  // by server
   EventQueue::Ticket next_look_;
 };
 

@@ -10,7 +10,6 @@
 #include "sim/scenario/cluster_world.h"
 #include "sim/scenario/operations.h"
 #include "sim/scenario/plan.h"
-#include "sim/scenario/swarm.h"
 
 namespace moldau::sim {
 namespace {
@@ -90,10 +89,6 @@ bool elect_stale_replica(ClusterWorld& world) {
 
 WorldReport run_transfers(const WorldOptions& options) {
   return run_bank(options, {}, cluster_script);
-}
-
-WorldReport run_swarm_transfers(const WorldOptions& options) {
-  return ClusterWorld(options, swarm_shape(options, {.bank = BankHabits()})).run(swarm_script);
 }
 
 WorldReport run_late_produce(const WorldOptions& options) {

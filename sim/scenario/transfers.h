@@ -8,7 +8,6 @@ namespace moldau::sim {
 
 // The troubles and faults of the scenario cluster.
 [[nodiscard]] WorldReport run_transfers(const WorldOptions& options);
-[[nodiscard]] WorldReport run_swarm_transfers(const WorldOptions& options);
 // A Produce arrives after its transaction was aborted.
 [[nodiscard]] WorldReport run_late_produce(const WorldOptions& options);
 // A copy of an EndTxn arrives during a later transaction.

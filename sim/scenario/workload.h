@@ -31,10 +31,12 @@
 
 namespace moldau::sim {
 
+using TopicConfigs = std::vector<std::pair<std::string, std::string>>;
+
 struct WorkloadTopic {
   base::TopicName name;
   std::int32_t partitions = 1;
-  std::vector<std::pair<std::string, std::string>> configs;
+  TopicConfigs configs;
   std::optional<std::uint64_t> retention_bytes;  // old segments go; also in `configs`
   bool trimmed = false;                          // its records are deleted as they come
 };
