@@ -29,7 +29,7 @@ class TableFeature final : public SwarmFeature {
 
   // The load's own forks come early, when the source is short, and often fail for the faults.
   bool episode(int /*round*/) override {
-    if (pair_->has(Feature::kForks)) load_->fork();
+    if (pair_->has(Feature::kForks)) load_->fork_past();
     return true;
   }
 

@@ -30,6 +30,7 @@ class TierFeature final : public SwarmFeature {
     world_ = &world;
     tier_.emplace(world, rng_);
     tier_->clocks_jump = true;
+    if (pair_->has(Feature::kForks)) tier_->watch().expect_failed_forks();
   }
 
   bool begin(ClusterWorld& /*world*/) override {

@@ -302,20 +302,21 @@ rt::Task<> TableLoad::fork_some(base::Rng rng) {
   for (std::size_t left = kTableForksMax; left > 0; --left) {
     co_await rt::sleep_for(loop(), up_to(rng, 6s));
     if (closing_) break;
-    co_await make_fork(rng.fork());
+    const base::Timestamp past = std::max(some_time(rng), some_time(rng));
+    co_await make_fork(rng.chance(1, 2) ? std::nullopt : std::optional(past));
   }
 }
 
-rt::Task<> TableLoad::make_fork(base::Rng rng) {
+rt::Task<> TableLoad::make_fork(std::optional<base::Timestamp> at) {
   client::Cluster cluster(loop(), options("table forker"));
   Fork* fork = forks_.emplace_back(std::make_unique<Fork>()).get();
   fork->name = base::TopicName(topic_.value() + "-fork" + std::to_string(forks_.size()));
   fork->tick = ledger_.now();
-  fork->of_now = rng.chance(1, 2);
+  fork->of_now = !at;
   fork->local_starts = trial_->watch().local_starts(topic_);
   client::ForkOptions wanted{
       .source = topic(), .name = fork->name, .configs = {{"moldau.lookup", "true"}}};
-  if (!fork->of_now) wanted.at = std::max(some_time(rng), some_time(rng));
+  wanted.at = at;
   auto made = co_await client::fork_topic(&cluster, std::move(wanted));
   trial_->mark(made ? "fork made" : "fork refused");
   if (made) fork->partitions = std::move(made->partitions);

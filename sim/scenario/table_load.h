@@ -36,8 +36,8 @@ class TableLoad {
 
   // Creates the topic, and starts the clients.
   [[nodiscard]] bool start();
-  // Begins one more fork.
-  void fork() { scope_->spawn(make_fork(rng_.fork())); }
+  // Begins one more fork, of a time in the first half of the topic's life.
+  void fork_past() { scope_->spawn(make_fork(first_time_ + (some_time(rng_) - first_time_) / 2)); }
   [[nodiscard]] bool finish();
   [[nodiscard]] bool verify();
 
@@ -72,7 +72,7 @@ class TableLoad {
   rt::Task<> look_up_some(base::Rng rng);
   rt::Task<> switch_index(base::Rng rng);
   rt::Task<> fork_some(base::Rng rng);
-  rt::Task<> make_fork(base::Rng rng);
+  rt::Task<> make_fork(std::optional<base::Timestamp> at);
   rt::Task<> verify_all();
   // Yields the offset of each key's version. Without `fork` it asks the source.
   rt::Task<client::ClientResult<std::vector<base::Offset>>> check_keys(

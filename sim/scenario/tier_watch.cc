@@ -259,7 +259,9 @@ std::string TierWatch::orphan() const {
     if (!prefix.starts_with(cluster) || !tier::parse_object_key(key)) continue;
     const auto id = partitions_.find(prefix);
     if (id == partitions_.end() || image->partition(id->second) == nullptr) {
-      if (id != partitions_.end() && is_forgotten(id->second.topic_id)) continue;
+      const auto topic = std::ranges::find_if(
+          memories_, [&](const auto& one) { return prefix.contains(one.first.to_string()); });
+      if (topic == memories_.end() ? forks_fail_ : is_forgotten(topic->first)) continue;
       return key + " belongs to a deleted topic";
     }
     const auto known = manifests_.find(prefix);

@@ -23,6 +23,10 @@ class TierWatch {
   TierWatch& operator=(const TierWatch&) = delete;
   ~TierWatch();
 
+  // A fork that fails leaves objects under a topic id that the metadata never has. The manual tells
+  // the operator to delete them.
+  void expect_failed_forks() { forks_fail_ = true; }
+
   // Empty when the store has all that is committed, and each replica has deleted what it may.
   [[nodiscard]] std::string behind() const;
   // An object of this cluster's partitions that no manifest needs; empty when there is none.
@@ -63,6 +67,7 @@ class TierWatch {
   std::map<base::TopicIdPartition, base::Offset> starts_;     // the highest of any replica
   std::set<std::string> noted_;                               // ids of deleted topics
   std::map<base::TopicId, std::map<std::size_t, Memory>> memories_;  // by server
+  bool forks_fail_ = false;
   EventQueue::Ticket next_look_;
 };
 

@@ -141,7 +141,8 @@ class TierWorld {
   // The workload's passing topic is deleted meanwhile.
   bool slow_uploads() {
     tier_.rule = uploads_are_slow();
-    return world_.run_up_to(8s);
+    return world_.run_up_to(4s) &&
+           trial().run_for(30s, [this] { return tier_.has_put_for_deleted_topic(); });
   }
 
   bool damaged_reads() {

@@ -36,6 +36,8 @@ class TieredCluster {
   [[nodiscard]] Bucket& bucket() { return bucket_; }
   [[nodiscard]] TierWatch& watch() { return watch_; }
 
+  [[nodiscard]] bool has_put_for_deleted_topic() const { return put_for_deleted_topic_; }
+
   // When the store is well, and nobody writes: copying catches up, no object stays orphaned, and
   // `moldau tier check` finds nothing unsafe.
   [[nodiscard]] bool check_store();
