@@ -65,11 +65,11 @@ class TierFeature final : public SwarmFeature {
   bool return_on_older_disks() {
     Trial& trial = world_->trial();
     Servers& servers = world_->servers();
+    std::size_t server = server_of(world_->registration(world_->any_partition()).leader);
     // Damage on one broker and an older disk on another would be two losses.
-    const auto& damaged = trial.watch().spared();
-    const std::size_t server = damaged.empty()
-                                   ? server_of(world_->registration(world_->any_partition()).leader)
-                                   : *damaged.begin();
+    for (const std::size_t damaged : trial.watch().spared()) {
+      if (servers.setup().is_broker(damaged)) server = damaged;
+    }
     const std::vector<Backup> backups = servers.back_up(server);
     std::map<base::TopicIdPartition, base::Offset> ends;
     for (const auto& [id, copies] : trial.watch().all_copies()) {
