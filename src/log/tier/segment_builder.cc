@@ -56,7 +56,9 @@ std::expected<void, std::string> SegmentBuilder::replay(const record::BatchView&
   std::vector<logstate::EpochEntry>& epochs = manifest_->epochs;
   const base::LeaderEpoch before = epochs.empty() ? base::kNoLeaderEpoch : epochs.back().epoch;
   if (header.partition_leader_epoch > before) {
-    if (before < fork_epoch_ && header.partition_leader_epoch >= fork_epoch_) {
+    // Before its first batch a manifest has no epoch, which is below 0 too.
+    const bool forked = fork_epoch_ > base::LeaderEpoch(0);
+    if (forked && before < fork_epoch_ && header.partition_leader_epoch >= fork_epoch_) {
       producers_->clear(header.base_offset);
     }
     const base::Offset start = std::max(header.base_offset, end_);
