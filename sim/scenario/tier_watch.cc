@@ -49,6 +49,12 @@ base::Offset TierWatch::copied(const base::TopicIdPartition& id) const {
   return known == manifests_.end() ? base::Offset(-1) : known->second.manifest.end;
 }
 
+bool TierWatch::has_lost_its_topic(const std::string& prefix) const {
+  const auto id = partitions_.find(prefix);
+  const auto image = trial_->servers().newest_image();
+  return id != partitions_.end() && image != nullptr && image->partition(id->second) == nullptr;
+}
+
 // In a full store, the segments of a deleted topic go before its manifests say so.
 bool TierWatch::is_deleted(const std::string& prefix) const {
   const auto id = partitions_.find(prefix);
@@ -78,6 +84,7 @@ void TierWatch::changed(const std::string& key) {
   if (exists) {
     const auto [first, fresh] = versions_.emplace(key, object->second.version);
     if (first->second != object->second.version) trial_->problems().add(key + " is overwritten");
+    if (has_lost_its_topic(prefix)) trial_->mark("upload for a deleted topic");
     return;
   }
   for (const auto& [owner, known] : manifests_) {

@@ -53,6 +53,7 @@ class TierWatch {
   [[nodiscard]] std::vector<tier::Segment> segments_of(const std::string& prefix, Known& known);
   void check_batches(const std::string& key, const Known& known, const tier::Segment& segment);
   void look();
+  [[nodiscard]] bool has_lost_its_topic(const std::string& prefix) const;
   [[nodiscard]] bool is_deleted(const std::string& prefix) const;
   [[nodiscard]] std::string prefix_of(const base::TopicIdPartition& id) const;
   void look_at_deletions();

@@ -141,8 +141,8 @@ class TierWorld {
   // The workload's passing topic is deleted meanwhile.
   bool slow_uploads() {
     tier_.rule = uploads_are_slow();
-    return world_.run_up_to(4s) &&
-           trial().run_for(30s, [this] { return tier_.has_put_for_deleted_topic(); });
+    const auto met = [this] { return trial().marked("upload for a deleted topic") > 0; };
+    return world_.run_up_to(8s) && trial().run_for(20s, met);
   }
 
   bool damaged_reads() {

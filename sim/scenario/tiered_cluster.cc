@@ -1,6 +1,7 @@
 // The settings of a tiered cluster, the faults of its store, and the last checks of that store.
 #include "sim/scenario/tiered_cluster.h"
 
+#include <algorithm>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -112,7 +113,6 @@ TieredCluster::TieredCluster(ClusterWorld& world, base::Rng& rng)
 }
 
 BucketFault TieredCluster::fault_of(const rt::Loop& loop, BucketCall call, const std::string& key) {
-  if (call == BucketCall::kPut && is_of_deleted_topic(key)) put_for_deleted_topic_ = true;
   const BucketFault ruled = rule ? rule(loop, call, key) : BucketFault::kNone;
   if (ruled != BucketFault::kNone || !bucket_.rng().chance(stray_percent, 100)) return ruled;
   using enum BucketFault;
@@ -120,17 +120,7 @@ BucketFault TieredCluster::fault_of(const rt::Loop& loop, BucketCall call, const
                                 kGarbled, kSlow, kFull});
 }
 
-bool TieredCluster::is_of_deleted_topic(const std::string& key) {
-  const auto image = world_->servers().newest_image();
-  if (image == nullptr || !tier::parse_object_key(key)) return false;
-  for (const auto& [id, topic] : image->topics()) {
-    if (key.contains(id.to_string())) return false;
-  }
-  return true;
-}
-
 bool TieredCluster::check_store() {
-  if (put_for_deleted_topic_) trial().mark("upload for a deleted topic");
   return catch_up() && sweep() && command(client::tier_request(wire::TierCommand::kCheck));
 }
 
@@ -155,7 +145,12 @@ bool TieredCluster::catch_up() {
 bool TieredCluster::sweep() {
   const auto no_late_write = [this] { return bucket_.late_writes() == 0; };
   if (!trial().run_for(bucket_.late_max, no_late_write)) return false;
-  for (int round = 0; round < 3 && !watch_.orphan().empty(); ++round) {
+  // Brokers list one page of the deleted topics at a time, and each stays there for minutes.
+  const std::string notes = tier::deletions_prefix(world_->servers().cluster_id());
+  const auto noted = static_cast<std::size_t>(std::ranges::count_if(
+      bucket_.objects(), [&notes](const auto& object) { return object.first.starts_with(notes); }));
+  const std::size_t rounds = 3 + noted / bucket_.page_entries;
+  for (std::size_t round = 0; round < rounds && !watch_.orphan().empty(); ++round) {
     world_->skip_time(25h);
     if (!trial().run_for(3s) || !trial().wait_until_serving()) return false;
     if (!trial().run_for(3s)) return false;

@@ -36,8 +36,6 @@ class TieredCluster {
   [[nodiscard]] Bucket& bucket() { return bucket_; }
   [[nodiscard]] TierWatch& watch() { return watch_; }
 
-  [[nodiscard]] bool has_put_for_deleted_topic() const { return put_for_deleted_topic_; }
-
   // When the store is well, and nobody writes: copying catches up, no object stays orphaned, and
   // `moldau tier check` finds nothing unsafe.
   [[nodiscard]] bool check_store();
@@ -52,13 +50,11 @@ class TieredCluster {
  private:
   [[nodiscard]] Trial& trial() { return world_->trial(); }
   BucketFault fault_of(const rt::Loop& loop, BucketCall call, const std::string& key);
-  [[nodiscard]] bool is_of_deleted_topic(const std::string& key);
   [[nodiscard]] bool sweep();
 
   ClusterWorld* world_;
   Bucket bucket_;
   TierWatch watch_;
-  bool put_for_deleted_topic_ = false;
 };
 
 }  // namespace moldau::sim
