@@ -141,8 +141,13 @@ class TierWorld {
   // The workload's passing topic is deleted meanwhile.
   bool slow_uploads() {
     tier_.rule = uploads_are_slow();
+    if (!world_.run_up_to(8s)) return false;
+    // A broker gives up a slow upload with its topic. Only a late one still arrives.
+    tier_.rule = [](const rt::Loop&, BucketCall call, const std::string&) {
+      return call == BucketCall::kPut ? BucketFault::kLate : BucketFault::kNone;
+    };
     const auto met = [this] { return trial().marked("upload for a deleted topic") > 0; };
-    return world_.run_up_to(8s) && trial().run_for(20s, met);
+    return trial().run_for(20s, met);
   }
 
   bool damaged_reads() {
