@@ -77,6 +77,7 @@ ClusterWorld::ClusterWorld(const WorldOptions& options, const ClusterShape& shap
       operator_(trial_.world().add_node({.name = "operator", .loops = 1})) {
   WorkloadOptions workload = cluster_workload(rng_);
   if (shape.light_load) workload.pause_max *= 3;
+  workload.passing_stays = shape.passing_stays;
   if (shape.change_workload != nullptr) shape.change_workload(workload, rng_);
   workload_ = std::make_unique<Workload>(servers(), clients_, std::move(workload), rng_.fork(),
                                          trial_.problems());

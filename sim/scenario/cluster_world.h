@@ -37,6 +37,7 @@ struct ClusterShape {
   std::optional<BankHabits> bank;  // with transactions beside the other load
   bool table = false;  // the script brings transactions and a compacted topic of its own
   std::vector<std::pair<std::string, std::string>> more = {};  // settings of all servers
+  base::Duration passing_stays{0};                             // as in WorkloadOptions
   void (*change_workload)(WorkloadOptions&, base::Rng&) = nullptr;
 };
 

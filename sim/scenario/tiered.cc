@@ -29,6 +29,8 @@ constexpr std::uint64_t kTierTurns = 6;
 
 ClusterShape tier_shape(bool paged, base::Rng& rng) {
   ClusterShape shape{.light_load = true, .table = true};
+  // Else the topic that comes and goes is mostly gone before its first upload.
+  shape.passing_stays = one_of<base::Duration>(rng, {600ms, 1500ms});
   if (rng.chance(1, 2)) shape.bank = BankHabits{.stalls = 5, .topic_configs = tier_configs(rng)};
   add_tier_settings(shape, paged, rng);
   return shape;

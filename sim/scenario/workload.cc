@@ -377,6 +377,7 @@ rt::Task<> Workload::come_and_go(base::Rng rng) {
     well = well && co_await fill(cluster, generation, rng);
     if (well) {
       co_await read_all(cluster, {options_.deleted_topic}, generation, true);
+      if (options_.passing_stays > 0us) co_await rt::sleep_for(loop, options_.passing_stays);
       well = co_await remove(cluster);
     }
     co_await cluster.close();

@@ -61,6 +61,7 @@ struct WorkloadOptions {
   base::Duration linger{0};
   base::Duration pause_max = std::chrono::milliseconds(1);  // of a producer between two records
   base::Duration passing_pause_max = std::chrono::milliseconds(200);  // before a topic comes again
+  base::Duration passing_stays{0};  // after it was read, before it is deleted
 };
 
 class Workload {
