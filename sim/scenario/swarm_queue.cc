@@ -1,6 +1,7 @@
 #include "sim/scenario/swarm_queue.h"
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -27,7 +28,7 @@ class QueueFeature final : public SwarmFeature {
       guest_.emplace(world, QueueLoadOptions{.others_topic = pair_->topics.front()}, rng_.fork());
       if (!guest_->create()) return false;
     }
-    own_.emplace(
+    own_ = std::make_unique<QueueLoad>(
         world,
         QueueLoadOptions{.tiered = pair_->has(Feature::kTier), .configs = pair_->topic_configs},
         rng_.fork());
@@ -112,7 +113,7 @@ class QueueFeature final : public SwarmFeature {
   base::Rng rng_;
   ClusterWorld* world_ = nullptr;
   std::optional<QueueLoad> guest_;  // of the other feature's topic
-  std::optional<QueueLoad> own_;
+  std::unique_ptr<QueueLoad> own_;
 };
 
 }  // namespace

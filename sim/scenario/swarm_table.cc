@@ -1,6 +1,6 @@
 #include "sim/scenario/swarm_table.h"
 
-#include <optional>
+#include <memory>
 
 #include "sim/scenario/table_load.h"
 
@@ -15,14 +15,15 @@ class TableFeature final : public SwarmFeature {
 
   bool begin(ClusterWorld& world) override {
     const bool lookups = pair_->has(Feature::kLookups);
-    load_.emplace(world,
-                  TableLoadOptions{.lookups = lookups,
-                                   .forks = pair_->has(Feature::kForks),
-                                   // A share group would spend the world's time on those records.
-                                   .fills = lookups && !pair_->has(Feature::kQueue),
-                                   .tiered = pair_->has(Feature::kTier),
-                                   .configs = pair_->topic_configs},
-                  rng_.fork());
+    load_ = std::make_unique<TableLoad>(
+        world,
+        TableLoadOptions{.lookups = lookups,
+                         .forks = pair_->has(Feature::kForks),
+                         // A share group would spend the world's time on those records.
+                         .fills = lookups && !pair_->has(Feature::kQueue),
+                         .tiered = pair_->has(Feature::kTier),
+                         .configs = pair_->topic_configs},
+        rng_.fork());
     pair_->topics.push_back(load_->topic());
     return load_->start();
   }
@@ -39,7 +40,7 @@ class TableFeature final : public SwarmFeature {
  private:
   FeaturePair* pair_;
   base::Rng rng_;
-  std::optional<TableLoad> load_;
+  std::unique_ptr<TableLoad> load_;
 };
 
 }  // namespace

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
-#include <optional>
+#include <memory>
 #include <vector>
 
 #include "sim/scenario/plan.h"
@@ -28,7 +28,7 @@ class TierFeature final : public SwarmFeature {
 
   void attach(ClusterWorld& world) override {
     world_ = &world;
-    tier_.emplace(world, rng_);
+    tier_ = std::make_unique<TieredCluster>(world, rng_);
     tier_->clocks_jump = true;
     if (pair_->has(Feature::kForks)) tier_->watch().expect_failed_forks();
   }
@@ -96,7 +96,7 @@ class TierFeature final : public SwarmFeature {
   FeaturePair* pair_;
   base::Rng rng_;
   ClusterWorld* world_ = nullptr;
-  std::optional<TieredCluster> tier_;
+  std::unique_ptr<TieredCluster> tier_;
 };
 
 }  // namespace

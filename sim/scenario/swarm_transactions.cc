@@ -1,6 +1,6 @@
 #include "sim/scenario/swarm_transactions.h"
 
-#include <optional>
+#include <memory>
 
 #include "sim/scenario/bank.h"
 
@@ -15,8 +15,9 @@ class TransactionsFeature final : public SwarmFeature {
 
   bool begin(ClusterWorld& world) override {
     trial_ = &world.trial();
-    bank_.emplace(world.servers(), BankHabits{.topic_configs = pair_->topic_configs}, rng_.fork(),
-                  trial_->problems());
+    bank_ =
+        std::make_unique<Bank>(world.servers(), BankHabits{.topic_configs = pair_->topic_configs},
+                               rng_.fork(), trial_->problems());
     bank_->open();
     pair_->topics.emplace_back(kAccountsTopic);
     return await_commits();
@@ -46,7 +47,7 @@ class TransactionsFeature final : public SwarmFeature {
   FeaturePair* pair_;
   base::Rng rng_;
   Trial* trial_ = nullptr;
-  std::optional<Bank> bank_;
+  std::unique_ptr<Bank> bank_;
 };
 
 }  // namespace
