@@ -77,6 +77,7 @@ ClusterWorld::ClusterWorld(const WorldOptions& options, const ClusterShape& shap
       operator_(trial_.world().add_node({.name = "operator", .loops = 1})) {
   WorkloadOptions workload = cluster_workload(rng_);
   if (shape.light_load) workload.pause_max *= 3;
+  workload.passing_stays = shape.passing_stays;
   if (shape.change_workload != nullptr) shape.change_workload(workload, rng_);
   workload_ = std::make_unique<Workload>(servers(), clients_, std::move(workload), rng_.fork(),
                                          trial_.problems());
@@ -151,21 +152,21 @@ void ClusterWorld::note(const std::string& text) {
   LOG_INFO(operator_.loop(0).log(), "sim", "{text}", text);
 }
 
+bool ClusterWorld::await_absence(std::size_t server) {
+  constexpr base::Duration kSettled = 1s;
+  const auto missing = [&] {
+    const bool fenced = !servers().setup().is_broker(server) ||
+                        servers().newest_image()->broker(id_of_server(server))->fenced;
+    return fenced && servers().controller() != server ? "" : "it still counts";
+  };
+  return trial_.run_while(missing, kProgressLimit, "a node is dead") && trial_.run_for(kSettled);
+}
+
 // A static quorum cannot tell a voter's new disk from its old one: what the old one had voted for
 // or acknowledged has to be settled among the others first.
 bool ClusterWorld::replace_disk(std::size_t server) {
   const ClusterSetup& setup = servers().setup();
-  if (setup.is_voter(server) && !setup.dynamic_quorum) {
-    constexpr base::Duration kSettled = 1s;
-    const auto missing = [&] {
-      const bool fenced = !setup.is_broker(server) ||
-                          servers().newest_image()->broker(id_of_server(server))->fenced;
-      return fenced && servers().controller() != server ? "" : "it still counts";
-    };
-    if (!trial_.run_while(missing, kProgressLimit, "a node is dead") || !trial_.run_for(kSettled)) {
-      return false;
-    }
-  }
+  if (setup.is_voter(server) && !setup.dynamic_quorum && !await_absence(server)) return false;
   note(servers().machine(server).name() + " gets an empty disk");
   trial_.mark("disk emptied");
   servers().empty_disk(server);

@@ -37,6 +37,7 @@ struct ClusterShape {
   std::optional<BankHabits> bank;  // with transactions beside the other load
   bool table = false;  // the script brings transactions and a compacted topic of its own
   std::vector<std::pair<std::string, std::string>> more = {};  // settings of all servers
+  base::Duration passing_stays{0};                             // as in WorkloadOptions
   void (*change_workload)(WorkloadOptions&, base::Rng&) = nullptr;
 };
 
@@ -71,6 +72,8 @@ class ClusterWorld {
   // A line in the world's log.
   void note(const std::string& text);
   void crash(std::size_t server, CrashKind kind);
+  // Of a server that has ended: until it is fenced, and the other voters have gone on without it.
+  [[nodiscard]] bool await_absence(std::size_t server);
   // Of a server that has ended, while the others can keep a quorum.
   [[nodiscard]] bool replace_disk(std::size_t server);
   // Of a server that has ended: the last or any of the files in `directory` with that suffix.

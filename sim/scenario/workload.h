@@ -31,10 +31,12 @@
 
 namespace moldau::sim {
 
+using TopicConfigs = std::vector<std::pair<std::string, std::string>>;
+
 struct WorkloadTopic {
   base::TopicName name;
   std::int32_t partitions = 1;
-  std::vector<std::pair<std::string, std::string>> configs;
+  TopicConfigs configs;
   std::optional<std::uint64_t> retention_bytes;  // old segments go; also in `configs`
   bool trimmed = false;                          // its records are deleted as they come
 };
@@ -59,6 +61,7 @@ struct WorkloadOptions {
   base::Duration linger{0};
   base::Duration pause_max = std::chrono::milliseconds(1);  // of a producer between two records
   base::Duration passing_pause_max = std::chrono::milliseconds(200);  // before a topic comes again
+  base::Duration passing_stays{0};  // after it was read, before it is deleted
 };
 
 class Workload {
