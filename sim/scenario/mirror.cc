@@ -1,5 +1,6 @@
 // The scenario "mirror": eu writes; uk takes over by a switchover, and eu again by a failover.
-#include <algorithm>
+#include <map>
+#include <set>
 
 #include <fmt/core.h>
 
@@ -83,32 +84,13 @@ class MirrorWorld {
       const std::vector<ReplicaLog> originals = world_.logs(source, topic_, partition);
       if (originals.empty()) continue;
       for (const ReplicaLog& copy : copies) {
-        // A new leader's high watermark may lag behind what its predecessor has served.
-        const base::Offset upto = std::min(copy.end, originals.front().end);
-        const auto here = batches_of(copy, originals.front().start, upto);
-        const auto there = batches_of(originals.front(), copy.start, upto);
-        if (here == there) continue;
-        return world_.fail(fmt::format(
-            "{}-{} in {} is no prefix of its source: of its {} records and the source's {} below "
-            "offset {}, the first {} are equal",
-            topic_, partition, kRegionNames.at(mirror), here.size(), there.size(), upto.value(),
-            std::ranges::mismatch(here, there).in1 - here.begin()));
+        const std::string why = not_a_prefix(copy, originals.front());
+        if (why.empty()) continue;
+        return world_.fail(fmt::format("{}-{} in {} is no prefix of its source: {}", topic_,
+                                       partition, kRegionNames.at(mirror), why));
       }
     }
     return true;
-  }
-
-  // Without a batch that only takes the offset before an empty log's start.
-  static std::vector<LoggedRecord> batches_of(const ReplicaLog& log, base::Offset from,
-                                              base::Offset upto) {
-    std::vector<LoggedRecord> found;
-    for (const LoggedRecord& one : log.records) {
-      if (one.offset < from || one.offset >= upto) continue;
-      found.push_back(one);
-      const auto batch = log.checksums.find(one.offset);
-      if (batch != log.checksums.end()) found.back().key = std::to_string(batch->second);
-    }
-    return found;
   }
 
   // On every replica of both.

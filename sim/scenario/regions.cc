@@ -6,12 +6,10 @@
 
 #include <fmt/core.h>
 
-#include "client/producer.h"
 #include "record/control.h"
 #include "record/linked.h"
 #include "record/reader.h"
 #include "replication/route.h"
-#include "rt/sleep.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/trial.h"
@@ -21,44 +19,6 @@ namespace {
 
 constexpr std::uint64_t kRegionsStream = 0x726567696F6E7300ULL;
 constexpr base::Duration kRegionsLook = std::chrono::milliseconds(100);
-
-std::string region_host(std::size_t region, std::size_t node) {
-  return fmt::format("{}{}", kRegionNames.at(region), node + 1);
-}
-
-std::size_t voters_among(std::size_t nodes) { return nodes == 2 ? 1 : nodes; }
-
-config::Properties region_properties(std::size_t region, std::size_t nodes, base::Rng& rng) {
-  config::Properties properties = config::default_properties(std::string(kDataDirectory));
-  std::string voters;
-  for (std::size_t i = 0; i < voters_among(nodes); ++i) {
-    voters += fmt::format("{}{}@{}:9093", i == 0 ? "" : ",", i + 1, region_host(region, i));
-  }
-  const Regions::Settings settings{
-      {"controller.quorum.bootstrap.servers", ""},
-      {"controller.quorum.voters", voters},
-      {"listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"},
-      {"moldau.http.listener", ""},
-      {"moldau.journal.bytes", "1048576"},
-      {"moldau.disk.reserve.bytes", "1048576"},
-      {"moldau.tail.cache.bytes", one_of(rng, {"0", "10000000"})},
-      {"min.insync.replicas", nodes > 2 ? "2" : "1"},
-      {"offsets.topic.replication.factor", std::to_string(nodes)},
-      {"offsets.topic.num.partitions", "1"},
-      {"transaction.state.log.replication.factor", std::to_string(nodes)},
-      {"transaction.state.log.min.isr", "1"},
-      {"transaction.state.log.num.partitions", "1"},
-      {"auto.create.topics.enable", "false"},
-      {"replica.lag.time.max.ms", "2000"},
-      {"broker.session.timeout.ms", "1500"},
-      {"broker.heartbeat.interval.ms", "300"},
-      {"leader.imbalance.check.interval.seconds", one_of(rng, {"3", "300"})},
-      {"metadata.log.max.record.bytes.between.snapshots", "5000"},
-      {"log.cleaner.backoff.ms", "200"},
-      {"log.flush.offset.checkpoint.interval.ms", "500"}};
-  for (const auto& [key, value] : settings) properties.set(key, value);
-  return properties;
-}
 
 rt::Task<std::optional<ReplicaLog>> read_replica_log(broker::Shard* shard,
                                                      base::TopicIdPartition id) {
@@ -145,14 +105,7 @@ void Regions::add_region(std::size_t region, std::size_t nodes, bool stray) {
     const std::string host = region_host(region, i);
     Node& machine = world_.add_node({.name = host, .loops = loops});
     machine.shift_wall_clock(skew + up_to(rng_, std::chrono::milliseconds(100)));
-    properties.set("node.id", std::to_string(i + 1));
-    properties.set("advertised.listeners",
-                   fmt::format("PLAINTEXT://{0}:9092,CONTROLLER://{0}:9093", host));
-    if (i >= voters_among(nodes)) {
-      properties.set("process.roles", "broker");
-      properties.set("listeners", "PLAINTEXT://:9092");
-      properties.set("advertised.listeners", fmt::format("PLAINTEXT://{}:9092", host));
-    }
+    set_region_node(properties, region, i, nodes);
     properties.set("broker.rack",
                    fmt::format("{}/{}", kRegionNames.at(stray && i == 2 ? 2 : region), i));
     made.machines.push_back(&machine);
@@ -347,17 +300,10 @@ bool Regions::create_topic(std::size_t region, const std::string& name, std::int
 
 bool Regions::link(std::size_t into, std::size_t from, const std::string& mode,
                    const Settings& more) {
-  auto request =
-      client::link_request(wire::LinkCommand::kCreate, std::string(kRegionNames.at(from)));
-  std::string source;
-  for (const Node* machine : machines(from)) {
-    source += (source.empty() ? "" : ",") + machine->name() + ":9092";
-  }
-  Settings settings{{"mode", mode}, {"source", source}, {"topics", "[a-z]+"}};
+  Settings settings{{"mode", mode}, {"topics", "[a-z]+"}};
   settings.insert(settings.end(), more.begin(), more.end());
-  for (const auto& [name, value] : settings)
-    request.settings.push_back({.name = name, .value = value});
-  const auto made = run(client::manage_link(&cluster(into), std::move(request)));
+  const auto made = run(client::manage_link(
+      &cluster(into), new_link(std::string(kRegionNames.at(from)), machines(from), settings)));
   return made.has_value() || fail("a link cannot be created: " + made.error().message);
 }
 
@@ -374,14 +320,7 @@ bool Regions::command(std::size_t into, std::size_t from, wire::LinkCommand comm
 
 wire::DescribeLinksResponse::Topic Regions::status(std::size_t into, std::size_t from,
                                                    const std::string& topic) {
-  auto told = run(client::describe_links(&cluster(into), std::string(kRegionNames.at(from))));
-  wire::DescribeLinksResponse::Topic found;
-  if (!told) return found;
-  found.problem = told->links.front().problem;
-  for (auto& one : told->links.front().topics) {
-    if (one.name.value() == topic) found = std::move(one);
-  }
-  return found;
+  return run(linked_topic(&cluster(into), std::string(kRegionNames.at(from)), topic));
 }
 
 bool Regions::await_state(std::size_t into, std::size_t from, const std::string& topic,
@@ -402,41 +341,9 @@ bool Regions::await_state(std::size_t into, std::size_t from, const std::string&
 RegionWriter& Regions::start_writer(std::size_t region, std::string topic, std::size_t keys) {
   writers_.push_back(
       std::make_unique<RegionWriter>(RegionWriter{.topic = std::move(topic), .keys = keys}));
-  scope_->spawn(write(writers_.back().get(), region, writers_.size(), rng_.fork()));
+  scope_->spawn(write_records(&loop(), client_options(region), writers_.back().get(),
+                              writers_.size(), rng_.fork()));
   return *writers_.back();
-}
-
-rt::Task<> Regions::write(RegionWriter* writer, std::size_t region, std::size_t number,
-                          base::Rng rng) {
-  client::Cluster own(loop(), client_options(region));
-  std::vector<std::string> values;
-  client::Producer producer(
-      own,
-      {.compression = {.codec = one_of(rng, {record::Codec::kNone, record::Codec::kLz4})},
-       .delivery_timeout = kPatience,
-       .request_timeout = std::chrono::seconds(1)},
-      [&](const client::Delivery& delivery) {
-        if (!delivery.base_offset) return;
-        for (const client::DeliveryTag tag : delivery.tags)
-          writer->acknowledged.insert(values[tag]);
-      });
-  const base::TopicName topic(writer->topic);
-  while (!writer->stopping) {
-    for (std::uint64_t left = 1 + rng.below(4); left > 0; --left) {
-      values.push_back(fmt::format("{}:{}:{}", writer->topic, number, writer->sent));
-      const std::string value = values.back();
-      const std::string key = "key" + std::to_string(rng.below(writer->keys + 1));
-      record::NewRecord one{.timestamp = loop().wall_now(), .value = base::as_bytes(value)};
-      if (writer->keys > 0) one.key = base::as_bytes(key);
-      if (writer->keys > 0 && rng.chance(1, 3)) one.value.reset();
-      static_cast<void>(co_await producer.send(topic, one, {}, writer->sent++));
-    }
-    static_cast<void>(co_await producer.flush());
-    co_await rt::sleep_for(loop(), up_to(rng, std::chrono::milliseconds(300)));
-  }
-  co_await producer.close();
-  co_await own.close();
-  writer->running = false;
 }
 
 bool Regions::stop_writers() {

@@ -5,10 +5,8 @@
 
 #include <array>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -19,43 +17,16 @@
 #include "sim/scenario/broker_process.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/region_names.h"
+#include "sim/scenario/region_setup.h"
+#include "sim/scenario/region_writer.h"
+#include "sim/scenario/replica_log.h"
 #include "sim/scenario/scenario.h"
 
 namespace moldau::sim {
 
-struct LoggedRecord {
-  base::Offset offset;
-  std::string key;
-  std::optional<std::string> value;
-
-  friend bool operator==(const LoggedRecord&, const LoggedRecord&) = default;
-};
-
-// What a replica has up to its high watermark.
-struct ReplicaLog {
-  std::vector<LoggedRecord> records;                // those of aborted and open transactions too
-  std::map<base::Offset, std::uint32_t> checksums;  // of its batches
-  base::Offset start{0};
-  base::Offset end{0};
-  std::set<base::Offset> uncommitted;  // records of transactions that are aborted, or open
-  std::set<base::Offset> imported;     // records that a merge has brought
-  base::Offset stable{0};
-  bool has_open_transactions = false;
-};
-
-// Writes records with values of their own to one region, one after the other.
-struct RegionWriter {
-  std::string topic;
-  std::size_t keys = 0;  // 0: records have none; else some records are tombstones
-  std::set<std::string> acknowledged;
-  std::uint64_t sent = 0;
-  bool stopping = false;
-  bool running = true;
-};
-
 class Regions {
  public:
-  using Settings = std::vector<std::pair<std::string, std::string>>;
+  using Settings = RegionSettings;
 
   // `stray`: the third node of the first region stands in the last region.
   explicit Regions(const WorldOptions& options, bool stray = false);
@@ -144,7 +115,6 @@ class Regions {
   void strike();
   [[nodiscard]] std::string unsettled() const;
   [[nodiscard]] bool none_has_failed();
-  rt::Task<> write(RegionWriter* writer, std::size_t region, std::size_t number, base::Rng rng);
 
   base::Rng rng_;
   Problems problems_;

@@ -20,6 +20,8 @@
 
 namespace moldau::sim {
 
+class Standby;
+
 enum class Feature : std::uint8_t {
   kTier,
   kQueue,
@@ -41,6 +43,8 @@ struct FeaturePair {
   TopicConfigs topic_configs;
   // Added in begin(): the topics that the earlier feature's clients write until finish().
   std::vector<base::TopicName> topics;
+  // Set in attach() by links.
+  Standby* standby = nullptr;
 
   [[nodiscard]] bool has(Feature feature) const { return first == feature || second == feature; }
 };
