@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "client/cluster.h"
@@ -13,26 +14,29 @@
 namespace moldau::sim {
 namespace internal {
 
-template <class T, class Errand>
-rt::Task<> keep_errand(rt::Loop* loop, client::ClusterOptions options, Errand errand,
-                       std::optional<T>* into) {
+template <class T, class... Params>
+rt::Task<> keep_errand(rt::Loop* loop, client::ClusterOptions options, std::optional<T>* into,
+                       rt::Task<T> (*errand)(client::Cluster*, Params...),
+                       std::type_identity_t<Params>... params) {
   client::Cluster cluster(*loop, std::move(options));
-  T result = co_await errand(&cluster);
+  T result = co_await errand(&cluster, std::move(params)...);
   co_await cluster.close();
   into->emplace(std::move(result));
 }
 
 }  // namespace internal
 
-// `errand` takes a client::Cluster*, and yields an rt::Task<T>. Nothing when the world has a
-// problem, as when the errand does not end; `what` names the errand then.
-template <class T, class Errand>
+// Nothing when the world has a problem, as when the errand does not end; `what` names it then.
+template <class T, class... Params>
 [[nodiscard]] std::optional<T> run_errand(ClusterWorld& world, client::ClusterOptions options,
-                                          const std::string& what, Errand errand) {
+                                          const std::string& what,
+                                          rt::Task<T> (*errand)(client::Cluster*, Params...),
+                                          std::type_identity_t<Params>... params) {
   Node& machine = world.operator_machine();
   std::optional<T> result;
   rt::Scope scope(machine.loop(0));
-  scope.spawn(internal::keep_errand(&scope.loop(), std::move(options), errand, &result));
+  scope.spawn(internal::keep_errand(&scope.loop(), std::move(options), &result, errand,
+                                    std::move(params)...));
   const bool well = world.trial().run_for(kProgressLimit, [&] { return result.has_value(); });
   if (result) return result;
   if (well) world.trial().problems().add(what + " does not end");
@@ -42,15 +46,15 @@ template <class T, class Errand>
   return std::nullopt;
 }
 
-// The same for a task that yields a ClientResult<T>. Its error is a problem.
-template <class T, class Errand>
-[[nodiscard]] std::optional<client::ClientResult<T>> demand_errand(ClusterWorld& world,
-                                                                   client::ClusterOptions options,
-                                                                   const std::string& what,
-                                                                   Errand errand) {
-  auto result = run_errand<client::ClientResult<T>>(world, std::move(options), what, errand);
-  if (!result || *result) return result;
-  world.trial().problems().add(what + " fails: " + result->error().message);
+// The same for an errand that can fail. Its error is a problem.
+template <class T, class... Params>
+[[nodiscard]] std::optional<T> demand_errand(
+    ClusterWorld& world, client::ClusterOptions options, const std::string& what,
+    rt::Task<client::ClientResult<T>> (*errand)(client::Cluster*, Params...),
+    std::type_identity_t<Params>... params) {
+  auto result = run_errand(world, std::move(options), what, errand, std::move(params)...);
+  if (result && *result) return std::move(**result);
+  if (result) world.trial().problems().add(what + " fails: " + result->error().message);
   return std::nullopt;
 }
 

@@ -11,7 +11,6 @@
 #include "rt/sleep.h"
 #include "sim/scenario/errand.h"
 #include "sim/scenario/plan.h"
-#include "sim/scenario/swarm_links.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::sim {
@@ -91,11 +90,8 @@ bool Failback::begin(RegionSettings configs) {
   const client::NewTopic topic{.name = base::TopicName(topic_),
                                .partitions = kFailbackPartitions,
                                .configs = std::move(configs)};
-  const auto create = [&topic](client::Cluster* cluster) {
-    return create_failback_topic(cluster, topic);
-  };
-  if (!demand_errand<base::TopicId>(*world_, standby_->client_options(Site::kSwarm),
-                                    "creating " + topic_, create))
+  if (!demand_errand(*world_, standby_->client_options(Site::kSwarm), "creating " + topic_,
+                     &create_failback_topic, topic))
     return false;
   start(kBefore, Site::kSwarm);
   return true;
@@ -202,8 +198,10 @@ bool Failback::verify() {
   }
   check_once(kTail, aside, "the side topic");
   if (!trial.problems().empty()) return false;
-  trial.mark(kTailCutMark);
-  if (tail_stored_ && tier && tier->local_start > cut_) trial.mark(kStoredTailCutMark);
+  trial.mark("divergent tail cut");
+  // The tail had reached the store, and the store has just served its first offset.
+  if (tail_stored_ && tier && tier->local_start > cut_)
+    trial.mark("divergent tail cut in the store");
   return true;
 }
 

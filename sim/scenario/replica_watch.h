@@ -43,6 +43,9 @@ class ReplicaWatch {
   [[nodiscard]] const std::set<std::size_t>& spared() const { return spared_; }
   // An unclean election may take committed records of this topic.
   void spare(const base::TopicName& topic) { spared_topics_.insert(topic); }
+  [[nodiscard]] bool is_spared(const base::TopicName& topic) const {
+    return spared_topics_.contains(topic);
+  }
   // Another cluster has taken the place of the one that it has watched.
   void forget();
 

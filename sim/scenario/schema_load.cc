@@ -100,11 +100,10 @@ bool SchemaLoad::stop() {
 }
 
 std::optional<std::size_t> SchemaLoad::verify(const client::ClusterOptions& options) {
-  const auto body =
-      demand_errand<std::string>(*world_, options, "listing the schemas", &list_schemas);
+  const auto body = demand_errand(*world_, options, "listing the schemas", &list_schemas);
   if (!body) return std::nullopt;
   std::vector<Registration> all;
-  const boost::json::value list = json_of(**body);
+  const boost::json::value list = json_of(*body);
   if (list.is_array()) {
     for (const boost::json::value& one : list.get_array()) all.push_back(registration_in(one));
   }

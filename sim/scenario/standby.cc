@@ -85,23 +85,17 @@ bool Standby::command(Site site, const wire::ManageLinkRequest& request) {
   world_->note(what + " is given");
   client::ClusterOptions options = client_options(site);
   options.channel.request_timeout = 40s;
-  const auto manage = [&request](client::Cluster* cluster) {
-    return client::manage_link(cluster, request);
-  };
-  return demand_errand<std::vector<base::TopicName>>(*world_, options, what, manage).has_value();
+  return demand_errand(*world_, options, what, &client::manage_link, request).has_value();
 }
 
 bool Standby::await_state(Site site, const std::string& topic, std::string_view state) {
   Trial& trial = world_->trial();
   // A promoted topic has no lag, and its old source may be out of reach.
   const bool with_lag = state == wire::link_word::kMirroring;
-  const auto describe = [&](client::Cluster* cluster) {
-    return linked_topic(cluster, link_into(site), topic, with_lag);
-  };
   const base::Instant end = trial.world().now() + kStandbyLimit;
   while (has_not_failed()) {
-    const auto now = run_errand<wire::DescribeLinksResponse::Topic>(*world_, client_options(site),
-                                                                    "describing a link", describe);
+    const auto now = run_errand(*world_, client_options(site), "describing a link", &linked_topic,
+                                link_into(site), topic, with_lag);
     if (!now) return false;
     if (now->state == state && (!with_lag || now->lag_records == 0)) return true;
     if (trial.world().now() >= end) {
@@ -129,11 +123,8 @@ bool Standby::fail_over(const std::string& topic) {
 }
 
 std::optional<ServedTopic> Standby::read(Site site, const std::string& topic, bool read_committed) {
-  const auto all = [&](client::Cluster* cluster) {
-    return read_served(cluster, topic, read_committed);
-  };
-  auto served = demand_errand<ServedTopic>(*world_, client_options(site), "reading " + topic, all);
-  return served ? std::optional(std::move(**served)) : std::nullopt;
+  return demand_errand(*world_, client_options(site), "reading " + topic, &read_served, topic,
+                       read_committed);
 }
 
 // --- Faults -------------------------------------------------------------------------------------

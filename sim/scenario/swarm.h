@@ -33,6 +33,9 @@ inline constexpr auto kSwarmMarks = std::to_array<std::string_view>({
     "key looked up in the store",
     "fork has records from the store",
     "reused offset delivered",
+    "divergent tail cut in the store",
+    "schema ids after an unclean election",
+    "schema ids after a promotion",
 });
 
 // Why the text cannot be WorldOptions::with; empty when it can.

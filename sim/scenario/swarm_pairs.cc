@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <array>
 
+#include "sim/scenario/swarm_links.h"
 #include "sim/scenario/swarm_queue.h"
+#include "sim/scenario/swarm_registry.h"
 #include "sim/scenario/swarm_table.h"
 #include "sim/scenario/swarm_tier.h"
 #include "sim/scenario/swarm_transactions.h"
@@ -24,6 +26,8 @@ constexpr auto kKnownFeatures = std::to_array<KnownFeature>({
     {Feature::kLookups, "lookups", make_table_feature},
     {Feature::kForks, "forks", make_table_feature},
     {Feature::kQueue, "queue", make_queue_feature},
+    {Feature::kRegistry, "registry", make_registry_feature},
+    {Feature::kLinks, "links", make_links_feature},
 });
 
 constexpr auto kFirstPairs = std::to_array<std::string_view>({
@@ -32,6 +36,9 @@ constexpr auto kFirstPairs = std::to_array<std::string_view>({
     "tier,lookups",
     "tier,forks",
     "lookups,queue",
+    "tier,links",
+    "registry,links",
+    "transactions,registry",
 });
 // One world may miss its pair's mark.
 constexpr std::uint64_t kTurnsOfFirstPairs = 2;

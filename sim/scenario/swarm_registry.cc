@@ -5,9 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/settings_admin.h"
 #include "metadata/schemas_topic.h"
-#include "sim/scenario/errand.h"
 #include "sim/scenario/operations.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
@@ -18,15 +16,6 @@ namespace moldau::sim {
 namespace {
 
 using namespace std::chrono_literals;
-
-// Without a value, the cluster's default holds again.
-rt::Task<client::ClientResult<void>> set_schemas_min_isr(client::Cluster* cluster,
-                                                         std::optional<std::string> value) {
-  client::SettingsAdmin admin(*cluster);
-  co_return co_await admin.change(client::ConfigResource::kTopic,
-                                  std::string(metadata::kSchemasTopic),
-                                  {{.name = "min.insync.replicas", .value = std::move(value)}});
-}
 
 class RegistryFeature final : public SwarmFeature {
  public:
@@ -99,14 +88,11 @@ class RegistryFeature final : public SwarmFeature {
     standby.cut_off();
     if (!load_->progress() || !load_->stop() || !standby.fail_over(topic)) return false;
     load_->start_reader(swarm_clients());
-    return go_on_after_loss(standby.client_options(Site::kStandby), kIdsAfterPromotionMark);
+    return go_on_after_loss(standby.client_options(Site::kStandby), "schema ids after a promotion");
   }
 
   bool set_min_isr(const std::optional<std::string>& value) {
-    const auto set = [&value](client::Cluster* cluster) {
-      return set_schemas_min_isr(cluster, value);
-    };
-    return demand_errand<void>(*world_, swarm_clients(), "changing _schemas", set).has_value();
+    return set_topic_config(*world_, partition_.topic, "min.insync.replicas", value);
   }
 
   // Two brokers of three may be most of the voters. So the topic gets two replicas for the time,
@@ -124,8 +110,8 @@ class RegistryFeature final : public SwarmFeature {
     }
     // The next ids are given with the old leader back, or while it is down.
     if (rng_.chance(1, 2) && !world_->heal()) return false;
-    return go_on_after_loss(swarm_clients(), kIdsAfterElectionMark) && world_->heal() &&
-           reassign(*world_, partition_, all) && await_replicas(all.size()) &&
+    return go_on_after_loss(swarm_clients(), "schema ids after an unclean election") &&
+           world_->heal() && reassign(*world_, partition_, all) && await_replicas(all.size()) &&
            set_min_isr(std::nullopt);
   }
 

@@ -119,8 +119,9 @@ void TierWatch::take_manifest(const std::string& prefix, base::Bytes bytes) {
   if (now.state != tier::State::kLive) return;
   if (before.state == tier::State::kDeleted) problem("lives again after its deletion");
   if (now.leader_epoch < before.leader_epoch) problem("was written by a deposed leader");
-  // No election of the scenario is unclean.
-  if (now.end < before.end && !is_keyed(now.topic.view())) problem("ends lower than before");
+  // Only a spared topic may give up committed records.
+  if (now.end < before.end && !is_keyed(now.topic.view()) && !trial_->watch().is_spared(now.topic))
+    problem("ends lower than before");
   base::Offset reached = now.start;
   bool first = true;
   for (const tier::Segment& segment : segments_of(prefix, known)) {
@@ -164,6 +165,7 @@ void TierWatch::check_batches(const std::string& key, const Known& known,
       (held.empty() || held.front().base > segment.id.base || held.back().next != segment.end())) {
     trial_->problems().add(key + " has other offsets than its manifest says");
   }
+  if (trial_->watch().is_spared(known.manifest.topic)) return;
   // The store counts as one more replica, with the id -1.
   trial_->watch()
       .ledger(id->second, known.manifest.topic.view())
