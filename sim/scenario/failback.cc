@@ -47,6 +47,8 @@ Failback::~Failback() {
 
 void Failback::start(Writer writer, Site site) {
   writers_.at(writer).topic = topic_;
+  // Now and then the tail is all that the second partition has.
+  writers_.at(writer).partitions = writer == kBefore && rng_.chance(1, 4) ? 1 : kFailbackPartitions;
   scope_.spawn(write_records(&scope_.loop(), standby_->client_options(site), &writers_.at(writer),
                              writer, rng_.fork()));
 }
@@ -198,10 +200,10 @@ bool Failback::verify() {
   }
   check_once(kTail, aside, "the side topic");
   if (!trial.problems().empty()) return false;
-  trial.mark("divergent tail cut");
+  trial.mark("old writer failed back");
   // The tail had reached the store, and the store has just served its first offset.
   if (tail_stored_ && tier && tier->local_start > cut_)
-    trial.mark("divergent tail cut in the store");
+    trial.mark("stored tail cut by failing back");
   return true;
 }
 

@@ -1,6 +1,7 @@
 #include "sim/scenario/region_writer.h"
 
 #include <chrono>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -36,7 +37,10 @@ rt::Task<> write_records(rt::Loop* loop, client::ClusterOptions options, RegionW
       record::NewRecord one{.timestamp = loop->wall_now(), .value = base::as_bytes(value)};
       if (writer->keys > 0) one.key = base::as_bytes(key);
       if (writer->keys > 0 && rng.chance(1, 3)) one.value.reset();
-      static_cast<void>(co_await producer.send(topic, one, {}, writer->sent++));
+      std::optional<base::PartitionIndex> partition;
+      if (writer->partitions > 0)
+        partition.emplace(static_cast<std::int32_t>(rng.below(writer->partitions)));
+      static_cast<void>(co_await producer.send(topic, one, partition, writer->sent++));
     }
     static_cast<void>(co_await producer.flush());
     co_await rt::sleep_for(*loop, up_to(rng, std::chrono::milliseconds(300)));

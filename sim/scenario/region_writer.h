@@ -16,7 +16,8 @@ namespace moldau::sim {
 // Writes records with values of their own to one region, one after the other.
 struct RegionWriter {
   std::string topic;
-  std::size_t keys = 0;  // 0: records have none; else some records are tombstones
+  std::size_t keys = 0;          // 0: records have none; else some records are tombstones
+  std::uint64_t partitions = 0;  // drawn for each record; 0: the producer chooses
   std::set<std::string> acknowledged;
   std::uint64_t sent = 0;
   bool stopping = false;

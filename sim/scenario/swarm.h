@@ -33,7 +33,7 @@ inline constexpr auto kSwarmMarks = std::to_array<std::string_view>({
     "key looked up in the store",
     "fork has records from the store",
     "reused offset delivered",
-    "divergent tail cut in the store",
+    "stored tail cut by failing back",
     "schema ids after an unclean election",
     "schema ids after a promotion",
 });

@@ -119,9 +119,11 @@ void TierWatch::take_manifest(const std::string& prefix, base::Bytes bytes) {
   if (now.state != tier::State::kLive) return;
   if (before.state == tier::State::kDeleted) problem("lives again after its deletion");
   if (now.leader_epoch < before.leader_epoch) problem("was written by a deposed leader");
-  // Only a spared topic may give up committed records.
-  if (now.end < before.end && !is_keyed(now.topic.view()) && !trial_->watch().is_spared(now.topic))
+  if (now.end < before.end && trial_->watch().is_spared(now.topic)) {
+    ends_before_cut_.emplace(prefix, before.end);
+  } else if (now.end < before.end && !is_keyed(now.topic.view())) {
     problem("ends lower than before");
+  }
   base::Offset reached = now.start;
   bool first = true;
   for (const tier::Segment& segment : segments_of(prefix, known)) {
@@ -195,6 +197,9 @@ void TierWatch::look() {
       const base::Offset local = copy->log()->local_log_start_offset();
       if (local <= start) continue;
       if (local <= stored && !is_keyed(copy->topic().view())) continue;
+      // The manifest is cut first, and the replicas truncate later.
+      const auto cut = ends_before_cut_.find(prefix_of(id));
+      if (cut != ends_before_cut_.end() && local <= cut->second) continue;
       trial_->problems().add(fmt::format(
           "{}: broker {} has deleted its records below {}, and the store holds them up to {}",
           name_of_copy(*copy), server + 1, local.value(), stored.value()));

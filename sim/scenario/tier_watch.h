@@ -61,6 +61,7 @@ class TierWatch {
   std::set<std::string> checked_;                             // keys of batches
   std::map<std::string, base::TopicIdPartition> partitions_;  // by prefix
   std::map<base::TopicIdPartition, base::Offset> starts_;     // the highest of any replica
+  std::map<std::string, base::Offset> ends_before_cut_;       // by prefix, of spared topics
   std::set<std::string> noted_;                               // ids of deleted topics
   std::map<base::TopicId, std::map<std::size_t, Memory>> memories_;  // by server
   EventQueue::Ticket next_look_;
