@@ -30,7 +30,7 @@ TEST(ReplicaLogTest, OnlyCompactionExcusesARecordThatOneSideLacks) {
   EXPECT_EQ(not_a_prefix(whole, sparse, true), "");
 }
 
-TEST(ReplicaLogTest, AnotherValueOrChecksumIsFoundAlsoUnderCompaction) {
+TEST(ReplicaLogTest, CompactionExcusesAnotherChecksumAndNoOtherValue) {
   ReplicaLog source = log_with({0, 1, 2});
   source.checksums[base::Offset(0)] = 7;
   ReplicaLog mirror = source;
@@ -38,7 +38,8 @@ TEST(ReplicaLogTest, AnotherValueOrChecksumIsFoundAlsoUnderCompaction) {
   EXPECT_NE(not_a_prefix(mirror, source, true), "");
   mirror = source;
   mirror.checksums[base::Offset(0)] = 8;
-  EXPECT_NE(not_a_prefix(mirror, source, true), "");
+  EXPECT_NE(not_a_prefix(mirror, source), "");
+  EXPECT_EQ(not_a_prefix(mirror, source, true), "");
 }
 
 }  // namespace

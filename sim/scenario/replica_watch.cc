@@ -9,6 +9,7 @@
 #include "record/batch.h"
 #include "sim/runtime/file_system.h"
 #include "sim/scenario/scenario.h"
+#include "tiering/tiered_log.h"
 
 namespace moldau::sim {
 namespace {
@@ -193,6 +194,10 @@ void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies&
       log.epoch_for_offset(core.high_watermark() - 1) < log.options().fork_epoch) {
     return;
   }
+  // So does a replica that fails back below its local start: it empties its log.
+  const bool in_store = is_spared(leader.topic()) && leader.tier() != nullptr &&
+                        leader.tier()->status().copied_upto >= core.high_watermark();
+  if (in_store) return;
   for (const base::BrokerId member : core.isr()) {
     const auto copy = copies.find(server_of(member));
     if (copy == copies.end()) continue;

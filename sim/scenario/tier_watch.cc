@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include "metadata/schemas_topic.h"
 #include "record/batch.h"
 #include "tier/names.h"
 #include "tiering/tiered_log.h"
@@ -17,11 +18,14 @@ constexpr std::ptrdiff_t kLocalSegmentsMax = 6;
 
 std::string folder_of_key(const std::string& key) { return key.substr(0, key.rfind('/') + 1); }
 
-bool is_keyed(std::string_view topic) { return topic.starts_with(kCompactedTopic); }
+bool is_keyed(std::string_view topic) {
+  return topic.starts_with(kCompactedTopic) || topic == metadata::kSchemasTopic;
+}
 
 bool is_tiered_in(const metadata::Image& image, const broker::Partition& copy) {
-  return image.configs(metadata::ResourceType::kTopic, copy.topic().view())
-      .contains("remote.storage.enable");
+  return copy.topic().view() == metadata::kSchemasTopic ||
+         image.configs(metadata::ResourceType::kTopic, copy.topic().view())
+             .contains("remote.storage.enable");
 }
 
 std::string name_of_copy(const broker::Partition& copy) {
