@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "metadata/schemas_topic.h"
 #include "record/batch.h"
 #include "sim/runtime/file_system.h"
 #include "sim/scenario/scenario.h"
@@ -41,7 +42,7 @@ std::vector<HeldBatch> batches_on(Node& machine, const storage::Log& log, base::
 // The scenarios name the topics that are compacted at some time so.
 bool is_ever_compacted(std::string_view topic) {
   return topic == "__consumer_offsets" || topic == "__transaction_state" ||
-         topic.starts_with(kCompactedTopic);
+         topic == metadata::kSchemasTopic || topic.starts_with(kCompactedTopic);
 }
 
 // A withdrawn replica acts on its broker's metadata, while its core keeps the last partition epoch.

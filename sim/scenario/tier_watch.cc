@@ -7,6 +7,7 @@
 #include "metadata/schemas_topic.h"
 #include "record/batch.h"
 #include "tier/names.h"
+#include "tier/policy.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::sim {
@@ -269,6 +270,19 @@ std::string TierWatch::behind() const {
   return {};
 }
 
+// A leader keeps an orphan whose records it lacks, since that may be their last copy.
+bool TierWatch::is_of_lost_tail(const base::TopicIdPartition& id, const std::string& key) const {
+  const ReplicaWatch::Copies copies = trial_->watch().all_copies()[id];
+  return std::ranges::any_of(copies, [&](const auto& one) {
+    const broker::Partition& copy = *one.second;
+    if (!copy.is_leader() || !trial_->watch().is_spared(copy.topic())) return false;
+    const auto& entries = copy.log()->epochs().entries();
+    const std::vector<logstate::EpochEntry> epochs(entries.begin(), entries.end());
+    return tier::is_last_copy(tier::parse_object_key(key).value(), epochs,
+                              copy.log()->end_offset());
+  });
+}
+
 std::string TierWatch::orphan() const {
   const auto image = trial_->servers().newest_image();
   const std::string cluster = tier::cluster_prefix(trial_->servers().cluster_id());
@@ -283,7 +297,8 @@ std::string TierWatch::orphan() const {
       return key + " belongs to a deleted topic";
     }
     const auto known = manifests_.find(prefix);
-    if (known == manifests_.end() || !known->second.needs.contains(key)) return key;
+    if (known == manifests_.end()) return key;
+    if (!known->second.needs.contains(key) && !is_of_lost_tail(id->second, key)) return key;
   }
   return {};
 }

@@ -57,6 +57,8 @@ class TierWatch {
   [[nodiscard]] bool is_deleted(const std::string& prefix) const;
   [[nodiscard]] std::string prefix_of(const base::TopicIdPartition& id) const;
   void look_at_deletions();
+  [[nodiscard]] bool is_of_lost_tail(const base::TopicIdPartition& id,
+                                     const std::string& key) const;
   [[nodiscard]] bool is_forgotten(const base::TopicId& topic) const;
 
   Trial* trial_;
