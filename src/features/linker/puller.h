@@ -132,7 +132,8 @@ class Puller {
   struct Session {
     links::PullSession state;
     std::weak_ptr<client::Channel> channel;
-    base::Instant next_look;  // at the partitions without news
+    base::Instant next_look;                      // at the partitions without news
+    base::Instant disowned_since = base::kNever;  // the first NOT_LEADER_OR_FOLLOWER on the channel
   };
 
   // puller.cc

@@ -23,6 +23,16 @@ constexpr base::Duration kIdlePullsLook = std::chrono::milliseconds(250);
 // Local writes wait while so much is judged.
 constexpr std::int32_t kTablePartitionBytesMax = 512 << 10;
 constexpr std::int16_t kFetchEpochVersion = 12;
+// Longer than a broker takes to learn that it leads.
+constexpr base::Duration kWrongBrokerAfter = std::chrono::seconds(5);
+
+bool disowns_a_partition(const wire::FetchResponse& response) {
+  return std::ranges::any_of(response.responses, [](const auto& topic) {
+    return std::ranges::any_of(topic.partitions, [](const auto& data) {
+      return data.error_code == wire::ErrorCode::kNotLeaderOrFollower;
+    });
+  });
+}
 
 }  // namespace
 
@@ -95,7 +105,10 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
           .value_or(newest);
   Session& session = sessions_[leader];
   // Another process may respond on a new connection, and its silence says nothing.
-  if (std::exchange(session.channel, *channel).lock() != *channel) session.state.lose();
+  if (std::exchange(session.channel, *channel).lock() != *channel) {
+    session.state.lose();
+    session.disowned_since = base::kNever;
+  }
   wire::FetchRequest request = request_for(pulls, **channel, version);
   session.state.shorten(request, version);
   const base::Instant asked = loop_->now();
@@ -107,6 +120,12 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
   const bool kept = session.state.take(*response);
   if (kept && response->error_code != wire::ErrorCode::kNone) {
     co_return retry_all("The source responds with " + wire::to_string(response->error_code) + ".");
+  }
+  // The leader's name may have led to another broker when the connection was opened. The source's
+  // metadata never shows that, so only a new connection helps.
+  if (disowns_a_partition(*response)) {
+    session.disowned_since = std::min(session.disowned_since, asked);
+    if (asked - session.disowned_since >= kWrongBrokerAfter) (*channel)->close();
   }
   const base::Duration throttled = response->throttle_time_ms;
   // A source that does not wait must not make the lane spin.
