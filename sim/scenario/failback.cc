@@ -88,7 +88,7 @@ rt::Task<> Failback::follow(base::Rng rng) {
 // --- Steps --------------------------------------------------------------------------------------
 
 bool Failback::begin(RegionSettings configs) {
-  configs.emplace_back("internal.segment.bytes", one_of(rng_, {"600", "2000"}));
+  configs.emplace_back("internal.segment.bytes", one_of(rng_, {"1200", "2000"}));
   const client::NewTopic topic{.name = base::TopicName(topic_),
                                .partitions = kFailbackPartitions,
                                .configs = std::move(configs)};
