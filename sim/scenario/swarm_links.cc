@@ -29,8 +29,9 @@ class LinksFeature final : public SwarmFeature {
     world_ = &world;
     RegionSettings more;
     if (pair_->has(Feature::kRegistry)) more.emplace_back(kRegistryListener);
-    pair_->standby = &standby_.emplace(world, more, rng_.fork());
-    failback_.emplace(world, *standby_, rng_.fork());
+    standby_ = std::make_unique<Standby>(world, more, rng_.fork());
+    pair_->standby = standby_.get();
+    failback_ = std::make_unique<Failback>(world, *standby_, rng_.fork());
   }
 
   bool begin(ClusterWorld& world) override {
@@ -111,8 +112,8 @@ class LinksFeature final : public SwarmFeature {
   FeaturePair* pair_;
   base::Rng rng_;
   ClusterWorld* world_ = nullptr;
-  std::optional<Standby> standby_;
-  std::optional<Failback> failback_;
+  std::unique_ptr<Standby> standby_;
+  std::unique_ptr<Failback> failback_;
   std::vector<std::string> topics_;  // that are mirrored
 };
 

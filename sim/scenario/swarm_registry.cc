@@ -29,7 +29,7 @@ class RegistryFeature final : public SwarmFeature {
 
   void attach(ClusterWorld& world) override {
     world_ = &world;
-    load_.emplace(world, rng_.fork());
+    load_ = std::make_unique<SchemaLoad>(world, rng_.fork());
   }
 
   bool begin(ClusterWorld& /*world*/) override {
@@ -158,7 +158,7 @@ class RegistryFeature final : public SwarmFeature {
   base::TopicPartition partition_{.topic = base::TopicName(std::string(metadata::kSchemasTopic)),
                                   .partition = base::PartitionIndex(0)};
   ClusterWorld* world_ = nullptr;
-  std::optional<SchemaLoad> load_;
+  std::unique_ptr<SchemaLoad> load_;
 };
 
 }  // namespace
