@@ -6,9 +6,11 @@
 
 #include <fmt/core.h>
 
+#include "metadata/schemas_topic.h"
 #include "record/batch.h"
 #include "sim/runtime/file_system.h"
 #include "sim/scenario/scenario.h"
+#include "tiering/tiered_log.h"
 
 namespace moldau::sim {
 namespace {
@@ -40,7 +42,7 @@ std::vector<HeldBatch> batches_on(Node& machine, const storage::Log& log, base::
 // The scenarios name the topics that are compacted at some time so.
 bool is_ever_compacted(std::string_view topic) {
   return topic == "__consumer_offsets" || topic == "__transaction_state" ||
-         topic.starts_with(kCompactedTopic);
+         topic == metadata::kSchemasTopic || topic.starts_with(kCompactedTopic);
 }
 
 // A withdrawn replica acts on its broker's metadata, while its core keeps the last partition epoch.
@@ -193,6 +195,10 @@ void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies&
       log.epoch_for_offset(core.high_watermark() - 1) < log.options().fork_epoch) {
     return;
   }
+  // So does a replica that fails back below its local start: it empties its log.
+  const bool in_store = is_spared(leader.topic()) && leader.tier() != nullptr &&
+                        leader.tier()->status().copied_upto >= core.high_watermark();
+  if (in_store) return;
   for (const base::BrokerId member : core.isr()) {
     const auto copy = copies.find(server_of(member));
     if (copy == copies.end()) continue;

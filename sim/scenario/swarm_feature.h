@@ -18,6 +18,8 @@
 
 namespace moldau::sim {
 
+class Standby;
+
 enum class Feature : std::uint8_t {
   kTier,
   kTransactions,
@@ -37,6 +39,8 @@ struct FeaturePair {
   TopicConfigs topic_configs;
   // Added in begin(): the topics that the earlier feature's clients write until finish().
   std::vector<base::TopicName> topics;
+  // Set in attach() by links.
+  Standby* standby = nullptr;
 
   [[nodiscard]] bool has(Feature feature) const { return first == feature || second == feature; }
 };

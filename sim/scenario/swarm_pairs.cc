@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <array>
 
+#include "sim/scenario/swarm_links.h"
 #include "sim/scenario/swarm_queue.h"
+#include "sim/scenario/swarm_registry.h"
 #include "sim/scenario/swarm_table.h"
 #include "sim/scenario/swarm_tier.h"
 #include "sim/scenario/swarm_transactions.h"
@@ -24,14 +26,19 @@ constexpr auto kKnownFeatures = std::to_array<KnownFeature>({
     {Feature::kLookups, "lookups", make_table_feature},
     {Feature::kForks, "forks", make_table_feature},
     {Feature::kQueue, "queue", make_queue_feature},
+    {Feature::kRegistry, "registry", make_registry_feature},
+    {Feature::kLinks, "links", make_links_feature},
 });
 
 constexpr auto kFirstPairs = std::to_array<std::string_view>({
     "tier,queue",
     "transactions,queue",
     "tier,lookups",
-    "tier,forks",
     "lookups,queue",
+    "tier,forks",
+    "tier,links",
+    "registry,links",
+    "transactions,registry",
 });
 // One world may miss its pair's mark.
 constexpr std::uint64_t kTurnsOfFirstPairs = 2;

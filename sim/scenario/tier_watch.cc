@@ -4,8 +4,10 @@
 
 #include <fmt/core.h>
 
+#include "metadata/schemas_topic.h"
 #include "record/batch.h"
 #include "tier/names.h"
+#include "tier/policy.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::sim {
@@ -17,11 +19,14 @@ constexpr std::ptrdiff_t kLocalSegmentsMax = 6;
 
 std::string folder_of_key(const std::string& key) { return key.substr(0, key.rfind('/') + 1); }
 
-bool is_keyed(std::string_view topic) { return topic.starts_with(kCompactedTopic); }
+bool is_keyed(std::string_view topic) {
+  return topic.starts_with(kCompactedTopic) || topic == metadata::kSchemasTopic;
+}
 
 bool is_tiered_in(const metadata::Image& image, const broker::Partition& copy) {
-  return image.configs(metadata::ResourceType::kTopic, copy.topic().view())
-      .contains("remote.storage.enable");
+  return copy.topic().view() == metadata::kSchemasTopic ||
+         image.configs(metadata::ResourceType::kTopic, copy.topic().view())
+             .contains("remote.storage.enable");
 }
 
 std::string name_of_copy(const broker::Partition& copy) {
@@ -126,8 +131,11 @@ void TierWatch::take_manifest(const std::string& prefix, base::Bytes bytes) {
   if (now.state != tier::State::kLive) return;
   if (before.state == tier::State::kDeleted) problem("lives again after its deletion");
   if (now.leader_epoch < before.leader_epoch) problem("was written by a deposed leader");
-  // No election of the scenario is unclean.
-  if (now.end < before.end && !is_keyed(now.topic.view())) problem("ends lower than before");
+  if (now.end < before.end && trial_->watch().is_spared(now.topic)) {
+    ends_before_cut_.emplace(prefix, before.end);
+  } else if (now.end < before.end && !is_keyed(now.topic.view())) {
+    problem("ends lower than before");
+  }
   base::Offset reached = now.start;
   bool first = true;
   for (const tier::Segment& segment : segments_of(prefix, known)) {
@@ -171,6 +179,7 @@ void TierWatch::check_batches(const std::string& key, const Known& known,
       (held.empty() || held.front().base > segment.id.base || held.back().next != segment.end())) {
     trial_->problems().add(key + " has other offsets than its manifest says");
   }
+  if (trial_->watch().is_spared(known.manifest.topic)) return;
   // The store counts as one more replica, with the id -1.
   trial_->watch()
       .ledger(id->second, known.manifest.topic.view())
@@ -200,6 +209,9 @@ void TierWatch::look() {
       const base::Offset local = copy->log()->local_log_start_offset();
       if (local <= start) continue;
       if (local <= stored && !is_keyed(copy->topic().view())) continue;
+      // The manifest is cut first, and the replicas truncate later.
+      const auto cut = ends_before_cut_.find(prefix_of(id));
+      if (cut != ends_before_cut_.end() && local <= cut->second) continue;
       trial_->problems().add(fmt::format(
           "{}: broker {} has deleted its records below {}, and the store holds them up to {}",
           name_of_copy(*copy), server + 1, local.value(), stored.value()));
@@ -258,6 +270,19 @@ std::string TierWatch::behind() const {
   return {};
 }
 
+// A leader keeps an orphan whose records it lacks, since that may be their last copy.
+bool TierWatch::is_of_lost_tail(const base::TopicIdPartition& id, const std::string& key) const {
+  const ReplicaWatch::Copies copies = trial_->watch().all_copies()[id];
+  return std::ranges::any_of(copies, [&](const auto& one) {
+    const broker::Partition& copy = *one.second;
+    if (!copy.is_leader() || !trial_->watch().is_spared(copy.topic())) return false;
+    const auto& entries = copy.log()->epochs().entries();
+    const std::vector<logstate::EpochEntry> epochs(entries.begin(), entries.end());
+    return tier::is_last_copy(tier::parse_object_key(key).value(), epochs,
+                              copy.log()->end_offset());
+  });
+}
+
 std::string TierWatch::orphan() const {
   const auto image = trial_->servers().newest_image();
   const std::string cluster = tier::cluster_prefix(trial_->servers().cluster_id());
@@ -272,7 +297,8 @@ std::string TierWatch::orphan() const {
       return key + " belongs to a deleted topic";
     }
     const auto known = manifests_.find(prefix);
-    if (known == manifests_.end() || !known->second.needs.contains(key)) return key;
+    if (known == manifests_.end()) return key;
+    if (!known->second.needs.contains(key) && !is_of_lost_tail(id->second, key)) return key;
   }
   return {};
 }

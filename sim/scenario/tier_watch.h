@@ -57,6 +57,8 @@ class TierWatch {
   [[nodiscard]] bool is_deleted(const std::string& prefix) const;
   [[nodiscard]] std::string prefix_of(const base::TopicIdPartition& id) const;
   void look_at_deletions();
+  [[nodiscard]] bool is_of_lost_tail(const base::TopicIdPartition& id,
+                                     const std::string& key) const;
   [[nodiscard]] bool is_forgotten(const base::TopicId& topic) const;
 
   Trial* trial_;
@@ -66,6 +68,7 @@ class TierWatch {
   std::set<std::string> checked_;                             // keys of batches
   std::map<std::string, base::TopicIdPartition> partitions_;  // by prefix
   std::map<base::TopicIdPartition, base::Offset> starts_;     // the highest of any replica
+  std::map<std::string, base::Offset> ends_before_cut_;       // by prefix, of spared topics
   std::set<std::string> noted_;                               // ids of deleted topics
   std::map<base::TopicId, std::map<std::size_t, Memory>> memories_;  // by server
   bool forks_fail_ = false;
