@@ -207,7 +207,7 @@ constexpr std::array<Scenario, 43> kScenarios = {{
      .required_marks = kDamageMarks},
     // Guards: crash, empty-disk
     of_cluster("cluster", run_cluster, kClusterMarks, 50),
-    // Guards: crash, empty-disk, restored-disk, replaced-process, damaged-replica, queue, tier
+    // Guards: crash, empty-disk, replaced-process, damaged-replica, queue, tier, links, schema-ids
     of_cluster("swarm", run_swarm, kSwarmMarks, 40),
     // Guards: crash, deposed-coordinator
     of_cluster("swarm-transfers", run_swarm_transfers, kLeaderMarks, 5),
