@@ -98,12 +98,17 @@ TEST(LogWriter, AStuckReaderStopsNobodyAndWhatIsMissingIsSaid) {
   }
   writer.reset();
   slow.join();
-  const auto written = std::ranges::count(text, '\n') - 1;  // less the note
   EXPECT_GT(text.size(), LogWriter::kWaitingBytesMax);
-  const std::size_t note = text.find(" lines are missing here");
-  ASSERT_NE(note, std::string::npos);
-  const std::size_t number = text.rfind(' ', note - 1) + 1;
-  EXPECT_EQ(std::stol(text.substr(number)) + written, kLines);
+  // A thread that starts late finds the buffer full already, and then writes a second note.
+  constexpr std::string_view kNote = " lines are missing here";
+  long written = std::ranges::count(text, '\n');
+  long missing = 0;
+  for (auto note = text.find(kNote); note != std::string::npos; note = text.find(kNote, note + 1)) {
+    --written;
+    missing += std::stol(text.substr(text.rfind(' ', note - 1) + 1));
+  }
+  EXPECT_GT(missing, 0);
+  EXPECT_EQ(missing + written, kLines);
 }
 
 TEST(LogWriter, APipeThatNobodyReadsDoesNotKeepTheProcess) {
