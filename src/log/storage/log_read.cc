@@ -306,10 +306,11 @@ rt::Task<Result<std::optional<FoundOffset>>> Log::look_for_timestamp(base::Times
   const auto segments = log.segments;
   for (const auto& segment : segments) {
     CO_TRY(co_await internal::learn_largest(log, segment));
+    if (segment->deleted) continue;
     const bool active = segment == log.segments.back();
     const base::Timestamp largest =
         active ? segment->index.max_timestamp() : segment->largest_timestamp;
-    if (segment->deleted || largest < timestamp) continue;
+    if (largest < timestamp) continue;
     const base::Offset before =
         CO_TRY(co_await internal::offset_before_timestamp(log, segment, timestamp));
     auto found = CO_TRY(co_await find_record(
@@ -363,12 +364,13 @@ rt::Task<Result<std::optional<FoundOffset>>> Log::look_for_max_timestamp() {
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const auto& segment = segments[i];
     CO_TRY(co_await internal::learn_largest(log, segment));
+    if (segment->deleted) continue;
     const bool active = segment == log.segments.back();
     FoundOffset here{
         .offset =
             active ? segment->index.max_timestamp_offset() : segment->largest_timestamp_offset,
         .timestamp = active ? segment->index.max_timestamp() : segment->largest_timestamp};
-    if (segment->deleted || here.timestamp <= largest) continue;
+    if (here.timestamp <= largest) continue;
     // DeleteRecords has taken that batch, and no index knows the largest of the others.
     if (here.offset < log.log_start) {
       const base::Offset upto = i + 1 < segments.size() ? segments[i + 1]->base_offset : log.end;

@@ -478,6 +478,13 @@ rt::Task<Result<FoundHeader>> find_header(LogState& log, SegmentRef segment, bas
   co_return FoundHeader();
 }
 
+// A log that starts anew has no segment, and still its old offsets, until its files are removed.
+rt::Task<Result<void>> await_restart(LogState* log) {
+  while (log->segments.empty() && !log->failed()) co_await log->changed.wait();
+  if (log->segments.empty()) co_return std::unexpected(*log->failure);
+  co_return Result<void>();
+}
+
 }  // namespace
 
 std::optional<Result<ReadResult>> read_from_tail(const LogState& log, const ReadRequest& request) {
@@ -517,6 +524,10 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
   for (;;) {
     if (auto cached = read_from_tail(log, request); cached.has_value())
       co_return std::move(*cached);
+    if (log.segments.empty()) {
+      CO_TRY(co_await await_restart(&log));
+      continue;
+    }
     SegmentRef segment = log.segment_for(request.from);
     if (segment == nullptr) segment = log.segments.front();
     ReadRequest part = request;
@@ -635,7 +646,8 @@ rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_txns(LogState& log, 
 
 // From its time index when it is not in memory.
 rt::Task<Result<void>> learn_largest(LogState& log, SegmentRef segment) {
-  if (segment->largest_known || segment == log.segments.back()) co_return Result<void>();
+  if (segment->deleted || segment->largest_known || segment == log.segments.back())
+    co_return Result<void>();
   if (!segment->index_loaded) {
     const auto loaded = co_await load_index(log, segment);
     if (segment->deleted) co_return Result<void>();
@@ -684,6 +696,10 @@ rt::Task<Result<std::optional<record::BatchHeader>>> read_header(LogState& log,
       const auto header = record::parse_header(tail.at(find_in_tail(tail, offset)).header.span());
       if (!header) co_return error(header.error());
       co_return FoundHeader(*header);
+    }
+    if (log.segments.empty()) {
+      CO_TRY(co_await await_restart(&log));
+      continue;
     }
     SegmentRef segment = log.segment_for(offset);
     if (segment == nullptr) segment = log.segments.front();
