@@ -9,11 +9,10 @@
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "apis/metadata_barrier.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
 #include "rt/timed_event.h"
-#include "wire/allocate_producer_ids_request.h"
-#include "wire/allocate_producer_ids_response.h"
 #include "wire/offset_for_leader_epoch_request.h"
 #include "wire/offset_for_leader_epoch_response.h"
 
@@ -22,29 +21,9 @@ namespace {
 
 constexpr base::BrokerId kControllerWitness = base::kNoBroker;
 constexpr base::Duration kFollowerWitnessTimeout = std::chrono::milliseconds(500);
-constexpr base::Duration kControllerWitnessTimeout = std::chrono::seconds(3);
+constexpr base::Duration kControllerWitnessTimeout = kMetadataBarrierTimeout;
 // Reads make a broker add at most 100 records a second to the metadata log.
 constexpr base::Duration kBarrierIntervalMin = std::chrono::milliseconds(10);
-constexpr base::Duration kBarrierPollInterval = std::chrono::milliseconds(2);
-
-// True when the image has a record that was committed after the call began. A deposed controller
-// responds to reads for a while, but it cannot commit. AllocateProducerIds always commits a record,
-// and costs only a block of 63-bit ids. Loop 0.
-rt::Task<bool> pass_metadata_barrier(BrokerServices* broker) {
-  rt::Loop& loop = broker->loop0();
-  const base::Instant deadline = loop.now() + kControllerWitnessTimeout;
-  wire::AllocateProducerIdsRequest request;
-  request.broker_id = broker->node_id();
-  request.broker_epoch = broker->broker_epoch();
-  const auto block =
-      co_await broker->controller_channel().call<wire::AllocateProducerIdsResponse>(request);
-  if (!block || block->error_code != wire::ErrorCode::kNone) co_return false;
-  while (broker->image()->producer_ids().next <= block->producer_id_start) {
-    if (loop.now() >= deadline) co_return false;
-    co_await rt::sleep_for(loop, kBarrierPollInterval);
-  }
-  co_return true;
-}
 
 }  // namespace
 

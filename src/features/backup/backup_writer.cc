@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "apis/forward.h"
+#include "apis/metadata_barrier.h"
 #include "backup/backup_file.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
@@ -23,6 +24,11 @@ constexpr base::Duration kUnreadableLifePatience = std::chrono::seconds(20);
 // After a change of topics, settings or access, and after a failure.
 constexpr base::Duration kBackupPauseMin = std::chrono::seconds(10);
 constexpr int kBackupRacesMax = 5;
+
+std::unexpected<std::string> no_newest_metadata(const broker::BrokerServices& node) {
+  return std::unexpected("broker " + std::to_string(node.node_id().value()) +
+                         " cannot learn the newest metadata from a controller");
+}
 
 bool is_first_broker(const metadata::Image& image, base::BrokerId own) {
   for (const auto& [id, broker] : image.brokers()) {
@@ -62,10 +68,7 @@ rt::Task<std::vector<std::int32_t>> add_groups(broker::BrokerServices* node, bro
 }  // namespace
 
 rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node, Shelf* shelf) {
-  if (!co_await broker::catch_up(node)) {
-    co_return std::unexpected("broker " + std::to_string(node->node_id().value()) +
-                              " cannot learn the newest metadata from a controller");
-  }
+  if (!co_await broker::catch_up(node)) co_return no_newest_metadata(*node);
   NewestBackup none{.life = shelf->lives().empty() ? 1 : shelf->lives().rbegin()->first + 1};
   for (const auto& [life, numbers] : shelf->lives() | std::views::reverse) {
     NewestBackup found = CO_TRY(co_await shelf->newest(life));
@@ -142,6 +145,7 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   Shelf shelf(node_->loop0(), store_of(*node_), node_->cluster_id(), limit);
   CO_TRY(co_await shelf.list());
   const base::Timestamp time = node_->loop0().wall_now();
+  const auto quorum_epoch = node_->raft().leader_and_epoch().epoch;
   NewestBackup last = CO_TRY(co_await own_backup(node_, &shelf));
   if (last.backup || last.damaged.empty()) {
     new_life_at_.reset();
@@ -149,6 +153,12 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
     const base::Instant now = node_->loop0().now();
     new_life_at_ = new_life_at_.value_or(now + kUnreadableLifePatience);
     if (now < *new_life_at_) co_return std::unexpected(last.damaged.front());
+  }
+  // The metadata of a deposed controller is older than the last backup too. The comparison is not
+  // repeated after the barrier: a cluster that has gone back could reach that backup's offset.
+  if (!last.backup && !shelf.lives().empty()) {
+    if (!co_await broker::pass_metadata_barrier(node_)) co_return no_newest_metadata(*node_);
+    if (node_->raft().leader_and_epoch().epoch != quorum_epoch) co_return std::nullopt;
   }
   const broker::ImagePtr image = node_->image();
   const base::Offset offset = node_->image_offset();
