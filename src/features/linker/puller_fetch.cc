@@ -121,8 +121,8 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
   if (kept && response->error_code != wire::ErrorCode::kNone) {
     co_return retry_all("The source responds with " + wire::to_string(response->error_code) + ".");
   }
-  // The leader's name may have led to another broker when the connection was opened. The source's
-  // metadata never shows that, so only a new connection helps.
+  // The leader's name may have led to another broker when the connection was opened. A source
+  // without KIP-1242 does not check that, so only a new connection helps.
   if (disowns_a_partition(*response)) {
     session.disowned_since = std::min(session.disowned_since, asked);
     if (asked - session.disowned_since >= kWrongBrokerAfter) (*channel)->close();

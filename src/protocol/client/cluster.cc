@@ -175,7 +175,20 @@ rt::Task<Cluster::ChannelResult> Cluster::open(std::shared_ptr<Node> node) {
   if (closing()) co_return std::unexpected(stopped());
   if (node->channel != nullptr && !node->channel->closed()) co_return node->channel;
   if (node->channel != nullptr) scope_.spawn(retire(std::exchange(node->channel, nullptr)));
-  auto opened = co_await Channel::connect(*loop_, node->endpoint, options_.channel, token());
+  // A stale host name may lead to another broker. No Metadata response shows that, so the channel
+  // would stay in use and get NOT_LEADER_OR_FOLLOWER for ever. Inside a node the tunnels check it.
+  ChannelOptions options = options_.channel;
+  const auto broker = std::ranges::find(nodes_, node, &decltype(nodes_)::value_type::second);
+  if (broker != nodes_.end() && !cluster_id_.empty() && options.dial == nullptr) {
+    options.target = {.cluster_id = cluster_id_, .node = broker->first};
+  }
+  auto opened = co_await Channel::connect(*loop_, node->endpoint, std::move(options), token());
+  // Worth a retry: the name may soon be right, or a bootstrap server may tell another cluster id.
+  if (!opened && opened.error().code == wire::ErrorCode::kRebootstrapRequired) {
+    co_return fail(
+        ClientErrorKind::kConnection,
+        node->endpoint.to_string() + " leads to the wrong broker: " + opened.error().message);
+  }
   if (!opened) co_return std::unexpected(opened.error());
   if (closing()) {
     co_await (*opened)->close_and_join();

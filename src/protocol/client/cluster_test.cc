@@ -24,5 +24,37 @@ TEST(Cluster, KeepsANewerLeaderUnlessTheTopicIsAnother) {
   sim::run_task(world.world, world.loop, cluster.close());
 }
 
+TEST(Cluster, KeepsNoChannelThatLeadsToAnotherBroker) {
+  testing::ClientWorld world(71);
+  world.broker.api_versions_max = 5;
+  world.broker.leaders_moved = true;
+  world.broker.add_topic("t", 1);
+  Cluster cluster(world.loop, world.options());
+  const base::BrokerId leader =
+      world.run(cluster.topic(base::TopicName("t")))->partitions[0].leader;
+
+  const auto wrong = world.run(cluster.channel(leader));
+  EXPECT_TRUE(!wrong && Cluster::worth_retrying(wrong.error()));
+  EXPECT_TRUE(world.run(cluster.channel(cluster.brokers().front().id)));
+  sim::run_task(world.world, world.loop, cluster.close());
+}
+
+TEST(Cluster, GoesOnWithAnotherClusterAtTheSameAddress) {
+  testing::ClientWorld world(72);
+  world.broker.api_versions_max = 5;
+  Cluster cluster(world.loop, world.options());
+  const auto reaches_its_broker = [&] {
+    return world.run(cluster.refresh(std::nullopt, cluster.default_deadline())) &&
+           world.run(cluster.channel(cluster.brokers().front().id));
+  };
+  EXPECT_TRUE(reaches_its_broker());
+
+  world.broker.cluster_id = "restored";
+  world.broker.drop_connections();
+  EXPECT_TRUE(reaches_its_broker());
+  EXPECT_EQ(cluster.cluster_id(), "restored");
+  sim::run_task(world.world, world.loop, cluster.close());
+}
+
 }  // namespace
 }  // namespace moldau::client

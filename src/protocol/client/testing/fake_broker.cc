@@ -6,6 +6,7 @@
 #include "base/endian.h"
 #include "record/reader.h"
 #include "rt/sleep.h"
+#include "wire/api_versions_request.h"
 #include "wire/api_versions_response.h"
 #include "wire/delete_records_request.h"
 #include "wire/delete_records_response.h"
@@ -122,7 +123,7 @@ rt::Task<FakeBroker::Answer> FakeBroker::answer(wire::RequestHeader header, base
                                                 std::size_t body) {
   switch (static_cast<wire::ApiKey>(header.request_api_key)) {
     case wire::ApiKey::kApiVersions:
-      co_return api_versions(header);
+      co_return api_versions(header, frame, body);
     case wire::ApiKey::kMetadata:
       co_return metadata(header, frame, body);
     case wire::ApiKey::kInitProducerId:
@@ -149,7 +150,8 @@ std::optional<Request> FakeBroker::read(const wire::RequestHeader& header,
   return request;
 }
 
-FakeBroker::Answer FakeBroker::api_versions(const wire::RequestHeader& header) {
+FakeBroker::Answer FakeBroker::api_versions(const wire::RequestHeader& header,
+                                            const base::SharedBytes& frame, std::size_t body) {
   wire::ApiVersionsResponse response;
   const auto serve_api = [&](wire::ApiKey key, std::int16_t max) {
     response.api_keys.push_back(
@@ -158,8 +160,13 @@ FakeBroker::Answer FakeBroker::api_versions(const wire::RequestHeader& header) {
   serve_api(wire::ApiKey::kApiVersions, api_versions_max);
   if (header.request_api_version > api_versions_max) {
     response.error_code = wire::ErrorCode::kUnsupportedVersion;
-    const auto frame = wire::response_frame(response, 0, header.correlation_id);
-    return frame ? std::optional(*frame) : std::nullopt;
+    const auto oldest = wire::response_frame(response, 0, header.correlation_id);
+    return oldest ? std::optional(*oldest) : std::nullopt;
+  }
+  const auto request = read<wire::ApiVersionsRequest>(header, frame, body);
+  if (!request) return std::nullopt;
+  if (request->cluster_id && (request->cluster_id != cluster_id || request->node_id != kBrokerId)) {
+    response.error_code = wire::ErrorCode::kRebootstrapRequired;
   }
   serve_api(wire::ApiKey::kMetadata, wire::MetadataRequest::kStableVersion);
   serve_api(wire::ApiKey::kInitProducerId, 5);
@@ -175,7 +182,7 @@ FakeBroker::Answer FakeBroker::metadata(const wire::RequestHeader& header,
   const auto request = read<wire::MetadataRequest>(header, frame, body);
   if (!request) return std::nullopt;
   wire::MetadataResponse response;
-  response.cluster_id = "fake";
+  response.cluster_id = cluster_id;
   response.brokers.push_back(
       {.node_id = kBrokerId, .host = endpoint_.host, .port = endpoint_.port});
   const base::BrokerId leader = leaders_moved ? kSecondBrokerId : kBrokerId;

@@ -64,9 +64,10 @@ class FakeBroker {
   [[nodiscard]] std::size_t requests(wire::ApiKey key) const;
 
   Faults faults;
-  std::int16_t api_versions_max = 4;
-  bool leaders_moved = false;  // the leader is a second broker id, at the same address
-  bool silent = false;         // reads, and answers nothing
+  std::string cluster_id = "fake";
+  std::int16_t api_versions_max = 4;  // from 5 on it checks whom a client means
+  bool leaders_moved = false;         // the leader is a second broker id, at the same address
+  bool silent = false;                // reads, and answers nothing
   std::int32_t message_bytes_max = 1 << 20;
   std::size_t largest_request_records = 0;
 
@@ -76,7 +77,8 @@ class FakeBroker {
   rt::Task<> accept_all();
   rt::Task<> serve(std::shared_ptr<rt::Connection> connection);
   rt::Task<Answer> answer(wire::RequestHeader header, base::SharedBytes frame, std::size_t body);
-  Answer api_versions(const wire::RequestHeader& header);
+  Answer api_versions(const wire::RequestHeader& header, const base::SharedBytes& frame,
+                      std::size_t body);
   template <class Request>
   std::optional<Request> read(const wire::RequestHeader& header, const base::SharedBytes& frame,
                               std::size_t body);
