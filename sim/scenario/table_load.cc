@@ -86,6 +86,7 @@ client::ClusterOptions TableLoad::options(std::string name) const {
 
 bool TableLoad::start() {
   first_time_ = last_time_ = loop().wall_now();
+  started_ = loop().now();
   run_task(trial_->world(), loop(), create(), kPatience);
   for (std::size_t i = 0; i + 1 < kTableWriters; ++i) scope_->spawn(write_plain(i, rng_.fork()));
   scope_->spawn(write_in_transactions(rng_.fork()));
@@ -141,7 +142,7 @@ rt::Task<bool> TableLoad::write(Producer* producer, std::size_t writer, base::Rn
                                 std::vector<Written>* written) {
   const std::size_t key = writer * kKeysOfTableWriter + rng->below(kKeysOfTableWriter);
   const bool tombstone = rng->chance(1, 6);
-  last_time_ = std::max(last_time_ + 1, first_time_ + loop().now().since_start / 1ms);
+  last_time_ = std::max(last_time_ + 1, first_time_ + (loop().now() - started_) / 1ms);
   const KeyFate fate = writer + 1 == kTableWriters ? KeyFate::kOpen : KeyFate::kUnknown;
   const std::size_t number =
       ledger_.write(key, {.time = last_time_, .tombstone = tombstone, .fate = fate});

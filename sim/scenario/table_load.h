@@ -88,6 +88,7 @@ class TableLoad {
   bool compacted_;
   bool filling_;  // the plain writers hurry; those that begin so do not compress
   LookupLedger ledger_;
+  base::Instant started_;  // Timestamps follow this clock, which makes no jumps.
   base::Timestamp first_time_{0};
   base::Timestamp last_time_{0};
   std::vector<std::unique_ptr<Fork>> forks_;
