@@ -192,12 +192,11 @@ class Bucket::Client final : public objects::Store {
       return result;
     };
     if (fault == BucketFault::kLate) {
-      ++bucket_->late_writes_;
+      const std::uint64_t number = bucket_->next_late_write_++;
+      bucket_->late_writes_[number] = [apply] { std::ignore = apply(); };
       loop_->mark("bucket applies a write late");
-      bucket_->world_->after(up_to(bucket_->late_max), [bucket = bucket_, apply] {
-        --bucket->late_writes_;
-        std::ignore = apply();
-      });
+      bucket_->world_->after(up_to(bucket_->late_max),
+                             [bucket = bucket_, number] { bucket->apply_late_write(number); });
       co_return failed(Kind::kUnknown, key);
     }
     const Result<void> result = apply();
@@ -211,6 +210,14 @@ class Bucket::Client final : public objects::Store {
   rt::Loop* loop_;
   std::string url_ = "s3://simulated";
 };
+
+void Bucket::apply_late_write(std::uint64_t number) {
+  if (const auto write = late_writes_.extract(number)) write.mapped()();
+}
+
+void Bucket::apply_late_writes() {
+  while (!late_writes_.empty()) apply_late_write(late_writes_.begin()->first);
+}
 
 std::unique_ptr<objects::Store> Bucket::open(rt::Loop& loop) {
   return std::make_unique<Client>(*this, loop);

@@ -50,7 +50,9 @@ class Bucket {
   [[nodiscard]] Objects& objects() { return objects_; }
   [[nodiscard]] base::Rng& rng() { return rng_; }
   // Writes that are still to be applied late.
-  [[nodiscard]] std::size_t late_writes() const { return late_writes_; }
+  [[nodiscard]] std::size_t late_writes() const { return late_writes_.size(); }
+  // Before the clocks leap: no write may arrive later than `late_max` by those clocks.
+  void apply_late_writes();
 
   // Asked once for each call. A fault that does not fit the call counts as kNone.
   std::function<BucketFault(const rt::Loop&, BucketCall, const std::string& key)> choose_fault;
@@ -64,10 +66,13 @@ class Bucket {
  private:
   class Client;
 
+  void apply_late_write(std::uint64_t number);
+
   Simulation* world_;
   base::Rng rng_;
   Objects objects_;
-  std::size_t late_writes_ = 0;
+  std::map<std::uint64_t, std::function<void()>> late_writes_;  // by number
+  std::uint64_t next_late_write_ = 0;
 };
 
 }  // namespace moldau::sim

@@ -187,6 +187,7 @@ void ClusterWorld::damage(std::size_t server, const std::string& directory, std:
 }
 
 void ClusterWorld::skip_time(base::Duration duration) {
+  if (before_skip_) before_skip_();
   note(std::to_string(duration / 1min) + " minutes pass");
   trial_.mark("long outage");
   std::vector<Node*> machines = servers().machines();

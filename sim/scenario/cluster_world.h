@@ -81,6 +81,8 @@ class ClusterWorld {
   // So much time passes for the servers in one step. The clients only set their wall clocks, or
   // they would give up.
   void skip_time(base::Duration duration);
+  // For a part of the world that has no clock, and whose delays would grow by each skip.
+  void before_each_skip(std::function<void()> step) { before_skip_ = std::move(step); }
   // Between these servers and the others, in both directions; clients reach all.
   void isolate(const std::vector<std::size_t>& side);
   // Ends all cuts, starts those that do not run, and waits until they serve; without faults, until
@@ -105,6 +107,7 @@ class ClusterWorld {
   std::unique_ptr<Workload> workload_;
   std::unique_ptr<Bank> bank_;
   std::uint64_t crashes_ = 0;
+  std::function<void()> before_skip_;
 };
 
 }  // namespace moldau::sim

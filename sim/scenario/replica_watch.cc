@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "config/link_settings.h"
 #include "metadata/schemas_topic.h"
 #include "record/batch.h"
 #include "sim/runtime/file_system.h"
@@ -43,6 +44,16 @@ std::vector<HeldBatch> batches_on(Node& machine, const storage::Log& log, base::
 bool is_ever_compacted(std::string_view topic) {
   return topic == "__consumer_offsets" || topic == "__transaction_state" ||
          topic == metadata::kSchemasTopic || topic.starts_with(kCompactedTopic);
+}
+
+// While a link rewinds a topic, an earlier leader may have cut its log and the present one not yet.
+base::Offset kept_end(const metadata::Image& image, const broker::Partition& leader) {
+  const base::Offset committed = leader.replica()->high_watermark();
+  const auto& configs = image.configs(metadata::ResourceType::kTopic, leader.topic().view());
+  if (config::topic_link_of(configs).state != config::LinkState::kRewinding) return committed;
+  const auto cut = config::offsets_of(config::text_at(configs, config::kLinkCutKey));
+  const auto index = static_cast<std::size_t>(leader.id().partition.value());
+  return index < cut.size() ? std::min(committed, cut[index]) : committed;
 }
 
 // A withdrawn replica acts on its broker's metadata, while its core keeps the last partition epoch.
@@ -198,17 +209,19 @@ void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies&
   // So does a replica that fails back below its local start: it empties its log.
   const bool in_store = is_spared(leader.topic()) && leader.tier() != nullptr &&
                         leader.tier()->status().copied_upto >= core.high_watermark();
-  if (in_store) return;
+  const base::Offset kept = is_spared(leader.topic()) ? kept_end(*servers_->newest_image(), leader)
+                                                      : core.high_watermark();
   for (const base::BrokerId member : core.isr()) {
     const auto copy = copies.find(server_of(member));
     if (copy == copies.end()) continue;
     if (copy->second->replica()->partition_epoch() != core.partition_epoch()) continue;
+    const storage::Log& own = *copy->second->log();
+    if (in_store && own.local_log_start_offset() == own.end_offset()) continue;
     if (copy->second->withdrawn() &&
         has_left_isr_since(*servers_->process(copy->first).broker().image(), leader, member)) {
       continue;
     }
-    ledger(leader.id(), leader.topic().view())
-        .in_sync(member, copy->second->log()->durable_end(), core.high_watermark());
+    ledger(leader.id(), leader.topic().view()).in_sync(member, own.durable_end(), kept);
   }
 }
 

@@ -132,17 +132,27 @@ void TierWatch::take_manifest(const std::string& prefix, base::Bytes bytes) {
   if (before.state == tier::State::kDeleted) problem("lives again after its deletion");
   if (now.leader_epoch < before.leader_epoch) problem("was written by a deposed leader");
   if (now.end < before.end && trial_->watch().is_spared(now.topic)) {
-    ends_before_cut_.emplace(prefix, before.end);
+    Cut& cut = cuts_[prefix];
+    cut = {.from = now.end, .upto = std::max(cut.upto, before.end)};
   } else if (now.end < before.end && !is_keyed(now.topic.view())) {
     problem("ends lower than before");
   }
   base::Offset reached = now.start;
+  // The leader that has cut it may die first. A successor that has only later records on its disk
+  // passes over the tail until the link rewinds it too.
+  const auto has_gap_before = [&](base::Offset next) {
+    if (next <= reached || is_keyed(now.topic.view())) return false;
+    const auto cut = cuts_.find(prefix);
+    if (cut == cuts_.end() || reached != cut->second.from || next > cut->second.upto) return true;
+    known.skips_cut_tail = true;
+    trial_->mark("new leader passes over a cut tail");
+    return false;
+  };
   bool first = true;
   for (const tier::Segment& segment : segments_of(prefix, known)) {
     const std::string key = tier::object_key(prefix, segment.id, tier::kBatchesSuffix);
     known.needs.insert({key, tier::object_key(prefix, segment.id, tier::kIndexSuffix)});
-    const bool has_gap = segment.id.base > reached && !is_keyed(now.topic.view());
-    if (has_gap || (!first && segment.id.base < reached)) {
+    if (has_gap_before(segment.id.base) || (!first && segment.id.base < reached)) {
       problem(fmt::format("has offset {} where {} comes next", segment.id.base.value(),
                           reached.value()));
     }
@@ -150,7 +160,8 @@ void TierWatch::take_manifest(const std::string& prefix, base::Bytes bytes) {
     first = false;
     check_batches(key, known, segment);
   }
-  if (reached != now.end && !is_keyed(now.topic.view())) problem("ends behind its segments");
+  if (has_gap_before(now.end)) problem("ends behind its segments");
+  if (reached > now.end && !is_keyed(now.topic.view())) problem("ends before its segments");
   for (const std::string& key : known.needs) {
     if (!bucket_->objects().contains(key) && !is_deleted(prefix)) {
       problem("names " + key + ", which is absent");
@@ -210,8 +221,8 @@ void TierWatch::look() {
       if (local <= start) continue;
       if (local <= stored && !is_keyed(copy->topic().view())) continue;
       // The manifest is cut first, and the replicas truncate later.
-      const auto cut = ends_before_cut_.find(prefix_of(id));
-      if (cut != ends_before_cut_.end() && local <= cut->second) continue;
+      const auto cut = cuts_.find(prefix_of(id));
+      if (cut != cuts_.end() && local <= cut->second.upto) continue;
       trial_->problems().add(fmt::format(
           "{}: broker {} has deleted its records below {}, and the store holds them up to {}",
           name_of_copy(*copy), server + 1, local.value(), stored.value()));
@@ -255,6 +266,10 @@ std::string TierWatch::behind() const {
     for (const auto& [server, copy] : copies) {
       if (!is_tiered_in(*image, *copy)) continue;
       const storage::Log& log = *copy->log();
+      const auto known = manifests_.find(prefix_of(id));
+      if (known != manifests_.end() && known->second.skips_cut_tail) {
+        return "the manifest of " + name_of_copy(*copy) + " still has a gap where its tail was cut";
+      }
       if (copied(id) < log.high_watermark()) {
         return fmt::format("{} is committed up to {}, and copied up to {}", name_of_copy(*copy),
                            log.high_watermark().value(), copied(id).value());
@@ -283,6 +298,15 @@ bool TierWatch::is_of_lost_tail(const base::TopicIdPartition& id, const std::str
   });
 }
 
+// A leader writes its epoch into the manifest before it uploads. So a topic that came and went
+// between two looks does not pass for a fork.
+bool TierWatch::is_of_failed_fork(const std::string& prefix) const {
+  if (!forks_fail_) return false;
+  const auto known = manifests_.find(prefix);
+  return known == manifests_.end() || (known->second.manifest.state == tier::State::kLive &&
+                                       known->second.manifest.leader_epoch == base::kNoLeaderEpoch);
+}
+
 std::string TierWatch::orphan() const {
   const auto image = trial_->servers().newest_image();
   const std::string cluster = tier::cluster_prefix(trial_->servers().cluster_id());
@@ -293,7 +317,8 @@ std::string TierWatch::orphan() const {
     if (id == partitions_.end() || image->partition(id->second) == nullptr) {
       const auto topic = std::ranges::find_if(
           memories_, [&](const auto& one) { return prefix.contains(one.first.to_string()); });
-      if (topic == memories_.end() ? forks_fail_ : is_forgotten(topic->first)) continue;
+      if (topic == memories_.end() ? is_of_failed_fork(prefix) : is_forgotten(topic->first))
+        continue;
       return key + " belongs to a deleted topic";
     }
     const auto known = manifests_.find(prefix);

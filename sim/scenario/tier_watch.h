@@ -40,6 +40,13 @@ class TierWatch {
   struct Known {
     tier::Manifest manifest;
     std::set<std::string> needs;  // keys
+    bool skips_cut_tail = false;
+  };
+
+  // The offsets that failing back has cut off a manifest.
+  struct Cut {
+    base::Offset from{0};
+    base::Offset upto{0};
   };
 
   // What a broker knows of a topic, for as long as it keeps its disk.
@@ -59,6 +66,7 @@ class TierWatch {
   void look_at_deletions();
   [[nodiscard]] bool is_of_lost_tail(const base::TopicIdPartition& id,
                                      const std::string& key) const;
+  [[nodiscard]] bool is_of_failed_fork(const std::string& prefix) const;
   [[nodiscard]] bool is_forgotten(const base::TopicId& topic) const;
 
   Trial* trial_;
@@ -68,7 +76,7 @@ class TierWatch {
   std::set<std::string> checked_;                             // keys of batches
   std::map<std::string, base::TopicIdPartition> partitions_;  // by prefix
   std::map<base::TopicIdPartition, base::Offset> starts_;     // the highest of any replica
-  std::map<std::string, base::Offset> ends_before_cut_;       // by prefix, of spared topics
+  std::map<std::string, Cut> cuts_;                           // by prefix, of spared topics
   std::set<std::string> noted_;                               // ids of deleted topics
   std::map<base::TopicId, std::map<std::size_t, Memory>> memories_;  // by server
   bool forks_fail_ = false;

@@ -110,6 +110,7 @@ TieredCluster::TieredCluster(ClusterWorld& world, base::Rng& rng)
     return fault_of(loop, call, key);
   };
   world.servers().use_stores([this](rt::Loop& loop) { return bucket_.open(loop); });
+  world.before_each_skip([this] { bucket_.apply_late_writes(); });
 }
 
 BucketFault TieredCluster::fault_of(const rt::Loop& loop, BucketCall call, const std::string& key) {
