@@ -241,7 +241,7 @@ class SimRun {
     }
     if (missing.empty() || report.judged_by_marks()) return;
     fmt::print("{} needs {} worlds to reach all its marks, and is not judged by them\n", scenario,
-               report.scenario->seeds_for_marks);
+               report.worlds_for_marks());
   }
 
   const SimOptions* options_;

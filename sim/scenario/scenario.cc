@@ -123,7 +123,8 @@ constexpr std::array<std::string_view, 1> kLateCommitMarks = {"commit after the 
 constexpr std::array<std::string_view, 1> kUncleanMarks = {"unclean election"};
 
 constexpr Scenario of_cluster(std::string_view name, WorldReport (*run)(const WorldOptions&),
-                              std::span<const std::string_view> marks, std::uint64_t seeds = 10) {
+                              std::span<const std::string_view> marks, std::uint64_t seeds = 10,
+                              std::uint64_t later_seeds = 0) {
   return {.name = name,
           .unit = "batches",
           .run = run,
@@ -131,7 +132,8 @@ constexpr Scenario of_cluster(std::string_view name, WorldReport (*run)(const Wo
           .crashes_min = kClusterNodesMin,
           .seeds_for_marks = seeds,
           .required_marks = marks,
-          .needs_cluster = true};
+          .needs_cluster = true,
+          .later_seeds_for_marks = later_seeds};
 }
 
 // On a cluster these faults are those of one node, which the others have to make good.
@@ -208,7 +210,7 @@ constexpr std::array<Scenario, 43> kScenarios = {{
     // Guards: crash, empty-disk
     of_cluster("cluster", run_cluster, kClusterMarks, 50),
     // Guards: crash, empty-disk, replaced-process, damaged-replica, queue, tier, links, schema-ids
-    of_cluster("swarm", run_swarm, kSwarmMarks, 40),
+    of_cluster("swarm", run_swarm, kSwarmMarks, 40, 400),
     // Guards: crash, deposed-coordinator
     of_cluster("swarm-transfers", run_swarm_transfers, kLeaderMarks, 5),
     of_cluster("swarm-lookups", run_swarm_lookups, kLeaderMarks, 5),
@@ -259,7 +261,7 @@ constexpr std::array<Scenario, 43> kScenarios = {{
     // Guards: queue
     of_cluster("queue", run_queue, kQueueMarks, 8),
     // Guards: tier, restore
-    of_cluster("tier", run_tier, kTierMarks, 9),
+    of_cluster("tier", run_tier, kTierMarks, 9, 200),
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
     {.name = "one-address-groups",

@@ -77,6 +77,8 @@ struct Scenario {
   std::uint64_t seeds_for_marks;
   std::span<const std::string_view> required_marks;
   bool needs_cluster = false;
+  // Where the first seeds take the episodes in turn, a batch without them needs so many worlds.
+  std::uint64_t later_seeds_for_marks = 0;
 };
 
 [[nodiscard]] std::span<const Scenario> scenarios();

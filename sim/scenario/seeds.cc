@@ -1,5 +1,6 @@
 #include "sim/scenario/seeds.h"
 
+#include <algorithm>
 #include <cinttypes>
 #include <cstdio>
 
@@ -44,9 +45,15 @@ std::string to_text(const Scenario& scenario, const WorldReport& world) {
 
 void SeedsReport::add(const WorldReport& world) {
   ++worlds;
+  if (world.seed >= 1 && world.seed <= scenario->seeds_for_marks) ++first_worlds;
   if (!world.problems.empty()) ++failed_worlds;
   simulated += world.simulated;
   for (const auto& [name, count] : world.marks) marks[name] += count;
+}
+
+std::uint64_t SeedsReport::worlds_for_marks() const {
+  const bool from_first = first_worlds == std::min(worlds, scenario->seeds_for_marks);
+  return std::max(scenario->seeds_for_marks, from_first ? 0 : scenario->later_seeds_for_marks);
 }
 
 std::vector<std::string> SeedsReport::missing_marks() const {

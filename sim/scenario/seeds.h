@@ -27,6 +27,7 @@ struct SeedsReport {
   std::size_t nodes = 1;
   bool features_fixed = false;  // the required marks are those of all pairs together
   std::uint64_t worlds = 0;
+  std::uint64_t first_worlds = 0;  // those of the seeds from 1 to seeds_for_marks
   std::uint64_t failed_worlds = 0;
   base::Duration simulated{0};
   Simulation::Marks marks;
@@ -34,8 +35,9 @@ struct SeedsReport {
   void add(const WorldReport& world);
   // Required ones that no world has reached.
   [[nodiscard]] std::vector<std::string> missing_marks() const;
+  [[nodiscard]] std::uint64_t worlds_for_marks() const;
   // Whether there are enough worlds to be judged by their marks.
-  [[nodiscard]] bool judged_by_marks() const { return worlds >= scenario->seeds_for_marks; }
+  [[nodiscard]] bool judged_by_marks() const { return worlds >= worlds_for_marks(); }
   [[nodiscard]] bool ok() const {
     return failed_worlds == 0 && (!judged_by_marks() || missing_marks().empty());
   }

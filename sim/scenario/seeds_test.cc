@@ -25,6 +25,19 @@ TEST(Seeds, ALongRunFailsWithoutAMark) {
   EXPECT_FALSE(report.ok());
 }
 
+TEST(Seeds, LaterSeedsNeedMoreWorldsThanThoseThatTakeTheEpisodesInTurn) {
+  const Scenario* tier = find_scenario("tier");
+  const auto passes_without_marks = [tier](std::uint64_t first, std::uint64_t count) {
+    SeedsReport report{.scenario = tier};
+    for (std::uint64_t seed = first; seed < first + count; ++seed) report.add({.seed = seed});
+    return report.ok();
+  };
+  EXPECT_FALSE(passes_without_marks(1, tier->seeds_for_marks));
+  EXPECT_FALSE(passes_without_marks(1, tier->seeds_for_marks + 1));
+  EXPECT_TRUE(passes_without_marks(2, tier->later_seeds_for_marks - 1));
+  EXPECT_FALSE(passes_without_marks(2, tier->later_seeds_for_marks));
+}
+
 TEST(Seeds, AFailureTellsHowToSeeItAgain) {
   const Scenario& scenario = *find_scenario("groups");
   WorldReport world{.seed = 7};
