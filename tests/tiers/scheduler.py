@@ -131,7 +131,7 @@ class Scheduler:
     def has_room(self, job):
         loads = [other.load for other in self.running]
         if job.load is Load.IDLE:
-            # One compiler run comes on top: tests wait for it, and it shares the same idle time.
+            # A build starts even when the idle jobs are at their limit, because tests wait for it.
             return "compiler" in job.holds or loads.count(Load.IDLE) < self.cores
         taken = sum(SLOTS_OF.get(load, 0) for load in loads)
         if Load.ALONE in loads:

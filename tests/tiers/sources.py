@@ -12,12 +12,10 @@ def read(*patterns):
     return [test for path in paths for test in claims.read_tests(ROOT, str(path.relative_to(ROOT)))]
 
 
-def level_of(test, otherwise=Level.CI):
+def level_of(test):
     if "thorough" in test.marks:
         return Level.ALL
-    if test.is_short:
-        return Level.SHORT
-    return Level.CI if test.promises else otherwise
+    return Level.SHORT if test.is_short else Level.CI
 
 
 def python_job(tier, test, needs, python=sys.executable, variant="", **more):
@@ -27,13 +25,12 @@ def python_job(tier, test, needs, python=sys.executable, variant="", **more):
     folder, _, file = path.removesuffix(".py").rpartition("/")
     name = f"{file}.{function}"
     shown = f"{file.removeprefix('test_')}.{function.removeprefix('test_')}"
-    more.setdefault("level", Level.ALL if variant else level_of(test))
     if "alone" in test.marks:
         more["load"] = Load.ALONE
     return Job(tier, f"{variant}/{shown}" if variant else shown,
                [python, "tests/cluster/run.py", LOGS / tier / variant, "--folder", folder,
                 "--only", name],
-               needs=[moldau(), *needs], shows=True,
+               Level.ALL if variant else level_of(test), needs=[moldau(), *needs], shows=True,
                tests=[claims.Test(f"{test.name}@{variant}") if variant else test], **more)
 
 
