@@ -58,6 +58,7 @@ void Replica::become_leader(const Registration& registration, base::Instant now,
   set_peers(registration);
   set_isr(registration.isr, out);
   uncounted_replicas_ = registration.uncounted_replicas;
+  if (!was_leader) begin_leading(registration, now);
   out.role_changed = !was_leader || new_epoch;
   if (out.role_changed) {
     // The epoch is announced even before its first record, so that a follower which holds records
@@ -79,7 +80,17 @@ void Replica::become_leader(const Registration& registration, base::Instant now,
   }
   // A reassignment brings followers without a new leader epoch.
   if (out.role_changed || was_sole) schedule_isr_check(now);
-  advance_high_watermark(now, out);
+  go_on(now, out);
+}
+
+void Replica::begin_leading(const Registration& registration, base::Instant now) {
+  if (own_from_ == base::kNoOffset) own_from_ = log_end_;
+  overrules_ = registration.elected_on_request;
+  // A new process leaves each ISR that has other members, and leads only in a later epoch.
+  if (registration.isr.size() > 1 || leader_epoch_ == base::LeaderEpoch(0)) trusted_ = true;
+  const bool waits =
+      !trusted_ && !overrules_ && !peers_.empty() && options_.wait_for_logs.count() > 0;
+  waits_until_ = waits ? now + options_.wait_for_logs : base::kNever;
 }
 
 // A follower that was taken out of the ISR may have lost its disk. It must not hold back the high
@@ -104,6 +115,10 @@ void Replica::become_follower(const Registration& registration, Output& out) {
   partition_epoch_ = registration.partition_epoch;
   epoch_start_ = base::kNoOffset;
   if (out.role_changed) leader_high_watermark_ = base::kNoOffset;
+  if (leader_ != base::kNoBroker) own_from_ = base::kNoOffset;
+  follows_in_sync_ = contains(registration.isr, options_.self);
+  follow_high_watermark(out);
+  waits_until_ = base::kNever;
   isr_.clear();
   peers_.clear();
   pending_.reset();
@@ -156,7 +171,10 @@ Output Replica::step(const LeaderHighWatermark& input, base::Instant) {
 // watermark for damage.
 void Replica::follow_high_watermark(Output& out) {
   const base::Offset reached = std::min(leader_high_watermark_, durable_end_);
-  if (role_ != Role::kFollower || reached <= high_watermark_) return;
+  if (role_ != Role::kFollower || leader_high_watermark_ == base::kNoOffset) return;
+  // The metadata alone may be older than this process.
+  if (follows_in_sync_ && reached == leader_high_watermark_) trusted_ = true;
+  if (reached <= high_watermark_) return;
   high_watermark_ = reached;
   out.high_watermark_moved = true;
 }
@@ -168,6 +186,7 @@ Output Replica::step(const LogChanged& input, base::Instant) {
   durable_end_ = input.log.durable_end;
   high_watermark_ = std::clamp(input.log.high_watermark, log_start_, log_end_);
   leader_high_watermark_ = base::kNoOffset;
+  own_from_ = base::kNoOffset;
   return {.high_watermark_moved = true};
 }
 
@@ -190,6 +209,7 @@ Output Replica::step(AppendsLost, base::Instant) {
   Output out;
   log_end_ = durable_end_;
   epoch_start_ = std::min(epoch_start_, log_end_);
+  own_from_ = std::min(own_from_, log_end_);
   release_from(log_end_ + 1, ErrorCode::kKafkaStorageError, out);
   return out;
 }
@@ -234,6 +254,11 @@ Output Replica::step(const FollowerFetched& input, base::Instant now) {
   peer->last_fetch = now;
   peer->fetch_epoch = input.broker_epoch;
   expand_isr(*peer, out);
+  const auto has_fetched = [](const Peer& one) { return one.log_end != base::kNoOffset; };
+  if (waits_until_ != base::kNever && std::ranges::all_of(peers_, has_fetched)) {
+    waits_until_ = base::kNever;
+    go_on(now, out);
+  }
   advance_high_watermark(now, out);
   return out;
 }
@@ -253,6 +278,18 @@ Output Replica::step(const FollowersSilent& input, base::Instant now) {
   return out;
 }
 
+Output Replica::step(const YieldTo& input, base::Instant now) {
+  ASSERT(is_leader() && !overrules_);
+  Output out;
+  // A successor that has just started is still fenced.
+  if (input.committed) waits_until_ = now + options_.wait_for_logs;
+  const Peer* peer = find_peer(input.successor.id);
+  if (!pending_ && peer != nullptr && peer->status && peer->status->alive) {
+    propose_isr(isr_, isr_, out, input.successor);
+  }
+  return out;
+}
+
 Output Replica::step(const AlterPartitionAnswer& input, base::Instant now) {
   Output out;
   // An answer to an earlier change says nothing about the present one.
@@ -262,14 +299,16 @@ Output Replica::step(const AlterPartitionAnswer& input, base::Instant now) {
       if (input.leader_epoch != leader_epoch_ || input.partition_epoch < partition_epoch_) break;
       set_isr(input.isr, out);
       partition_epoch_ = input.partition_epoch;
+      // A controller that knows of no successors has passed over it.
+      if (pending_->successor) overrules_ = true;
       pending_.reset();
-      advance_high_watermark(now, out);
+      go_on(now, out);
       break;
     case ErrorCode::kOperationNotAttempted:
     case ErrorCode::kIneligibleReplica:
       // The controller has not applied it. Where a delayed copy of the request could still
       // succeed, the controller has raised the partition epoch.
-      pending_.reset();
+      if (std::exchange(pending_, std::nullopt)->successor) go_on(now, out);
       break;
     case ErrorCode::kUnknownTopicOrPartition:
     case ErrorCode::kUnknownTopicId:
@@ -309,6 +348,10 @@ Output Replica::step(Tick, base::Instant now) {
   Output out;
   if (now >= parked_deadline_) expire_parked(now, out);
   if (!is_leader()) return out;
+  if (now >= waits_until_) {
+    waits_until_ = base::kNever;
+    go_on(now, out);
+  }
   if (now >= isr_check_at_) {
     shrink_isr(now, out);
     // A lagging replica outside of the ISR no longer holds back the high watermark.
@@ -334,12 +377,13 @@ Output Replica::stop(ErrorCode error) {
   peers_.clear();
   pending_.reset();
   isr_check_at_ = base::kNever;
+  waits_until_ = base::kNever;
   release_all(error, out);
   return out;
 }
 
 base::Instant Replica::wake_at() const {
-  base::Instant at = std::min(parked_deadline_, isr_check_at_);
+  base::Instant at = std::min({parked_deadline_, isr_check_at_, waits_until_});
   if (pending_ && pending_->retry_at) at = std::min(at, *pending_->retry_at);
   return at;
 }
@@ -379,8 +423,18 @@ bool Replica::eligible(const Peer& peer) {
   return *peer.fetch_epoch == base::kNoBrokerEpoch || *peer.fetch_epoch == peer.status->epoch;
 }
 
+bool Replica::may_yield() const {
+  return waits_until_ != base::kNever || (pending_ && pending_->successor);
+}
+
+// After may_yield() may have ended.
+void Replica::go_on(base::Instant now, Output& out) {
+  advance_high_watermark(now, out);
+  release_reached(out);
+}
+
 void Replica::advance_high_watermark(base::Instant now, Output& out) {
-  if (!is_leader() || under_min_isr()) return;
+  if (!is_leader() || under_min_isr() || may_yield()) return;
   base::Offset reached = durable_end_;
   for (const Peer& peer : peers_) {
     if (peer.log_end >= reached) continue;
@@ -392,6 +446,7 @@ void Replica::advance_high_watermark(base::Instant now, Output& out) {
   }
   if (reached <= high_watermark_) return;
   high_watermark_ = reached;
+  if (high_watermark_ > own_from_) trusted_ = true;
   out.high_watermark_moved = true;
   release_reached(out);
 }
@@ -403,7 +458,7 @@ void Replica::release_reached(Output& out) {
     for (auto it = queue.begin(); it != end; ++it) out.released.push_back({it->token, error});
     queue.erase(queue.begin(), end);
   };
-  release_upto(parked_leader_, durable_end_, ErrorCode::kNone);
+  if (!may_yield()) release_upto(parked_leader_, durable_end_, ErrorCode::kNone);
   const bool enough = static_cast<std::int32_t>(maximal_isr().size()) >= effective_min_isr();
   release_upto(parked_all_, high_watermark_,
                enough ? ErrorCode::kNone : ErrorCode::kNotEnoughReplicasAfterAppend);
@@ -469,9 +524,11 @@ void Replica::shrink_isr(base::Instant now, Output& out) {
 }
 
 void Replica::propose_isr(const std::vector<base::BrokerId>& isr,
-                          std::vector<base::BrokerId> maximal, Output& out) {
+                          std::vector<base::BrokerId> maximal, Output& out,
+                          std::optional<IsrMember> successor) {
   ASSERT(!pending_);
-  pending_ = PendingIsr{.change_id = next_change_id_++, .maximal = std::move(maximal)};
+  pending_ = PendingIsr{
+      .change_id = next_change_id_++, .maximal = std::move(maximal), .successor = successor};
   for (const base::BrokerId id : isr) pending_->isr.push_back(member_of(id));
   out.alter_partition = alter_request();
 }
@@ -488,7 +545,8 @@ AlterPartition Replica::alter_request() const {
   return {.change_id = pending_->change_id,
           .leader_epoch = leader_epoch_,
           .partition_epoch = partition_epoch_,
-          .new_isr = pending_->isr};
+          .new_isr = pending_->isr,
+          .successor = pending_->successor};
 }
 
 void Replica::schedule_isr_check(base::Instant now) {

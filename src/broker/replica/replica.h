@@ -30,6 +30,8 @@ inline constexpr std::size_t kParkedProducesMax = 65'536;
 inline constexpr base::Duration kReplicaLagTimeMaxDefault = std::chrono::seconds(30);
 // Before an AlterPartition that failed for a passing reason is sent again.
 inline constexpr base::Duration kAlterPartitionBackoff = std::chrono::milliseconds(50);
+// Brokers that start together fetch within this time of each other.
+inline constexpr base::Duration kWaitForLogs = std::chrono::seconds(3);
 
 enum class Role : std::uint8_t { kNone, kLeader, kFollower };
 
@@ -37,6 +39,8 @@ struct ReplicaOptions {
   base::BrokerId self;
   std::int32_t min_insync_replicas = 1;
   base::Duration replica_lag_time_max = kReplicaLagTimeMaxDefault;  // replica.lag.time.max.ms
+  // A leader that is not trusted() acknowledges nothing for so long, or until all have fetched.
+  base::Duration wait_for_logs{0};
 };
 
 // What the log says when it is opened. `high_watermark` as checkpointed; it is bounded to the log.
@@ -56,6 +60,15 @@ struct Registration {
   std::vector<base::BrokerId> isr;
   // So many of the replicas do not raise the effective min.insync.replicas, until the ISR shrinks.
   std::int32_t uncounted_replicas = 0;
+  // This replica leads by an unclean election that an operator or the topic's setting asked for.
+  bool elected_on_request = false;
+};
+
+struct IsrMember {
+  base::BrokerId id;
+  base::BrokerEpoch epoch{-1};  // -1 for ourselves: the driver puts in its own; or not known
+
+  friend bool operator==(const IsrMember&, const IsrMember&) = default;
 };
 
 // What the metadata says of a broker that holds another replica of this partition.
@@ -117,6 +130,11 @@ struct FollowersSilent {
   // Without ELR, a smaller ISR takes no more writes and has fewer replicas that may lead.
   bool keep_min_isr = false;
 };
+// A follower's claim is upheld (log_claim.h). It is repeated until the controller has decided.
+struct YieldTo {
+  IsrMember successor;
+  bool committed = false;  // the follower knows that this leader lacks committed records
+};
 // The controller's answer to an AlterPartition.
 struct AlterPartitionAnswer {
   std::uint64_t change_id = 0;
@@ -142,18 +160,12 @@ struct Released {
   friend bool operator==(const Released&, const Released&) = default;
 };
 
-struct IsrMember {
-  base::BrokerId id;
-  base::BrokerEpoch epoch{-1};  // -1 for ourselves: the driver puts in its own; or not known
-
-  friend bool operator==(const IsrMember&, const IsrMember&) = default;
-};
-
 struct AlterPartition {
   std::uint64_t change_id = 0;
   base::LeaderEpoch leader_epoch{-1};
   base::PartitionEpoch partition_epoch{-1};
   std::vector<IsrMember> new_isr;
+  std::optional<IsrMember> successor;
 
   friend bool operator==(const AlterPartition&, const AlterPartition&) = default;
 };
@@ -215,6 +227,7 @@ class Replica {
   Output step(const ParkProduce& input, base::Instant now);
   Output step(const FollowerFetched& input, base::Instant now);
   Output step(const FollowersSilent& input, base::Instant now);
+  Output step(const YieldTo& input, base::Instant now);
   Output step(const AlterPartitionAnswer& input, base::Instant now);
   Output step(const LogStartAdvanced& input, base::Instant now);
   Output step(const MinIsrChanged& input, base::Instant now);
@@ -269,6 +282,12 @@ class Replica {
   // While leading: where the leader's epoch starts, and the brokers of the other replicas.
   [[nodiscard]] base::Offset epoch_start() const { return epoch_start_; }
   [[nodiscard]] std::vector<base::BrokerId> followers() const;
+  // Whether this process has seen that its log is complete, and so that its disk is no older copy.
+  [[nodiscard]] bool trusted() const { return trusted_; }
+  // While leading: its followers truncate whatever they have.
+  [[nodiscard]] bool overrules() const { return overrules_; }
+  // While leading: this process has appended all records from here on, as the only leader since.
+  [[nodiscard]] base::Offset own_from() const { return own_from_; }
   // The followers in the ISR that can serve a consumer at this offset (KIP-392).
   [[nodiscard]] std::vector<base::BrokerId> followers_with(base::Offset offset) const;
   // The lowest log start of this leader and its followers on live brokers; -1 while one is unknown.
@@ -296,9 +315,11 @@ class Replica {
     std::vector<IsrMember> isr;
     std::vector<base::BrokerId> maximal;  // counts for the high watermark
     std::optional<base::Instant> retry_at;
+    std::optional<IsrMember> successor;
   };
 
   void become_leader(const Registration& registration, base::Instant now, Output& out);
+  void begin_leading(const Registration& registration, base::Instant now);
   void become_follower(const Registration& registration, Output& out);
   void set_peers(const Registration& registration);
   void set_isr(const std::vector<base::BrokerId>& isr, Output& out);
@@ -308,6 +329,9 @@ class Replica {
   [[nodiscard]] std::int32_t effective_min_isr() const;
   [[nodiscard]] bool caught_up(const Peer& peer, base::Instant now) const;
   [[nodiscard]] static bool eligible(const Peer& peer);
+  // Another replica may be about to lead, without what this one appends.
+  [[nodiscard]] bool may_yield() const;
+  void go_on(base::Instant now, Output& out);
   void advance_high_watermark(base::Instant now, Output& out);
   void release_reached(Output& out);
   // What waits for `from` or more.
@@ -317,7 +341,7 @@ class Replica {
   void expand_isr(const Peer& peer, Output& out);
   void shrink_isr(base::Instant now, Output& out);
   void propose_isr(const std::vector<base::BrokerId>& isr, std::vector<base::BrokerId> maximal,
-                   Output& out);
+                   Output& out, std::optional<IsrMember> successor = {});
   [[nodiscard]] IsrMember member_of(base::BrokerId id) const;
   [[nodiscard]] AlterPartition alter_request() const;
   void schedule_isr_check(base::Instant now);
@@ -334,6 +358,11 @@ class Replica {
   base::Offset high_watermark_;
   base::Offset leader_high_watermark_{-1};  // while following
   base::Offset epoch_start_{-1};            // of the leader's epoch, while leading
+  base::Offset own_from_{-1};
+  bool follows_in_sync_ = false;
+  bool trusted_ = false;
+  bool overrules_ = false;
+  base::Instant waits_until_ = base::kNever;  // for the followers' logs; kNever: it does not wait
   std::vector<base::BrokerId> isr_;
   std::vector<Peer> peers_;  // of the other replicas, while leading; sorted by id
   std::optional<PendingIsr> pending_;

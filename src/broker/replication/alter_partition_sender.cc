@@ -6,6 +6,7 @@
 #include "rt/call.h"
 #include "wire/alter_partition_request.h"
 #include "wire/alter_partition_response.h"
+#include "wire/successor_tag.h"
 
 namespace moldau::broker {
 namespace {
@@ -44,6 +45,10 @@ void add_change(wire::AlterPartitionRequest& request, const base::TopicIdPartiti
     auto& broker = asked.new_isr_with_epochs.emplace_back();
     broker.broker_id = member.id;
     broker.broker_epoch = member.epoch;
+  }
+  if (change.successor) {
+    asked.unknown_tags = {
+        wire::successor_tag({.broker = change.successor->id, .epoch = change.successor->epoch})};
   }
 }
 

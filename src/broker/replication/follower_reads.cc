@@ -94,6 +94,7 @@ class FollowerSlice {
 
   // Of the fetch that is under way.
   std::uint64_t fetch_number_ = 0;
+  std::map<base::TopicIdPartition, replica::LogClaim> claims_;
   FollowerNews news_;
   base::Instant deadline_;
   std::size_t bytes_left_ = 0;
@@ -113,6 +114,7 @@ rt::Task<FollowerNews> FollowerSlice::fetch(FollowerFetch asked) {
   has_records_ = false;
   ended_ = false;
   take_changes(asked);
+  claims_ = std::move(asked.claims);
   replicas_->log_store().reader_came();
   for (;;) {
     co_await read_changed();
@@ -123,6 +125,7 @@ rt::Task<FollowerNews> FollowerSlice::fetch(FollowerFetch asked) {
   }
   replicas_->log_store().reader_left();
   used_at_ = loop.now();
+  claims_.clear();
   news_.session_lost = lost_;
   co_return std::exchange(news_, {});
 }
@@ -203,6 +206,11 @@ std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
   Partition* partition = replicas_->partitions().find_awake(entry.id);
   ReadOutcome outcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
   if (partition != nullptr) outcome = partition->check_follower_fetch(entry.position);
+  if (const auto claim = claims_.find(entry.id);
+      outcome.decision.diverging && claim != claims_.end() &&
+      partition->yields_to(entry.position, claim->second)) {
+    outcome = {.error = wire::ErrorCode::kLeaderNotAvailable};
+  }
   if (outcome.error == wire::ErrorCode::kNone && !outcome.decision.diverging) {
     partition->watch_for(entry.position.replica, entry);
     // Only a request shows where the follower is. Once for each, or a wait would count as one.

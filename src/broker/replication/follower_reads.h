@@ -13,6 +13,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "replica/log_claim.h"
 #include "replication/fetch_session.h"
 #include "rt/task.h"
 #include "wire/fetch_response.h"
@@ -40,7 +41,8 @@ struct FollowerFetch {
   bool last = false;   // the slice ends with this fetch
   base::BrokerId follower{-1};
   base::BrokerEpoch broker_epoch{-1};
-  std::vector<FetchTarget> changed;  // with topic ids
+  std::vector<FetchTarget> changed;                            // with topic ids
+  std::map<base::TopicIdPartition, replica::LogClaim> claims;  // of some of those
   std::vector<base::TopicIdPartition> forgotten;
   base::Instant deadline;
   std::size_t bytes_max = 0;

@@ -136,7 +136,8 @@ void Partition::opened(storage::Log& log) {
   replica_.emplace(
       replica::ReplicaOptions{.self = replicas_->node_id(),
                               .min_insync_replicas = config_->min_insync_replicas,
-                              .replica_lag_time_max = replicas_->replica_lag_time_max()},
+                              .replica_lag_time_max = replicas_->replica_lag_time_max(),
+                              .wait_for_logs = replica::kWaitForLogs},
       log_offsets());
   attach_tier();
   notify(&PartitionObserver::setup_changed);
@@ -175,6 +176,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
   replicated_ = registration.replicas.size() > 1;
   follows_in_sync_ = registration.isr.contains(replicas_->node_id());
   isr_has_spare_ = std::cmp_greater(registration.isr.size(), config_->min_insync_replicas);
+  const bool on_request = is_elected_on_request(registration);
   if (!state_.live() || state_.withdrawn()) return;
   if (withdraws_for_loss(registration)) return;
   if (state_.truncating()) {
@@ -184,14 +186,14 @@ void Partition::set_registration(const metadata::Partition& registration) {
   }
   if (looks_at_store_first(registration)) return;
   const bool led = is_leader();
-  apply(
-      replica_->step(replica::Registration{.leader = registration.leader,
-                                           .leader_epoch = registration.leader_epoch,
-                                           .partition_epoch = registration.partition_epoch,
-                                           .replicas = ids_of(registration.replicas),
-                                           .isr = ids_of(registration.isr),
-                                           .uncounted_replicas = uncounted_replicas(registration)},
-                     now()));
+  apply(replica_->step(replica::Registration{.leader = registration.leader,
+                                             .leader_epoch = registration.leader_epoch,
+                                             .partition_epoch = registration.partition_epoch,
+                                             .replicas = ids_of(registration.replicas),
+                                             .isr = ids_of(registration.isr),
+                                             .uncounted_replicas = uncounted_replicas(registration),
+                                             .elected_on_request = on_request},
+                       now()));
   if (!led && is_leader() &&
       registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering) {
     ++replicas_->traffic().unclean_elections;

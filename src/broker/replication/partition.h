@@ -21,6 +21,7 @@
 #include "metadata/image.h"
 #include "record/compression.h"
 #include "record/validate.h"
+#include "replica/log_claim.h"
 #include "replica/partition_state.h"
 #include "replica/reachability.h"
 #include "replica/replica.h"
@@ -328,6 +329,9 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] ReadOutcome check_follower_fetch(const replica::FetchPosition& position);
   // The follower has everything below the position, which check_follower_fetch() has accepted.
   void follower_fetched(const replica::FetchPosition& position, base::Offset log_start);
+  // For a follower whose log diverges. True when it must keep its records and ask again.
+  [[nodiscard]] bool yields_to(const replica::FetchPosition& position,
+                               const replica::LogClaim& claim);
   void watch_for(base::BrokerId follower, FollowerWatch& watch);
   [[nodiscard]] bool is_in_sync(base::BrokerId replica) const;
   [[nodiscard]] bool throttled_as_leader() const;
@@ -407,6 +411,9 @@ class Partition final : public storage::LogListener {
   void change_fetcher();
   static rt::Task<> load_log_of(ReplicaManager* replicas, base::TopicIdPartition id);
   rt::Task<storage::Result<void>> truncate_log(Truncation truncation);
+
+  // partition_claims.cc; it has to see each registration.
+  [[nodiscard]] bool is_elected_on_request(const metadata::Partition& registration);
 
   // After a truncation without a role: the replica takes the one that the metadata gives it.
   void resume_after_change();
@@ -492,6 +499,8 @@ class Partition final : public storage::LogListener {
   bool isr_has_spare_ = false;    // the ISR is large enough for acks=all without this replica
   bool loading_ = false;          // for a follower's fetch
   bool handed_over_ = false;
+  bool needs_operator_ =
+      false;  // there was no leader, and no rule would elect this replica uncleanly
   // Of a follower that was offline when it withdrew: the metadata must show it before a truncation.
   std::optional<base::DirectoryId> fence_directory_;
   bool leads_with_loss_ = false;                   // no other replica can have what it has lost

@@ -124,7 +124,13 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
   }
   Partition& partition = *followed.partition;
   const Ticket ticket = ticket_of(followed);
-  if (data.diverging_epoch.end_offset != base::kNoOffset) {
+  const bool diverges = data.diverging_epoch.end_offset != base::kNoOffset;
+  const bool has_claimed = std::exchange(followed.claims, diverges);
+  if (diverges && !has_claimed) {
+    retry_later(followed, "");
+    return false;
+  }
+  if (diverges) {
     leave_session(followed);
     const base::Offset end =
         common_end(*partition.log(), data.diverging_epoch.epoch, data.diverging_epoch.end_offset);

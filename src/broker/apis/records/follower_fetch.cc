@@ -52,6 +52,7 @@ class FollowerFetchOperation {
       if (!allowed) data.aborted_transactions.emplace();
       add_to_response(target.topic, target.topic_id, std::move(data));
     }
+    if (allowed) add_claims(request);
     for (const auto& topic : request.forgotten_topics_data) {
       const metadata::Topic* known = find(topic.topic, topic.topic_id).topic;
       for (const base::PartitionIndex index : topic.partitions) {
@@ -102,6 +103,18 @@ class FollowerFetchOperation {
     const std::size_t loop = loop_of({found.topic->id, target.partition}, by_loop_.size());
     by_loop_[loop].changed.emplace_back(target).topic_id = found.topic->id;
     return wire::ErrorCode::kNone;
+  }
+
+  // Followers that make claims name topics by their ids.
+  void add_claims(const wire::FetchRequest& request) {
+    for (const auto& topic : request.topics) {
+      for (const auto& partition : topic.partitions) {
+        auto claim = replica::claim_in(partition.unknown_tags);
+        if (!claim) continue;
+        const base::TopicIdPartition id{topic.topic_id, partition.partition};
+        by_loop_[loop_of(id, by_loop_.size())].claims.emplace(id, std::move(*claim));
+      }
+    }
   }
 
   void add_to_response(const base::TopicName& name, const base::TopicId& id,

@@ -4,6 +4,7 @@
 #include "controller/internal/decisions.h"
 #include "metadata/withdrawn_directory.h"
 #include "wire/log_end.h"
+#include "wire/successor_tag.h"
 
 namespace moldau::controller {
 namespace {
@@ -83,6 +84,26 @@ wire::PartitionChangeRecord empty_change(const metadata::Topic& topic, base::Par
   return record;
 }
 
+// The leader has found that it lacks records of the successor, and has stopped committing. The
+// members of its ISR have no more than it has, so none of them stays eligible.
+std::optional<wire::PartitionChangeRecord> elect_successor(const View& view,
+                                                           const metadata::Topic& topic,
+                                                           base::PartitionIndex index,
+                                                           const wire::Successor& successor) {
+  const Partition& partition = *topic.partitions.find(index);
+  const BrokerId id = successor.broker;
+  if (id == partition.leader || !partition.replicas.contains(id) || !view.is_active(id) ||
+      view.image().broker(id)->epoch != successor.epoch) {
+    return std::nullopt;
+  }
+  PartitionChange change = change_of(view, topic, index, partition);
+  // The broker reports the directory again.
+  if (!view.image().broker(id)->has_online_dir(partition.directory_of(id))) {
+    change.directory(id, base::kDirectoryUnassigned);
+  }
+  return change.isr({id}).unclean_shutdown(partition.isr.to_vector()).build();
+}
+
 wire::AlterPartitionResponse::PartitionData alter_one(const View& view, BrokerId sender,
                                                       const metadata::Topic& topic,
                                                       const PartitionData& data,
@@ -91,6 +112,14 @@ wire::AlterPartitionResponse::PartitionData alter_one(const View& view, BrokerId
   answer.partition_index = data.partition_index;
   const Partition* partition = topic.partitions.find(data.partition_index);
   answer.error_code = check_alteration(view, sender, partition, data);
+  if (const auto successor = wire::successor_in(data.unknown_tags);
+      successor && answer.error_code == ErrorCode::kNone) {
+    auto record = elect_successor(view, topic, data.partition_index, *successor);
+    answer.error_code = record ? ErrorCode::kNewLeaderElected : ErrorCode::kIneligibleReplica;
+    // After the error the leader may commit again, so a delayed copy of the request has to fail.
+    records.push_back(view.record(record.value_or(empty_change(topic, data.partition_index))));
+    return answer;
+  }
   if (answer.error_code == ErrorCode::kIneligibleReplica && may_become_eligible(view, data)) {
     // After this error the leader commits without the member, so the error has to be final.
     records.push_back(view.record(empty_change(topic, data.partition_index)));
