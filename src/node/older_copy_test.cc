@@ -54,10 +54,9 @@ TEST_F(OlderCopy, ACopyOfAnEarlierEpochWithATailThatWasCut) {
   cluster_.world.cut(cluster_.machine(1), cluster_.machine(2));
   for (int i = 0; i < 3; ++i) ASSERT_EQ(cluster_.produce(1, "t", {}, 1), ErrorCode::kNone);
   const sim::Backup backup(cluster_.machine(1), "/data");
-  cluster_.crash(1);
-  cluster_.world.heal(cluster_.machine(1), cluster_.machine(2));
+  cluster_.isolate(1);
   await_isr(2, {2});
-  cluster_.restart(1);
+  cluster_.isolate(1, false);
   await_isr(2, {1, 2});
   write(2, 1);
   const std::string whole = cluster_.bytes(2, "t");
