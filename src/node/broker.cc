@@ -12,6 +12,7 @@
 #include "metadata/schemas_topic.h"
 #include "node/activity_recorder.h"
 #include "node/load_acls.h"
+#include "node/locate_metadata_log.h"
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
 #include "node/storage_options.h"
@@ -178,6 +179,9 @@ rt::Task<StartResult<void>> Broker::load_security() {
 }
 
 rt::Task<StartResult<void>> Broker::open_storage() {
+  if (auto problem = metadata_log_problem(co_await read_directory_signs(&loop0(), &config_))) {
+    co_return std::unexpected(std::move(*problem));
+  }
   storage::StorageOptions options = storage_options(config_, store_options_, loops_.size());
   auto opened = co_await storage::Storage::open(loops_, std::move(options));
   if (!opened) co_return sentence(opened.error());

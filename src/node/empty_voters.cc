@@ -15,6 +15,8 @@ namespace {
 
 // After so long without a greeting, whoever accepted the connection is asked for a sign of life.
 constexpr base::Duration kGreetingWait = std::chrono::seconds(5);
+// A founder asks sooner, because the others may have gone on a moment before it was formatted.
+constexpr base::Duration kFounderGreetingWait = std::chrono::milliseconds(500);
 constexpr base::Duration kKnockPause = std::chrono::milliseconds(200);
 constexpr base::Duration kMeetingReport = std::chrono::seconds(30);
 constexpr std::string_view kGreetingStart = "moldau-empty-voter ";
@@ -23,9 +25,9 @@ constexpr std::string_view kSignOfLifeRequest{"\0\0\0\12\0\22\0\0\0\0\0\0\377\37
 constexpr std::size_t kGreetingBytesMax = 512;
 constexpr std::size_t kGreetingsAtOnceMax = 64;
 
-rt::Task<> close_if_silent(rt::Loop* loop, rt::Connection* connection, bool* silent,
-                           rt::StopToken token) {
-  *silent = co_await rt::sleep_for(*loop, kGreetingWait, token);
+rt::Task<> close_if_silent(rt::Loop* loop, rt::Connection* connection, base::Duration wait,
+                           bool* silent, rt::StopToken token) {
+  *silent = co_await rt::sleep_for(*loop, wait, token);
   if (*silent) connection->close();
 }
 
@@ -34,10 +36,11 @@ bool may_be_greeting(std::string_view text) {
 }
 
 // A greeting, or the start of something else; nothing when the peer stayed connected and silent.
-rt::Task<std::optional<std::string>> read_greeting(rt::Loop* loop, rt::Connection* connection) {
+rt::Task<std::optional<std::string>> read_greeting(rt::Loop* loop, rt::Connection* connection,
+                                                   base::Duration wait = kGreetingWait) {
   bool silent = false;
   rt::Scope timer(*loop);
-  timer.spawn(close_if_silent(loop, connection, &silent, timer.token()));
+  timer.spawn(close_if_silent(loop, connection, wait, &silent, timer.token()));
   std::string text;
   std::array<std::byte, kGreetingBytesMax> piece{};
   while (may_be_greeting(text) && !text.ends_with('\n') && text.size() < kGreetingBytesMax) {
@@ -71,12 +74,22 @@ class EmptyVoter {
   }
 
  private:
-  [[nodiscard]] std::string greeting_of(base::BrokerId id) const {
+  [[nodiscard]] std::string greeting_of(base::BrokerId id, bool is_founder) const {
     return std::string(kGreetingStart) + "1 " + meeting_.cluster_id + " " +
-           std::to_string(id.value()) + "\n";
+           std::to_string(id.value()) + (is_founder ? " founder\n" : "\n");
+  }
+
+  [[nodiscard]] bool is_greeting_of(base::BrokerId id,
+                                    const std::optional<std::string>& heard) const {
+    return heard == greeting_of(id, false) || heard == greeting_of(id, true);
   }
 
   [[nodiscard]] std::optional<MetVoters> outcome() const {
+    if (meeting_.is_founder) {
+      const bool is_majority = 2 * (founders_.size() + 1) > meeting_.others.size() + 1;
+      if (!is_majority && formatted_.empty()) return std::nullopt;
+      return MetVoters::kFormatted;
+    }
     if (empty_.size() == meeting_.others.size()) return MetVoters::kAllEmpty;
     // One that was met empty may just have met all others, and counts on this node's vote.
     const auto was_never_empty = [this](base::BrokerId id) { return !empty_.contains(id); };
@@ -87,19 +100,24 @@ class EmptyVoter {
 
   [[nodiscard]] std::string waiting_for() const {
     std::string text =
-        "the data directories are empty, and are formatted for a new cluster only when all voters "
-        "run and are empty";
+        meeting_.is_founder
+            ? "this node is formatted for a new cluster, and waits until most voters are"
+            : "the data directories are empty, and are formatted for a new cluster only when all "
+              "voters "
+              "run and are empty";
     for (const NamedNode& other : meeting_.others) {
       const auto state = states_.find(other.id.value_or(base::kNoBroker));
       if (state != states_.end()) text += "; " + other.to_string() + " " + state->second;
     }
-    return text + ". " + meeting_.remedy;
+    return meeting_.is_founder ? text : text + ". " + meeting_.remedy;
   }
 
-  void note_empty(base::BrokerId id) {
+  void note_greeting(base::BrokerId id, const std::optional<std::string>& heard) {
     empty_.insert(id);
     formatted_.erase(id);
-    states_[id] = "is empty";
+    const bool is_founder = heard == greeting_of(id, true);
+    if (is_founder) founders_.insert(id);
+    states_[id] = is_founder ? "waits to found the cluster" : "is empty";
   }
 
   rt::Task<> accept_all(rt::Listener* listener) {
@@ -115,11 +133,11 @@ class EmptyVoter {
 
   rt::Task<> greet(rt::ConnectionPtr connection) {
     const rt::CloseOnStop<rt::Connection> closing(*connection, scope_.token());
-    const std::string own = greeting_of(meeting_.self);
+    const std::string own = greeting_of(meeting_.self, meeting_.is_founder);
     if (!co_await connection->send(base::as_bytes(own))) co_return;
     const auto heard = co_await read_greeting(loop_, connection.get());
     for (const NamedNode& other : meeting_.others) {
-      if (other.id && heard == greeting_of(*other.id)) note_empty(*other.id);
+      if (other.id && is_greeting_of(*other.id, heard)) note_greeting(*other.id, heard);
     }
   }
 
@@ -139,10 +157,11 @@ class EmptyVoter {
     std::optional<std::string> heard = "";
     if (connection) {
       const rt::CloseOnStop<rt::Connection> closing(**connection, scope_.token());
-      heard = co_await read_greeting(loop_, connection->get());
-      const std::string own = greeting_of(meeting_.self);
-      if (heard == greeting_of(id) && co_await (*connection)->send(base::as_bytes(own))) {
-        note_empty(id);
+      heard = co_await read_greeting(loop_, connection->get(),
+                                     meeting_.is_founder ? kFounderGreetingWait : kGreetingWait);
+      const std::string own = greeting_of(meeting_.self, meeting_.is_founder);
+      if (is_greeting_of(id, heard) && co_await (*connection)->send(base::as_bytes(own))) {
+        note_greeting(id, heard);
         co_return;
       }
     }
@@ -170,7 +189,8 @@ class EmptyVoter {
 
   rt::Loop* loop_;
   VoterMeeting meeting_;
-  std::set<base::BrokerId> empty_;                // at any time
+  std::set<base::BrokerId> empty_;                // at any time; founders too
+  std::set<base::BrokerId> founders_;             // at any time
   std::set<base::BrokerId> formatted_;            // at the last look
   std::map<base::BrokerId, std::string> states_;  // for the log
   rt::Scope scope_;
@@ -186,7 +206,8 @@ rt::Task<std::expected<MetVoters, std::string>> meet_voters(rt::Loop* loop, Vote
     co_return std::unexpected("cannot listen on " + meeting.listener.to_string() + ": " +
                               listener.error().to_string());
   }
-  LOG_INFO(loop->log(), "server", "the data directories are empty: looking for the other voters");
+  LOG_INFO(loop->log(), "server", "the data directories are {}: looking for the other voters",
+           meeting.is_founder ? "formatted for a new cluster" : "empty");
   EmptyVoter voter(*loop, std::move(meeting));
   const MetVoters met = co_await voter.meet(listener->get(), token);
   (*listener)->close();

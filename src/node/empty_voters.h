@@ -1,7 +1,12 @@
 // Empty voters meet before they format themselves from a container's variables. Those variables are
 // the same at every start, so they do not tell a new cluster from one whose disks were lost; only
 // the other voters can. Until it has met them, an empty voter listens on its controller port and
-// greets whoever connects. A formatted node, of Moldau or Kafka, never speaks first. One loop.
+// greets whoever connects. A node that runs, of Moldau or Kafka, never speaks first.
+//
+// A voter that has formatted itself for a new cluster is a founder. It goes on greeting, also after
+// a restart, until a majority are founders, and only then opens its metadata log. So a founder that
+// greets has never voted and counts as empty, and a node that runs proves that a majority can form
+// without the empty ones. One loop.
 #pragma once
 
 #include <cstdint>
@@ -22,10 +27,12 @@ struct VoterMeeting {
   rt::Endpoint listener;
   std::vector<NamedNode> others;  // each with its id
   bool is_static = false;         // the quorum: an empty node is then a voter, whatever it finds
+  bool is_founder = false;        // this node is formatted, and has never run
   std::string remedy;             // a sentence for the log, while the node waits
 };
 
 // kFormatted: so many are formatted that the empty ones cannot elect one of themselves.
+// A founder gets only that, or kStopped.
 enum class MetVoters : std::uint8_t { kAllEmpty, kFormatted, kStopped };
 
 // Waits as long as it takes. The error is a sentence.

@@ -139,4 +139,26 @@ rt::Task<std::expected<std::optional<FormatRequest>, std::string>> first_request
   co_return request;
 }
 
+bool may_meet_voters(const config::BrokerConfig& config, const config::FirstFormat& first) {
+  if (!config.is_controller) return false;
+  return config.quorum.voters.empty() ? !first.initial_controllers.empty()
+                                      : first.id_from_voters && !first.cluster_id;
+}
+
+rt::Task<std::expected<void, std::string>> wait_for_founders(rt::Loop* loop,
+                                                             const config::BrokerConfig* config,
+                                                             config::FirstFormat first,
+                                                             std::string cluster_id,
+                                                             rt::StopToken token) {
+  if (!config->quorum.voters.empty()) first.initial_controllers.clear();
+  std::vector<NamedNode> voters = CO_TRY(first_voters(*config, first.initial_controllers));
+  if (std::erase_if(voters, [&](const NamedNode& each) { return each.id == config->node_id; }) >
+      0) {
+    VoterMeeting meeting = meeting_with(*config, cluster_id, std::move(voters));
+    meeting.is_founder = true;
+    CO_TRY(co_await meet_voters(loop, std::move(meeting), token));
+  }
+  co_return {};
+}
+
 }  // namespace moldau::broker

@@ -21,4 +21,13 @@ namespace moldau::broker {
     rt::Loop* loop, const config::BrokerConfig* config, config::FirstFormat first,
     rt::StopToken token);
 
+// Whether the variables leave it to the voters to tell a new cluster from one that has lost disks.
+[[nodiscard]] bool may_meet_voters(const config::BrokerConfig& config,
+                                   const config::FirstFormat& first);
+
+// For such a voter that is formatted and has never run. The token ends the wait without an error.
+[[nodiscard]] rt::Task<std::expected<void, std::string>> wait_for_founders(
+    rt::Loop* loop, const config::BrokerConfig* config, config::FirstFormat first,
+    std::string cluster_id, rt::StopToken token);
+
 }  // namespace moldau::broker

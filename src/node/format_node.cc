@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "controller/bootstrap.h"
 #include "node/first_request.h"
+#include "node/locate_metadata_log.h"
 #include "node/random_uuid.h"
 #include "quorum/named_nodes.h"
 #include "raft/snapshot.h"
@@ -19,7 +20,7 @@ namespace moldau::broker {
 namespace {
 
 std::optional<std::string> quorum_problem(const config::BrokerConfig& config,
-                                          const FormatRequest& request) {
+                                          const FormatRequest& request, bool is_new_node) {
   const bool fixed = !config.quorum.voters.empty();
   const int flags = static_cast<int>(request.standalone) +
                     static_cast<int>(request.no_initial_controllers) +
@@ -34,7 +35,7 @@ std::optional<std::string> quorum_problem(const config::BrokerConfig& config,
   if (request.standalone && !config.is_controller) {
     return "--standalone makes this node the first controller, but process.roles has no controller";
   }
-  if (!fixed && flags == 0 && config.is_controller) {
+  if (!fixed && flags == 0 && config.is_controller && is_new_node) {
     return "controller.quorum.voters is not set: say --standalone for a quorum of this one node, "
            "--initial-controllers for a new quorum of several, or --no-initial-controllers for a "
            "node that joins one";
@@ -140,7 +141,7 @@ rt::Task<Survey> survey(rt::Loop& loop, const config::BrokerConfig& config) {
 std::optional<std::string> formatted_problem(const Found& found, const config::BrokerConfig& config,
                                              const FormatRequest& request) {
   if (!found.meta) return std::nullopt;
-  if (!request.ignore_formatted) {
+  if (!request.ignore_formatted && !request.new_metadata_log) {
     return "Log directory " + found.path +
            " is already formatted. Use --ignore-formatted to ignore this directory and format the "
            "others.";
@@ -160,6 +161,38 @@ std::optional<std::string> formatted_problem(const Found& found, const config::B
                  std::to_string(config.node_id.value()));
   }
   return std::nullopt;
+}
+
+// A mount point without its disk, or a disk that was put first, must not get a second identity.
+std::optional<std::string> log_problem(std::span<const DirectorySigns> signs,
+                                       const FormatRequest& request) {
+  const DirectorySigns& own = signs.front();
+  if (!request.new_metadata_log) return own.formatted ? std::nullopt : metadata_log_problem(signs);
+  if (auto misplaced = misplaced_metadata_log(signs)) return misplaced;
+  if (own.has_log) return own.path + " has a metadata log: format without --new-metadata-log";
+  if (own.names_log) {
+    return "the metadata log was removed from " + own.path +
+           ": put it back, or give it up by moving replication-offset-checkpoint away too";
+  }
+  if (own.formatted && (request.standalone || request.initial_controllers)) {
+    return own.path + " is formatted, and cannot become a first voter's directory: set " +
+           "metadata.log.dir to an empty directory";
+  }
+  return std::nullopt;
+}
+
+// With an empty first segment, a start finds a log.
+rt::Task<std::expected<void, std::string>> begin_metadata_log(rt::Loop& loop,
+                                                              std::string directory) {
+  const std::string log = directory + "/" + std::string(storage::kMetadataLogName);
+  auto done = co_await loop.disk().make_directories(log);
+  if (done) {
+    done = co_await rt::write_file_atomically(loop.disk(), log + "/00000000000000000000.log",
+                                              base::SharedBytes());
+  }
+  if (done) done = co_await loop.disk().sync_directory(directory);
+  if (!done) co_return std::unexpected("cannot create " + log + ": " + done.error().to_string());
+  co_return {};
 }
 
 using Locks = std::expected<std::vector<std::unique_ptr<rt::FileLock>>, std::string>;
@@ -267,7 +300,12 @@ std::string random_cluster_id(rt::Loop& loop) { return random_uuid(loop).to_stri
 rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
                                                                 const config::BrokerConfig& config,
                                                                 FormatRequest request) {
-  if (const auto problem = quorum_problem(config, request)) co_return std::unexpected(*problem);
+  const std::vector<DirectorySigns> signs = co_await read_directory_signs(&loop, &config);
+  if (const auto problem = log_problem(signs, request)) co_return std::unexpected(*problem);
+  const bool is_new_node = !signs.front().formatted && !request.new_metadata_log;
+  if (const auto problem = quorum_problem(config, request, is_new_node)) {
+    co_return std::unexpected(*problem);
+  }
   if (config.is_controller) CO_TRY(add_users_of_settings(loop, config, request));
   const base::SharedBytes bootstrap = CO_TRY(bootstrap_bytes(request, loop.wall_now()));
   const raft::VoterSet voters = CO_TRY(initial_voters(config, request));
@@ -278,7 +316,8 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
     }
     (found.meta ? outcome.untouched : outcome.formatted).push_back(found.path);
   }
-  const auto locks = CO_TRY(co_await lock_directories(loop, outcome.formatted));
+  const auto locks = CO_TRY(co_await lock_directories(
+      loop, request.new_metadata_log ? data_directories(config) : outcome.formatted));
   // Another process may have been there first.
   for (const Found& found : CO_TRY(co_await survey(loop, config))) {
     if (found.meta && std::ranges::count(outcome.untouched, found.path) == 0) {
@@ -289,10 +328,13 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
   for (const std::string& directory : outcome.formatted) {
     CO_TRY(co_await format_one(loop, config, request, directory, bootstrap, voters));
   }
+  if (request.new_metadata_log) CO_TRY(co_await begin_metadata_log(loop, config.metadata_log.dir));
   co_return outcome;
 }
 
-rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
+namespace {
+
+rt::Task<std::expected<FormatOutcome, std::string>> format_if_empty(
     rt::Loop& loop, const config::BrokerConfig& config, config::FirstFormat first,
     rt::StopToken token) {
   const std::optional<std::string> cluster_id = first.cluster_id;
@@ -325,6 +367,33 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
     CO_TRY(co_await check_unused(loop, config));
   }
   co_return co_await format_node(loop, config, std::move(*request));
+}
+
+// The cluster's id if the node was formatted as a first voter, and has never run.
+rt::Task<std::optional<std::string>> cluster_to_found(rt::Loop& loop,
+                                                      const config::BrokerConfig& config) {
+  const std::string& directory = config.metadata_log.dir;
+  const auto meta = co_await storage::read_meta_properties(loop.disk(), directory);
+  if (!meta || !meta->has_value() || !co_await check_unused(loop, config)) co_return std::nullopt;
+  const std::string first_voters =
+      directory + "/" + std::string(storage::kMetadataLogName) + "/" + storage::to_file_name({});
+  if (config.quorum.voters.empty() && !co_await loop.disk().info(first_voters)) {
+    co_return std::nullopt;
+  }
+  co_return (*meta)->cluster_id;
+}
+
+}  // namespace
+
+rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
+    rt::Loop& loop, const config::BrokerConfig& config, config::FirstFormat first,
+    rt::StopToken token) {
+  FormatOutcome outcome = CO_TRY(co_await format_if_empty(loop, config, first, token));
+  if (!may_meet_voters(config, first) || token.stop_requested()) co_return outcome;
+  if (const auto cluster_id = co_await cluster_to_found(loop, config)) {
+    CO_TRY(co_await wait_for_founders(&loop, &config, std::move(first), *cluster_id, token));
+  }
+  co_return outcome;
 }
 
 }  // namespace moldau::broker

@@ -24,7 +24,9 @@ namespace moldau::broker {
 struct FormatRequest {
   std::string cluster_id;
   bool ignore_formatted = false;
-  // Must agree with the settings: static voters need neither, a controller without them needs one.
+  // The node has lost its metadata log and keeps its other directories. Implies ignore_formatted.
+  bool new_metadata_log = false;
+  // Must agree with the settings: static voters need neither, a new controller without them one.
   bool standalone = false;
   bool no_initial_controllers = false;
   std::optional<std::string> release_version;
@@ -45,6 +47,7 @@ struct FormatOutcome {
 // What a start does first: formats the data directories when all are empty, as first_request.h
 // decides. Nothing (an empty outcome) when one of them is formatted, or after a stop. An error when
 // none is and one holds something: a node is not made over old data that has lost its identity.
+// A first voter that has never run then waits for the others, as empty_voters.h says.
 [[nodiscard]] rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
     rt::Loop& loop, const config::BrokerConfig& config, config::FirstFormat first = {},
     rt::StopToken token = {});

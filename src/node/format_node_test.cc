@@ -82,6 +82,15 @@ TEST_F(FormatNode, WritesEveryDirectoryOnce) {
   EXPECT_EQ(again->untouched, (std::vector<std::string>{"/a", "/b"}));
 }
 
+TEST_F(FormatNode, OnlyANewControllerNeedsAQuorumFlag) {
+  const FormatRequest plain{.cluster_id = kCluster, .ignore_formatted = true};
+  EXPECT_REFUSED(format(config("/a"), plain), "say --standalone");
+  ASSERT_TRUE(format(config("/a"), {.cluster_id = kCluster, .standalone = true}).has_value());
+  const auto added = format(config("/a,/b"), plain);
+  ASSERT_TRUE(added.has_value()) << added.error();
+  EXPECT_EQ(added->formatted, std::vector<std::string>{"/b"});
+}
+
 // Kafka: createStandaloneDynamicVoters.
 TEST_F(FormatNode, AListenerWithoutAHostMakesAVoterOnLocalhost) {
   auto node = config("/a");

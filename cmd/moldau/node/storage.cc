@@ -59,7 +59,7 @@ rt::Task<int> format_task(rt::Loop& loop, const config::BrokerConfig& config,
   }
   // A lone combined node needs no flag: there is only one thing it can become.
   if (config.quorum.voters.empty() && config.combined() && !request.no_initial_controllers &&
-      !request.initial_controllers && !request.standalone) {
+      !request.initial_controllers && !request.standalone && !request.new_metadata_log) {
     request.standalone = (co_await broker::other_named_nodes(&loop, &config)).empty();
   }
   const auto outcome = co_await broker::format_node(loop, config, std::move(request));
@@ -78,6 +78,9 @@ rt::Task<int> format_task(rt::Loop& loop, const config::BrokerConfig& config,
   }
   for (const std::string& directory : outcome->formatted) {
     std::cout << "Formatted " << directory << " for cluster " << outcome->cluster_id << ".\n";
+  }
+  if (options.request.new_metadata_log) {
+    std::cout << "Began an empty metadata log in " << config.metadata_log.dir << ".\n";
   }
   co_return kExitDone;
 }
@@ -172,6 +175,8 @@ void add_format(CLI::App& parent, Action& action) {
       ->required();
   command->add_flag("--ignore-formatted,-g", options->request.ignore_formatted,
                     "Leave directories alone that are formatted");
+  command->add_flag("--new-metadata-log", options->request.new_metadata_log,
+                    "The node has lost its metadata log, and keeps its other directories");
   command->add_flag("--standalone,-s", options->request.standalone,
                     "This node is the first and only controller");
   command

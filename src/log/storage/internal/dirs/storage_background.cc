@@ -126,11 +126,18 @@ rt::Task<Result<void>> StorageState::clean_checkpoints(std::size_t index) {
                            directories[index]->partitions().empty() &&
                            !co_await loop().disk().info(directories[index]->path() + "/" +
                                                         std::string(kRecoveryPointName));
-  if (!needs_first && !directories[index]->checkpoints_name_others_ &&
-      !states[index]->checkpoints_behind) {
-    co_return Result<void>();
+  // By this file a later start tells that the node has run, with its metadata log elsewhere. So the
+  // name of that log must be durable first.
+  const bool is_new = index != metadata_index && directories[index]->partitions().empty() &&
+                      !co_await loop().disk().info(directories[index]->path() + "/" +
+                                                   std::string(kHighWatermarkName));
+  if (is_new) CO_TRY(co_await directories[metadata_index]->make_durable());
+  if (needs_first || directories[index]->checkpoints_name_others_ ||
+      states[index]->checkpoints_behind) {
+    co_return co_await write_checkpoints(index, kAllCheckpoints);
   }
-  co_return co_await write_checkpoints(index, kAllCheckpoints);
+  if (is_new) co_return co_await write_checkpoints(index, {.high_watermarks = true});
+  co_return Result<void>();
 }
 
 rt::Task<> StorageState::checkpoint_every(base::Duration interval, CheckpointFiles files) {
