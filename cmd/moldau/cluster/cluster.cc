@@ -9,6 +9,7 @@
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/move_run.h"
+#include "survey/cluster_health.h"
 #include "survey/cluster_rules.h"
 
 namespace moldau::cmd {
@@ -68,7 +69,8 @@ std::int64_t data_bytes(const survey::BrokerFacts& broker) {
   return bytes;
 }
 
-void print_health(const survey::ClusterFacts& facts) {
+// Empty when all partitions and brokers are well.
+std::string outage_text(const survey::ClusterFacts& facts) {
   const survey::PartitionCounts counts = facts.partitions();
   std::string text;
   const auto tell = [&](std::size_t count, const char* one, const char* many) {
@@ -82,11 +84,31 @@ void print_health(const survey::ClusterFacts& facts) {
   for (const survey::BrokerFacts& broker : facts.brokers)
     away += state_text(broker) == "up" ? 0 : 1;
   tell(away, " broker does not respond", " brokers do not respond");
-  if (text.empty()) {
+  return text;
+}
+
+// Scripts search for the word "healthy", so no other line has it.
+void print_health(const std::string& outage, const survey::Findings& findings) {
+  if (!outage.empty()) {
+    std::cout << coloured(outage, Colour::kRed) << "; `moldau check` says which, and what to do\n";
+  } else if (findings.empty()) {
     std::cout << coloured("healthy", Colour::kGreen) << "; `moldau check` runs more checks\n";
-  } else {
-    std::cout << coloured(text, Colour::kRed) << "; `moldau check` says which, and what to do\n";
   }
+  for (const survey::Finding& finding : findings) {
+    const std::string where = finding.where.empty() ? "" : finding.where + ": ";
+    std::cout << coloured(where + finding.what, Colour::kRed) << "\n  Fix: " << finding.fix << "\n";
+  }
+}
+
+json::array findings_document(const survey::Findings& findings) {
+  json::array documents;
+  for (const survey::Finding& finding : findings) {
+    documents.push_back(json::object{{"rule", finding.rule},
+                                     {"where", finding.where},
+                                     {"what", finding.what},
+                                     {"fix", finding.fix}});
+  }
+  return documents;
 }
 
 void print_overview(const survey::ClusterFacts& facts) {
@@ -112,6 +134,7 @@ json::array dirs_document(const survey::BrokerFacts& broker) {
   for (const survey::LogDirFacts& dir : broker.dirs) {
     dirs.push_back(json::object{{"path", dir.path},
                                 {"failed", dir.failed},
+                                {"cordoned", dir.cordoned},
                                 {"data_bytes", dir.data_bytes},
                                 {"total_bytes", dir.total_bytes},
                                 {"free_bytes", dir.free_bytes}});
@@ -140,25 +163,22 @@ json::object overview_document(const survey::ClusterFacts& facts) {
           {"brokers", std::move(brokers)}};
 }
 
-rt::Task<bool> brokers_report_lost_quorum(client::Cluster* cluster,
-                                          std::vector<survey::BrokerFacts> brokers) {
-  survey::CheckFacts facts;
-  facts.cluster.brokers = std::move(brokers);
-  const auto asked = co_await survey::add_health(*cluster, facts);
-  co_return asked.has_value() && survey::quorum_is_lost(facts);
-}
-
 rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& options) {
   const auto facts = co_await survey::cluster_facts(cluster);
   if (!facts) co_return failed(facts.error());
-  const survey::NodeLoss loss = co_await survey::read_node_loss(&cluster, &*facts);
-  bool quorum_lost = false;
-  if (!loss.not_seen.empty())
-    quorum_lost = co_await brokers_report_lost_quorum(&cluster, facts->brokers);
+  survey::CheckFacts all;
+  all.cluster = *facts;
+  const survey::NodeLoss loss = co_await survey::read_node_loss(&cluster, &all);
+  co_await survey::add_health_facts(&cluster, &all);
+  const bool quorum_lost = survey::quorum_is_lost(all);
+  const survey::Findings findings = survey::health_findings(all);
+  const std::string outage = outage_text(*facts);
   if (options.client.json) {
     json::object document = overview_document(*facts);
     add_node_loss(loss, document);
     document["quorum_lost"] = quorum_lost;
+    document["healthy"] = outage.empty() && findings.empty();
+    document["findings"] = findings_document(findings);
     print_json(document);
   } else if (quorum_lost) {
     std::cout << coloured("The metadata quorum has no leader.", Colour::kRed)
@@ -167,7 +187,7 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
     print_overview(*facts);
   } else {
     print_overview(*facts);
-    print_health(*facts);
+    print_health(outage, findings);
     // Nobody expects it of one node or two.
     if (loss.nodes > 2) print_node_loss(loss);
   }
@@ -207,8 +227,10 @@ rt::Task<int> show_disks(client::Cluster& cluster, const ClusterCommand& options
       code = kExitFailed;
     }
     for (const survey::LogDirFacts& dir : broker.dirs) {
-      table.add({std::to_string(broker.id.value()), dir.path, dir.failed ? "failed" : "fine",
-                 size(dir.data_bytes), size(dir.total_bytes), size(dir.free_bytes)});
+      const char* state = dir.cordoned ? "cordoned" : "fine";
+      if (dir.failed) state = "failed";
+      table.add({std::to_string(broker.id.value()), dir.path, state, size(dir.data_bytes),
+                 size(dir.total_bytes), size(dir.free_bytes)});
     }
   }
   options.client.json ? print_json(documents) : table.print();

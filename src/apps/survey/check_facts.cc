@@ -56,6 +56,16 @@ void add_unused(ConfigResource kind, const std::vector<client::SettingsDescripti
   if (!failures.empty()) facts.not_seen.push_back("settings of " + failures);
 }
 
+// By the leader's clock: its own last fetch is when it responded.
+bool is_silent(const wire::DescribeQuorumResponse::PartitionData& quorum,
+               const wire::DescribeQuorumResponse::ReplicaState& replica) {
+  return std::ranges::any_of(quorum.current_voters, [&](const auto& voter) {
+    return voter.replica_id == quorum.leader_id &&
+           std::chrono::milliseconds(voter.last_fetch_timestamp - replica.last_fetch_timestamp) >=
+               kVoterSilent;
+  });
+}
+
 rt::Task<client::ClientResult<void>> add_unused_settings(client::Cluster& cluster,
                                                          CheckFacts& facts) {
   client::SettingsAdmin admin(cluster);
@@ -107,7 +117,7 @@ rt::Task<client::ClientResult<void>> add_broker_settings(client::Cluster& cluste
 
 rt::Task<client::ClientResult<void>> add_voters(client::Cluster& cluster, CheckFacts& facts) {
   const auto answer = CO_TRY(co_await client::Admin(cluster).quorum());
-  facts.voters = voter_facts(answer.topics[0].partitions[0]);
+  add_quorum(answer.topics[0].partitions[0], facts);
   co_return {};
 }
 
@@ -135,9 +145,24 @@ rt::Task<wire::DescribeLogDirsResponse> ask_fenced_broker(client::Cluster* clust
 std::vector<VoterFacts> voter_facts(const wire::DescribeQuorumResponse::PartitionData& quorum) {
   std::vector<VoterFacts> voters;
   for (const auto& voter : quorum.current_voters) {
-    voters.push_back({.id = voter.replica_id, .behind = time_behind(quorum, voter)});
+    const bool replaced = std::ranges::any_of(quorum.observers, [&](const auto& observer) {
+      return observer.replica_id == voter.replica_id && !is_silent(quorum, observer) &&
+             observer.last_fetch_timestamp > voter.last_fetch_timestamp;
+    });
+    voters.push_back({.id = voter.replica_id,
+                      .behind = time_behind(quorum, voter),
+                      .silent = is_silent(quorum, voter),
+                      .replaced = replaced});
   }
   return voters;
+}
+
+void add_quorum(const wire::DescribeQuorumResponse::PartitionData& quorum, CheckFacts& facts) {
+  facts.voters = voter_facts(quorum);
+  for (const auto& observer : quorum.observers) {
+    if (!is_silent(quorum, observer)) facts.observers.insert(observer.replica_id);
+  }
+  for (const VoterFacts& voter : facts.voters) facts.observers.erase(voter.id);
 }
 
 // A broker of Apache Kafka ignores the field, and reports nothing.

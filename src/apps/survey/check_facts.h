@@ -46,11 +46,17 @@ struct GroupFacts {
 };
 
 inline constexpr auto kVoterLate = std::chrono::seconds(10);
+// A voter that runs fetches twice a second.
+inline constexpr auto kVoterSilent = std::chrono::seconds(3);
 struct VoterFacts {
   base::BrokerId id;
   std::optional<base::Duration> behind;  // since it last had all records
+  bool silent = false;                   // it has not fetched for kVoterSilent
+  bool replaced = false;                 // an observer with its node id has fetched since it did
 
-  [[nodiscard]] bool keeps_up() const { return behind && *behind < kVoterLate; }
+  [[nodiscard]] bool keeps_up() const {
+    return behind && *behind < kVoterLate && !silent && !replaced;
+  }
 };
 [[nodiscard]] std::vector<VoterFacts> voter_facts(
     const wire::DescribeQuorumResponse::PartitionData& quorum);
@@ -71,6 +77,8 @@ struct CheckFacts {
   std::map<UnusedSetting, std::vector<std::string>> unused;  // "topic orders", "group billing", ...
   std::map<base::BrokerId, broker::Health> health;           // as the brokers report it themselves
   std::vector<VoterFacts> voters;
+  std::set<base::BrokerId> observers;  // that fetch, and do not have a voter's node id
+  std::string quorum_silence;          // why no leader has described the quorum in time
   std::vector<GroupFacts> groups;
   std::vector<wire::DescribeLinksResponse::Link> links;
   std::vector<wire::DescribeLinksResponse::UnlinkedMirror> unlinked_mirrors;
@@ -89,6 +97,7 @@ using SilentAddresses = std::map<std::string, std::string>;
                                                                      SilentAddresses silent);
 
 // Single steps of it, after `facts.cluster` is there.
+void add_quorum(const wire::DescribeQuorumResponse::PartitionData& quorum, CheckFacts& facts);
 rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckFacts& facts);
 rt::Task<client::ClientResult<void>> add_voters(client::Cluster& cluster, CheckFacts& facts);
 rt::Task<client::ClientResult<void>> add_topic_settings(client::Cluster& cluster,

@@ -12,8 +12,10 @@ LogDirFacts facts_of(const client::Admin::LogDir& said) {
   LogDirFacts facts{.path = said.log_dir,
                     .failed = said.error_code != wire::ErrorCode::kNone,
                     .total_bytes = said.total_bytes,
-                    .free_bytes = said.usable_bytes};
+                    .free_bytes = said.usable_bytes,
+                    .cordoned = said.is_cordoned};
   for (const auto& topic : said.topics) {
+    facts.partitions += topic.partitions.size();
     for (const auto& partition : topic.partitions) facts.data_bytes += partition.partition_size;
   }
   return facts;

@@ -18,6 +18,8 @@ struct LogDirFacts {
   std::int64_t data_bytes = 0;    // of the partitions
   std::int64_t total_bytes = -1;  // of the disk; -1 when the broker does not say
   std::int64_t free_bytes = -1;
+  bool cordoned = false;
+  std::size_t partitions = 0;
 };
 
 struct BrokerFacts {

@@ -58,6 +58,17 @@ void disks(const CheckFacts& facts, Findings& found) {
                          .fix = "read the broker's log, repair the disk, then restart the broker"});
         continue;
       }
+      if (dir.cordoned && dir.partitions == 0) {
+        found.push_back(
+            {.gravity = Gravity::kWarning,
+             .rule = "cordoned-directory",
+             .where = where,
+             .what = "the data directory is cordoned and holds no partition",
+             .why = "The directory gets no new partitions, so the broker does not use this disk.",
+             .fix = "finish removing the disk or the broker, or use the disk again: moldau config "
+                    "unset broker " +
+                    id_text(broker.id) + " cordoned.log.dirs"});
+      }
       if (dir.total_bytes <= 0) continue;
       const double part =
           static_cast<double>(dir.free_bytes) / static_cast<double>(dir.total_bytes);
@@ -306,19 +317,70 @@ void quorum_health(const CheckFacts& facts, Findings& found) {
   const auto majority = std::ssize(facts.voters) / 2 + 1;
   for (const VoterFacts& voter : facts.voters) {
     if (voter.keeps_up()) continue;
+    if (voter.replaced) {
+      const std::string id = id_text(voter.id);
+      found.push_back(
+          {.gravity = Gravity::kDanger,
+           .rule = "voter-replaced",
+           .where = "node " + id,
+           .what = "node " + id + " runs with another metadata directory than voter " + id +
+                   " had, and does not vote",
+           .why = "The quorum still counts the old voter, and so tolerates one failure fewer.",
+           .fix = "run `moldau quorum remove " + id + "`, then `moldau quorum add " + id + "`"});
+      continue;
+    }
+    const char* lag = voter.silent ? " does not fetch the metadata log"
+                                   : " has not caught up with the quorum's leader";
+    const bool is_late = voter.behind && *voter.behind >= kVoterLate;
     found.push_back(
         {.gravity = Gravity::kWarning,
          .rule = "voter-behind",
          .where = "node " + id_text(voter.id),
-         .what = "controller " + id_text(voter.id) +
-                 (voter.behind ? " is " + human_duration(*voter.behind) + " behind the metadata log"
-                               : " has not caught up with the quorum's leader"),
+         .what =
+             "controller " + id_text(voter.id) +
+             (is_late ? " is " + human_duration(*voter.behind) + " behind the metadata log" : lag),
          .why = current > majority
                     ? fmt::format("{} controllers are caught up, and the quorum needs {}.", current,
                                   majority)
                     : "If one more controller fails, the cluster may have no quorum.",
          .fix = "start the controller, or read its log; `moldau quorum` shows its lag"});
   }
+}
+
+// An observer that is no broker is a controller. Beside one voter, a combined node is meant to vote
+// only if it names several controllers.
+bool should_vote(const CheckFacts& facts, base::BrokerId id) {
+  if (std::ranges::count(facts.cluster.brokers, id, &BrokerFacts::id) == 0) return true;
+  const auto broker = facts.brokers.find(id);
+  if (broker == facts.brokers.end()) return false;
+  const config::Properties& chosen = broker->second.chosen;
+  return chosen.get("process.roles").value_or("").contains("controller") &&
+         (facts.voters.size() > 1 ||
+          chosen.get("controller.quorum.bootstrap.servers").value_or("").contains(','));
+}
+
+void controllers_without_vote(const CheckFacts& facts, Findings& found) {
+  if (!may_lack_voters(facts)) return;
+  for (const base::BrokerId id : facts.observers) {
+    if (!should_vote(facts, id)) continue;
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "controller-not-voter",
+                     .where = "node " + id_text(id),
+                     .what = "controller " + id_text(id) + " runs and is no voter",
+                     .why = fmt::format("The quorum has {}, of which {} may fail.",
+                                        counted(facts.voters.size(), "voter", "voters"),
+                                        (facts.voters.size() - 1) / 2),
+                     .fix = "moldau quorum add " + id_text(id)});
+  }
+}
+
+void silent_quorum(const CheckFacts& facts, Findings& found) {
+  if (facts.quorum_silence.empty()) return;
+  found.push_back({.gravity = Gravity::kWarning,
+                   .rule = "quorum-silent",
+                   .what = "no leader of the metadata quorum has responded",
+                   .why = facts.quorum_silence,
+                   .fix = "try again after the election, or start the controllers that are down"});
 }
 
 void old_features(const CheckFacts& facts, Findings& found) {
@@ -441,9 +503,15 @@ using ClusterRule = void (*)(const CheckFacts&, Findings&);
 constexpr ClusterRule kClusterRules[] = {
     missing_quorum_leader, brokers_away,        health_of_brokers,       disks,
     brokers_that_differ,   settings_of_brokers, settings_without_effect, quorum_health,
-    old_features,          groups_left_behind,  transactions_held};
+    old_features,          groups_left_behind,  transactions_held,       controllers_without_vote,
+    silent_quorum};
 
 }  // namespace
+
+bool may_lack_voters(const CheckFacts& facts) {
+  const std::size_t voters = facts.voters.size();
+  return !facts.observers.empty() && voters > 0 && (voters == 1 || voters % 2 == 0);
+}
 
 bool quorum_is_lost(const CheckFacts& facts) {
   if (!facts.voters.empty()) return false;  // Only a leader describes the quorum.

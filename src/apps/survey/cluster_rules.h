@@ -11,6 +11,9 @@ namespace moldau::survey {
 // All of them, those about topics too.
 [[nodiscard]] Findings check_cluster(const CheckFacts& facts);
 
+// True when an observer may be a controller that should vote. The brokers' settings tell.
+[[nodiscard]] bool may_lack_voters(const CheckFacts& facts);
+
 // True when brokers report that the metadata quorum has no leader, and no broker reaches one.
 [[nodiscard]] bool quorum_is_lost(const CheckFacts& facts);
 

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "survey/cluster_health.h"
+
 namespace moldau::survey {
 namespace {
 
@@ -212,6 +214,80 @@ TEST(ClusterRules, TheQuorum) {
   EXPECT_EQ(rules_of(facts), Rules{"voter-behind"});
   facts.voters = {{.id = BrokerId(1), .behind = base::Duration(0)}};
   EXPECT_EQ(rules_of(facts), Rules{"one-voter"});
+}
+
+Rules against_health(const CheckFacts& facts) {
+  Rules rules;
+  for (const Finding& finding : health_findings(facts)) rules.push_back(finding.rule);
+  return rules;
+}
+
+TEST(ClusterHealth, FollowsTheQuorum) {
+  using Fetches = std::vector<std::pair<int, int>>;  // node, milliseconds since its last fetch
+  const Fetches three{{1, 0}, {2, 400}, {3, 400}};
+  const Fetches two{{1, 0}, {2, 400}};
+  const struct {
+    Fetches voters;
+    Fetches observers;
+    Rules rules;
+    const char* roles = "broker,controller";  // of node 3
+    const char* servers = "a:9093,b:9093,c:9093";
+  } cases[] = {
+      {three, {}, {}},
+      {{{1, 0}, {2, 400}, {3, 4'000}}, {}, {"voter-behind"}},
+      {{{1, 0}, {2, 400}, {3, 900}}, {{3, 100}}, {"voter-replaced"}},
+      {three, {{3, 2'000}}, {}},  // as the leader remembers the voter from before it was added
+      {three, {{4, 100}}, {}},
+      {two, {{3, 100}}, {"controller-not-voter"}},
+      {two, {{3, 100}}, {}, "broker"},
+      {two, {{4, 100}}, {"controller-not-voter"}},
+      {two, {{4, 60'000}}, {}},
+      {{{1, 0}}, {{3, 100}}, {"controller-not-voter"}},
+      {{{1, 0}}, {{3, 100}}, {}, "broker,controller", "a:9093"},
+  };
+  for (const auto& one : cases) {
+    SCOPED_TRACE(&one - cases);
+    wire::DescribeQuorumResponse::PartitionData quorum;
+    quorum.leader_id = BrokerId(1);
+    const auto fill = [](const Fetches& fetches, auto& replicas) {
+      for (const auto& [id, ago] : fetches) {
+        auto& replica = replicas.emplace_back();
+        replica.replica_id = BrokerId(id);
+        replica.last_fetch_timestamp = base::Timestamp(100'000 - ago);
+        replica.last_caught_up_timestamp = replica.last_fetch_timestamp;
+      }
+    };
+    fill(one.voters, quorum.current_voters);
+    fill(one.observers, quorum.observers);
+    CheckFacts facts = sound_cluster();
+    add_quorum(quorum, facts);
+    facts.brokers[BrokerId(3)].chosen.set("process.roles", one.roles);
+    facts.brokers[BrokerId(3)].chosen.set("controller.quorum.bootstrap.servers", one.servers);
+    EXPECT_EQ(against_health(facts), one.rules);
+  }
+  CheckFacts facts = sound_cluster();
+  facts.quorum_silence = "REQUEST_TIMED_OUT";
+  EXPECT_EQ(against_health(facts), Rules{"quorum-silent"});
+}
+
+TEST(ClusterHealth, FollowsDisksAndReplicas) {
+  CheckFacts facts = sound_cluster();
+  facts.topics["orders"]["unclean.leader.election.enable"] = "true";
+  LogDirFacts& dir = facts.cluster.brokers[0].dirs[0];
+  dir.cordoned = true;
+  dir.partitions = 1;
+  EXPECT_EQ(against_health(facts), Rules());
+  dir.partitions = 0;
+  EXPECT_EQ(against_health(facts), Rules{"cordoned-directory"});
+  dir.failed = true;
+  EXPECT_EQ(against_health(facts), Rules{"failed-directory"});
+  using enum broker::HealthKind;
+  for (const auto kind : {kNoQuorumLeader, kDiskStalled, kDiskFull, kPartitionNotServed,
+                          kPartitionReadOnly, kUnreachable}) {
+    facts = sound_cluster();
+    facts.health[BrokerId(2)].add(kind, "orders-1");
+    EXPECT_EQ(against_health(facts).size(), 1U) << static_cast<int>(kind);
+  }
 }
 
 TEST(ClusterRules, ALostQuorumComesFirst) {

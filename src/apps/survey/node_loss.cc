@@ -85,7 +85,7 @@ void judge_voters(const ClusterFacts& cluster, const std::vector<VoterFacts>& vo
   }
 }
 
-rt::Task<client::ClientResult<std::vector<VoterFacts>>> glance_at_voters(client::Cluster* cluster) {
+rt::Task<client::ClientResult<void>> glance_at_quorum(client::Cluster* cluster, CheckFacts* facts) {
   wire::DescribeQuorumRequest request;
   request.topics.push_back({.topic_name = base::TopicName("__cluster_metadata")});
   request.topics[0].partitions.push_back({.partition_index = base::PartitionIndex(0)});
@@ -96,8 +96,11 @@ rt::Task<client::ClientResult<std::vector<VoterFacts>>> glance_at_voters(client:
     co_return client::fail(response.error_code, wire::to_string(response.error_code));
   }
   const auto& quorum = response.topics[0].partitions[0];
-  if (quorum.error_code == wire::ErrorCode::kNone) co_return voter_facts(quorum);
-  co_return client::fail(quorum.error_code, wire::to_string(quorum.error_code));
+  if (quorum.error_code != wire::ErrorCode::kNone) {
+    co_return client::fail(quorum.error_code, wire::to_string(quorum.error_code));
+  }
+  add_quorum(quorum, *facts);
+  co_return {};
 }
 
 }  // namespace
@@ -111,14 +114,23 @@ NodeLoss judge_node_loss(const ClusterFacts& cluster, const MinIsrs& min_isrs,
 }
 
 rt::Task<NodeLoss> read_node_loss(client::Cluster* cluster, const ClusterFacts* facts) {
+  CheckFacts all;
+  all.cluster = *facts;
+  co_return co_await read_node_loss(cluster, &all);
+}
+
+rt::Task<NodeLoss> read_node_loss(client::Cluster* cluster, CheckFacts* facts) {
   std::set<base::TopicName> names;
-  for (const client::TopicInfo& topic : facts->topics) names.insert(topic.name);
+  for (const client::TopicInfo& topic : facts->cluster.topics) names.insert(topic.name);
   const auto min_isrs = co_await read_min_isrs(cluster, std::move(names));
-  const auto voters = co_await glance_at_voters(cluster);
-  NodeLoss loss = judge_node_loss(*facts, min_isrs.value_or(MinIsrs()),
-                                  voters.value_or(std::vector<VoterFacts>()));
+  const auto quorum = co_await glance_at_quorum(cluster, facts);
+  NodeLoss loss = judge_node_loss(facts->cluster, min_isrs.value_or(MinIsrs()), facts->voters);
   if (!min_isrs) loss.not_seen.push_back(min_isrs.error().message);
-  if (!voters) loss.not_seen.push_back("cannot describe the quorum: " + voters.error().message);
+  if (quorum) co_return loss;
+  loss.not_seen.push_back("cannot describe the quorum: " + quorum.error().message);
+  if (client::Cluster::worth_retrying(quorum.error())) {
+    facts->quorum_silence = quorum.error().message;
+  }
   co_return loss;
 }
 
