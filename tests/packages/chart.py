@@ -6,6 +6,8 @@ after `need schemas helm`
 """
 
 import os
+import re
+import shutil
 import ssl
 import subprocess
 import sys
@@ -33,10 +35,10 @@ EVERYTHING = {
 LOGINS = {"users": "admin,app", "passwords": "first,second", "node-password": 'a "node\\'}
 
 
-def helm(folder, values, version="1.37"):
+def helm(folder, values, version="1.37", chart=CHART):
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "values.yaml").write_text(yaml.safe_dump(values))
-    return subprocess.run([os.environ["MOLDAU_HELM"], "template", "kafka", CHART, "--namespace",
+    return subprocess.run([os.environ["MOLDAU_HELM"], "template", "kafka", chart, "--namespace",
                            "test", "--kube-version", version, "--values", folder / "values.yaml"],
                           capture_output=True, text=True, check=False)
 
@@ -82,6 +84,20 @@ def chart_refuses_values(folder):
                          ({"racks": {"enabled": True}}, "racks.podsHaveLabel")):
         done = helm(folder, values, "1.34")
         expect(done.returncode != 0 and word in done.stderr, f"{values}: {done.stderr}")
+
+
+def chart_refuses_to_stop_voters(folder):
+    """Without a cluster `lookup` finds nothing, so a copy of the chart gets its result."""
+    chart = shutil.copytree(CHART, folder / "chart")
+    nodes = chart / "templates/nodes.yaml"
+    nodes.write_text(re.sub(r"\(lookup [^)]*\)", '(dict "spec" (dict "replicas" 4))',
+                            nodes.read_text()))
+    for values, is_refused in (({"replicas": 3}, False), ({"replicas": 2}, True),
+                               ({"replicas": 1, "voters": 1}, False),
+                               ({"replicas": 4, "voters": 5}, False)):
+        done = helm(folder, values, chart=chart)
+        expect((done.returncode != 0, "stops pods that vote" in done.stderr) == (is_refused,) * 2,
+               f"{values}: {done.stderr}")
 
 
 def chart_rollout(folder):
@@ -190,5 +206,5 @@ def chart_with_client_certificates(folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run_checks([chart_schema, chart_refuses_values, chart_rollout, chart_with_everything,
-                         chart_with_client_certificates]))
+    sys.exit(run_checks([chart_schema, chart_refuses_values, chart_refuses_to_stop_voters,
+                         chart_rollout, chart_with_everything, chart_with_client_certificates]))

@@ -1,3 +1,7 @@
+{{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) -}}
+{{- if lt (int .Values.replicas) (min $running .Values.voters) -}}
+{{- fail (printf "replicas=%d stops pods that vote, and the rest may be no majority. Remove each pod from %d on with moldau cluster remove, and then set voters=%d too" (int .Values.replicas) (int .Values.replicas) (int .Values.replicas)) -}}
+{{- end -}}
 {{- $scheme := include "moldau.httpScheme" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
