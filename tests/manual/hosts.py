@@ -18,7 +18,8 @@ from polling import wait_for
 
 
 def relocated(text):
-    """The only change to a command. /etc/moldau may not exist, so nothing can be mounted there."""
+    """The only change to a command. These paths may not exist, so nothing can be mounted."""
+    text = re.sub(r"(?<![\w/.-])/(srv|backup)/", r"/var/lib/\1/", text)
     return text.replace("/etc/moldau", "/var/lib/etc-moldau")
 
 
@@ -106,7 +107,7 @@ class Host:
         self.site, self.name, self.node = site, name, None
         self.home = site.folder / machine.address
         MemoryDisk(self.home)
-        (self.home / "lib").mkdir()
+        (self.home / "lib/backup").mkdir(parents=True)
         self.prefix = [*machine.prefix, "unshare", "--mount", "sh", "-c",
                        'mount -n --bind lib /var/lib && exec "$@"', "sh"]
         self.variables = {"PATH": f"{site.folder}/bin:{os.environ['PATH']}",
@@ -138,8 +139,8 @@ class Host:
                    [*self.prefix, "bash", "-euo", "pipefail", "-c", text],
                    cwd=self.home, env=self.variables | variables)
 
-    def run(self, source, status=0):
-        job = self.start(source)
+    def run(self, source, status=0, **variables):
+        job = self.start(source, **variables)
         job.expect_status(status)
         return job.output()
 
@@ -150,6 +151,10 @@ class Host:
     def wait_until_started(self):
         self.node.wait_until(lambda: "Kafka Server started" in self.node.err.read_text())
         return self
+
+    def expect_refusal(self, words, **variables):
+        self.launch(**variables).node.expect_status(1)
+        expect(words in self.node.err.read_text(), self.node.describe())
 
     def query(self, command):
         return json.loads(self.run(f"moldau {command} --json"))
@@ -171,7 +176,12 @@ class Host:
         cluster = self.query("cluster")
         return {"brokers": [broker["state"] for broker in cluster["brokers"]],
                 "short": cluster["partitions_short_of_replicas"],
-                "can_lose_a_node": cluster["can_lose_a_node"]}
+                "healthy": cluster["healthy"], "can_lose_a_node": cluster["can_lose_a_node"]}
+
+    def expect_finding(self, rule):
+        eventually(lambda: rule in [each["rule"] for each in self.query("cluster")["findings"]])
+        expect("healthy" not in self.run("moldau cluster"), f"healthy beside {rule}")
 
     def wait_until_safe(self, brokers=3):
-        eventually(self.health, {"brokers": ["up"] * brokers, "short": 0, "can_lose_a_node": True})
+        eventually(self.health, {"brokers": ["up"] * brokers, "short": 0, "healthy": True,
+                                 "can_lose_a_node": True})

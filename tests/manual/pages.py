@@ -7,8 +7,10 @@ import textwrap
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 CLUSTER, SECURITY, PATTERNS = "operating/cluster.md", "operating/security.md", "using/patterns.md"
+DISKS, DAMAGE = "operating/disks.md", "operating/damage.md"
+RECOVERY = "operating/quorum-recovery.md"
 # A recipe must use each block of these pages, unless NOT_RUN names it.
-COVERED = [CLUSTER, SECURITY, PATTERNS]
+COVERED = [CLUSTER, DISKS, DAMAGE, RECOVERY, SECURITY, PATTERNS]
 OUTPUT = "it shows output"
 JAVA = "each line starts a JVM; tests/cluster/test_admin_tools.py runs the tool"
 # (page, the start of the block): the reason.
@@ -18,6 +20,9 @@ NOT_RUN = {
     (CLUSTER, "healthy;"): OUTPUT,
     (CLUSTER, "kafka-leader-election.sh"): JAVA,
     (CLUSTER, """echo '{"version": 1"""): JAVA,
+    (DISKS, "install -d -o moldau"): "it needs systemd and the package's user",
+    (DISKS, "$ curl"): OUTPUT,
+    (DAMAGE, "orders-0 has no leader"): OUTPUT,
     (SECURITY, "chown -R moldau"): "it needs systemd and the package's user",
 }
 HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)|^ *(```|~~~)[^\n]*\n(.*?)^ *\2", re.M | re.S)
@@ -53,6 +58,14 @@ def section(page, heading):
     if not blocks:
         raise LookupError(f"docs/{page} has no block under the heading '{heading}'")
     return blocks
+
+
+def block_with(page, words):
+    """The first block that has these words, whatever its heading is."""
+    for block in read_blocks(page):
+        if words in block.text:
+            return block
+    raise LookupError(f"docs/{page} has no block with '{words}'")
 
 
 def unaccounted(used):

@@ -41,6 +41,18 @@ def start_three_machines(site):
     return a, b, c
 
 
+def expect_whole(hosts, lost, given_up=frozenset()):
+    """The cluster is healthy, and has all records and takes more without the host `lost`."""
+    first, second = (host for host in hosts if host is not lost)
+    first.wait_until_safe()
+    expect_equal(first.voters(), [1, 2, 3])
+    lost.node.stop(signal.SIGKILL)
+    first.run("moldau topic create later --replication-factor 2")
+    first.run("echo last | moldau produce orders")
+    eventually(lambda: [value for value in second.values("orders") if value not in given_up],
+               [*ORDERS, "last"])
+
+
 def recipe_local_cluster(site):
     start, _ = section(CLUSTER, "Start a cluster")
     host = site.host("laptop").launch(start)
@@ -65,13 +77,9 @@ def recipe_replace_a_dead_node(site):
     a.run(remove_voter)
     eventually(a.voters, [1, 2])
     c = configured_host(site, 3).launch(start, id=cluster_id).wait_until_started()
+    a.expect_finding("controller-not-voter")
     a.run(add_voter)
-    eventually(a.voters, [1, 2, 3])
-    a.wait_until_safe()
-    # The majority and the second in-sync replica now depend on the new node.
-    a.node.stop(signal.SIGKILL)
-    b.run("echo last | moldau produce orders")
-    eventually(lambda: c.values("orders"), [*ORDERS, "last"])
+    expect_whole((a, b, c), lost=a)
 
 
 def recipe_grow_a_node(site):
@@ -86,6 +94,7 @@ def recipe_grow_a_node(site):
     cluster_id = a.wait_until_started().query("cluster")["cluster_id"]
     b, _ = (configured_host(site, node_id).launch(start, id=cluster_id).wait_until_started()
             for node_id in (2, 3))
+    a.expect_finding("controller-not-voter")
     a.run(add_voters)
     eventually(a.voters, [1, 2, 3])
     eventually(lambda: a.health()["can_lose_a_node"], False)
@@ -102,7 +111,7 @@ def recipe_grow_a_node(site):
 def recipe_move_partitions_and_remove_a_node(site):
     plan, rebalance, drain, alter = section(CLUSTER, "Move partitions")[0].lines()
     plan_removal, remove = section(CLUSTER, "Remove a node")[0].lines()
-    a, _, _ = start_three_machines(site)
+    a, _, _ = hosts = start_three_machines(site)
     write_orders(a, "--replication-factor 2")
     d = configured_host(site, 4).launch(CLUSTER_ID=a.query("cluster")["cluster_id"])
     d.wait_until_started().run("moldau quorum add 4")
@@ -120,8 +129,7 @@ def recipe_move_partitions_and_remove_a_node(site):
     a.run(remove)
     d.node.expect_status(0)
     eventually(lambda: replica_counts(a), {1: 4, 2: 4, 3: 4})
-    eventually(a.voters, [1, 2, 3])
-    eventually(lambda: a.values("orders"), ORDERS)
+    expect_whole(hosts, lost=a)
 
 
 def recipe_follow_and_cancel_moves(site):

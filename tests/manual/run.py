@@ -18,14 +18,17 @@ sys.path += [str(TESTS / folder) for folder in ("", "cluster", "network")]
 
 import pages
 import recipes_cluster
+import recipes_disks
 import recipes_patterns
+import recipes_recovery
 import recipes_security
 from hosts import Site
 from isolation import ISOLATED, why_forbidden
 from machines import MemoryDisk
 
 RECIPES = {name.removeprefix("recipe_"): recipe
-           for module in (recipes_security, recipes_cluster, recipes_patterns)
+           for module in (recipes_security, recipes_cluster, recipes_disks,
+                          recipes_recovery, recipes_patterns)
            for name, recipe in vars(module).items() if name.startswith("recipe_")}
 AT_ONCE = 2
 RECIPE_SECONDS_MAX = 400

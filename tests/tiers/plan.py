@@ -256,9 +256,10 @@ def disks():
 
 @tier
 def manual():
-    """the pages on clusters, security and patterns as written, on a private network"""
+    """the pages on clusters, disks, recovery, security and patterns, on a private network"""
     yield program("manual", "recipes", "tests/manual/run.py", LOGS / "manual", load=Load.BUSY,
-                  needs=tools("network", "balancers", "kcat", "syslog"), is_long=True)
+                  needs=[kafka(TOOLS), *tools("network", "balancers", "kcat", "syslog")],
+                  is_long=True)
 
 
 @tier
