@@ -7,6 +7,7 @@
 #include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
 #include "controller/broker_defaults.h"
+#include "metadata/expiry_feature.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/metadata_version.h"
 #include "metadata/schemas_topic.h"
@@ -42,6 +43,9 @@ std::vector<Feature> wire_features() {
     feature.min_supported_version = supported.range.min;
     feature.max_supported_version = supported.range.max;
   }
+  Feature& expiry = features.emplace_back();
+  expiry.name = metadata::kExpiryFeature;
+  expiry.max_supported_version = 1;
   return features;
 }
 
@@ -266,12 +270,16 @@ void Broker::start_quorum() {
   if (controller_ != nullptr) controller_->start();
   raft_->start();
   scope_.spawn(quorum_check_->watch(scope_.token()));
+  scope_.spawn(clock_.run(
+      {.raft = raft_.get(), .channel = &channels_->assignments, .controller = controller_.get()},
+      scope_.token()));
 }
 
 void Broker::follow_quorum() {
   const std::int16_t level = raft_->kraft_version().value();
   kraft_level_.store(level, std::memory_order_release);
   channels_->follow_leader();
+  clock_.controller_changed();
   if (lifecycle_ != nullptr) lifecycle_->controller_changed();
   if (controller_ == nullptr) return;
   std::vector<base::BrokerId> voters;

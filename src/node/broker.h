@@ -22,6 +22,7 @@
 #include "config/broker_config.h"
 #include "controller_server/controller_driver.h"
 #include "coordinator/group_count.h"
+#include "membership/clock_keeper.h"
 #include "membership/disk_probe.h"
 #include "membership/lifecycle.h"
 #include "membership/metadata_publisher.h"
@@ -233,6 +234,7 @@ class Broker final : public BrokerServices {
   GroupCount group_count_;  // before the shards, whose coordinators count in it
   std::atomic<std::size_t> transaction_bytes_ = 0;  // likewise
   SessionLease session_lease_;
+  ClockKeeper clock_{loops_, config_.node_id};
   ReplicationThrottles throttles_;
   objects::Stores object_stores_{loops_, config_};  // before all whose tasks call a store
   std::unique_ptr<storage::Storage> storage_;

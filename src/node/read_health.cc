@@ -120,6 +120,16 @@ void check_certificates(Broker& broker, Health& health) {
   }
 }
 
+void check_clocks(const ClockKeeper& clock, base::BrokerId self, Health& health) {
+  if (const std::string trouble = clock.trouble(); !trouble.empty()) {
+    health.add(HealthKind::kClockWrong, "node " + std::to_string(self.value()), trouble);
+  }
+  for (const base::BrokerId node : clock.wrong_controllers()) {
+    health.add(HealthKind::kClockWrong, "node " + std::to_string(node.value()),
+               "no majority of the nodes agrees with that controller's clock");
+  }
+}
+
 // Only the quorum's leader knows how far the voters are.
 rt::Task<Health> health_of_voters(Broker* broker) {
   Health health;
@@ -151,6 +161,7 @@ rt::Task<Health> Broker::health() {
   if (!serving()) co_return health;
   check_node_health(*this, disk_probe_, health);
   check_certificates(*this, health);
+  check_clocks(clock_, node_id(), health);
   for (const auto& feature : features_) feature->check_health(health);
   health.merge(co_await health_of_voters(this));
   const ImagePtr seen = image();

@@ -68,7 +68,23 @@ std::int64_t data_bytes(const survey::BrokerFacts& broker) {
   return bytes;
 }
 
-void print_health(const survey::ClusterFacts& facts) {
+// A sentence for each broker that reports a wrong clock, its own or a controller's.
+rt::Task<std::vector<std::string>> read_wrong_clocks(client::Cluster* cluster,
+                                                     std::vector<survey::BrokerFacts> brokers) {
+  std::erase_if(brokers, [](const survey::BrokerFacts& broker) { return broker.fenced; });
+  survey::CheckFacts facts;
+  facts.cluster.brokers = std::move(brokers);
+  const auto asked = co_await survey::add_health(*cluster, facts);
+  std::vector<std::string> sentences;
+  for (const auto& [id, health] : facts.health) {
+    std::string sentence = health.sentence(broker::HealthKind::kClockWrong);
+    if (!sentence.empty()) sentences.push_back(std::move(sentence));
+  }
+  if (!asked) print_error("not all clocks were checked: " + asked.error().message);
+  co_return sentences;
+}
+
+void print_health(const survey::ClusterFacts& facts, const std::vector<std::string>& clocks) {
   const survey::PartitionCounts counts = facts.partitions();
   std::string text;
   const auto tell = [&](std::size_t count, const char* one, const char* many) {
@@ -82,6 +98,7 @@ void print_health(const survey::ClusterFacts& facts) {
   for (const survey::BrokerFacts& broker : facts.brokers)
     away += state_text(broker) == "up" ? 0 : 1;
   tell(away, " broker does not respond", " brokers do not respond");
+  for (const std::string& sentence : clocks) text += (text.empty() ? "" : ", ") + sentence;
   if (text.empty()) {
     std::cout << coloured("healthy", Colour::kGreen) << "; `moldau check` runs more checks\n";
   } else {
@@ -155,10 +172,12 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
   bool quorum_lost = false;
   if (!loss.not_seen.empty())
     quorum_lost = co_await brokers_report_lost_quorum(&cluster, facts->brokers);
+  const auto clocks = co_await read_wrong_clocks(&cluster, facts->brokers);
   if (options.client.json) {
     json::object document = overview_document(*facts);
     add_node_loss(loss, document);
     document["quorum_lost"] = quorum_lost;
+    document["wrong_clocks"] = json::array(clocks.begin(), clocks.end());
     print_json(document);
   } else if (quorum_lost) {
     std::cout << coloured("The metadata quorum has no leader.", Colour::kRed)
@@ -167,7 +186,7 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
     print_overview(*facts);
   } else {
     print_overview(*facts);
-    print_health(*facts);
+    print_health(*facts, clocks);
     // Nobody expects it of one node or two.
     if (loss.nodes > 2) print_node_loss(loss);
   }

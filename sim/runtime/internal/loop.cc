@@ -34,7 +34,9 @@ base::Instant SimLoop::now() {
   return simulation_->now() + node_->clock_offset();
 }
 
-base::Timestamp SimLoop::wall_now() { return node_->wall_now(); }
+rt::Clocks SimLoop::read_clocks() const {
+  return {.monotonic = simulation_->now() + node_->clock_offset(), .wall = node_->wall_now()};
+}
 
 void SimLoop::fill_random(std::span<std::byte> bytes) {
   for (std::byte& b : bytes) b = static_cast<std::byte>(rng_.below(256));

@@ -35,7 +35,7 @@ class SimLoop final : public rt::Loop {
   void abandon_call() override {}  // a crash: see Node
   [[nodiscard]] bool is_current() const override;
   [[nodiscard]] base::Instant now() override;
-  [[nodiscard]] base::Timestamp wall_now() override;
+  [[nodiscard]] rt::Clocks read_clocks() const override;
   // A timer counts as armed until its job runs.
   void arm(rt::Timer& timer, base::Instant at) override;
   void disarm(rt::Timer& timer) override;

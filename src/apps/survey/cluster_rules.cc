@@ -124,6 +124,10 @@ constexpr HealthRule kHealthRules[] = {
     {broker::HealthKind::kTierBackup, Gravity::kWarning,
      "A restore would bring back older settings, users, ACLs and groups' offsets.",
      "remove the cause, then run `moldau tier sync`"},
+    {broker::HealthKind::kClockWrong, Gravity::kDanger,
+     "The node keeps old records, committed offsets and producers, so the disks fill.",
+     "set the clocks of all nodes right (timedatectl, chronyc tracking), and start the nodes that "
+     "are away; expiry then goes on by itself"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
      "with a readable value the broker deletes old records again; retention.ms=-1 on the topic "

@@ -4,6 +4,7 @@
 
 #include "apis/admin/admin_checks.h"
 #include "apis/admin/controller.h"
+#include "apis/admin/describe_quorum.h"
 #include "apis/admin/voter_changes.h"
 #include "apis/forward.h"
 #include "apis/groups/consumer_groups.h"
@@ -62,9 +63,7 @@ constexpr Api on_both(Routing routing, Serve handler) {
 constexpr Serve kDescribeCluster = serve<&handle_describe_cluster>();
 constexpr Serve kDescribeScram = serve<&handle_describe_scram_credentials>();
 constexpr Serve kRaftFetch = by_raft<wire::FetchRequest, wire::FetchResponse, &RaftDriver::fetch>();
-constexpr Serve kDescribeQuorum =
-    serve_forwarded<&handle_by_raft<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse,
-                                    &RaftDriver::describe_quorum, Operation::kDescribe>>();
+constexpr Serve kDescribeQuorum = serve_forwarded<&handle_describe_quorum>();
 
 constexpr auto kRows = std::to_array<Api>({
     {.key = ApiKey::kProduce,

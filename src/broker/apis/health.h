@@ -29,6 +29,7 @@ enum class HealthKind : std::uint8_t {
   kTierStore,
   kTierLag,
   kTierBackup,
+  kClockWrong,
   kCleanupSuspended,
   kSettingUnreadable,
   kUnderReplicated,
@@ -45,7 +46,7 @@ struct HealthKindInfo {
   std::string_view many;  // follows any other count
 };
 
-inline constexpr std::array<HealthKindInfo, 23> kHealthKinds = {{
+inline constexpr std::array<HealthKindInfo, 24> kHealthKinds = {{
     {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
      "metadata quorums have no leader"},
     {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
@@ -80,6 +81,8 @@ inline constexpr std::array<HealthKindInfo, 23> kHealthKinds = {{
      "partitions are behind with their copies in tiered storage"},
     {HealthKind::kTierBackup, "tier-backup", "backup of the metadata is missing or old",
      "backups of the metadata are missing or old"},
+    {HealthKind::kClockWrong, "clock-wrong", "node expires nothing by age",
+     "nodes expire nothing by age"},
     {HealthKind::kCleanupSuspended, "cleanup-suspended",
      "topic has retention and compaction suspended",
      "topics have retention and compaction suspended"},

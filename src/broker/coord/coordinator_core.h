@@ -14,7 +14,8 @@ namespace moldau::coord {
 
 struct Moment {
   base::Instant now;
-  base::Timestamp wall;  // for records
+  base::Timestamp wall;    // for records
+  bool may_expire = true;  // by `wall`
 };
 
 // The driver's name for a request that waits.

@@ -74,7 +74,7 @@ wire::ErrorCode CoordinatorRuntime::refusal_error() const {
 }
 
 coord::Moment CoordinatorRuntime::moment() const {
-  return {.now = loop().now(), .wall = loop().wall_now()};
+  return {.now = loop().now(), .wall = loop().wall_now(), .may_expire = loop().may_expire()};
 }
 
 void CoordinatorRuntime::partition_changed() {

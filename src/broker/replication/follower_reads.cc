@@ -13,13 +13,12 @@
 namespace moldau::broker {
 namespace {
 
-// After the read, so that the marks cover whatever its records lack.
-void add_compaction_marks(wire::FetchResponse::PartitionData& data, const storage::Log& log,
-                          base::Offset fetch_offset) {
-  const storage::CompactionMarks marks = log.compaction_marks();
-  if (fetch_offset >= std::max(marks.compacted_upto, marks.purged_upto)) return;
-  data.unknown_tags = {wire::compaction_tag(
-      {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto})};
+// Zero for a log that was never compacted.
+storage::CompactionMarks marks_of(const Partition* partition) {
+  if (partition == nullptr || partition->log() == nullptr) return {};
+  storage::CompactionMarks marks = partition->log()->compaction_marks();
+  marks.compacted_upto = std::max(marks.compacted_upto, base::Offset(0));
+  return marks;
 }
 
 bool is_replica_offline(const metadata::Image& image, const base::TopicIdPartition& id,
@@ -64,6 +63,7 @@ class FollowerSlice {
     std::size_t bytes_max = 0;
     base::Offset sent_high_watermark{-1};
     base::Offset sent_log_start{-1};
+    storage::CompactionMarks sent_marks;
     std::uint64_t counted_in = 0;  // the last fetch that counted as the follower's progress
     std::uint64_t listed_in = 0;   // the last fetch whose response has an item of it
     std::size_t item = 0;
@@ -152,6 +152,7 @@ void FollowerSlice::take_changes(const FollowerFetch& asked) {
     // The follower may have ignored the last response about this partition.
     entry.sent_high_watermark = base::kNoOffset;
     entry.sent_log_start = base::kNoOffset;
+    entry.sent_marks = {};
     mark_changed(entry, false);
   }
 }
@@ -263,6 +264,9 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
       std::exchange(entry.sent_high_watermark, decision.high_watermark) != decision.high_watermark;
   const bool start_moved =
       std::exchange(entry.sent_log_start, decision.log_start) != decision.log_start;
+  // After the read, so that the marks cover whatever its records lack.
+  const storage::CompactionMarks marks = marks_of(partition);
+  const bool marks_moved = std::exchange(entry.sent_marks, marks) != marks;
   if (bytes > 0 || decision.diverging) {
     // Should the follower drop the response, it gets the same again.
     again_.push_back(entry.id);
@@ -273,7 +277,8 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
   // DeleteRecords waits for the follower's start, and consumers may for its high watermark.
   if (start_moved && entry.log_start < decision.log_start) ended_ = true;
   if (high_watermark_moved && replicas_->serves_from_followers()) ended_ = true;
-  if (bytes == 0 && !decision.diverging && !high_watermark_moved && !start_moved) return;
+  const bool moved = high_watermark_moved || start_moved || marks_moved;
+  if (bytes == 0 && !decision.diverging && !moved) return;
   if (bytes > 0 && partition->throttled_as_leader() &&
       !partition->is_in_sync(entry.position.replica)) {
     replicas_->node().throttles().leader.charge(bytes, replicas_->loop().now());
@@ -281,8 +286,9 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
   has_records_ = has_records_ || bytes > 0;
   bytes_left_ -= std::min(bytes_left_, bytes);
   fill_partition_data(item_of(entry), outcome);
-  if (bytes > 0)
-    add_compaction_marks(item_of(entry), *partition->log(), entry.position.fetch_offset);
+  if (marks == storage::CompactionMarks{}) return;
+  item_of(entry).unknown_tags = {wire::compaction_tag(
+      {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto})};
 }
 
 wire::FetchResponse::PartitionData& FollowerSlice::item_of(Entry& entry) {

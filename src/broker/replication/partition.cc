@@ -53,6 +53,11 @@ wire::ErrorCode to_wire(storage::ErrorCode code) {
   return static_cast<wire::ErrorCode>(static_cast<std::int16_t>(code));
 }
 
+void tell_role(storage::Log& log, bool leads) {
+  storage::LogOptions options = log.options();
+  if (std::exchange(options.follows, !leads) == leads) log.set_options(options);
+}
+
 void take(storage::Result<storage::ReadResult> result, ReadOutcome& outcome) {
   if (!result) {
     outcome.error = to_wire(result.error().code);
@@ -144,6 +149,7 @@ void Partition::opened(storage::Log& log) {
 
 storage::LogOptions Partition::log_options() const {
   storage::LogOptions options = replicas_->log_options(*config_);
+  options.follows = !is_leader();
   options.tiered = config::is_tiered(topic_.view(), *config_, replicas_->tier_enabled());
   for (const auto& feature : replicas_->features()) feature->adjust_log_options(*this, options);
   return options;
@@ -228,6 +234,7 @@ void Partition::apply(const replica::Output& output) {
   if (output.epoch_started) {
     log_->assign_epoch_start(output.epoch_started->epoch, output.epoch_started->start_offset);
   }
+  if (output.role_changed && log_ != nullptr) tell_role(*log_, is_leader());
   if (output.high_watermark_moved) log_->set_high_watermark(replica_->high_watermark());
   for (const replica::Released& released : output.released) {
     auto& parked = *reinterpret_cast<ParkedProduce*>(released.token);
@@ -341,7 +348,10 @@ void Partition::directory_changed(storage::Log& log) {
   notify(&PartitionObserver::log_changed);
 }
 
-void Partition::log_cleaned(storage::Log& /*log*/) { notify(&PartitionObserver::log_changed); }
+void Partition::log_cleaned(storage::Log& /*log*/) {
+  notify(&PartitionObserver::log_changed);
+  notify_followers(false);
+}
 
 wire::ErrorCode Partition::unavailable() const {
   if (state_.failed()) return wire::ErrorCode::kKafkaStorageError;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "metadata/expiry_feature.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
@@ -57,6 +58,21 @@ std::expected<std::vector<record::StoredBatch>, std::string> checked_batches(
 base::Offset common_end(const storage::Log& log, base::LeaderEpoch epoch, base::Offset leader_end) {
   const base::Offset own_end = log.end_offset_for_epoch(epoch).end_offset;
   return std::min(leader_end, own_end == base::kNoOffset ? log.end_offset() : own_end);
+}
+
+// The leader decides what is old enough, by its clock and its settings. One that does not tell of
+// each compaction leaves that to the follower.
+void limit_compaction(const ReplicaManager& replicas, base::BrokerId leader, storage::Log& log,
+                      const wire::CompactionTag& told) {
+  const ImagePtr image = replicas.image();
+  const metadata::BrokerRegistration* broker = image->broker(leader);
+  constexpr base::Offset kAll(INT64_MAX);
+  if (broker != nullptr && !broker->features.contains(metadata::kExpiryFeature)) {
+    log.set_compaction_limits({.compacted_upto = kAll, .purged_upto = kAll});
+    return;
+  }
+  log.set_compaction_limits(
+      {.compacted_upto = told.compacted_upto, .purged_upto = told.purged_upto});
 }
 
 // False when the fetched records lack tombstones or markers that this replica may need.
@@ -139,14 +155,19 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     scope_.spawn(truncate(ticket, {.end = start, .everything = true}, {}));
     return false;
   }
+  if (const auto marks = wire::compaction_in(data.unknown_tags)) {
+    limit_compaction(*replicas_, leader_, *partition.log(), *marks);
+  }
   const bool appended = has_records && append(followed, *data.records);
-  if (find(ticket) == nullptr || !followed.ready) return false;
-  followed.backoff.reset();
-  partition.set_leader_high_watermark(data.high_watermark);
+  if (find(ticket) == nullptr) return false;
+  if (followed.ready) partition.set_leader_high_watermark(data.high_watermark);
+  // Also after an append that was refused: nothing else frees the space of a full disk.
   if (followed.leader_start > partition.log()->log_start_offset() &&
       !std::exchange(followed.moving_start, true)) {
     scope_.spawn(follow_log_start(ticket));
   }
+  if (!followed.ready) return false;
+  followed.backoff.reset();
   if (!appended || !partition.throttled_as_follower()) return appended;
   ReplicationThrottle& throttle = replicas_->node().throttles().follower;
   const base::Instant now = replicas_->loop().now();
@@ -221,6 +242,7 @@ rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
   followed = find(ticket);
   if (followed == nullptr) co_return;
   if (!prepared) co_return retry_later(*followed, prepared.error().message);
+  limit_compaction(*replicas_, leader_, *followed->partition->log(), {});
   followed->ready = true;
   changed(ticket.id);
 }

@@ -388,7 +388,7 @@ void TransactionCoordinator::check_open(Step& step) {
 void TransactionCoordinator::expire_ids(Step& step) {
   const coord::Moment& moment = step.moment;
   const base::Milliseconds64 age = settings_.id_expiration - base::Milliseconds64(1);
-  Place place = entries_.lower_bound(expire_from_);
+  Place place = moment.may_expire ? entries_.lower_bound(expire_from_) : entries_.end();
   std::size_t bytes = 0;
   for (std::size_t seen = 0; place != entries_.end(); ++place, ++seen) {
     if (seen == kIdsInTickMax || bytes >= kTickBytesMax) {

@@ -400,7 +400,7 @@ Upkeep Controller::tick(const Context& context) {
     }
   }
   if (context.now >= next_token_sweep_) {
-    upkeep.records = sweep_tokens(view(), context.wall_now);
+    if (context.may_expire) upkeep.records = sweep_tokens(view(), context.wall_now);
     if (upkeep.records.size() < kRecordsInDecisionMax) {
       next_token_sweep_ = context.now + as_duration(settings_.tokens.sweep_interval);
     }

@@ -126,6 +126,7 @@ struct Context {
   // By a broker, which has checked what only it can know.
   bool forwarded = false;
   base::Timestamp wall_now{0};
+  bool may_expire = true;       // by wall_now
   bool by_link = false;         // it may change a topic's moldau.link.* settings
   bool defers_fencing = false;  // tick() only names the broker
 

@@ -48,7 +48,8 @@ controller::Context ControllerDriver::context(security::MutationQuota* quota) co
           .next_offset = raft_->next_offset(),
           .chance = loop_->rng(),
           .quota = quota,
-          .wall_now = loop_->wall_now()};
+          .wall_now = loop_->wall_now(),
+          .may_expire = loop_->may_expire()};
 }
 
 ControllerDriver::Appended ControllerDriver::append(std::vector<metadata::Record>& records) {
@@ -239,6 +240,13 @@ std::optional<wire::BrokerHeartbeatResponse> ControllerDriver::keep_session(
 void ControllerDriver::add_session_tags(wire::BrokerHeartbeatResponse& response) const {
   response.unknown_tags.push_back(wire::quorum_silence_tag(raft_->quorum_silence()));
   response.unknown_tags.push_back(wire::session_timeout_tag(session_timeout_));
+}
+
+std::optional<wire::ClockVerdict> ControllerDriver::judge_clock(const wire::ClockReport& report) {
+  if (!core_.active()) return std::nullopt;
+  std::vector<base::BrokerId> voters;
+  for (const auto& [id, voter] : raft_->voters().by_id()) voters.push_back(id);
+  return clocks_.judge(report, core_.image(), voters, loop_->read_clocks().monotonic);
 }
 
 rt::Task<bool> ControllerDriver::room(base::Instant deadline) {

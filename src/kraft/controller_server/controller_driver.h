@@ -18,6 +18,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "controller/clock_judge.h"
 #include "controller/controller.h"
 #include "controller_server/admin_changes.h"
 #include "controller_server/broker_watch.h"
@@ -66,6 +67,9 @@ class ControllerDriver final : public RaftListener {
   [[nodiscard]] const metadata::Image& image() const { return core_.image(); }
   [[nodiscard]] std::int64_t stored_bytes() const { return core_.stored_bytes(); }
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
+
+  // Nothing unless this is the active controller.
+  [[nodiscard]] std::optional<wire::ClockVerdict> judge_clock(const wire::ClockReport& report);
 
   // Decides, appends, waits for the commit, answers. kNotController inside the answer when this
   // node does not lead, or lost the lead before the commit; kRecordListTooLarge when the decision
@@ -129,6 +133,7 @@ class ControllerDriver final : public RaftListener {
   base::Duration session_timeout_;
   BrokerWatch watch_;
   controller::Controller core_;
+  controller::ClockJudge clocks_;
   Receipts receipts_;
   base::LeaderEpoch epoch_{-1};   // while leading
   base::Offset replayed_to_{-1};  // last offset the core has seen, its own appends included

@@ -187,7 +187,7 @@ class DirectoryStore final : public Store {
       if (name.ends_with('/')) {
         const std::string folder = prefix + name;
         if (internal::check_prefix(folder)) count += CO_TRY(co_await sweep(folder, age, limit));
-      } else if (name.starts_with(kTemporaryName)) {
+      } else if (name.starts_with(kTemporaryName) && loop_->may_expire()) {
         const auto parts = security::split_at(name, '-');
         const auto began = security::whole_number(parts[1]);
         if (!began || *began >= loop_->wall_now().value() - age_ms) continue;

@@ -68,7 +68,7 @@ void Log::set_options(const LogOptions& options) {
   state_->options = state_->store->share(changed);
   state_->retention_due = base::Timestamp(0);
   state_->cleaning_due = base::Timestamp(0);
-  state_->cleaning_put_off = base::Timestamp(0);
+  state_->cleaning_put_off = {};
   state_->uncleanable = false;
   if (log_start_offset() > start && state_->listener != nullptr) {
     state_->listener->log_start_moved(*this, log_start_offset());

@@ -111,6 +111,8 @@ struct PointInTime {
 struct CompactionMarks {
   base::Offset compacted_upto{0};  // no record from here on has caused the removal of an older one
   base::Offset purged_upto{0};     // no tombstone or marker from here on was removed for its age
+
+  friend bool operator==(const CompactionMarks&, const CompactionMarks&) = default;
 };
 
 struct BatchPart {
@@ -232,6 +234,8 @@ class Log {
   // As follower, before each append. False when the leader may have purged a tombstone or marker
   // that this log needs: the caller has to empty the log, and fetch from the leader's log start.
   [[nodiscard]] bool follow_compaction(const CompactionMarks& leader, base::LeaderEpoch epoch);
+  // While the log follows, its own compaction stays below these marks. At first they are zero.
+  void set_compaction_limits(const CompactionMarks& limits);
 
   // --- Leader epochs -------------------------------------------------------------------------
   // A new leader's epoch starts at `start`; becomes durable with the first data of that epoch.
@@ -254,7 +258,7 @@ class Log {
   // segments below. Above the high watermark: kOffsetOutOfRange. Returns the new log start.
   [[nodiscard]] rt::Task<Result<base::Offset>> delete_records_to(base::Offset offset);
   // Deletes segments that retention no longer wants, also those of a log that is not prepared, and
-  // forgets idle producers. Returns how many segments.
+  // forgets idle producers. Returns how many segments. A log that follows deletes none.
   [[nodiscard]] rt::Task<Result<std::size_t>> apply_retention();
   // Starts a new segment unless the active one is empty.
   [[nodiscard]] Result<void> roll();

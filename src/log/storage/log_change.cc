@@ -118,12 +118,21 @@ base::Timestamp due_time(const internal::LogState& log) {
   return newest + kept;
 }
 
+// A follower's segments have other bounds than its leader's. Its active one may hold mostly what
+// the leader has deleted, and only a closed one can go when the log start passes its end.
+bool is_mostly_below_start(const internal::LogState& log) {
+  if (!log.prepared || log.segments.empty()) return false;
+  const std::int64_t below = log.log_start - log.segments.back()->base_offset;
+  return below > 0 && below >= log.end - log.log_start;
+}
+
 }  // namespace
 
 // Where the first segment begins that retention keeps, by time, size and log start; the log start
 // when that is the oldest one.
 rt::Task<Result<base::Offset>> Log::find_expired() {
   internal::LogState& log = *state_;
+  const bool by_age = log.store->loop->may_expire();
   const base::Timestamp now = log.store->loop->wall_now();
   const std::shared_ptr<const LogOptions> options = log.options;
   const KeptOnDisk kept(log);
@@ -139,7 +148,7 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     CO_TRY(co_await internal::learn_largest(log, segment));
     if (segment->deleted) break;  // Compaction works here: another time.
     const auto size = static_cast<std::int64_t>(segment->size);
-    const bool too_old = kept.ms >= 0 && now - newest_of(log, *segment) > kept.ms;
+    const bool too_old = by_age && kept.ms >= 0 && now - newest_of(log, *segment) > kept.ms;
     const bool too_much = excess >= 0 && excess - size >= 0;
     if (!too_old && !too_much && upper > log.log_start) break;
     if (too_much) excess -= size;
@@ -160,12 +169,17 @@ bool Log::may_have_expired() const {
 
 rt::Task<Result<std::size_t>> Log::apply_retention() {
   internal::LogState& log = *state_;
-  if (log.producers != nullptr) {
+  if (log.producers != nullptr && log.store->loop->may_expire()) {
     log.producers->remove_expired(log.store->loop->wall_now(),
                                   log.options->producer_id_expiration.count());
   }
   if (!log.options->cleanup_delete || log.is_metadata) co_return std::size_t{0};
   if (log.failed() || log.closing() || internal::is_offloaded(log)) co_return std::size_t{0};
+  if (log.options->follows) {
+    // A log that takes no appends now is rolled another time.
+    if (is_mostly_below_start(log)) static_cast<void>(roll());
+    co_return std::size_t{0};
+  }
   if (!log.prepared && !may_have_expired()) co_return std::size_t{0};
   const internal::UseOfLog use(log);
   const bool loaded_here = !log.prepared;
@@ -173,7 +187,7 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   if (log.segments.empty()) co_return std::size_t{0};
   const base::Offset expired = CO_TRY(co_await find_expired());
   if (log.closing() || log.changing_past() || log.failed()) co_return std::size_t{0};
-  if (internal::is_offloaded(log)) co_return std::size_t{0};
+  if (internal::is_offloaded(log) || log.options->follows) co_return std::size_t{0};
   if (expired <= log.log_start) {
     if (loaded_here) let_go();
     co_return std::size_t{0};

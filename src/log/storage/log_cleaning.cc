@@ -22,7 +22,7 @@ namespace {
 constexpr std::int64_t kIdleLookMs = 3'600'000;
 // So long a log is left alone for which the disk had no room: the next run would take some of what
 // is left, too, before the old segments are deleted.
-constexpr std::int64_t kWithoutSpaceMs = 300'000;
+constexpr base::Duration kPauseWithoutSpace = std::chrono::minutes(5);
 // Logs looked at in one turn of the loop.
 constexpr std::size_t kLookedAtInTurn = 256;
 
@@ -60,7 +60,7 @@ rt::Task<Result<internal::DirtyRange>> Log::find_dirty() {
   if (log.move != nullptr || is_being_copied(log)) co_return none;
   const base::Timestamp now = log.store->loop->wall_now();
   const bool loads = !log.prepared;
-  if (loads && !log.directory_exists) co_return none;
+  if (loads && (!log.directory_exists || !log.store->loop->may_expire())) co_return none;
   if (loads && now < log.cleaning_due) co_return log.last_look == nullptr ? none : *log.last_look;
   const internal::UseOfLog use(log);
   CO_TRY(co_await load_unless_prepared());
@@ -85,7 +85,7 @@ rt::Task<std::optional<internal::DirtyLog>> LogStore::find_dirtiest() {
     if (is_compacted(*log.state_)) {
       const bool usable =
           !log.state_->uncleanable && !state_->committers[key.first]->space().full();
-      const bool put_off = state_->loop->wall_now() < log.state_->cleaning_put_off;
+      const bool put_off = state_->loop->now() < log.state_->cleaning_put_off;
       auto range = log.state_->outage().checked(co_await log.find_dirty());
       if (!range) {
         internal::Mending mending(*log.state_);
@@ -157,7 +157,7 @@ rt::Task<bool> LogStore::clean_loaded(Log& log, internal::CleanerShare share) {
                                 : "for some minutes",
               cleaned.error().message);
   }
-  if (full) state.cleaning_put_off = state_->loop->wall_now() + kWithoutSpaceMs;
+  if (full) state.cleaning_put_off = state_->loop->now() + kPauseWithoutSpace;
   if (!cleaned.value_or(false)) co_return !cleaned || full;
   ++state_->stats.cleaner_runs;
   LOG_INFO(state_->loop->log(), "storage",

@@ -59,6 +59,10 @@ bool Log::follow_compaction(const CompactionMarks& leader, base::LeaderEpoch epo
   return follows;
 }
 
+void Log::set_compaction_limits(const CompactionMarks& limits) {
+  state_->compaction_limits = limits;
+}
+
 rt::Task<Result<PointInTime>> Log::point_in_time(base::Timestamp time) {
   CO_TRY(co_await prepare());
   PointInTime point{.offset = state_->high_watermark};

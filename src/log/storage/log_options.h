@@ -25,6 +25,9 @@ struct LogOptions {
   base::Milliseconds64 segment_jitter{0};
   std::int32_t index_interval_bytes = 4096;
   std::int32_t segment_index_bytes = 10 << 20;
+  // This replica does not lead, or does not know yet. It has no retention of its own, and compacts
+  // no further than its leader has (Log::set_compaction_limits).
+  bool follows = false;
   bool cleanup_delete = true;
   bool cleanup_compact = false;
   bool compaction_suspended = false;  // the log may have a compacted one's gaps, and gets no more

@@ -24,6 +24,11 @@ bool describes(const tier::Manifest& manifest, const Facts& facts) {
          manifest.settings == facts.settings;
 }
 
+// Garbage that is due by this time may go.
+base::Timestamp garbage_time(const rt::Loop& loop) {
+  return loop.may_expire() ? loop.wall_now() : base::kNoTimestamp;
+}
+
 std::string text(base::Offset offset) { return std::to_string(offset.value()); }
 
 std::unexpected<objects::Error> lacks(std::string what, base::Offset local_start) {
@@ -223,7 +228,7 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
     if (leading_.claimed) std::ignore = co_await clean_up(visit);
     if (full && !leading_.claimed) {
       std::vector<tier::Garbage> due = manifest().garbage;
-      std::erase_if(due, [&](const auto& one) { return one.due > tier_->loop().wall_now(); });
+      std::erase_if(due, [now = garbage_time(tier_->loop())](auto& one) { return one.due > now; });
       std::ignore = co_await visit->store().remove(std::move(due));
     }
   }
@@ -418,7 +423,7 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
     return tier::Expiry::Terms{
         .log_start = log_->log_start_offset(),
         .high_watermark = log_->high_watermark(),
-        .retention_ms = retains ? config.retention_time.count() : -1,
+        .retention_ms = retains && tier_->loop().may_expire() ? config.retention_time.count() : -1,
         .retention_bytes = retains ? config.retention_bytes : -1,
         .uncopied_bytes = manifest().end < log_->end_offset() ? uncopied_.at_least : 0,
         .now = tier_->loop().wall_now(),
@@ -448,7 +453,7 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
 }
 
 rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
-  const base::Timestamp now = tier_->loop().wall_now();
+  const base::Timestamp now = garbage_time(tier_->loop());
   const auto is_due = [now](const tier::Garbage& garbage) { return garbage.due <= now; };
   const base::Instant began = tier_->loop().now();
   const bool sweeps = began >= leading_.sweep_at;

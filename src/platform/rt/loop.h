@@ -6,6 +6,7 @@
 // runs on.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -15,6 +16,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "base/trace.h"
+#include "rt/cluster_time.h"
 #include "rt/job.h"
 #include "rt/loop_stats.h"
 
@@ -58,8 +60,17 @@ class Loop {
 
   // Monotonic time, constant within one turn of the loop is allowed.
   [[nodiscard]] virtual base::Instant now() = 0;
-  // Milliseconds since 1970; may jump in both directions.
-  [[nodiscard]] virtual base::Timestamp wall_now() = 0;
+  // Milliseconds since 1970; may jump in both directions. It is the machine's wall clock, or the
+  // cluster's time while that clock is known to be wrong.
+  [[nodiscard]] base::Timestamp wall_now() const { return cluster_time().time_at(read_clocks()); }
+  // Whoever deletes or forgets something for its age by wall_now() asks this first.
+  [[nodiscard]] bool may_expire() const { return cluster_time().trusts(read_clocks()); }
+  // These three from any thread.
+  [[nodiscard]] virtual Clocks read_clocks() const = 0;
+  [[nodiscard]] ClusterTime cluster_time() const {
+    return cluster_time_.load(std::memory_order_relaxed);
+  }
+  void set_cluster_time(ClusterTime time) { cluster_time_.store(time, std::memory_order_relaxed); }
   // The timer is not armed; disarm() takes one that is not, too.
   virtual void arm(Timer& timer, base::Instant at) = 0;
   virtual void disarm(Timer& timer) = 0;
@@ -85,6 +96,9 @@ class Loop {
 
   // Any thread. The simulator keeps only `readers_woken` and, in its own way, `busy`.
   [[nodiscard]] virtual LoopStats stats() const { return {}; }
+
+ private:
+  std::atomic<ClusterTime> cluster_time_{ClusterTime::own()};
 };
 
 // All loops of a node, in order of index(). Outlives everything that runs on them.

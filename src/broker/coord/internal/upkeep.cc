@@ -145,7 +145,11 @@ void run_pass(Shard& shard, Step& step) {
       upkeep.next_check = step.moment.now + upkeep_interval(shard.settings);
       upkeep.expiring.emplace();
     }
-    run_slice(shard, step, upkeep.expiring, expire_group);
+    if (step.moment.may_expire) {
+      run_slice(shard, step, upkeep.expiring, expire_group);
+    } else {
+      upkeep.expiring.reset();
+    }
   }
 }
 

@@ -155,7 +155,9 @@ base::Instant EventLoop::now() {
   return now_;
 }
 
-base::Timestamp EventLoop::wall_now() { return wall_clock_now(); }
+rt::Clocks EventLoop::read_clocks() const {
+  return {.monotonic = monotonic_now(), .wall = wall_clock_now()};
+}
 
 void EventLoop::arm(rt::Timer& timer, base::Instant at) {
   ASSERT(is_current());

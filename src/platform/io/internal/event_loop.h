@@ -45,7 +45,7 @@ class EventLoop final : public rt::Loop {
   void withdraw(rt::Job& job) override;
   [[nodiscard]] bool is_current() const override;
   [[nodiscard]] base::Instant now() override;
-  [[nodiscard]] base::Timestamp wall_now() override;
+  [[nodiscard]] rt::Clocks read_clocks() const override;
   void arm(rt::Timer& timer, base::Instant at) override;
   void disarm(rt::Timer& timer) override;
   [[nodiscard]] base::Rng& rng() override { return rng_; }

@@ -23,7 +23,7 @@ class QueueLoop final : public Loop {
   }
   [[nodiscard]] bool is_current() const override { return true; }
   [[nodiscard]] base::Instant now() override { return now_; }
-  [[nodiscard]] base::Timestamp wall_now() override { return base::Timestamp(0); }
+  [[nodiscard]] Clocks read_clocks() const override { return {.wall = base::Timestamp(0)}; }
   void arm(Timer& timer, base::Instant at) override {
     timer.slot = 0;
     timer.at = at;

@@ -49,6 +49,9 @@ base::Offset first_dirty(const LogState& log) {
 
 bool is_due(const LogState& log, const DirtyRange& range) {
   if (range.dirty_bytes == 0) return false;
+  // A run stamps tombstones with the time at which they may go.
+  const rt::Loop& loop = *log.store->loop;
+  if (!loop.may_expire() && !loop.cluster_time().is_agreed()) return false;
   const base::Timestamp now = log.store->loop->wall_now();
   const bool overdue = range.oldest > base::Timestamp(0) &&
                        now - range.oldest > log.options->max_compaction_lag.count();
@@ -61,7 +64,9 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
   DirtyRange range{.from = first_dirty(log), .truncations = log.truncations};
   range.upto = range.from;
   const auto segments = log.segments;
-  const base::Offset stable = std::min(log.log->last_stable_offset(), log.recovery_point);
+  base::Offset stable = std::min(log.log->last_stable_offset(), log.recovery_point);
+  if (log.options->follows) stable = std::min(stable, log.compaction_limits.compacted_upto);
+  const bool may_expire = log.store->loop->may_expire();
   const base::Timestamp now = log.store->loop->wall_now();
   const std::int64_t lag = log.options->min_compaction_lag.count();
   // The active one is never cleaned.
@@ -72,7 +77,7 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
     if (end > range.from) {
       CO_TRY(co_await learn_largest(log, segment));
       const base::Timestamp newest = time_or_files(segment->largest_timestamp, *segment);
-      if (lag > 0 && newest > now - lag) {
+      if (lag > 0 && (!may_expire || newest > now - lag)) {
         range.changes_at = later_by(newest, lag);
         break;
       }

@@ -59,6 +59,13 @@ std::vector<LastOfProducer> last_of_producers(const logstate::ProducerState& sta
   return producers;
 }
 
+base::Offset purge_limit(const LogState& log, base::Offset first_dirty) {
+  if (!log.store->loop->may_expire()) return base::Offset(0);
+  const base::Offset allowed =
+      log.options->follows ? std::min(first_dirty, log.compaction_limits.purged_upto) : first_dirty;
+  return log.purge.limit(allowed, log.store->loop->now());
+}
+
 }  // namespace
 
 LogCleaner::LogCleaner(LogState& log, CleanerShare share, DirtyRange range)
@@ -263,7 +270,7 @@ rt::Task<Result<bool>> LogCleaner::clean_group(std::vector<SegmentRef> group) {
   const auto file = co_await disk_of(*log_).open(path, rt::OpenMode::kCreateTruncate);
   if (!file) co_return io_error("create", path, file.error());
   Output output{.segment = std::make_shared<Segment>(base), .file = *file};
-  compaction_->purge_below(log_->purge.limit(range_.from, log_->store->loop->now()));
+  compaction_->purge_below(purge_limit(*log_, range_.from));
   Result<void> written;
   for (std::size_t i = 0; i < group.size() && written && !gives_up(); ++i) {
     written = co_await clean_segment(group[i], output);

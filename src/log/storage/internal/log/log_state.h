@@ -153,6 +153,7 @@ struct LogState : TailOwner {
   base::Offset cleaning_upto{-1};
   std::vector<base::Offset> compacting_notes;  // files there are, ascending
   base::Offset leader_compacted_upto{-1};      // while it follows
+  CompactionMarks compaction_limits;           // likewise
   PurgeMark purge;
   base::Offset purge_note{0};  // the file there is; 0: none
   bool notes_unsaved = false;  // save_compaction_notes() comes before the next write
@@ -169,7 +170,7 @@ struct LogState : TailOwner {
   bool uncleanable = false;             // compaction has failed on it
   DataDirectory* wanted_in = nullptr;   // where it shall lie; null: where it does
   std::shared_ptr<LogMove> move;        // the task that brings it there
-  base::Timestamp cleaning_put_off{0};  // the disk had no room: not before this
+  base::Instant cleaning_put_off{};  // the disk had no room: not before this
   bool directory_exists = false;
   bool has_gaps = false;             // compaction may have made some before this process
   bool mending = false;              // see log_mending.h

@@ -1,0 +1,44 @@
+// DescribeQuorum on the loop of its connection.
+#include "apis/admin/describe_quorum.h"
+
+#include <optional>
+#include <utility>
+
+#include "apis/admin/controller.h"
+#include "wire/clock_tag.h"
+
+namespace moldau::broker {
+namespace {
+
+rt::Task<std::optional<wire::ClockVerdict>> pass_clock_report(BrokerServices* node, wire::ClockReport report) {
+  co_return node->controller().judge_clock(report);
+}
+
+}  // namespace
+
+rt::Task<wire::DescribeQuorumResponse> handle_describe_quorum(ApiContext* shard,
+                                                              RequestContext context,
+                                                              wire::DescribeQuorumRequest request) {
+  const auto report = wire::clock_report_in(request.unknown_tags);
+  if (!report) {
+    co_return co_await handle_by_raft<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse,
+                                      &RaftDriver::describe_quorum, Operation::kDescribe>(
+        *shard, std::move(context), std::move(request));
+  }
+  wire::DescribeQuorumResponse response;
+  std::optional<wire::ClockVerdict> verdict;
+  // Any client can have a broker forward a request, and only nodes have a say.
+  if (!context.forwarded &&
+      shard->authorizer().authorize(context, Operation::kClusterAction, ResourceType::kCluster,
+                                    kClusterResource)) {
+    verdict = co_await rt::call(shard->loop(), shard->broker().loop0(),
+                                pass_clock_report(&shard->broker(), *report));
+    if (!verdict) response.error_code = wire::ErrorCode::kNotController;
+  } else {
+    response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
+  }
+  response.unknown_tags.push_back(wire::clock_tag(verdict.value_or(wire::ClockVerdict{})));
+  co_return response;
+}
+
+}  // namespace moldau::broker
