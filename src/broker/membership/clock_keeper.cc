@@ -27,8 +27,7 @@ wire::DescribeQuorumRequest request_with(const wire::ClockReport& report) {
 
 }  // namespace
 
-ClockKeeper::ClockKeeper(rt::Loops loops, base::BrokerId self)
-    : loops_(loops), self_(self) {
+ClockKeeper::ClockKeeper(rt::Loops loops, base::BrokerId self) : loops_(loops), self_(self) {
   publish();
 }
 

@@ -12,7 +12,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-enum class Said : std::uint8_t { kNoTag, kNoMajority, kAlone, kTrueTime, kWeekAhead, kLateWeekAhead };
+enum class Said : std::uint8_t {
+  kNoTag,
+  kNoMajority,
+  kAlone,
+  kTrueTime,
+  kWeekAhead,
+  kLateWeekAhead
+};
 constexpr std::int64_t kWeekMs = 604'800'000;
 
 base::Timestamp true_time_at(base::Instant now) {

@@ -71,9 +71,23 @@ bool older_than(base::Timestamp then, base::Milliseconds64 age, base::Timestamp 
   return std::cmp_greater(passed, age.count());
 }
 
-bool has_timed_out(const Transaction& transaction, base::Timestamp now) {
-  return transaction.state == State::kOngoing && transaction.timeout != kNoTimeout &&
-         older_than(transaction.started, transaction.timeout, now);
+bool is_ongoing(const Transaction* transaction) {
+  return transaction != nullptr && transaction->state == State::kOngoing;
+}
+
+// By the monotonic clock. The wall clock only tells how old a transaction was when it was loaded.
+bool has_timed_out(const Transaction& transaction, std::optional<base::Instant>& began,
+                   const coord::Moment& moment) {
+  if (!is_ongoing(&transaction) || transaction.timeout == kNoTimeout) return false;
+  if (!began) {
+    began = moment.now;
+    if (moment.may_expire && transaction.started < moment.wall) {
+      const bool overdue = older_than(transaction.started, transaction.timeout, moment.wall);
+      *began = *began - (overdue ? transaction.timeout + base::Milliseconds64(1)
+                                 : base::Milliseconds64(moment.wall - transaction.started));
+    }
+  }
+  return moment.now - *began > transaction.timeout;
 }
 
 std::string transaction_text(const base::TransactionalId& id) {
@@ -192,6 +206,9 @@ void TransactionCoordinator::write(Step& step, Place place, std::optional<Transa
   append->records.push_back(encode_record(
       place->first, in_memory_only ? place->second.timeline.committed() : written, feature_level_));
   if (written != nullptr && written->prepared()) place->second.wait_until = now + kMarkerWaitMax;
+  if (is_ongoing(written) && !is_ongoing(place->second.timeline.latest())) {
+    place->second.began = now;
+  }
   place->second.timeline.change(std::move(next));
   changes_.push_back({.batch = append->batch, .place = place, .deadline = now + kCommitTimeout});
   account(place);
@@ -371,7 +388,7 @@ void TransactionCoordinator::check_open(Step& step) {
     const coord::Timeline<Transaction>& timeline = place->second.timeline;
     if (!timeline.settled()) continue;
     const Transaction& open = *timeline.latest();
-    if (has_timed_out(open, moment.wall)) {
+    if (has_timed_out(open, place->second.began, moment)) {
       step.output.notes.push_back(transaction_text(place->first) +
                                   " is aborted: it has been open for longer than its "
                                   "transaction.timeout.ms, " +

@@ -144,6 +144,8 @@ class TransactionCoordinator {
     std::size_t bytes = 0;
     Marking marking = Marking::kNotBegun;  // of the committed state, while that is prepared
     base::Instant wait_until;              // for the markers
+    // Of the ongoing transaction. Nothing for one that was loaded, until the first check.
+    std::optional<base::Instant> began;
     std::vector<coord::Token> waiting;
   };
   using Entries = std::map<base::TransactionalId, Entry>;

@@ -244,6 +244,32 @@ TEST_F(Coordinator, AProducerGoesOnAfterItsTransactionHasTimedOut) {
   EXPECT_EQ(init(producer), producer_of(100, 1));
 }
 
+TEST_F(Coordinator, ALeapOfTheWallClockMovesNoTimeout) {
+  for (const std::int64_t leap : {900'000, -900'000}) {
+    begin();
+    now_.wall = now_.wall + leap;
+    pass(30s);
+    commit();
+    EXPECT_EQ(state(), State::kOngoing);
+    pass(10s);
+    commit();
+    write_markers();
+    EXPECT_EQ(state(), State::kCompleteAbort);
+  }
+}
+
+TEST_F(Coordinator, ALoadedTransactionIsAsOldAsATrustedClockSays) {
+  begin();
+  pass(25s);
+  for (const bool trusted : {false, true}) {
+    now_.may_expire = trusted;
+    elect();
+    pass(10s);
+    commit();
+    EXPECT_EQ(state() == State::kOngoing, !trusted);
+  }
+}
+
 TEST_F(Coordinator, BelowLevel2ATimeoutFencesForGood) {
   level_ = 0;
   elect();

@@ -299,9 +299,10 @@ rt::Task<> LoopRaftDriver::send(raft::Send request) {
 rt::Task<> LoopRaftDriver::clean_regularly(rt::StopToken token) {
   while (co_await rt::sleep_for(*loop_, kCleanInterval, token)) {
     constexpr std::chrono::milliseconds kForEver(-1);
-    step(raft::input::Clean{.log_bytes = log_->size_bytes(),
-                            .retention_bytes = options_.retention_bytes,
-                            .retention_time = loop_->may_expire() ? options_.retention_time : kForEver});
+    step(raft::input::Clean{
+        .log_bytes = log_->size_bytes(),
+        .retention_bytes = options_.retention_bytes,
+        .retention_time = loop_->may_expire() ? options_.retention_time : kForEver});
   }
 }
 

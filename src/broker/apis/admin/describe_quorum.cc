@@ -10,7 +10,8 @@
 namespace moldau::broker {
 namespace {
 
-rt::Task<std::optional<wire::ClockVerdict>> pass_clock_report(BrokerServices* node, wire::ClockReport report) {
+rt::Task<std::optional<wire::ClockVerdict>> pass_clock_report(BrokerServices* node,
+                                                              wire::ClockReport report) {
   co_return node->controller().judge_clock(report);
 }
 

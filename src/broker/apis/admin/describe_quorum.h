@@ -1,5 +1,5 @@
-// The handler of DescribeQuorum on a controller. With wire::kClockTag the request is a node's report
-// of its clock instead, and gets only a verdict.
+// The handler of DescribeQuorum on a controller. With wire::kClockTag the request is a node's
+// report of its clock instead, and gets only a verdict.
 #pragma once
 
 #include "rt/task.h"

@@ -164,13 +164,13 @@ struct LogState : TailOwner {
   bool logged_damaged_epoch = false;  // see epoch_check.h
   SpaceUse space_use = SpaceUse::kRecords;
   bool prepared = false;
-  bool wanted = false;                  // somebody counts on its staying prepared
-  bool cleaning = false;                // compaction works on it
-  bool replacing = false;               // the files of a finished segment are about to change
-  bool uncleanable = false;             // compaction has failed on it
-  DataDirectory* wanted_in = nullptr;   // where it shall lie; null: where it does
-  std::shared_ptr<LogMove> move;        // the task that brings it there
-  base::Instant cleaning_put_off{};  // the disk had no room: not before this
+  bool wanted = false;                 // somebody counts on its staying prepared
+  bool cleaning = false;               // compaction works on it
+  bool replacing = false;              // the files of a finished segment are about to change
+  bool uncleanable = false;            // compaction has failed on it
+  DataDirectory* wanted_in = nullptr;  // where it shall lie; null: where it does
+  std::shared_ptr<LogMove> move;       // the task that brings it there
+  base::Instant cleaning_put_off{};    // the disk had no room: not before this
   bool directory_exists = false;
   bool has_gaps = false;             // compaction may have made some before this process
   bool mending = false;              // see log_mending.h
