@@ -214,6 +214,7 @@ TEST_F(WrongClock, PurgesNoTombstone) {
 
 using FollowerSettings = WrongClock;
 
+// Guards: wrong-clock
 TEST_F(FollowerSettings, DeleteNothingThatTheLeaderKeeps) {
   set_on_broker(2, "log.retention.ms", "1");
   set_on_broker(3, "log.retention.bytes", "1");
