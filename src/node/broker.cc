@@ -15,6 +15,7 @@
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
 #include "node/storage_options.h"
+#include "peers/fresh_names.h"
 #include "quorum/open_quorum.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
@@ -43,6 +44,22 @@ std::vector<Feature> wire_features() {
     feature.max_supported_version = supported.range.max;
   }
   return features;
+}
+
+PeerHosts peer_hosts(const config::BrokerConfig& config, const raft::VoterSet& voters,
+                     const metadata::Image& image) {
+  PeerHosts hosts;
+  for (const auto& [id, voter] : voters.by_id()) {
+    const auto address =
+        raft::address_of(voter.endpoints, config.network.controller_listener_names.front());
+    if (address && id != config.node_id) hosts.voters.insert(address->host);
+  }
+  if (!config.is_broker) return hosts;
+  for (const auto& [id, broker] : image.brokers()) {
+    const auto peer = locate_broker(image, id, config.network.inter_broker_listener);
+    if (peer && id != config.node_id) hosts.brokers.insert(peer->endpoint.host);
+  }
+  return hosts;
 }
 
 rt::Task<> warm_gateway(Gateway* gateway) {
@@ -266,6 +283,11 @@ void Broker::start_quorum() {
   if (controller_ != nullptr) controller_->start();
   raft_->start();
   scope_.spawn(quorum_check_->watch(scope_.token()));
+  if (auto* names = dynamic_cast<rt::NameCache*>(&loop0().net())) {
+    scope_.spawn(keep_names_fresh(
+        &loop0(), names, [this] { return peer_hosts(config_, raft_->voters(), *image()); },
+        scope_.token()));
+  }
 }
 
 void Broker::follow_quorum() {

@@ -1,6 +1,7 @@
 """Voters that come back with another disk, and the steps of docs/operating/quorum-recovery.md."""
 
 import shutil
+import subprocess
 
 from harness import Cluster, expect, guards
 from test_quorum import has_logged, topics
@@ -70,7 +71,10 @@ def rebuild_from_the_last_voter(folder, dynamic):
         cluster[1].kill()
         cluster[2].kill()
         empty_two()
-        cluster.start(cluster[3], cluster[1])
+        cluster[3].log.write_text("")
+        cluster[3].launch()
+        cluster.wait("the intact voter runs", lambda: has_logged(cluster[3], "in epoch"))
+        cluster.start(cluster[1], cluster[2])
         cluster.start()
         expect_record(cluster)
 
@@ -83,6 +87,25 @@ def test_a_static_quorum_is_rebuilt_from_its_last_voter(folder):
 @guards("lost-quorum")
 def test_a_dynamic_quorum_is_rebuilt_from_its_last_voter(folder):
     rebuild_from_the_last_voter(folder, dynamic=True)
+
+
+@guards("restored-voter")
+def test_a_restored_voter_counts_in_a_bare_majority_only_by_the_logged_command(folder):
+    with Cluster(folder, ["controller"] * 3 + ["broker"], dynamic=True) as cluster:
+        witness, restored = cluster[2], cluster[3]
+        restored.stop()
+        shutil.copytree(restored.data, folder / "backup")
+        cluster.start(restored)
+        fill_and_kill(cluster)
+        restored.erase()
+        shutil.move(folder / "backup", restored.data)
+        for node in (witness, restored):
+            node.launch()
+        command = ["storage", "accept-loss", "--data-dir", str(witness.data)]
+        cluster.wait("the log names the command", lambda: has_logged(witness, " ".join(command)))
+        subprocess.run([cluster.binary, *command], check=True, capture_output=True)
+        cluster.start(cluster[4])
+        expect_record(cluster)
 
 
 @guards("lost-quorum")

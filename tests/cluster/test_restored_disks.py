@@ -128,8 +128,8 @@ def test_a_whole_cluster_from_backups_of_different_moments(folder):
         for node in cluster:
             node.kill()
             restore(node.data, folder / "backup" / str(node.id))
+            (node.data / "__cluster_metadata-0" / "moldau.restored").touch()
         shutil.rmtree(folder / "backup")
-        cluster.start(cluster[3], cluster[2])
         cluster.start()
         cluster.run("cluster", "elect", "--execute")
         expect_both_records(cluster)

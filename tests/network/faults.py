@@ -162,6 +162,21 @@ def slow_name_server(trial, cluster, victim):
     cluster.network.names.delay = 0
 
 
+@guards("stale-name")
+@fault(has_victim=False)
+def failover_without_name_server(trial, cluster, _victim):
+    """The followers swap addresses. Later the name server fails, and the controller is killed."""
+    controller = cluster.active_controller()
+    swapped_addresses(trial, cluster, cluster.others(controller)[0])
+    cluster.wait_until_whole()
+    time.sleep(3)  # A node looks each of two other voters up in this time.
+    cluster.network.names.down = True
+    controller.kill()
+    trial.hold()
+    cluster.network.names.down = False
+    controller.launch()
+
+
 @guards("hung-disk", short=True)
 @fault(disk=HangingDisk)
 def hung_disk(trial, _cluster, victim):

@@ -102,8 +102,8 @@ class Machine:
 
 
 class NameServer(socketserver.ThreadingUDPServer):
-    """Serves `addresses`. Nodes get `stale` in preference, and wait `delay` seconds. Clients are
-    spared both, because the figures are to show the cluster."""
+    """Serves `addresses`. Nodes get `stale` in preference, wait `delay` seconds, and get nothing
+    while it is `down`. Clients are spared, because the figures are to show the cluster."""
 
     daemon_threads = True
     HEADER = struct.Struct(">6H")
@@ -113,11 +113,14 @@ class NameServer(socketserver.ThreadingUDPServer):
     def __init__(self):
         super().__init__((CLIENTS, 53), None)
         self.addresses, self.stale, self.delay = {}, {}, 0
+        self.down = False
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def finish_request(self, request, client_address):
         query, known = request[0], self.addresses
         if client_address[0] != CLIENTS:
+            if self.down:
+                return
             time.sleep(self.delay)
             known = known | self.stale
         end, labels = self.HEADER.size, []

@@ -7,6 +7,7 @@
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/run_on_loop.h"
+#include "cmd/moldau/node/accept_loss.h"
 #include "cmd/moldau/node/node_options.h"
 #include "config/providers.h"
 #include "node/format_node.h"
@@ -208,6 +209,7 @@ void add_storage(CLI::App& app, Action& action) {
       "  moldau storage info -c server.properties --json");
   add_format(*storage, action);
   add_format(app, action);
+  add_accept_loss(*storage, action);
 
   auto options = std::make_shared<InfoOptions>();
   CLI::App* info_command = storage->add_subcommand(

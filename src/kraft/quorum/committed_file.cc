@@ -25,10 +25,16 @@ constexpr std::size_t kNoteBytes = 28;
 // The history follows with a checksum of its own. Its bytes change only when the log is trimmed.
 constexpr std::size_t kNoteSpanCount = 32;
 constexpr std::size_t kNoteSpans = 36;
-static_assert(kNoteSpans + (raft::kEpochSpansMax * raft::kEpochSpanBytes) <= rt::kDirectBlockBytes);
+// The voters' progress has a checksum too. It changes with each commit, and lies in the last
+// sector.
+constexpr std::size_t kNoteWitnessed = kNoteSpans + (raft::kEpochSpansMax * raft::kEpochSpanBytes);
+constexpr std::size_t kNoteTestimony = kNoteWitnessed + 4;
+static_assert(kNoteTestimony + raft::kTestimonyHeadBytes +
+                  (raft::kWitnessedVotersMax * raft::kTestimonyVoterBytes) <=
+              rt::kDirectBlockBytes);
 constexpr std::uint32_t kCommittedFileVersion = 1;
 
-std::vector<std::byte> encode_committed(const raft::Committed& committed) {
+std::vector<std::byte> encode_end_and_history(const raft::Committed& committed) {
   std::vector<std::byte> bytes(kNoteBytes);
   base::store_be(bytes.data() + kNoteVersion, kCommittedFileVersion);
   base::store_be(bytes.data() + kNoteOffset, committed.end.offset.value());
@@ -44,6 +50,24 @@ std::vector<std::byte> encode_committed(const raft::Committed& committed) {
   base::store_be(bytes.data() + kNoteBytes,
                  base::crc32c(base::Bytes(bytes).subspan(kNoteSpanCount)));
   return bytes;
+}
+
+std::vector<std::byte> encode_committed(const raft::Committed& committed) {
+  std::vector<std::byte> bytes = encode_end_and_history(committed);
+  const std::vector<std::byte> witnessed = raft::encode_testimony({committed.witnessed});
+  bytes.resize(kNoteTestimony);
+  base::store_be(bytes.data() + kNoteWitnessed, base::crc32c(base::Bytes(witnessed)));
+  bytes.insert(bytes.end(), witnessed.begin(), witnessed.end());
+  return bytes;
+}
+
+raft::Witnessed decode_witnessed(base::Bytes bytes) {
+  if (bytes.size() < kNoteTestimony) return {};
+  const auto found = raft::decode_testimony(bytes.subspan(kNoteTestimony));
+  if (!found) return {};
+  const std::vector<std::byte> again = raft::encode_testimony(*found);
+  const auto checksum = base::load_be<std::uint32_t>(bytes.data() + kNoteWitnessed);
+  return checksum == base::crc32c(base::Bytes(again)) ? found->witnessed : raft::Witnessed{};
 }
 
 raft::EpochHistory decode_trimmed(base::Bytes bytes) {
@@ -72,6 +96,7 @@ std::optional<raft::Committed> decode_committed(base::Bytes bytes) {
     committed.founded = base::Timestamp(founded);
   }
   committed.trimmed = decode_trimmed(bytes);
+  committed.witnessed = decode_witnessed(bytes);
   return committed;
 }
 

@@ -1,7 +1,7 @@
 // CommittedFile keeps raft::Committed in the file moldau.committed beside the metadata log, so that
-// a replica knows after a restart what it must not truncate. No commit waits for the file: it is
-// written right after each, and synced within a second. A file that is behind, missing or damaged
-// only protects less, so its errors stop nothing. One loop.
+// a replica knows after a restart what it must not truncate, and how far each voter had come. No
+// commit waits for the file: it is written right after each, and synced within a second. A file
+// that is behind, missing or damaged only protects less, so its errors stop nothing. One loop.
 #pragma once
 
 #include <string>

@@ -162,6 +162,7 @@ void LoopRaftDriver::take(raft::Output out) {
   note_leadership();
   log_role();
   log_voters();
+  note_restores();
   orders_.push_back(std::move(out));
   ordered_.notify_all();
   if (drained_.has_waiters() && core_.drained()) drained_.notify_all();

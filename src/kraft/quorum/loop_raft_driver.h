@@ -107,6 +107,10 @@ class LoopRaftDriver final : public RaftDriver {
   rt::Task<raft::VoterChangeResponse> ask_change(raft::VoterChangeRequest request);
   rt::Task<> keep_own_entry(rt::StopToken token);
   void log_voters();
+  // loop_raft_restores.cc
+  void note_restores();
+  rt::Task<> mind_own_restore(rt::StopToken token);
+  rt::Task<> await_operator(rt::StopToken token);
   // loop_raft_levels.cc
   void start_level_checks();
   void check_levels();
@@ -147,6 +151,8 @@ class LoopRaftDriver final : public RaftDriver {
   raft::Role role_ = raft::Role::kUnattached;  // last logged, with its epoch
   base::LeaderEpoch role_epoch_{-1};
   std::optional<base::Offset> voters_logged_;
+  bool minds_own_restore_ = false;
+  bool awaits_operator_ = false;
   std::string last_fault_;
   std::optional<std::string> failed_;
   bool failed_permanently_ = false;

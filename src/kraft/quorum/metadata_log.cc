@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "metadata/record.h"
+#include "quorum/operator_files.h"
 #include "raft/control_records.h"
 #include "raft/snapshot.h"
 #include "record/batch.h"
@@ -78,7 +79,13 @@ rt::Task<LogResult<void>> MetadataLog::recover() {
   if (auto problem = std::exchange(tiered_, {}).problem(*storage_)) {
     co_return std::unexpected(std::move(*problem));
   }
-  recovered_.log.restore(co_await committed_file_.read());
+  raft::Committed noted = co_await committed_file_.read();
+  // A log that is newer than quorum-state shows that votes were forgotten.
+  if (recovered_.election.value_or(raft::ElectionState{}).epoch < recovered_.log.last_epoch() ||
+      co_await loop_->disk().info(path_ + "/" + std::string(kRestoredVoterFile))) {
+    noted.witnessed.restored = true;
+  }
+  recovered_.log.restore(noted);
   recovered_.users.end = recovered_.log.end_offset();
   known_epoch_ = recovered_.log.last_epoch();
   if (recovered_.election) known_epoch_ = std::max(known_epoch_, recovered_.election->epoch);

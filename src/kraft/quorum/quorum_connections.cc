@@ -145,7 +145,9 @@ rt::Task<QuorumConnections::Result> QuorumConnections::send(raft::Send request,
   if (!taken) {
     if (taken.error().refused) co_return std::unexpected(raft::RpcFailure::kNobodyListens);
     co_await rt::sleep_for(*loop_, kUnreachablePause, token);
-    co_return std::unexpected(raft::RpcFailure::kUnreachable);
+    co_return std::unexpected(taken.error().code == wire::ErrorCode::kRebootstrapRequired
+                                  ? raft::RpcFailure::kOtherNode
+                                  : raft::RpcFailure::kUnreachable);
   }
   const bool limited = limit_fetch(request.request, taken->fetch_bytes_max);
   const base::Instant began = loop_->now();

@@ -34,6 +34,15 @@ bool differs(const QuorumStanding& own, const PeerReport& peer) {
   return of_other_cluster(own, peer) || counts_other_voters(own, peer);
 }
 
+// The addresses in the log may belong to others by now, while a bootstrap server leads to the
+// quorum.
+bool may_have_moved(const QuorumStanding& own, std::span<const PeerReport> peers) {
+  return own.voters_in_log && own.has_records &&
+         std::ranges::any_of(peers, [&own](const PeerReport& peer) {
+           return !peer.node.id && !differs(own, peer);
+         });
+}
+
 std::string difference_text(const QuorumStanding& own, const PeerReport& peer) {
   if (of_other_cluster(own, peer)) {
     return peer.node.to_string() + " belongs to cluster " + peer.cluster_id + ", and " +
@@ -133,7 +142,7 @@ std::optional<std::string> peers_problem(const QuorumStanding& own,
            own.cluster_id + " has a quorum already, says " + led_friend->node.to_string() +
            ": empty this node's data directories and format them with --no-initial-controllers";
   }
-  if (stranger == nullptr) return std::nullopt;
+  if (stranger == nullptr || may_have_moved(own, peers)) return std::nullopt;
   const bool outnumbered =
       votes ? strangers + own.voters.majority() > own.voters.size() : strangers * 2 > peers.size();
   if (!outnumbered && (own.has_records || !stranger->knows_leader)) return std::nullopt;

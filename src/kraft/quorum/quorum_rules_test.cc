@@ -52,6 +52,15 @@ TEST(QuorumRules, ANodeWithDataIsNotToldToEmptyItself) {
   EXPECT_FALSE(said.contains("empty this")) << said;
 }
 
+TEST(QuorumRules, AMovedQuorumStartsThoughOthersHaveItsOldAddresses) {
+  QuorumStanding own = first_of({1, 2, 3}, true);
+  own.voters_in_log = true;
+  std::vector<PeerReport> peers{peer_of("theirs", true), peer_of("theirs", true)};
+  EXPECT_TRUE(gives_up(own, peers));
+  peers.push_back({.node = {.address = {.host = "new"}}, .silence = "nothing listens there"});
+  EXPECT_FALSE(gives_up(own, peers));
+}
+
 TEST(QuorumRules, AVoterThatMissedTheUpgradeMayStart) {
   PeerReport upgraded = peer_of("ours", true);
   upgraded.configured = NodeIds{};

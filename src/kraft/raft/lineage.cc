@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/endian.h"
+#include "raft/quorum_config.h"
 #include "wire/tag_content.h"
 
 namespace moldau::raft {
@@ -18,6 +19,22 @@ constexpr std::size_t kLineageVoters = 28;
 constexpr std::size_t kLineageEpoch = 36;
 constexpr std::size_t kLineageBegan = 40;
 constexpr std::size_t kLineageBytes = 48;
+
+// The port, and then the host.
+base::SharedBytes encode_voter_address(const HostPort& address) {
+  std::vector<std::byte> bytes(sizeof address.port);
+  base::store_be(bytes.data(), address.port);
+  const base::Bytes host = base::as_bytes(address.host);
+  bytes.insert(bytes.end(), host.begin(), host.end());
+  return base::SharedBytes::copy_of(base::Bytes(bytes));
+}
+
+std::optional<HostPort> decode_voter_address(base::Bytes bytes) {
+  constexpr std::size_t kHostAt = sizeof(std::uint16_t);
+  if (bytes.size() <= kHostAt || bytes.size() > kHostAt + kEndpointTextMax) return std::nullopt;
+  return HostPort{.host = std::string(base::as_text(bytes.subspan(kHostAt))),
+                  .port = base::load_be<std::uint16_t>(bytes.data())};
+}
 
 }  // namespace
 
@@ -41,6 +58,13 @@ wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage) {
     append_history(spans, lineage->history);
     tags.push_back(
         {.tag = kEpochHistoryTag, .bytes = base::SharedBytes::copy_of(base::Bytes(spans))});
+  }
+  if (lineage->testimony) {
+    const std::vector<std::byte> told = encode_testimony(*lineage->testimony);
+    tags.push_back({.tag = kTestimonyTag, .bytes = base::SharedBytes::copy_of(base::Bytes(told))});
+  }
+  if (lineage->address) {
+    tags.push_back({.tag = kVoterAddressTag, .bytes = encode_voter_address(*lineage->address)});
   }
   return tags;
 }
@@ -66,6 +90,10 @@ std::optional<Lineage> lineage_in(const wire::UnknownTags& tags) {
   }
   const base::SharedBytes spans = wire::tag_content(tags, kEpochHistoryTag);
   lineage.history = decode_history(spans.span());
+  const base::SharedBytes told = wire::tag_content(tags, kTestimonyTag);
+  lineage.testimony = decode_testimony(told.span());
+  const base::SharedBytes address = wire::tag_content(tags, kVoterAddressTag);
+  lineage.address = decode_voter_address(address.span());
   return lineage;
 }
 

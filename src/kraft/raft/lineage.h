@@ -12,6 +12,7 @@
 #include "raft/epoch_history.h"
 #include "raft/offset_and_epoch.h"
 #include "raft/voter_set.h"
+#include "raft/witness.h"
 #include "wire/unknown_tag.h"
 
 namespace moldau::raft {
@@ -29,7 +30,9 @@ struct Lineage {
   // Where the sender's log has the voters, if the sender is one of them.
   std::optional<base::Offset> voters_offset;
   std::optional<EpochMark> mark;
-  EpochHistory history;  // only in a fetch response that names a snapshot
+  EpochHistory history;                // only in a fetch response that names a snapshot
+  std::optional<Testimony> testimony;  // releases up to 0.6.2 send none
+  std::optional<HostPort> address;     // where a voter of a dynamic quorum listens now
   friend bool operator==(const Lineage&, const Lineage&) = default;
 };
 
@@ -40,12 +43,15 @@ struct Committed {
   // leader. It stays unknown if every replica deleted that batch without noting it.
   std::optional<base::Timestamp> founded;
   EpochHistory trimmed;  // of the offsets below the start of the log
+  Witnessed witnessed;
   friend bool operator==(const Committed&, const Committed&) = default;
 };
 
 // Frozen, as is the content; fields may be appended. See docs/formats.md.
 inline constexpr std::uint32_t kLineageTag = 19'800;
 inline constexpr std::uint32_t kEpochHistoryTag = 19'834;
+inline constexpr std::uint32_t kTestimonyTag = 19'852;
+inline constexpr std::uint32_t kVoterAddressTag = 19'853;
 
 [[nodiscard]] wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage);
 [[nodiscard]] std::optional<Lineage> lineage_in(const wire::UnknownTags& tags);

@@ -77,6 +77,9 @@ TEST(Lineage, SurvivesItsTag) {
                       .start = base::Offset(3),
                       .end = base::Offset(9),
                       .began = base::Timestamp(4)}};
+  lineage.testimony = {.just_started = true};
+  lineage.testimony->witnessed.raise(base::BrokerId(2), {base::Offset(8), base::LeaderEpoch(3)});
+  lineage.address = {.host = "node7", .port = 9093};
   auto tags = lineage_tags(lineage);
   EXPECT_EQ(lineage_in(tags), lineage);
   tags.front().bytes = tags.front().bytes.slice(1);

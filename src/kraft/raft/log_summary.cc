@@ -119,6 +119,7 @@ void LogSummary::restore(const Committed& noted) {
   if (ours.epoch == noted.end.epoch) commit_to(std::min(ours.offset, noted.end.offset));
   learn_founded(noted.founded);
   learn_history(noted.trimmed);
+  committed_.witnessed = noted.witnessed;
 }
 
 EpochHistory LogSummary::history() const {

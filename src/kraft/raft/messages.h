@@ -152,10 +152,22 @@ using Response =
     std::variant<VoteResponse, BeginQuorumEpochResponse, EndQuorumEpochResponse, FetchResponse,
                  FetchSnapshotResponse, DescribeQuorumResponse, VoterChangeResponse>;
 
+// Of a Request or a Response; null when it names none.
+template <class Message>
+[[nodiscard]] const Lineage* sender_of(const Message& message [[clang::lifetimebound]]) {
+  return std::visit(
+      [](const auto& each) -> const Lineage* {
+        if constexpr (requires { each.sender; }) return each.sender ? &*each.sender : nullptr;
+        return nullptr;
+      },
+      message);
+}
+
 // Why a request of ours has no response.
 enum class RpcFailure : std::uint8_t {
   kUnreachable,         // no connection, or it broke
   kNobodyListens,       // the host refused the connection: the process is not there
+  kOtherNode,           // another node has that address
   kUnsupportedVersion,  // the peer does not know the version that the request needs
   kRefused,             // the peer answered with an error for the whole request
 };

@@ -40,13 +40,15 @@ Raft::Raft(RaftOptions options, LogSummary log, std::optional<ElectionState> sto
       rng_(rng),
       peers_(options_.timeouts.request, options_.timeouts.retry_backoff),
       state_(Unattached{}),
-      durable_end_(log_.end_offset()) {
+      durable_end_(log_.end_offset()),
+      witnessed_(log_.committed().witnessed) {
   log_.commit_to(
       std::max(log_.start_offset(), log_.latest_snapshot().value_or(SnapshotId{}).offset));
 }
 
 Output Raft::start(Now now) {
   now_ = now;
+  check_own_progress();
   initial_state(stored_.value_or(ElectionState{}));
   poll();
   return finish();
@@ -63,6 +65,11 @@ Output Raft::step(Input input, Now now) {
 
 void Raft::handle(input::PeerRequest input) {
   if (reject_foreign(input)) return;
+  if (const Lineage* sender = sender_of(input.request);
+      sender != nullptr && sender->replica.id != options_.self.id) {
+    hear_testimony(*sender);
+    hear_address(*sender);
+  }
   const RequestId id = input.id;
   const auto answer = [&](Response response) {
     out_.answer.push_back({.id = id, .response = std::move(response), .attach = {}});
@@ -90,6 +97,13 @@ void Raft::handle(input::PeerRequest input) {
 }
 
 void Raft::handle(input::PeerResponse input) {
+  // What the sender knows and where it listens is worth as much in a late response.
+  const auto* response = std::get_if<Response>(&input.result);
+  if (const Lineage* sender = response == nullptr ? nullptr : sender_of(*response);
+      sender != nullptr && sender->replica.id != options_.self.id && !why_foreign(*sender)) {
+    hear_testimony(*sender);
+    if (sender->replica.id != input.from) hear_address(*sender);
+  }
   if (!peers_.expects(input.from, input.correlation)) return;  // late: the state has moved on
   const bool success = std::visit(
       [&](const auto& result) {
@@ -228,6 +242,8 @@ void Raft::wake_by(base::Instant at) { out_.wake_at = std::min(out_.wake_at, at)
 // ---- what an Output tells
 
 Output Raft::finish() {
+  update_witnessed();
+  forget_corrected_addresses();
   sign_output();
   if (in_touch(now_.instant)) foreign_voters_.clear();
   if (auto state = election_state(); state != stored_) {
@@ -329,11 +345,15 @@ bool Raft::in_touch(base::Instant now) const {
   return follower != nullptr && follower->has_fetched && now < follower->fetch_deadline;
 }
 
+OffsetAndEpoch Raft::durably_committed_end() const {
+  if (durable_end_ >= log_.committed().end.offset) return log_.committed().end;
+  return {.offset = durable_end_, .epoch = log_.epoch_before(durable_end_)};
+}
+
 Committed Raft::durably_committed() const {
   Committed committed = log_.committed();
-  if (durable_end_ < committed.end.offset) {
-    committed.end = {.offset = durable_end_, .epoch = log_.epoch_before(durable_end_)};
-  }
+  committed.end = durably_committed_end();
+  committed.witnessed = witnessed_;
   return committed;
 }
 

@@ -209,6 +209,8 @@ class Raft {
 
   // While it abstains, a voter fetches, but neither votes nor stands. Holds from the next step.
   void set_abstains(bool abstains) { abstains_ = abstains; }
+  // The operator's decision: restored voters count like others until there is a leader.
+  void accept_loss() { accepts_loss_ = true; }
 
   [[nodiscard]] Role role() const;
   [[nodiscard]] base::LeaderEpoch epoch() const { return epoch_; }
@@ -223,6 +225,10 @@ class Raft {
   }
   // The part of log().committed() that is on this replica's disk.
   [[nodiscard]] Committed durably_committed() const;
+  // This replica has less than it once had, and has not caught up with a leader since.
+  [[nodiscard]] bool is_restored() const { return witnessed_.restored; }
+  // Why a majority of the voters may not be enough to elect a leader now.
+  [[nodiscard]] std::optional<std::string> why_votes_do_not_count(base::Instant now) const;
   // True while another node may have the leader's address: from the start, and from a refused
   // connection or a foreign response, until a fetch succeeds.
   [[nodiscard]] bool doubts_leader() const { return !met_leader_ || doubted_epoch_ == epoch_; }
@@ -262,6 +268,7 @@ class Raft {
   [[nodiscard]] std::optional<base::BrokerId> leader_id() const;
   [[nodiscard]] Endpoints leader_endpoints() const;
   [[nodiscard]] std::optional<ReplicaKey> voted() const;
+  [[nodiscard]] OffsetAndEpoch durably_committed_end() const;
   void log_operation(decltype(LogOperation::what) what);
   void fault(std::string text) { out_.faults.push_back(std::move(text)); }
 
@@ -295,6 +302,24 @@ class Raft {
   [[nodiscard]] bool reject_foreign(base::BrokerId from, const Response& response);
   // False, and fatal, when a log that agrees with ours only below `end` lacks committed records.
   [[nodiscard]] bool keeps_committed(base::Offset end);
+
+  // restored_voters.cc
+  void hear_testimony(const Lineage& peer);
+  void check_own_progress();
+  void forget_abandoned_progress();
+  void update_witnessed();
+  [[nodiscard]] bool loss_is_accepted() const;
+  [[nodiscard]] bool elects(const internal::Votes& votes) const;
+  [[nodiscard]] bool withholds_vote(const VoteRequest& request) const;
+  [[nodiscard]] bool awaits_witnesses(const internal::Prospective& state);
+
+  // moved_voters.cc
+  [[nodiscard]] std::optional<HostPort> address_of_voter(const VoterNode& voter) const;
+  void hear_address(const Lineage& peer);
+  void forget_corrected_addresses();
+  // No effect once this replica has fetched from its leader.
+  void relocate_leader(Endpoints endpoints);
+  void search_for_voters(internal::Prospective& state);
 
   // election_rpcs.cc
   [[nodiscard]] VoteResponse vote(const VoteRequest& request);
@@ -400,6 +425,12 @@ class Raft {
   std::optional<base::CorrelationId> current_fetch_;
   std::set<ReplicaKey> logged_foreign_;      // at most kVotersMax
   std::set<base::BrokerId> foreign_voters_;  // since this replica last had a leader
+  Witnessed witnessed_;
+  // These three end when this replica has a leader.
+  std::map<base::BrokerId, Testimony> testimonies_;  // the latest of each other voter
+  bool accepts_loss_ = false;
+  bool distrusted_majority_ = false;      // a majority has granted its pre-votes, and did not count
+  std::map<ReplicaKey, HostPort> moved_;  // where voters have said that they listen
 
   // Of the step at hand.
   Now now_{};

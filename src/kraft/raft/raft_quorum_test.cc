@@ -222,13 +222,37 @@ void strike(TestQuorum& quorum, int& next_value) {
   }
 }
 
+// Backs a voter up, or takes it back to its backup if all other voters can tell.
+void back_up_or_restore(TestQuorum& quorum, std::int32_t voters, std::optional<TestDisk>& kept) {
+  // Always the same voter: two could be a majority that has lost a record.
+  constexpr std::int32_t id = 1;
+  if (!kept) kept = quorum.at(id).disk.copy();
+  const TestDisk& backup = *kept;
+  const OffsetAndEpoch end =
+      backup.batches.empty() ? OffsetAndEpoch{backup.start, base::LeaderEpoch(0)}
+                             : OffsetAndEpoch{backup.end(), backup.batches.back().summary.epoch};
+  const SnapshotId snapshot = backup.snapshots.empty() ? end : backup.snapshots.rbegin()->first;
+  for (std::int32_t other = 1; other <= voters; ++other) {
+    if (other == id) continue;
+    const TestNode& node = quorum.at(other);
+    const Witnessed& known = node.disk.committed.witnessed;
+    if (known.of(base::BrokerId(id)) <= std::max(end, snapshot)) return;
+  }
+  quorum.crash(id);
+  quorum.restore(id, backup);
+  if (quorum.rng().chance(1, 2)) kept.reset();
+  quorum.run_for(4s);  // A deposed leader resigns in this time.
+}
+
 // Safety under all faults, then everybody is healed and must agree.
-void storm(TestOptions options) {
+void storm(TestOptions options, bool restores = false) {
   SCOPED_TRACE(::testing::Message() << "seed " << options.seed);
   TestQuorum quorum(options);
   int next_value = 0;
   quorum.start_all();
+  std::optional<TestDisk> backup;
   for (int i = 0; i < 120; ++i) {
+    if (restores && quorum.rng().chance(1, 5)) back_up_or_restore(quorum, options.voters, backup);
     strike(quorum, next_value);
     quorum.run_for(milliseconds(quorum.rng().below(900)));
     ASSERT_FALSE(::testing::Test::HasFatalFailure());
@@ -273,6 +297,16 @@ TEST_P(RaftStorm, FiveVotersOnSlowDisksAndWires) {
 }
 TEST_P(RaftStorm, FiveVotersWhosePortsRefuse) {
   storm({.seed = GetParam() + 4000, .voters = 5, .lost_percent = 2, .ports_refuse = true});
+}
+TEST_P(RaftStorm, ThreeVotersOfWhichOneIsRestored) {
+  storm({.seed = GetParam() + 5000, .voters = 3, .observers = 1, .lost_percent = 2}, true);
+}
+TEST_P(RaftStorm, FiveStaticVotersOfWhichOneIsRestored) {
+  storm({.seed = GetParam() + 6000,
+         .voters = 5,
+         .kraft_version = kKRaftVersion0,
+         .ports_refuse = true},
+        true);
 }
 TEST_P(RaftStorm, OneVoter) { storm({.seed = GetParam() + 3000, .voters = 1, .observers = 1}); }
 

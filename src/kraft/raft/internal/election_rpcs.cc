@@ -77,7 +77,7 @@ void Raft::give_way() {
 
 bool Raft::can_grant(const VoteRequest& request) const {
   if (request.candidate.id == options_.self.id) return false;  // a second node with our id
-  if (abstains_) return false;
+  if (abstains_ || withholds_vote(request)) return false;
   const bool up_to_date =
       request.last >= log_.end() && request.last.offset >= log_.committed().end.offset;
   if (request.pre_vote) {
@@ -138,6 +138,7 @@ bool Raft::follow_if_newer(std::optional<base::BrokerId> leader, base::LeaderEpo
       become_unattached(epoch, leader);
     }
   } else if (epoch == epoch_ && leader && dialable) {
+    if (known) relocate_leader(endpoints);
     if (auto* follower = std::get_if<Follower>(&state_)) {
       if (endpoints.size() > follower->leader_endpoints.size()) {
         follower->leader_endpoints = std::move(endpoints);

@@ -38,7 +38,8 @@ void Raft::fetch_from_best(const Follower& follower) {
   const bool timed_out = peers_.timed_out(follower.leader, now_.instant);
   if (timed_out || peers_.backing_off(follower.leader, now_.instant)) {
     if (timed_out) peers_.answered(follower.leader, false, now_.instant);
-    silent_ = *address;
+    // The node that has the leader's address now may be the only one to ask.
+    silent_ = follower.reached_other_node && !timed_out ? HostPort{} : *address;
     silent_until_ = now_.instant + options_.timeouts.request;
     fetch_from_any_bootstrap();
     return;

@@ -16,16 +16,6 @@ constexpr std::string_view kLostQuorumRemedy =
     "quorum from this node or to give up its metadata";
 
 template <class Message>
-std::optional<Lineage> sender_of(const Message& message) {
-  return std::visit(
-      [](const auto& each) -> std::optional<Lineage> {
-        if constexpr (requires { each.sender; }) return each.sender;
-        return std::nullopt;
-      },
-      message);
-}
-
-template <class Message>
 void sign(Message& message, const Lineage& own) {
   std::visit(
       [&own](auto& each) {
@@ -55,11 +45,15 @@ Lineage Raft::lineage(base::LeaderEpoch marked) const {
       .replica = options_.self, .founded = log_.committed().founded, .mark = log_.mark_of(marked)};
   if (const auto offset = log_.voters_offset(); offset && is_voter()) {
     own.voters_offset = std::max(*offset, base::Offset(0));
+    own.address = address_of(options_.listeners, options_.default_listener);
   }
+  own.testimony = {
+      .witnessed = witnessed_, .just_started = !met_leader_, .accepts_loss = accepts_loss_};
   return own;
 }
 
 void Raft::sign_output() {
+  if (out_.send.empty() && out_.answer.empty()) return;
   const Lineage own = lineage(log_.last_epoch());
   for (Send& send : out_.send) sign(send.request, own);
   for (Answer& answer : out_.answer) {
@@ -116,8 +110,8 @@ bool Raft::note_if_foreign(const Lineage& peer) {
 }
 
 bool Raft::reject_foreign(const input::PeerRequest& input) {
-  const auto sender = sender_of(input.request);
-  if (!sender || !note_if_foreign(*sender)) return false;
+  const Lineage* sender = sender_of(input.request);
+  if (sender == nullptr || !note_if_foreign(*sender)) return false;
   // An elected leader expects one of its voters here, so clients of its cluster come here too.
   const auto* begin = std::get_if<BeginQuorumEpochRequest>(&input.request);
   if (begin != nullptr && begin->voter.value_or(ReplicaKey{}).id == options_.self.id &&
@@ -136,8 +130,8 @@ bool Raft::reject_foreign(const input::PeerRequest& input) {
 }
 
 bool Raft::reject_foreign(base::BrokerId from, const Response& response) {
-  const auto sender = sender_of(response);
-  if (!sender || !note_if_foreign(*sender)) return false;
+  const Lineage* sender = sender_of(response);
+  if (sender == nullptr || !note_if_foreign(*sender)) return false;
   if (auto* follower = std::get_if<internal::Follower>(&state_);
       follower != nullptr && follower->leader == from) {
     leader_does_not_listen(*follower);

@@ -37,7 +37,7 @@ void Raft::send_begin_epochs(Leader& leader) {
     if (id == options_.self.id || !peers_.ready(id, now_.instant)) continue;
     const auto last = voter.progress.last_fetch;
     if (last && now_.instant - *last < options_.timeouts.fetch / 2) continue;
-    const auto address = address_of(voter.node.endpoints, options_.default_listener);
+    const auto address = address_of_voter(voter.node);
     if (!address) continue;
     const base::CorrelationId correlation = next_correlation_;
     next_correlation_ += 1;

@@ -51,14 +51,17 @@ bool Raft::on_response(const input::PeerResponse& input, const Response& respons
 }
 
 bool Raft::on_failure(base::BrokerId from, RpcFailure failure) {
+  std::erase_if(moved_, [from](const auto& moved) { return moved.first.id == from; });
   if (failure == RpcFailure::kUnsupportedVersion && role() == Role::kProspective) {
     // A voter without pre-vote: stand for real, as replicas did before KIP-996.
     become_candidate();
     return true;
   }
+  auto* follower = std::get_if<Follower>(&state_);
+  const bool of_leader = follower != nullptr && follower->leader == from;
+  if (of_leader) follower->reached_other_node = failure == RpcFailure::kOtherNode;
   if (failure != RpcFailure::kNobodyListens) return false;
-  if (auto* follower = std::get_if<Follower>(&state_);
-      follower != nullptr && follower->leader == from) {
+  if (of_leader) {
     leader_does_not_listen(*follower);
   } else if (auto* resigned = std::get_if<Resigned>(&state_);
              resigned != nullptr && shutting_down_) {
@@ -81,11 +84,13 @@ bool Raft::on_response(base::BrokerId from, const VoteResponse& response) {
   note_other_directory(from, response.error);
   if (!common_response(response.error, response.view)) return false;
   if (response.error != ErrorCode::kNone) return false;
+  const bool restored = response.sender && response.sender->testimony &&
+                        response.sender->testimony->witnessed.restored;
   if (auto* prospective = std::get_if<Prospective>(&state_)) {
     if (prospective->hurried && !response.granted) return false;
-    prospective->votes.record(from, response.granted);
+    prospective->votes.record(from, response.granted, restored);
   } else if (auto* candidate = std::get_if<Candidate>(&state_)) {
-    candidate->votes.record(from, response.granted);
+    candidate->votes.record(from, response.granted, restored);
   }
   return true;
 }
@@ -136,6 +141,7 @@ bool Raft::on_response(base::BrokerId, const FetchResponse& response) {
     if (response.sender) log_.learn_founded(response.sender->founded);
     if (response.high_watermark) {
       leader_high_watermark_ = response.high_watermark;
+      follower->leader_committed = response.high_watermark;
       raise_high_watermark(std::min(log_.end_offset(), *response.high_watermark));
     }
   }

@@ -26,9 +26,15 @@ class Votes {
     for (const auto& [id, node] : voters.by_id()) votes_.emplace(id, Vote::kUnknown);
   }
   // Ignores ids that are not voters: the sender may have left the set.
-  void record(base::BrokerId id, bool granted) {
+  void record(base::BrokerId id, bool granted, bool restored = false) {
     const auto found = votes_.find(id);
-    if (found != votes_.end()) found->second = granted ? Vote::kGranted : Vote::kRejected;
+    if (found == votes_.end()) return;
+    found->second = granted ? Vote::kGranted : Vote::kRejected;
+    if (granted && restored) restored_.insert(id);
+  }
+  [[nodiscard]] bool unanimous() const { return count(Vote::kGranted) == votes_.size(); }
+  [[nodiscard]] bool won_without_restored() const {
+    return count(Vote::kGranted) >= majority() + restored_.size();
   }
   [[nodiscard]] bool won() const { return count(Vote::kGranted) >= majority(); }
   [[nodiscard]] bool lost() const {
@@ -51,6 +57,7 @@ class Votes {
   [[nodiscard]] std::size_t majority() const { return votes_.size() / 2 + 1; }
 
   std::map<base::BrokerId, Vote> votes_;
+  std::set<base::BrokerId> restored_;  // of those that have granted
 };
 
 struct Unattached {
@@ -69,6 +76,8 @@ struct Prospective {
   // Its leader is known to be gone. The others are about to learn so too: a rejection is not final.
   bool hurried = false;
   base::Instant quiet_until{};  // it lets a better one go first
+  base::Instant began{};
+  bool has_searched = false;  // for voters that have moved
 };
 
 struct Candidate {
@@ -93,6 +102,10 @@ struct Follower {
   // A refused connection may be a passing error; a resignation holds for the epoch.
   enum class Gone : std::uint8_t { kNo, kNobodyListens, kResigned };
   Gone gone = Gone::kNo;
+
+  bool reached_other_node = false;  // by the last request to the leader that failed
+  // The leader's high watermark, from a response that agreed with this replica's log.
+  std::optional<base::Offset> leader_committed;
 };
 
 // What the leader knows of a replica that fetches.

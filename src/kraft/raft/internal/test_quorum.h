@@ -4,6 +4,7 @@
 // committed records that are the same everywhere and never go away.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -58,10 +59,20 @@ struct TestDisk {
   [[nodiscard]] base::Offset end() const {
     return batches.empty() ? start : batches.back().summary.next_offset();
   }
+  // A backup of what is durable.
+  [[nodiscard]] TestDisk copy() const {
+    return {.batches = {batches.begin(), batches.begin() + static_cast<std::ptrdiff_t>(durable)},
+            .durable = durable,
+            .start = start,
+            .election = election,
+            .committed = committed,
+            .snapshots = snapshots};
+  }
 };
 
 struct TestNode {
   ReplicaKey key;
+  std::int32_t place = 0;  // its address; at first its id
   TestDisk disk;
   std::unique_ptr<Raft> raft;
   std::uint64_t incarnation = 0;
@@ -83,6 +94,7 @@ class TestQuorum {
       TestNode node;
       node.key = {.id = base::BrokerId(i + 1),
                   .directory = base::DirectoryId(base::Uuid::random(rng_))};
+      node.place = i + 1;
       nodes_.push_back(std::move(node));
     }
     for (std::int32_t i = 0; i < options.voters; ++i) voters_.put(voter_node(at(i + 1)));
@@ -123,6 +135,11 @@ class TestQuorum {
     for (const auto& [request, pending] : requests_) {
       if (pending.node == id) deliver(request, RpcFailure::kUnreachable);
     }
+  }
+  // The node is down.
+  void restore(std::int32_t id, const TestDisk& backup) {
+    at(id).disk = backup.copy();
+    at(id).data.clear();
   }
   void cut(std::int32_t a, std::int32_t b) {
     cut_.insert({a, b});
@@ -279,8 +296,7 @@ class TestQuorum {
 
   [[nodiscard]] static Endpoints endpoints(const TestNode& node) {
     return {{listener(),
-             {"node" + std::to_string(node.key.id.value()),
-              static_cast<std::uint16_t>(9000 + node.key.id.value())}}};
+             {"node" + std::to_string(node.place), static_cast<std::uint16_t>(9000 + node.place)}}};
   }
   RaftOptions raft_options(const TestNode& node) {
     RaftOptions options;
@@ -291,6 +307,9 @@ class TestQuorum {
     options.can_become_voter =
         options_.observers_are_controllers || node.key.id.value() <= options_.voters;
     options.bootstrap_servers = {{"node1", 9001}, {"node2", 9002}};
+    for (std::size_t i = 0; i < std::min<std::size_t>(2, nodes_.size()); ++i) {
+      options.bootstrap_servers[i] = endpoints(nodes_[i]).at(listener());
+    }
     return options;
   }
 
@@ -464,15 +483,21 @@ class TestQuorum {
     return rng_.below(100) >= options_.lost_percent;
   }
   void transmit(TestNode& from, Send send) {
-    const std::int32_t to = send.address.port - 9000;
-    ASSERT_GE(to, 1);
-    ASSERT_LE(to, static_cast<std::int32_t>(nodes_.size()));
+    const auto there = std::ranges::find(nodes_, send.address.port - 9000, &TestNode::place);
+    // Another node than the one that is meant turns the connection away.
+    const bool found = there != nodes_.end() && (send.to.value() < 0 || send.to == there->key.id);
+    const std::int32_t to = found ? there->key.id.value() : 0;
     const std::uint64_t id = next_request_++;
     requests_[id] = {.from = from.key.id.value(),
                      .incarnation = from.incarnation,
                      .to = send.to,
                      .correlation = send.correlation,
                      .node = to};
+    if (!found) {
+      if (there != nodes_.end()) deliver(id, RpcFailure::kOtherNode);
+      if (there == nodes_.end() && options_.ports_refuse) deliver(id, RpcFailure::kNobodyListens);
+      return;
+    }
     if (refused_.contains({from.key.id.value(), to}) ||
         (options_.ports_refuse && at(to).raft == nullptr && passes(from.key.id.value(), to))) {
       deliver(id, RpcFailure::kNobodyListens);

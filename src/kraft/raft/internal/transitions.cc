@@ -107,7 +107,8 @@ void Raft::become_prospective() {
                     .voted = voted(),
                     .votes = new_votes(),
                     .election_deadline = election_deadline(),
-                    .hurried = follower != nullptr && follower->gone != Follower::Gone::kNo};
+                    .hurried = follower != nullptr && follower->gone != Follower::Gone::kNo,
+                    .began = now_.instant};
   enter(std::move(state));
 }
 
@@ -119,7 +120,7 @@ void Raft::become_candidate() {
 
 void Raft::become_leader() {
   const auto& candidate = std::get<Candidate>(state_);
-  ASSERT(candidate.votes.won());
+  ASSERT(elects(candidate.votes));
   Leader leader{.epoch_start = log_.end_offset(),
                 .granted_by = candidate.votes.with(Votes::Vote::kGranted),
                 .voters = {},
@@ -184,7 +185,7 @@ void Raft::send_votes(const Votes& votes, bool pre_vote) {
   for (const base::BrokerId id : votes.with(Votes::Vote::kUnknown)) {
     const VoterNode* node = voters().find(id);
     if (node == nullptr || !peers_.ready(id, now_.instant)) continue;
-    const auto address = address_of(node->endpoints, options_.default_listener);
+    const auto address = address_of_voter(*node);
     if (!address) continue;
     const base::CorrelationId correlation = next_correlation_;
     next_correlation_ += 1;
@@ -216,16 +217,18 @@ bool Raft::poll_unattached() {
 }
 
 bool Raft::poll_prospective() {
-  const auto& state = std::get<Prospective>(state_);
+  auto& state = std::get<Prospective>(state_);
   if (shutting_down_) return false;
   if (!may_stand()) {
     prospective_lost();
     return true;
   }
-  if (state.votes.won()) {
+  if (elects(state.votes)) {
+    if (awaits_witnesses(state)) return false;
     become_candidate();
     return true;
   }
+  if (state.votes.won()) distrusted_majority_ = true;
   if (state.votes.lost() || now_.instant >= state.election_deadline) {
     prospective_lost();
     return true;
@@ -236,6 +239,7 @@ bool Raft::poll_prospective() {
   } else {
     send_votes(state.votes, true);
   }
+  search_for_voters(state);
   return false;
 }
 
@@ -246,7 +250,7 @@ bool Raft::poll_candidate() {
     enter(Unattached{.voted = options_.self, .election_deadline = base::kNever});
     return true;
   }
-  if (state.votes.won()) {
+  if (elects(state.votes)) {
     become_leader();
     return true;
   }
@@ -271,7 +275,7 @@ bool Raft::poll_resigned() {
   for (const base::BrokerId id : state.untold) {
     const VoterNode* node = voters().find(id);
     if (node == nullptr || !peers_.ready(id, now_.instant)) continue;
-    const auto address = address_of(node->endpoints, options_.default_listener);
+    const auto address = address_of_voter(*node);
     if (!address) continue;
     const base::CorrelationId correlation = next_correlation_;
     next_correlation_ += 1;

@@ -176,6 +176,10 @@ rt::Task<rt::IoResult<std::vector<Address>>> LoopNet::addresses(rt::Endpoint end
   co_return co_await loop_->shared().resolver.resolve(*loop_, std::move(endpoint), deadline, token);
 }
 
+void LoopNet::refresh_name(const std::string& host) {
+  if (!numeric_address({.host = host, .port = 0})) loop_->shared().resolver.refresh(host);
+}
+
 // A name listens on its first IPv4 address, as the JVM does, or else on its first one.
 rt::Task<rt::IoResult<Address>> LoopNet::listening_address(rt::Endpoint endpoint) {
   const std::vector<Address> found =

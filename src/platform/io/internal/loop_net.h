@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "io/internal/address.h"
+#include "rt/name_cache.h"
 #include "rt/net.h"
 #include "rt/sync.h"
 
@@ -14,7 +15,7 @@ namespace moldau::io::internal {
 
 class EventLoop;
 
-class LoopNet final : public rt::Net {
+class LoopNet final : public rt::Net, public rt::NameCache {
  public:
   explicit LoopNet(EventLoop& loop);
 
@@ -27,6 +28,7 @@ class LoopNet final : public rt::Net {
                                                                   rt::StopToken token) override;
   [[nodiscard]] rt::Task<rt::IoResult<std::vector<rt::Endpoint>>> resolve(
       rt::Endpoint endpoint) override;
+  void refresh_name(const std::string& host) override;
   [[nodiscard]] std::string host_name() override;
   [[nodiscard]] rt::Task<std::expected<rt::TlsContextRef, std::string>> load_tls(
       rt::TlsSettings settings) override;

@@ -35,6 +35,7 @@ struct Resolver::Name {
   std::vector<Address> known;  // from the last lookup that succeeded
   rt::IoError error;           // of the last one that failed
   base::Instant unknown_since = base::kNever;
+  bool needed = false;  // a caller has waited for the latest lookup
   std::vector<Waiter*> waiters;
 };
 
@@ -56,17 +57,25 @@ struct Resolver::State : std::enable_shared_from_this<State> {
   std::size_t idle = 0;  // also threads that are still starting
   bool closed = false;
 
-  // Begins a lookup unless one is under way. The waiter is posted when that one ends.
-  rt::IoResult<Joined> join(const std::string& host, Waiter& waiter) {
-    const std::lock_guard lock(mutex);
+  // Begins a lookup unless one is under way. Under the lock.
+  rt::IoResult<NamePtr> begin(const std::string& host) {
     const NamePtr name = find_or_add(host);
     if (name->stage == Name::Stage::kIdle) {
       TRY(add_thread_if_needed());
       name->stage = Name::Stage::kQueued;
       name->began = monotonic_now();
+      name->needed = false;
       waiting.push_back(name);
       work.notify_one();
     }
+    return name;
+  }
+
+  // The waiter is posted when the lookup ends.
+  rt::IoResult<Joined> join(const std::string& host, Waiter& waiter) {
+    const std::lock_guard lock(mutex);
+    const NamePtr name = TRY(begin(host));
+    name->needed = true;
     name->waiters.push_back(&waiter);
     return Joined{.name = name,
                   .fall_back_at = name->known.empty() ? base::kNever : name->began + slow_lookup};
@@ -117,7 +126,7 @@ struct Resolver::State : std::enable_shared_from_this<State> {
       name.unknown_since = base::kNever;
     } else {
       name.error = result.error();
-      if (name.error.code == rt::IoErrorCode::kUnknownHost) {
+      if (name.needed && name.error.code == rt::IoErrorCode::kUnknownHost) {
         const base::Instant now = monotonic_now();
         name.unknown_since = std::min(name.unknown_since, now);
         if (now - name.unknown_since >= unknown_name_time) name.known.clear();
@@ -159,6 +168,11 @@ void Resolver::set_lookup(Lookup lookup, base::Duration slow_lookup,
   state_->lookup = lookup;
   state_->slow_lookup = slow_lookup;
   state_->unknown_name_time = unknown_name_time;
+}
+
+void Resolver::refresh(const std::string& host) {
+  const std::lock_guard lock(state_->mutex);
+  static_cast<void>(state_->begin(host));  // Without a thread, the next caller gets the error.
 }
 
 Resolver::~Resolver() {

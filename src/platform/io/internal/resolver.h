@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "base/time.h"
@@ -34,6 +35,8 @@ class Resolver {
   // kTimedOut at the deadline, kStopped when the token stopped.
   [[nodiscard]] rt::Task<Addresses> resolve(rt::Loop& loop, rt::Endpoint endpoint,
                                             base::Instant deadline, rt::StopToken token);
+  // Begins a lookup for which nobody waits. It can renew the last addresses, and never ends them.
+  void refresh(const std::string& host);
 
   // For tests, before the first lookup: what is called in place of resolve_blocking().
   void set_lookup(Lookup lookup, base::Duration slow_lookup = kSlowLookup,

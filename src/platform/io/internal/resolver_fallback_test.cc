@@ -34,6 +34,12 @@ Resolver::Addresses permitted_lookup(const rt::Endpoint& endpoint) {
   return prompt_lookup(endpoint);
 }
 
+std::atomic<int> lookups_begun = 0;
+Resolver::Addresses counted_lookup(const rt::Endpoint& endpoint) {
+  ++lookups_begun;
+  return prompt_lookup(endpoint);
+}
+
 struct NameClient {
   // Empty on an error.
   rt::Task<std::string> ask(int served, base::Duration timeout = 1h, std::string host = "node") {
@@ -91,6 +97,27 @@ rt::Task<> retired_name(NameClient* client) {
   EXPECT_EQ(co_await client->ask(kNoSuchName), "");
 }
 TEST(ResolverFallback, ANameThatStaysUnknownLosesItsAddress) { with_name_client(retired_name); }
+
+// Of three lookups that begin, the second has seen `served` and has ended.
+rt::Task<> refresh_to(NameClient* client, int served) {
+  served_octet = served;
+  for (const int before = lookups_begun; lookups_begun < before + 3;) {
+    client->resolver.refresh("node");
+    co_await rt::sleep_for(*client->loop, 1ms);
+  }
+}
+
+rt::Task<> refreshed_name(NameClient* client) {
+  client->resolver.set_lookup(&counted_lookup, 1h, 0s);
+  EXPECT_EQ(co_await client->ask(1), "127.0.0.1:7");
+  co_await refresh_to(client, 2);
+  co_await refresh_to(client, kNoSuchName);
+  co_await refresh_to(client, kServerFails);
+  EXPECT_EQ(co_await client->ask(kServerFails), "127.0.0.2:7");
+}
+TEST(ResolverFallback, ARefreshRenewsTheLastAddressAndNeverEndsIt) {
+  with_name_client(refreshed_name);
+}
 
 rt::Task<> too_many_names(NameClient* client) {
   client->resolver.set_lookup(&prompt_lookup, 1h);

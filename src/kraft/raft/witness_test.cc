@@ -1,0 +1,230 @@
+// Quorums in which voters come back with less than they had, or at other addresses.
+#include "raft/witness.h"
+
+#include "raft/internal/test_quorum.h"
+
+namespace moldau::raft {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t kWitnessSeeds = 12;
+
+// Three voters, and node 4 as an observer.
+class Comeback : public testing::TestQuorum {
+ public:
+  explicit Comeback(std::uint64_t seed, KRaftVersion version = kKRaftVersion1)
+      : TestQuorum({.seed = seed,
+                    .observers = 1,
+                    .kraft_version = version,
+                    .ports_refuse = seed % 2 == 0}) {
+    start_all();
+    EXPECT_TRUE(commits("first", {1, 2, 3, 4}));
+  }
+
+  bool commits(const std::string& value, const std::vector<int>& ids) {
+    if (!run_until([this] { return leader().has_value(); }, 30s)) return false;
+    run_for(5s);
+    for (const int id : ids) append(id, value);
+    const auto has = [&](int id) { return at(id).data.contains(value); };
+    const bool done = run_until([&] { return std::ranges::all_of(ids, has); }, 30s);
+    run_for(2s);
+    return done;
+  }
+  void crash_each(const std::vector<int>& ids) {
+    for (const int id : ids) crash(id);
+  }
+  void start_each(const std::vector<int>& ids) {
+    for (const int id : ids) start(id);
+  }
+  bool stays_without_leader() {
+    return !run_until([this] { return leader().has_value(); }, 30s);
+  }
+  std::string why(int id) { return at(id).raft->why_votes_do_not_count(instant()).value_or(""); }
+
+  // Voters 1 and 3 commit "late" without voter 2. All go down, and voter 3 gets the given disk.
+  void lose_late_record_on_3(const testing::TestDisk& disk) {
+    EXPECT_TRUE(commits("seen", {1, 2, 3, 4}));
+    crash_each({2, 4});
+    EXPECT_TRUE(commits("late", {1, 3}));
+    crash_each({1, 3});
+    restore(3, disk);
+  }
+};
+
+TEST(Witness, ATestimonyThatIsCutShortIsNone) {
+  Testimony testimony{.witnessed = {.restored = true}, .accepts_loss = true};
+  for (int id = 0; id < 40; ++id) {
+    testimony.witnessed.raise(base::BrokerId(id), {base::Offset(id), base::LeaderEpoch(2)});
+  }
+  EXPECT_EQ(testimony.witnessed.progress.size(), kWitnessedVotersMax);
+  const std::vector<std::byte> bytes = encode_testimony(testimony);
+  EXPECT_EQ(decode_testimony(bytes), testimony);
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_EQ(decode_testimony(base::Bytes(bytes).first(size)), std::nullopt);
+  }
+}
+
+// Guards: restored-voter
+TEST(Witness, ARestoredOrEmptiedVoterMakesNoMajorityWithOneThatWasAway) {
+  for (std::uint64_t seed = 1; seed <= kWitnessSeeds; ++seed) {
+    SCOPED_TRACE(seed);
+    const bool emptied = seed % 3 == 0;
+    Comeback quorum(seed, emptied ? kKRaftVersion0 : kKRaftVersion1);
+    quorum.lose_late_record_on_3(emptied ? testing::TestDisk{} : quorum.at(3).disk.copy());
+    quorum.start_each({2, 3});
+    ASSERT_TRUE(quorum.stays_without_leader()) << quorum.describe();
+    for (const int id : {2, 3}) EXPECT_TRUE(quorum.why(id).contains("restored: 3")) << id;
+    quorum.start(1);
+    ASSERT_TRUE(quorum.commits("last", {1, 2, 3})) << quorum.describe();
+    EXPECT_TRUE(quorum.at(2).data.contains("late"));
+    // It has caught up, and counts again.
+    quorum.crash_each({1, 2, 3});
+    quorum.start_each({2, 3});
+    EXPECT_TRUE(quorum.commits("without 1", {2, 3})) << quorum.describe();
+  }
+}
+
+// Voter 2 went down before the backup, so only voter 1 or the observer can tell.
+TEST(Witness, AWitnessOutsideOfTheMajorityIsHeard) {
+  for (std::uint64_t seed = 1; seed <= kWitnessSeeds; ++seed) {
+    SCOPED_TRACE(seed);
+    Comeback quorum(seed);
+    quorum.crash(2);
+    ASSERT_TRUE(quorum.commits("missed", {1, 3, 4}));
+    const testing::TestDisk backup = quorum.at(3).disk.copy();
+    ASSERT_TRUE(quorum.commits("late", {1, 3, 4}));
+    quorum.crash_each({1, 3, 4});
+    quorum.restore(3, backup);
+    quorum.start_each({2, 3});
+    if (seed % 4 == 0) {
+      quorum.start(4);
+      ASSERT_TRUE(quorum.stays_without_leader()) << quorum.describe();
+    }
+    quorum.start(1);
+    ASSERT_TRUE(quorum.commits("last", {1, 2, 3})) << quorum.describe();
+    EXPECT_TRUE(quorum.at(2).data.contains("late"));
+  }
+}
+
+TEST(Witness, AVoterRemembersThatItWasRestored) {
+  Comeback quorum(1);
+  quorum.lose_late_record_on_3(quorum.at(3).disk.copy());
+  quorum.start_each({2, 3});
+  quorum.run_for(5s);
+  quorum.crash_each({2, 3});
+  quorum.start(3);
+  EXPECT_TRUE(quorum.at(3).raft->is_restored());
+}
+
+TEST(Witness, ACandidateWithoutTestimonyGetsNoVoteOfARestoredVoter) {
+  Comeback quorum(1);
+  quorum.crash_each({1, 2, 3, 4});
+  quorum.at(3).disk.committed.witnessed.restored = true;
+  quorum.start(3);
+  const VoteRequest request{.candidate = quorum.at(2).key,
+                            .epoch = base::LeaderEpoch(50),
+                            .last = {base::Offset(100), base::LeaderEpoch(49)}};
+  EXPECT_FALSE(std::get<VoteResponse>(*quorum.ask(3, request)).granted);
+  quorum.at(3).raft->accept_loss();
+  EXPECT_TRUE(std::get<VoteResponse>(*quorum.ask(3, request)).granted);
+}
+
+TEST(Witness, TheOperatorLetsAMajorityGoOnFromAnyOfItsVoters) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    Comeback quorum(seed);
+    quorum.lose_late_record_on_3(quorum.at(3).disk.copy());
+    for (const int id : {2, 3}) quorum.at(id).foreign = true;
+    quorum.start_each({2, 3});
+    ASSERT_TRUE(quorum.stays_without_leader());
+    quorum.at(seed > 2 ? 2 : 3).raft->accept_loss();
+    ASSERT_TRUE(quorum.run_until([&] { return quorum.leader().has_value(); }, 10s));
+    EXPECT_EQ(quorum.leader(), 2);
+    quorum.run_for(2s);
+    EXPECT_FALSE(quorum.at(3).raft->is_restored());
+  }
+}
+
+// Guards: lost-quorum
+TEST(Witness, BackupsOfDifferentMomentsElectTheNewestWhenAllAreThere) {
+  for (std::uint64_t seed = 1; seed <= kWitnessSeeds; ++seed) {
+    SCOPED_TRACE(seed);
+    Comeback quorum(seed, KRaftVersion(static_cast<std::int16_t>(seed > 6)));
+    std::map<int, testing::TestDisk> backups;
+    for (const int id : {1, 2, 3}) {
+      quorum.crash_each({1, 2, 3, 4});
+      quorum.start_each({1, 2, 3});
+      ASSERT_TRUE(quorum.commits("before " + std::to_string(id), {1, 2, 3}));
+      backups[id] = quorum.at(id).disk.copy();
+    }
+    quorum.crash_each({1, 2, 3});
+    for (const auto& [id, backup] : backups) quorum.restore(id, backup);
+    quorum.start_each({3, 2});
+    ASSERT_TRUE(quorum.stays_without_leader());
+    quorum.start(1);
+    ASSERT_TRUE(quorum.commits("last", {1, 2, 3})) << quorum.describe();
+    EXPECT_TRUE(quorum.at(1).data.contains("before 3"));
+  }
+}
+
+TEST(Witness, ATruncatedTailIsNoRestore) {
+  Comeback quorum(3);
+  const int old = quorum.leader().value_or(1);
+  quorum.isolate(old);
+  for (int i = 0; i < 20; ++i) quorum.append(old, "never committed");
+  quorum.run_for(10s);
+  quorum.crash(old);
+  quorum.heal();
+  quorum.start(old);
+  EXPECT_FALSE(quorum.run_until([&] { return quorum.at(old).raft->is_restored(); }, 10s));
+  EXPECT_TRUE(quorum.commits("later", {1, 2, 3}));
+}
+
+TEST(Witness, AnObserverWithAbandonedMetadataStallsNoElection) {
+  Comeback quorum(1);
+  quorum.crash(4);
+  quorum.at(4).disk.election = {.epoch = base::LeaderEpoch(90)};
+  for (const int id : {1, 2, 3}) {
+    quorum.at(4).disk.committed.witnessed.raise(base::BrokerId(id),
+                                                {base::Offset(900), base::LeaderEpoch(90)});
+  }
+  quorum.start(4);
+  quorum.run_for(5s);
+  const int old = quorum.leader().value_or(1);
+  quorum.crash(old);
+  EXPECT_FALSE(quorum.stays_without_leader()) << quorum.describe();
+}
+
+// Guards: moved-cluster
+TEST(MovedVoters, FindEachOtherAndCorrectTheLog) {
+  const std::vector<std::vector<int>> places{{11, 12, 13}, {11, 2, 13}, {2, 1, 3},
+                                             {1, 3, 2},    {2, 3, 1},   {4, 1, 12}};
+  for (std::uint64_t seed = 0; seed < 6 * places.size(); ++seed) {
+    SCOPED_TRACE(seed);
+    Comeback quorum(seed + 1);
+    quorum.crash_each({1, 2, 3, 4});
+    quorum.at(4).place = 14;
+    for (const int id : {1, 2, 3}) {
+      quorum.at(id).place = places[seed / 6][static_cast<std::size_t>(id - 1)];
+    }
+    // Any majority will do, also one with a single bootstrap server.
+    const int late = static_cast<int>(seed % 3) + 1;
+    std::vector<int> first{1, 2, 3, 4};
+    std::erase(first, late);
+    quorum.start_each(first);
+    ASSERT_TRUE(quorum.commits("moved", first)) << quorum.describe();
+    quorum.start(late);
+    ASSERT_TRUE(quorum.commits("all", {1, 2, 3, 4})) << quorum.describe();
+    for (const int id : {1, 2, 3}) {
+      if (const auto change = quorum.at(id).raft->own_change(false)) {
+        quorum.ask(quorum.leader().value_or(1), *change);
+      }
+      quorum.run_for(2s);
+      EXPECT_EQ(*quorum.at(4).raft->voters().find(base::BrokerId(id)),
+                quorum.voter_node(quorum.at(id)));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace moldau::raft

@@ -1,0 +1,26 @@
+// Looks the names of the other nodes up before they are needed. Followers do not talk to each
+// other, so they would first ask for each other's addresses in an election, when the name server
+// may be down and the last addresses wrong. One loop.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+
+#include "rt/loop.h"
+#include "rt/name_cache.h"
+#include "rt/stop.h"
+#include "rt/task.h"
+
+namespace moldau::broker {
+
+struct PeerHosts {
+  std::set<std::string> voters;
+  std::set<std::string> brokers;
+};
+
+// Each second one voter's name and one other broker's, in turn, however large the cluster is.
+[[nodiscard]] rt::Task<> keep_names_fresh(rt::Loop* loop, rt::NameCache* names,
+                                          std::function<PeerHosts()> hosts, rt::StopToken token);
+
+}  // namespace moldau::broker
