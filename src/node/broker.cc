@@ -46,18 +46,19 @@ std::vector<Feature> wire_features() {
   return features;
 }
 
+// With the node's own names: a broker reaches the controller of its own process by name too.
 PeerHosts peer_hosts(const config::BrokerConfig& config, const raft::VoterSet& voters,
                      const metadata::Image& image) {
-  PeerHosts hosts;
+  PeerHosts hosts{.of_controller = config.is_controller};
   for (const auto& [id, voter] : voters.by_id()) {
     const auto address =
         raft::address_of(voter.endpoints, config.network.controller_listener_names.front());
-    if (address && id != config.node_id) hosts.voters.insert(address->host);
+    if (address) hosts.voters.insert(address->host);
   }
   if (!config.is_broker) return hosts;
   for (const auto& [id, broker] : image.brokers()) {
     const auto peer = locate_broker(image, id, config.network.inter_broker_listener);
-    if (peer && id != config.node_id) hosts.brokers.insert(peer->endpoint.host);
+    if (peer) hosts.brokers.insert(peer->endpoint.host);
   }
   return hosts;
 }

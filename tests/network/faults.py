@@ -164,12 +164,12 @@ def slow_name_server(trial, cluster, victim):
 
 @guards("stale-name")
 @fault(has_victim=False)
-def failover_without_name_server(trial, cluster, _victim):
+def no_name_server(trial, cluster, _victim):
     """The followers swap addresses. Later the name server fails, and the controller is killed."""
     controller = cluster.active_controller()
     swapped_addresses(trial, cluster, cluster.others(controller)[0])
     cluster.wait_until_whole()
-    time.sleep(3)  # A node looks each of two other voters up in this time.
+    time.sleep(2)  # A controller looks the voters up every second.
     cluster.network.names.down = True
     controller.kill()
     trial.hold()

@@ -1,4 +1,4 @@
-// Looks the names of the other nodes up before they are needed. Followers do not talk to each
+// Looks the names of the nodes up before they are needed. Followers do not talk to each
 // other, so they would first ask for each other's addresses in an election, when the name server
 // may be down and the last addresses wrong. One loop.
 #pragma once
@@ -17,9 +17,11 @@ namespace moldau::broker {
 struct PeerHosts {
   std::set<std::string> voters;
   std::set<std::string> brokers;
+  bool of_controller = false;
 };
 
-// Each second one voter's name and one other broker's, in turn, however large the cluster is.
+// Each second one voter's name, or three on a controller, and one further broker's. The names take
+// turns, so a node's lookups do not grow with the cluster.
 [[nodiscard]] rt::Task<> keep_names_fresh(rt::Loop* loop, rt::NameCache* names,
                                           std::function<PeerHosts()> hosts, rt::StopToken token);
 

@@ -26,9 +26,9 @@ TEST(FreshNames, VotersDoNotWaitBehindBrokers) {
   scope.spawn(keep_names_fresh(&loop, &names, [&hosts] { return hosts; }, scope.token()));
   world.run_for(4500ms);
   EXPECT_EQ(std::exchange(names.asked, ""), "v1 b1 v2 b2 v1 b3 v2 b1 ");
-  hosts = {.voters = {"added"}};
+  hosts = {.voters = {"added", "v1"}, .of_controller = true};
   world.run_for(1s);
-  EXPECT_EQ(names.asked, "added ");
+  EXPECT_EQ(names.asked, "added v1 ");
   sim::run_task(world, loop, scope.stop_and_join());
 }
 
