@@ -577,6 +577,7 @@ TEST_F(OneAddress, AWriteThatWasNotSentIsRefusedAlone) {
   // Keeps the quorum from fencing node 2 before the write arrives.
   cluster.world.clog(cluster.machine(1), cluster.machine(3), 200ms);
   cluster.crash(2);
+  cluster.world.run_for(5ms);  // Node 1 sees its links to node 2 close.
   const auto refused = response_to(write(channel, {1, 0}, {.producer_id = 5, .sequence = 0}));
   EXPECT_EQ(result_of(refused, 0).error_code, ErrorCode::kNotLeaderOrFollower);
   EXPECT_EQ(result_of(refused, 1).error_code, ErrorCode::kNone);
