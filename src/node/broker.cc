@@ -17,6 +17,7 @@
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
 #include "node/storage_options.h"
+#include "peers/fresh_names.h"
 #include "quorum/open_quorum.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
@@ -48,6 +49,23 @@ std::vector<Feature> wire_features() {
   expiry.name = metadata::kExpiryFeature;
   expiry.max_supported_version = 1;
   return features;
+}
+
+// With the node's own names: a broker reaches the controller of its own process by name too.
+PeerHosts peer_hosts(const config::BrokerConfig& config, const raft::VoterSet& voters,
+                     const metadata::Image& image) {
+  PeerHosts hosts{.of_controller = config.is_controller};
+  for (const auto& [id, voter] : voters.by_id()) {
+    const auto address =
+        raft::address_of(voter.endpoints, config.network.controller_listener_names.front());
+    if (address) hosts.voters.insert(address->host);
+  }
+  if (!config.is_broker) return hosts;
+  for (const auto& [id, broker] : image.brokers()) {
+    const auto peer = locate_broker(image, id, config.network.inter_broker_listener);
+    if (peer) hosts.brokers.insert(peer->endpoint.host);
+  }
+  return hosts;
 }
 
 rt::Task<> warm_gateway(Gateway* gateway) {
@@ -277,6 +295,11 @@ void Broker::start_quorum() {
   scope_.spawn(clock_.run(
       {.raft = raft_.get(), .channel = &channels_->assignments, .controller = controller_.get()},
       scope_.token()));
+  if (auto* names = dynamic_cast<rt::NameCache*>(&loop0().net())) {
+    scope_.spawn(keep_names_fresh(
+        &loop0(), names, [this] { return peer_hosts(config_, raft_->voters(), *image()); },
+        scope_.token()));
+  }
 }
 
 void Broker::follow_quorum() {
