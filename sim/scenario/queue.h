@@ -12,13 +12,14 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 6> kQueueMarks = {
+inline constexpr std::array<std::string_view, 7> kQueueMarks = {
     "leader moved",
     "record delivered again",
     "lock renewed",
     "acknowledgement without a lock refused",
     "dead letter of a rejected record",
     "dead letter at the delivery limit",
+    "follower of a queue moved",
 };
 
 [[nodiscard]] WorldReport run_queue(const WorldOptions& options);

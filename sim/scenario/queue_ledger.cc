@@ -112,6 +112,16 @@ bool QueueLedger::may_be_at_limit(const Job& job) const {
   return job.count + unseen >= rules_.delivery_limit;
 }
 
+void QueueLedger::judge_after_outage(JobPlace place, const Job& job) {
+  if (!outage_end_ || job.judged) return;
+  const auto unseen = lost_fetches_.end() - std::ranges::lower_bound(lost_fetches_, *outage_end_);
+  const bool given_up = !job.accept_sent && !job.reject_sent;
+  const int counted = given_up ? rules_.delivery_limit : job.count;
+  if (std::ssize(job.tenures) + unseen >= counted) return;
+  complain(place, fmt::format("counted unseen in an outage: {} deliveries, and members had {}",
+                              counted, job.tenures.size()));
+}
+
 void QueueLedger::judge_letter(JobPlace place, int count) {
   const Job& job = jobs_[place];
   if (job.binding == client::Verdict::kAccept) {
@@ -132,7 +142,9 @@ void QueueLedger::judge(const JobLog& log, const std::map<JobPlace, int>& letter
   }
   for (const auto& [place, count] : letters) judge_letter(place, count);
   for (const auto& [place, value] : log.values) {
-    const Job& job = jobs_[place];
+    Job& job = jobs_[place];
+    judge_after_outage(place, job);
+    job.judged = true;
     if (!job.tenures.empty() && job.value != value) {
       complain(place, job.value + " was delivered, and the log has " + value);
     }
@@ -147,6 +159,7 @@ void QueueLedger::judge(const JobLog& log, const std::map<JobPlace, int>& letter
       complain(place, value + " was given up, and has no dead letter");
     }
   }
+  outage_end_.reset();
 }
 
 }  // namespace moldau::sim

@@ -86,6 +86,11 @@ class QueueLedger {
   // Whether a member had a record at this offset that the log has lost since.
   [[nodiscard]] bool is_reused(JobPlace place) const { return lost_.contains(place); }
 
+  // The share state has taken no writes until then, so no fetch that failed before had records. The
+  // records that are new since the last judge() were all written during that outage. The next
+  // judge() counts their deliveries itself, and does not believe the leader's counts.
+  void outage_ended(base::Instant at) { outage_end_ = at; }
+
   // When the group says that it has finished all of `log`. `letters`: their delivery counts.
   void judge(const JobLog& log, const std::map<JobPlace, int>& letters);
 
@@ -105,6 +110,7 @@ class QueueLedger {
     std::string value;
     int count = 0;
     std::vector<Tenure> tenures;
+    bool judged = false;
     bool accept_sent = false;
     bool reject_sent = false;
     std::optional<client::Verdict> confirmed;  // an accept or reject
@@ -117,6 +123,7 @@ class QueueLedger {
   // Yields whether the member had the lock until the response.
   bool extend_tenure(Job& job, const Response& response);
   [[nodiscard]] bool may_be_at_limit(const Job& job) const;
+  void judge_after_outage(JobPlace place, const Job& job);
   void judge_letter(JobPlace place, int count);
   void complain(JobPlace place, const std::string& text);
 
@@ -126,6 +133,7 @@ class QueueLedger {
   std::map<JobPlace, Job> jobs_;
   std::set<JobPlace> lost_;
   std::vector<base::Instant> lost_fetches_;  // in order
+  std::optional<base::Instant> outage_end_;
   std::uint64_t confirmed_ = 0;
 };
 

@@ -148,5 +148,13 @@ TEST_F(QueueLedgerTest, WantsADeadLetterForWhatWasGivenUpAndNoOther) {
   EXPECT_EQ(found(), "it has a dead letter, and its accept was confirmed");
 }
 
+TEST_F(QueueLedgerTest, AfterAnOutageOnlyWhatMembersGotCounts) {
+  for (const int ms : {10, 20, 30}) ledger_.fetch_lost(at(ms));
+  ledger_.outage_ended(at(40));
+  ledger_.delivered(delivery("a", 50, 3));
+  judge();
+  EXPECT_EQ(found(), "counted unseen in an outage: 3 deliveries, and members had 1");
+}
+
 }  // namespace
 }  // namespace moldau::sim

@@ -27,6 +27,7 @@ JobPlace job_place_of(const client::RecordLock& lock) {
 void QueueDesk::look_at_leaders() {
   const Servers& servers = trial_->servers();
   std::vector<std::set<base::LeaderEpoch>> epochs;
+  std::vector<std::set<base::BrokerId>> leaders;
   std::vector<const BrokerProcess*> processes;
   for (std::size_t i = 0; i < servers.brokers(); ++i) processes.push_back(&servers.process(i));
   for (const FormerServer& former : servers.former()) processes.push_back(former.process.get());
@@ -36,9 +37,11 @@ void QueueDesk::look_at_leaders() {
     const metadata::Topic* topic = image->topic(topic_.view());
     if (topic == nullptr) continue;
     epochs.resize(topic->partitions.size());
+    leaders.resize(epochs.size());
     for (std::size_t p = 0; p < epochs.size(); ++p) {
       const base::PartitionIndex index(static_cast<std::int32_t>(p));
       epochs[p].insert(topic->partitions.find(index)->leader_epoch);
+      leaders[p].insert(topic->partitions.find(index)->leader);
     }
   }
   // When the servers' clocks leap, locks end before their time by the members' clocks.
@@ -46,8 +49,10 @@ void QueueDesk::look_at_leaders() {
   if (std::exchange(time_skips_, skips) != skips) agreed_.clear();
   agreed_.resize(epochs.size());
   for (std::size_t p = 0; p < epochs.size(); ++p) {
+    const base::BrokerId leader = leaders[p].size() == 1 ? *leaders[p].begin() : base::kNoBroker;
+    if (leaders_stay && agreed_[p].epoch && leader == agreed_[p].leader) continue;
     const auto epoch = epochs[p].size() == 1 ? std::optional(*epochs[p].begin()) : std::nullopt;
-    if (epoch != agreed_[p].epoch) agreed_[p] = {.epoch = epoch, .since = trial_->world().now()};
+    if (epoch != agreed_[p].epoch) agreed_[p] = {epoch, trial_->world().now(), leader};
   }
 }
 

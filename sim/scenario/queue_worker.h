@@ -38,11 +38,14 @@ class QueueDesk {
   // Values of transactions whose commit nobody has asked for.
   std::set<std::string> uncommitted;
   bool calm = false;  // workers neither stall nor forget
+  // While no node fails, a new epoch of the same leader counts as the epoch before it.
+  bool leaders_stay = false;
 
  private:
   struct Agreement {
     QueueLedger::SteadyEpoch epoch;
     base::Instant since;
+    base::BrokerId leader = base::kNoBroker;
   };
 
   Trial* trial_;

@@ -38,9 +38,12 @@ class QueueFeature final : public SwarmFeature {
     return world.trial().run_for(2s);
   }
 
-  // The store would bring the lost records back, and a mirror would rightly stop.
   bool episode(int round) override {
-    if (round > 0 || pair_->has(Feature::kTier) || pair_->has(Feature::kLinks)) return true;
+    if (round > 0) return true;
+    if (!world_->heal() || !own_->move_a_follower(*world_)) return false;
+    if (rng_.chance(1, 3) && !own_->stop_state_writes(*world_)) return false;
+    // The store would bring the lost records back, and a mirror would rightly stop.
+    if (pair_->has(Feature::kTier) || pair_->has(Feature::kLinks)) return true;
     return truncate_log();
   }
 

@@ -66,7 +66,9 @@ class Queue:
 
     def produce(self, count, partition=0, size=1, age=0):
         """One batch, whose values begin with v."""
-        records = batch(*[b"v" * size] * count, age=age)
+        self.append(batch(*[b"v" * size] * count, age=age), partition)
+
+    def append(self, records, partition=0):
         self.cluster.wait("the batch is taken", lambda: ask(
             self.cluster.leader(self.name, partition), "Produce", 9, acks=-1, name=self.name,
             index=partition, records=records)["responses"][0]["partition_responses"][0][

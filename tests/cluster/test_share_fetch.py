@@ -4,7 +4,7 @@ import concurrent.futures
 import sys
 
 from harness import ROOT, Cluster, expect, guards
-from share_wire import (ACCEPT, FAST, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER,
+from share_wire import (ACCEPT, FAST, GAP, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER,
                         POLICY_VIOLATION, REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED,
                         SESSION_NOT_FOUND, Member, Queue, ask, batch, batches_in, port_of)
 
@@ -105,9 +105,14 @@ def check_transactions(cluster):
             records=records)
         same(ask(node, "EndTxn", 3, committed=committed, **ids)["error_code"], 0)
     ann, = members(queue, node, "ann")
-    same(ann.fetch(), [(3, 4, 1)])
-    same(batches_in(ann.entries[0]["records"]), [3])
-    same(ann.acknowledge([(3, 4, ACCEPT)], epoch=-1), 0)
+    # As in Kafka the markers come too, but no aborted record.
+    taken = []
+    while 5 not in taken:
+        for first, last, _ in ann.fetch():
+            taken += range(first, last + 1)
+        expect(0 not in batches_in(ann.entries[0]["records"]), "the aborted batch is sent")
+    same(taken, [2, 3, 4, 5])
+    same(ann.acknowledge([(2, 2, GAP), (3, 4, ACCEPT), (5, 5, GAP)], epoch=-1), 0)
     same(queue.start_offset(), 6)
 
 
@@ -118,6 +123,9 @@ def check_starts_and_limits(cluster):
     ann, *others = members(queue, cluster[1], "ann", "b", "c", "d")
     same(ann.fetch_all(wait=0), {})
     same(queue.start_offset(), 3)
+    # As in Kafka a partition that has never had a record has no start offset. Our commands know it.
+    same(queue.start_offset(1), -1)
+    same(cluster.run("group", "describe", "starts").stdout.count("starts "), 5)
     for partition in range(4):
         queue.produce(3, partition, size=10_000)
     same(sum(last - first + 1 for ranges in ann.fetch_all(7, strict=True).values()

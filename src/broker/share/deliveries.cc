@@ -15,6 +15,7 @@ namespace {
 constexpr std::int16_t kCountMax = std::numeric_limits<std::int16_t>::max() - 1;
 
 bool is_complete(State state) { return state == State::kAcknowledged || state == State::kArchived; }
+bool is_settled(State state) { return is_complete(state) || state == State::kArchiving; }
 
 std::unexpected<Refusal> in_wrong_state(std::string_view message) {
   return std::unexpected(Refusal{wire::ErrorCode::kInvalidRecordState, message});
@@ -132,17 +133,22 @@ bool Deliveries::Range::continues(const Range& before) const {
          (state != State::kArchiving || (version == before.version && rejected == before.rejected));
 }
 
+void Deliveries::Range::give_back() {
+  --count;
+  state = State::kAvailable;
+  holder = nullptr;
+}
+
 Deliveries::Deliveries(const Stored& stored, const Rules& rules)
     : rules_(rules), start_(stored.start) {
   for (const StoredRange& range : disjoint_ranges(stored)) {
     // Acquisitions are not stored, so the offsets of a gap were in flight: they are available.
     if (end() < range.offsets.first) ranges_.push_back({end(), range.offsets.first});
     // A state that we do not know must not lose the record.
-    const bool known = is_complete(range.state) || range.state == State::kArchiving;
     const auto count = std::clamp<std::int16_t>(range.count, 0, kCountMax);
     ranges_.push_back({.first = range.offsets.first,
                        .end = range.offsets.end,
-                       .state = known ? range.state : State::kAvailable,
+                       .state = is_settled(range.state) ? range.state : State::kAvailable,
                        .count = count,
                        .rejected = count < rules.delivery_count_limit});
   }
@@ -177,8 +183,7 @@ void Deliveries::change_ranges(std::span<const Item> items, Change change) {
   tidy();
 }
 
-Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& terms,
-                                base::Instant now) {
+Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& terms) {
   const std::optional<base::Offset> from = next_offset();
   if (!from || !stretch.offsets.contains(*from)) return {};
   Picker picker(*this, stretch, terms, *from);
@@ -194,22 +199,36 @@ Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& term
   change_ranges<Picker::Pick>(picker.picks, [&](Range& range, const Picker::Pick& pick) {
     if (!pick.delivers) return settle(range, State::kArchived);
     range.count = static_cast<std::int16_t>(std::min(range.count, kCountMax) + 1);
-    if (base::planted(base::PlantedBug::kLockedTwice) && range.count == 2) return;
     range.state = State::kAcquired;
     range.holder = terms.holder;
-    range.deadline = now + rules_.lock_duration;
   });
   return std::move(picker.acquisition);
 }
 
-void Deliveries::give_back(const Holder& holder, std::span<const Acquired> ranges) {
-  change_ranges(ranges, [&](Range& range, const Acquired& acquired) {
-    if (range.holder.get() != &holder || range.count != acquired.count) return;
-    --range.count;
-    range.state = State::kAvailable;
-    range.holder = nullptr;
-    range.deadline = base::kNever;
-  });
+bool Deliveries::deliver(const Holder& holder, std::span<const Acquired> ranges,
+                         base::Instant now) {
+  std::int64_t missing = 0;
+  for (const Acquired& acquired : ranges) missing += acquired.offsets.size();
+  for (const Range& range : ranges_) {
+    if (range.is_reserved_for(holder)) missing -= range.size();
+  }
+  if (missing != 0) return false;
+  for (Range& range : ranges_) {
+    if (!range.is_reserved_for(holder)) continue;
+    range.deadline = now + rules_.lock_duration;
+    if (base::planted(base::PlantedBug::kLockedTwice) && range.count == 2) {
+      settle(range, State::kAvailable);
+    }
+  }
+  tidy();
+  return true;
+}
+
+void Deliveries::give_back(const Holder& holder) {
+  for (Range& range : ranges_) {
+    if (range.is_reserved_for(holder)) range.give_back();
+  }
+  tidy();
 }
 
 std::expected<void, Refusal> Deliveries::check(std::string_view member,
@@ -230,7 +249,7 @@ std::expected<void, Refusal> Deliveries::check(std::string_view member,
     for (checked = run.offsets.end; at < checked; at = range->end) {
       while (range->end <= at) ++range;
       if (range->has_no_record()) continue;
-      if (range->state != State::kAcquired) {
+      if (range->state != State::kAcquired || range->is_reserved()) {
         return in_wrong_state("A record is not acquired. Its lock may have expired.");
       }
       if (range->holder->member != member) {
@@ -289,7 +308,8 @@ void Deliveries::unlock(Range& range) {
 
 void Deliveries::release(std::uint64_t session) {
   for (Range& range : ranges_) {
-    if (range.holder != nullptr && range.holder->session == session) unlock(range);
+    if (range.holder == nullptr || range.holder->session != session) continue;
+    range.is_reserved() ? range.give_back() : unlock(range);
   }
   tidy();
 }
@@ -367,6 +387,21 @@ void Deliveries::stored(std::uint64_t version) {
   stored_version_ = std::max(stored_version_, version);
 }
 
+bool Deliveries::is_behind(const Stored& stored) const {
+  if (stored.start > start_) return true;
+  auto own = ranges_.begin();
+  for (const StoredRange& range : disjoint_ranges(stored)) {
+    if (!is_settled(range.state)) continue;
+    if (range.offsets.end > end()) return true;
+    for (base::Offset at = std::max(range.offsets.first, start_); at < range.offsets.end;
+         at = own->end) {
+      while (own->end <= at) ++own;
+      if (!is_settled(own->state)) return true;
+    }
+  }
+  return false;
+}
+
 Tally Deliveries::take_tally() { return std::exchange(tally_, {}); }
 
 void Deliveries::tidy() {
@@ -378,6 +413,7 @@ void Deliveries::tidy() {
     ranges_.pop_back();
   }
   std::size_t kept = 0;
+  bool only_letters_wait = true;
   for (Range& range : ranges_) {
     if (kept == 0 && is_complete(range.state)) {
       start_ = range.end;
@@ -386,8 +422,10 @@ void Deliveries::tidy() {
     if (range.state == State::kAvailable && !first_available_) first_available_ = range.first;
     if (range.state == State::kAcquired) locked_ += range.size();
     if (range.state == State::kArchiving) archiving_ += range.size();
+    only_letters_wait =
+        only_letters_wait && is_settled(range.state) && kept < kRangesBehindLettersMax;
     // Offsets without a record take no lock, or one aborted transaction could use all of them.
-    if (!range.has_no_record()) in_flight_ += range.size();
+    if (!range.has_no_record() && !only_letters_wait) in_flight_ += range.size();
     wake_at_ = std::min(wake_at_, range.deadline);
     if (kept > 0 && range.continues(ranges_[kept - 1])) {
       ranges_[kept - 1].end = range.end;

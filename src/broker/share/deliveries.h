@@ -23,6 +23,9 @@
 
 namespace moldau::share {
 
+// Finished ranges behind a dead letter that waits. So many take no locks, and the queue goes on.
+inline constexpr std::size_t kRangesBehindLettersMax = 2000;
+
 // Of the group. They may change at any time.
 struct Rules {
   base::Duration lock_duration{0};
@@ -32,6 +35,7 @@ struct Rules {
   bool dead_letters = false;
 };
 
+// Each request has its own.
 struct Holder {
   std::string member;
   std::uint64_t session = 0;
@@ -40,7 +44,7 @@ struct Holder {
 struct LogBatch {
   Offsets offsets;
   std::size_t bytes = 0;
-  bool deliverable = true;  // false for a marker, and for an empty or aborted batch
+  bool deliverable = true;  // false for an empty or aborted batch
 };
 
 // A part of the log without omissions: where it has no batch, there is no record.
@@ -110,15 +114,20 @@ class Deliveries {
   [[nodiscard]] base::Instant wake_at() const { return wake_at_; }
 
   // Acquires from next_offset() on, if the stretch has that, and archives the offsets without a
-  // record on its way. With records_max = 0 it does only that.
-  [[nodiscard]] Acquisition acquire(const Stretch& stretch, const AcquireTerms& terms,
-                                    base::Instant now);
-  // The response with these records is not sent, so the delivery does not count.
-  void give_back(const Holder& holder, std::span<const Acquired> ranges);
+  // record on its way. With records_max = 0 it does only that. The records are only reserved: the
+  // caller must end that with deliver() or give_back(), and until then no lock expires.
+  [[nodiscard]] Acquisition acquire(const Stretch& stretch, const AcquireTerms& terms);
+  // The response is sent now: the deliveries count, and the locks begin. False, with no change,
+  // when the holder has lost a reservation. The response must then leave these records out.
+  [[nodiscard]] bool deliver(const Holder& holder, std::span<const Acquired> ranges,
+                             base::Instant now);
+  // The response with the holder's reserved records is not sent, so the delivery does not count.
+  void give_back(const Holder& holder);
   // All or nothing. Unless it only renews, it is confirmed when version() is stored.
   [[nodiscard]] std::expected<void, Refusal> acknowledge(std::string_view member,
                                                          std::span<const Acknowledgement> runs,
                                                          base::Instant now);
+  // What is only reserved for the session is given back.
   void release(std::uint64_t session);
   void expire(base::Instant now);
   void pass_log_start(base::Offset log_start);
@@ -135,6 +144,8 @@ class Deliveries {
   // What brings the stored state to version().
   [[nodiscard]] Stored unstored() const;
   void stored(std::uint64_t version);
+  // True when that state has finished a record that is unfinished here: another leader wrote it.
+  [[nodiscard]] bool is_behind(const Stored& stored) const;
 
   [[nodiscard]] Tally take_tally();
 
@@ -151,7 +162,14 @@ class Deliveries {
 
     [[nodiscard]] std::int64_t size() const { return end - first; }
     [[nodiscard]] bool has_no_record() const { return state == State::kArchived && count == 0; }
+    [[nodiscard]] bool is_reserved() const {
+      return state == State::kAcquired && deadline == base::kNever;
+    }
+    [[nodiscard]] bool is_reserved_for(const Holder& one) const {
+      return is_reserved() && holder.get() == &one;
+    }
     [[nodiscard]] bool continues(const Range& before) const;
+    void give_back();
   };
   class Picker;
 

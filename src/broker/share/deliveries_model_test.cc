@@ -97,13 +97,13 @@ class ShareModel {
     bool confirmed = false;
   };
 
-  void unlock_if(auto is_due) {
+  void unlock_if(auto is_due, std::int64_t reserved = 0) {
     for (auto& [at, record] : records_) {
       if (record.holder != nullptr && is_due(at, record)) record.holder = nullptr;
     }
     const auto locked = std::ranges::count_if(
         records_, [](const auto& entry) { return entry.second.holder != nullptr; });
-    ASSERT_EQ(deliveries_.locked(), locked);
+    ASSERT_EQ(deliveries_.locked(), locked + reserved);
   }
 
   void acquire() {
@@ -119,10 +119,11 @@ class ShareModel {
                              .strict = rng_.below(2) == 0,
                              .bytes_max = rng_.below(60),
                              .first_may_exceed = true};
-    const Acquisition got =
-        deliveries_.acquire({{*from, read.back().offsets.end}, read}, terms, now_);
+    const Acquisition got = deliveries_.acquire({{*from, read.back().offsets.end}, read}, terms);
     EXPECT_TRUE(!terms.strict || got.records <= terms.records_max);
-    if (rng_.below(10) == 0) return deliveries_.give_back(*terms.holder, got.ranges);
+    if (rng_.below(10) == 0) pass_time(got.records);
+    if (rng_.below(10) == 0) return deliveries_.give_back(*terms.holder);
+    ASSERT_TRUE(deliveries_.deliver(*terms.holder, got.ranges, now_));
     for (const Acquired& range : got.ranges) {
       for (base::Offset at = range.offsets.first; at < range.offsets.end; at += 1) {
         ASSERT_TRUE(records_.contains(at) && at >= log_start_) << at.value();
@@ -183,6 +184,7 @@ class ShareModel {
     if (under_way_ && fate > 1) confirm(under_way_->first);
     if (under_way_) late_.push_back(under_way_->second);
     if (!late_.empty() && fate == 2) coordinator_.write(late_[rng_.below(late_.size())]);
+    ASSERT_FALSE(deliveries_.is_behind(coordinator_.read()));
     under_way_.emplace(deliveries_.version(), deliveries_.unstored());
   }
 
@@ -203,10 +205,11 @@ class ShareModel {
     unlock_if([holder](base::Offset, const Record& record) { return record.holder == holder; });
   }
 
-  void pass_time() {
+  void pass_time(std::int64_t reserved = 0) {
     now_ = now_ + std::chrono::seconds(rng_.between(1, 8));
     deliveries_.expire(now_);
-    unlock_if([this](base::Offset, const Record& record) { return record.deadline <= now_; });
+    unlock_if([this](base::Offset, const Record& record) { return record.deadline <= now_; },
+              reserved);
   }
 
   // The new leader's epoch fences the writes of the old one.

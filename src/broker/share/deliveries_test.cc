@@ -35,7 +35,8 @@ class DeliveriesTest : public testing::Test {
     terms.holder = holder;
     terms.records_max = records;
     deliveries.set_rules(rules);
-    last = deliveries.acquire({{base::Offset(0), log.back().offsets.end}, log}, terms, now);
+    last = deliveries.acquire({{base::Offset(0), log.back().offsets.end}, log}, terms);
+    if (sends) EXPECT_TRUE(deliveries.deliver(*holder, last.ranges, now));
     std::string text;
     for (const auto& [offsets, count] : last.ranges) {
       text += (text.empty() ? "" : " ") + std::to_string(offsets.first.value()) + "-" +
@@ -61,6 +62,7 @@ class DeliveriesTest : public testing::Test {
   std::vector<LogBatch> log;
   AcquireTerms terms{.holder = {}, .batch_size = 500, .bytes_max = 1 << 20};
   Acquisition last;
+  bool sends = true;  // otherwise acquire() only reserves
   base::Instant now;
   std::shared_ptr<const Holder> ann = std::make_shared<Holder>("ann", 1);
   std::shared_ptr<const Holder> bob = std::make_shared<Holder>("bob", 2);
@@ -217,13 +219,60 @@ TEST_F(DeliveriesTest, RecordsThatKeepFailingComeInSmallerGroupsAndEndAtTheLimit
   EXPECT_EQ(acquire(10), "");
 }
 
-TEST_F(DeliveriesTest, ADeliveryThatIsGivenBackDoesNotCount) {
+// Guards: queue
+TEST_F(DeliveriesTest, OnlyAResponseThatIsSentCounts) {
+  sends = false;
   EXPECT_EQ(acquire(10), "0-9:1");
-  deliveries.give_back(*ann, last.ranges);
-  EXPECT_EQ(deliveries.wake_at(), base::kNever);
+  pass(1h);
+  EXPECT_EQ(acknowledge({{span_of(0, 10), kRelease}}), ErrorCode::kInvalidRecordState);
+  deliveries.give_back(*ann);
   EXPECT_EQ(acquire(10, bob), "0-9:1");
-  deliveries.give_back(*ann, last.ranges);
+  deliveries.give_back(*ann);
   EXPECT_EQ(deliveries.locked(), 10);
+  deliveries.release(bob->session);
+  EXPECT_FALSE(deliveries.deliver(*bob, last.ranges, now));
+  EXPECT_EQ(deliveries.version(), 0U);
+  EXPECT_EQ(acquire(10), "0-9:1");
+  deliveries.pass_log_start(base::Offset(3));
+  EXPECT_FALSE(deliveries.deliver(*ann, last.ranges, now));
+}
+
+TEST_F(DeliveriesTest, ALockBeginsWhenTheResponseIsSent) {
+  sends = false;
+  EXPECT_EQ(acquire(10), "0-9:1");
+  pass(29s);
+  EXPECT_TRUE(deliveries.deliver(*ann, last.ranges, now));
+  EXPECT_EQ(deliveries.wake_at(), now + 30s);
+  deliveries.give_back(*ann);
+  EXPECT_EQ(deliveries.locked(), 10);
+}
+
+TEST_F(DeliveriesTest, AStateOfAnotherLeaderShowsByWhatItHasFinished) {
+  EXPECT_EQ(acquire(20), "0-19:1");
+  settle(0, 2, kAccept);
+  settle(5, 8, kAccept);
+  const auto finished = [](std::int64_t first, std::int64_t end) {
+    return stored_from(0, {{span_of(first, end), State::kAcknowledged, 1}});
+  };
+  EXPECT_FALSE(deliveries.is_behind(deliveries.unstored()));
+  EXPECT_FALSE(deliveries.is_behind(finished(0, 2)));
+  EXPECT_TRUE(deliveries.is_behind(finished(5, 9)));
+  EXPECT_TRUE(deliveries.is_behind(finished(20, 21)));
+  EXPECT_TRUE(deliveries.is_behind(stored_from(3)));
+}
+
+TEST_F(DeliveriesTest, LettersThatWaitHoldUpNothingUntilTheirRangesAreTooMany) {
+  rules.dead_letters = true;
+  log = {{span_of(0, 100'000), 100}};
+  terms.strict = true;
+  std::int64_t next = 0;
+  for (; next < 1000; next += 100) {
+    ASSERT_NE(acquire(100), "");
+    settle(next, next + 100, next == 0 ? kReject : kAccept);
+  }
+  EXPECT_EQ(start(), 0);
+  for (; !acquire(1).empty(); ++next) settle(next, next + 1, next % 2 == 0 ? kReject : kAccept);
+  EXPECT_EQ(next, 1000 + std::int64_t{kRangesBehindLettersMax} - 2 + rules.locks_max);
 }
 
 TEST_F(DeliveriesTest, ChangesAreWrittenUntilOneWriteSucceeds) {

@@ -15,6 +15,8 @@ namespace moldau::broker::share_leader {
 namespace {
 
 constexpr base::Milliseconds32 kLetterTimeout{10'000};
+// More than a Produce request has around one batch.
+constexpr std::size_t kProduceOverheadBytes = 512;
 
 config::Residency residency_of(const metadata::Image& image, std::string_view topic) {
   return config::Residency::of_topic(image.configs(metadata::ResourceType::kTopic, topic));
@@ -110,15 +112,21 @@ rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
 }
 
 rt::Task<std::expected<void, LetterFailure>> send_letters(ApiContext* shard, LetterTarget target,
-                                                          base::SharedBytes batch) {
-  const ProduceOutcome outcome =
-      co_await produce_as_node(shard, target, std::move(batch), kLetterTimeout);
+                                                          const LetterBatch* batch) {
   using enum wire::ErrorCode;
+  // A leader closes the connection at a request that is too large, which would look like an outage.
+  ProduceOutcome outcome;
+  if (batch->bytes.size() + kProduceOverheadBytes > shard->limits().request_bytes_max) {
+    outcome.error = kMessageTooLarge;
+    outcome.message = "the batch exceeds socket.request.max.bytes";
+  } else {
+    outcome = co_await produce_as_node(shard, target, batch->bytes, kLetterTimeout);
+  }
   if (outcome.error == kNone) co_return {};
   LetterFailure failure{
       .cause = base::TopicPartition{target.topic, target.id.partition}.to_string() + " gives " +
                std::string(wire::name(outcome.error)),
-      .too_large = outcome.error == kMessageTooLarge || outcome.error == kRecordListTooLarge};
+      .refused = {outcome.error, batch->count, batch->first, batch->has_copies}};
   if (!outcome.message.empty()) failure.cause += " (" + outcome.message + ")";
   if (outcome.error == kMessageTooLarge) failure.cause += "; raise its max.message.bytes";
   if (outcome.error == kTopicAuthorizationFailed)

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <expected>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "config/share_settings.h"
 #include "record/batch.h"
 #include "share/deliveries.h"
+#include "share/letter_attempt.h"
 
 namespace moldau::broker::share_leader {
 
@@ -22,16 +24,21 @@ struct LetterOrder {
   base::TopicName topic;
   base::PartitionIndex partition;
   std::vector<share::DeadLetters> letters;
-  // For copies: whole batches of the log. An offset without a record there gets only the headers.
-  base::ByteChain source{};
+  share::LetterAttempt attempt;
+  bool copies = false;
+  // Whole batches of the log, with all records of those offsets. Nothing when the log cannot give
+  // them any more: each offset then gets a letter without a copy.
+  std::optional<base::ByteChain> source{};
   base::Timestamp now{0};
-  std::size_t bytes_max = 0;  // the first letter may pass it
+  std::size_t bytes_max = 0;  // uncompressed; the first letter may pass it
 };
 
 struct LetterBatch {
-  base::SharedBytes bytes;
+  base::SharedBytes bytes;                  // empty when none of the offsets has a record
   std::vector<share::DeadLetters> letters;  // the first ones of the order
   std::int32_t count = 0;
+  base::Offset first = base::kNoOffset;  // that has a letter
+  bool has_copies = false;
 };
 
 // It unpacks batches, so it belongs on rt::Work.
@@ -46,11 +53,11 @@ rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
 
 struct LetterFailure {
   std::string cause;
-  bool too_large = false;
+  share::RefusedLetters refused{};
 };
 
 // Ends when all in-sync replicas have the batch. After a failure they may have it too.
 rt::Task<std::expected<void, LetterFailure>> send_letters(ApiContext* shard, LetterTarget target,
-                                                          base::SharedBytes batch);
+                                                          const LetterBatch* batch);
 
 }  // namespace moldau::broker::share_leader

@@ -76,8 +76,9 @@ std::optional<share::LogBatch> outline_of(base::Bytes head, base::Offset from,
   if (head.size() < record::kBatchHeaderBytes) return std::nullopt;
   const auto header = record::parse_header(head);
   if (!header) return std::nullopt;
+  // As in Kafka a member gets a marker, and acknowledges it as a gap.
   const bool deliverable =
-      !header->attributes.control() && header->record_count > 0 && !aborted.contain(*header);
+      header->record_count > 0 && (header->attributes.control() || !aborted.contain(*header));
   return share::LogBatch{{offset, header->next_offset()}, bytes, deliverable};
 }
 

@@ -76,8 +76,9 @@ void SharePartition::unload(Problem why) {
 
 Partition* SharePartition::led_partition() const {
   Partition* partition = shares_->shard().partitions().find_awake(id());
-  const bool leads =
-      partition != nullptr && partition->check_read(leader_epoch_) == wire::ErrorCode::kNone;
+  const base::LeaderEpoch epoch = deliveries_ == nullptr ? leader_epoch_ : base::kNoLeaderEpoch;
+  const bool leads = partition != nullptr && !leadership_.expired() &&
+                     partition->check_read(epoch) == wire::ErrorCode::kNone;
   return leads ? partition : nullptr;
 }
 
@@ -91,11 +92,12 @@ std::string SharePartition::name() const {
 Partition* SharePartition::look() {
   if (deliveries_ == nullptr) return nullptr;
   Partition* partition = led_partition();
-  // A link that fails back truncates the log under its leader.
+  // A disk that has lost appends shortens the log under its leader.
   if (partition == nullptr || partition->replica()->log_end() < deliveries_->end()) {
     unload({wire::ErrorCode::kNotLeaderOrFollower});
     return nullptr;
   }
+  if (partition->replica()->leader_epoch() != leader_epoch_) begin_check();
   if (!std::exchange(watching_, true)) partition->watch(*this);
   const std::uint64_t version = deliveries_->version();
   if (auto settings = shares_->settings(key_.group); settings != settings_) {
@@ -130,6 +132,10 @@ void SharePartition::woken() {
 void SharePartition::join() {
   used_at_ = now();
   may_load_at_ = {};
+  begin_check();
+}
+
+void SharePartition::begin_check() {
   if (phase_ != Phase::kServing) return;
   phase_ = Phase::kChecking;
   work_.notify_all();
@@ -138,9 +144,8 @@ void SharePartition::join() {
 share::Acquisition SharePartition::acquire(const share::AcquireTerms& terms,
                                            base::ByteChain& records) {
   const std::uint64_t version = deliveries_->version();
-  share::Acquisition acquisition = deliveries_->acquire(ahead_.stretch(), terms, now());
+  share::Acquisition acquisition = deliveries_->acquire(ahead_.stretch(), terms);
   ahead_.append_batches(acquisition.batches, records);
-  shares_->counts().acquired += acquisition.records;
   ahead_used_at_ = now();
   const base::Offset next = deliveries_->next_offset().value_or(deliveries_->end());
   if (!ahead_.stretch().offsets.contains(next) || !hold_.budget().is_ample()) drop_read();
@@ -157,10 +162,16 @@ std::optional<Ticket> SharePartition::fence(std::optional<Ticket> own) {
   return Ticket{load_, deliveries_->version()};
 }
 
-void SharePartition::give_back(const share::Holder& holder,
-                               std::span<const share::Acquired> ranges) {
+bool SharePartition::deliver(const share::Holder& holder, std::span<const share::Acquired> ranges) {
+  if (look() == nullptr || !deliveries_->deliver(holder, ranges, now())) return false;
+  for (const share::Acquired& range : ranges) shares_->counts().acquired += range.offsets.size();
+  if (next_look() < sleeps_until_) work_.notify_all();
+  return true;
+}
+
+void SharePartition::give_back(const share::Holder& holder) {
   if (deliveries_ == nullptr) return;
-  deliveries_->give_back(holder, ranges);
+  deliveries_->give_back(holder);
   changed();
 }
 
@@ -194,15 +205,16 @@ void SharePartition::release(std::uint64_t session) {
   changed();
 }
 
-rt::Task<Problem> SharePartition::confirm(Ticket ticket, base::Instant deadline) {
+rt::Task<Problem> SharePartition::confirm(Ticket ticket, base::Instant deadline,
+                                          rt::StopToken token) {
   while (ticket.load == load_) {
     if (deliveries_->stored_version() >= ticket.version) co_return Problem{};
-    if (failed_version_ >= ticket.version || now() >= deadline) {
+    if (failed_version_ >= ticket.version || now() >= deadline || token.stop_requested()) {
       co_return Problem{wire::ErrorCode::kCoordinatorNotAvailable,
                         "The share coordinator has not confirmed the write, which may still "
                         "take effect."};
     }
-    co_await stored_.wait(deadline);
+    co_await stored_.wait(deadline, token);
   }
   co_return problem_ ? problem_ : Problem{wire::ErrorCode::kNotLeaderOrFollower};
 }

@@ -15,6 +15,7 @@
 #include "replication/partition.h"
 #include "server/answer_budget.h"
 #include "share/deliveries.h"
+#include "share/letter_attempt.h"
 #include "share_leader/dead_letters.h"
 #include "share_leader/loop_shares.h"
 #include "share_leader/read_ahead.h"
@@ -69,13 +70,15 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   // What has to be confirmed before acquired records leave, so that a deposed leader delivers
   // nothing that its successor has settled. `own`: a ticket of the same request.
   [[nodiscard]] std::optional<Ticket> fence(std::optional<Ticket> own);
-  void give_back(const share::Holder& holder, std::span<const share::Acquired> ranges);
+  // One of these two follows each acquire(). False: the records must not be sent.
+  [[nodiscard]] bool deliver(const share::Holder& holder, std::span<const share::Acquired> ranges);
+  void give_back(const share::Holder& holder);
   // No ticket when it only renews.
   [[nodiscard]] std::expected<std::optional<Ticket>, Problem> acknowledge(
       std::string_view member, std::span<const share::Acknowledgement> runs);
   void release(std::uint64_t session);
   // No problem when that version is stored. Otherwise it may be, now or later.
-  rt::Task<Problem> confirm(Ticket ticket, base::Instant deadline);
+  rt::Task<Problem> confirm(Ticket ticket, base::Instant deadline, rt::StopToken token);
 
   // The signal is notified when prepare() may say something new.
   void add_waiter(rt::Signal& waiter) { waiters_.push_back(&waiter); }
@@ -86,12 +89,15 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
 
   [[nodiscard]] base::TopicIdPartition id() const { return {key_.topic, key_.partition}; }
   [[nodiscard]] base::Instant now() const { return shares_->loop().now(); }
-  // Null unless this broker leads it in leader_epoch_.
+  // Null unless this broker leads it: in leader_epoch_, or without a break since the state was
+  // loaded.
   [[nodiscard]] Partition* led_partition() const;
   // "orders-0 of group workers"
   [[nodiscard]] std::string name() const;
   // Takes in what time, the settings and the log have changed. Null when the state is not loaded.
   Partition* look();
+  // Nothing is acquired until check() has compared the state with the coordinator's.
+  void begin_check();
   // After each change of the deliveries.
   void changed();
   void wake_waiters();
@@ -127,7 +133,7 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
 
   // share_partition_letters.cc
   static rt::Task<> write_letters(std::shared_ptr<SharePartition> self);
-  rt::Task<std::expected<void, LetterFailure>> write_batch(std::size_t bytes_max);
+  rt::Task<std::expected<void, LetterFailure>> write_batch(share::LetterAttempt attempt);
   rt::Task<std::expected<void, LetterFailure>> read_originals(LetterOrder* order,
                                                               AnswerBudget::Hold* hold);
 
@@ -141,6 +147,7 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   base::Instant current_at_;  // when the coordinator last had this state
   base::Instant next_summary_;
   base::LeaderEpoch leader_epoch_{-1};
+  std::weak_ptr<const void> leadership_;  // see leadership_of()
   std::int32_t state_epoch_ = 0;
   base::Offset stored_start_{-1};
   std::uint64_t failed_version_ = 0;

@@ -1,5 +1,6 @@
-// Writes the dead letters of a share partition, one batch after the other, until none is due. What
-// fails is tried again without end: the records stay in the state "archiving" meanwhile.
+// Writes the dead letters of a share partition, one batch after the other, until none is due. A
+// batch that is refused for its content is tried in other forms. What fails in each form is tried
+// again without end: the records stay in the state "archiving" meanwhile.
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +13,7 @@
 namespace moldau::broker::share_leader {
 namespace {
 
-constexpr std::int64_t kLettersInBatchMax = 1000;
+constexpr std::int64_t kLetterOffsetsMax = share::kLettersInBatchMax;
 constexpr std::size_t kLetterBatchBytes = std::size_t{512} << 10;
 constexpr base::Duration kLetterPauseMin = std::chrono::milliseconds(50);
 constexpr base::Duration kLetterPauseMax = std::chrono::seconds(2);
@@ -32,18 +33,21 @@ rt::Task<> SharePartition::write_letters(std::shared_ptr<SharePartition> self) {
   const std::string name = self->name();
   base::Backoff backoff(kLetterPauseMin, kLetterPauseMax);
   base::Instant progress = self->now();
-  std::size_t bytes_max = kLetterBatchBytes;
+  share::LetterAttempt attempt;
   while (self->look() != nullptr && !self->deliveries_->dead_letters(1).empty()) {
     if (!co_await shares.letter_writes().acquire(1, token)) break;
-    const std::expected<void, LetterFailure> written = co_await self->write_batch(bytes_max);
+    const std::expected<void, LetterFailure> written = co_await self->write_batch(attempt);
     shares.letter_writes().release(1);
     if (written) {
       shares.report_letters(name, "");
       backoff.reset();
       progress = self->now();
-    } else if (written.error().too_large && bytes_max > 0) {
-      bytes_max /= 16;
+      attempt = share::attempt_after_success(attempt);
+    } else if (const auto next = share::next_attempt(attempt, written.error().refused)) {
+      attempt = *next;
     } else {
+      // The operator may mend the topic meanwhile, so that it takes the copy.
+      attempt = {.letters_max = attempt.letters_max};
       ++shares.counts().letter_errors;
       if (self->now() - progress >= kLetterPatience) {
         shares.report_letters(name, written.error().cause);
@@ -55,12 +59,13 @@ rt::Task<> SharePartition::write_letters(std::shared_ptr<SharePartition> self) {
   self->writing_letters_ = false;
 }
 
-rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(std::size_t bytes_max) {
+rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(
+    share::LetterAttempt attempt) {
   const Partition* partition = look();
   if (partition == nullptr) co_return {};
   const std::uint64_t load = load_;
   LetterOrder order{key_.group, partition->topic(), key_.partition,
-                    deliveries_->dead_letters(kLettersInBatchMax)};
+                    deliveries_->dead_letters(kLetterOffsetsMax), attempt};
   if (order.letters.empty()) co_return {};
   // Otherwise the group has no such topic any more. What is due stays due at a lower share.version.
   if (const auto settings = settings_; !settings->own.dead_letter_topic.empty()) {
@@ -68,15 +73,22 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(std::si
     const auto target = co_await find_letter_target(shard, settings->own, id());
     if (!target) co_return std::unexpected(LetterFailure{target.error()});
     AnswerBudget::Hold hold(shard->answer_budget());
-    if (settings->own.dead_letter_copies_record) CO_TRY(co_await read_originals(&order, &hold));
+    CO_TRY(co_await read_originals(&order, &hold));
+    order.copies = settings->own.dead_letter_copies_record;
     order.now = shares_->loop().wall_now();
-    order.bytes_max = bytes_max;
+    order.bytes_max = kLetterBatchBytes;
     auto batch = co_await rt::run_work(shares_->loop(), [&order] { return build_letters(order); });
     if (!batch) co_return std::unexpected(LetterFailure{batch.error()});
-    order.source = {};
+    order.source.reset();
     hold.set(batch->bytes.size());
     if (load != load_) co_return {};
-    CO_TRY(co_await send_letters(shard, *target, std::move(batch->bytes)));
+    if (batch->count > 0) CO_TRY(co_await send_letters(shard, *target, &*batch));
+    if (batch->count > 0 && batch->first == attempt.without_copy) {
+      shares_->log().write(base::LogLevel::kWarn,
+                           "the dead letter for offset {} of {} has no copy of the record, which "
+                           "its topic refuses with {}; read the record at that offset",
+                           {batch->first.value(), name(), wire::name(attempt.copy_refused_with)});
+    }
     shares_->counts().letters += batch->count;
     order.letters = std::move(batch->letters);
   }
@@ -86,8 +98,9 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(std::si
   co_return {};
 }
 
-// It keeps only the letters that the read reaches. A record that the log still has is never left
-// out of its letter because a read has failed (KAFKA-20678).
+// Also without copies, because only the log knows which offsets have records. It keeps only the
+// letters that the read reaches. A record is never left out of its letter because of a failure that
+// may end (KAFKA-20678).
 rt::Task<std::expected<void, LetterFailure>> SharePartition::read_originals(
     LetterOrder* order, AnswerBudget::Hold* hold) {
   const Partition* partition = led_partition();
@@ -97,13 +110,17 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::read_originals(
     keep_letters_below(order->letters, log_start);
     co_return {};
   }
-  const std::int64_t span = std::min(order->letters.back().offsets.end - from, kLettersInBatchMax);
+  const std::int64_t span = std::min(order->letters.back().offsets.end - from, kLetterOffsetsMax);
   ReadOutcome read = co_await read_with_memory(
-      {.position = {.fetch_offset = from, .current_leader_epoch = leader_epoch_},
+      {.position = {.fetch_offset = from, .current_leader_epoch = base::kNoLeaderEpoch},
        .bytes_max = std::min(static_cast<std::size_t>(span) * bytes_per_offset_, kLetterBatchBytes),
        .at_least_one_batch = true,
        .first_bytes_max = AnswerBudget::kBatchBytesUsual},
       hold, &shares_->letter_writes());
+  if (read.error == wire::ErrorCode::kCorruptMessage) {
+    keep_letters_below(order->letters, from + 1);
+    co_return {};
+  }
   if (read.error != wire::ErrorCode::kNone || read.next_offset <= from) {
     const wire::ErrorCode error =
         read.error == wire::ErrorCode::kNone ? wire::ErrorCode::kOffsetNotAvailable : read.error;

@@ -48,7 +48,7 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
       return {.busy = reading_};
     }
     const std::uint64_t version = deliveries_->version();
-    static_cast<void>(deliveries_->acquire(ahead_.stretch(), {}, now()));
+    static_cast<void>(deliveries_->acquire(ahead_.stretch(), {}));
     if (deliveries_->version() == version) {
       const std::int64_t offsets = std::min<std::int64_t>(end - *from, INT32_MAX);
       return {.bytes = static_cast<std::size_t>(offsets) * bytes_per_offset_};
@@ -64,7 +64,7 @@ ReadTerms SharePartition::read_terms(base::Offset from, std::int64_t records) co
   const std::size_t most = std::min(kReadAheadBytesMax, hold_.budget().fetch_bytes_max());
   const bool committed = settings_->own.read_committed;
   return {.position = {.fetch_offset = from,
-                       .current_leader_epoch = leader_epoch_,
+                       .current_leader_epoch = base::kNoLeaderEpoch,
                        .isolation = committed ? replica::Isolation::kCommitted
                                               : replica::Isolation::kHighWatermark},
           .bytes_max = std::clamp(wanted, kReadAheadBytesMin, most),

@@ -4,6 +4,7 @@
 
 #include "apis/on_partition.h"
 #include "rt/sleep.h"
+#include "share_leader/leadership.h"
 #include "share_leader/share_partition.h"
 
 namespace moldau::broker::share_leader {
@@ -115,6 +116,7 @@ rt::Task<> SharePartition::load() {
     co_return fail_load({failed ? ready.error() : wire::ErrorCode::kNotLeaderOrFollower});
   }
   leader_epoch_ = (*ready)->replica()->leader_epoch();
+  leadership_ = leadership_of(**ready);
   settings_ = shares_->settings(key_.group);
   ShareStateResult read = co_await states.summarize(key_);
   if (!co_await succeeded(&read, load)) co_return;
@@ -134,7 +136,9 @@ rt::Task<> SharePartition::load() {
   if (!co_await succeeded(&read, load)) co_return;
   state_epoch_ = read.state.state_epoch;
   const replica::Replica* replica = led_partition()->replica();
-  if (read.state.start_offset < base::Offset(0)) {
+  const bool chooses = read.state.start_offset < base::Offset(0);
+  const bool unread = chooses && replica->log_end() == base::Offset(0);
+  if (chooses) {
     if (!co_await choose_start(&read.state)) co_return;
   } else if (!co_await is_untruncated(&read.state,
                                       succeeds ? replica->epoch_start() : replica->log_end())) {
@@ -145,8 +149,10 @@ rt::Task<> SharePartition::load() {
   // Before any delivery. After a crash "latest" would be another offset, and is_current() tells
   // this state from a new one by the mark.
   if (std::ranges::none_of(stored.ranges, &share::StoredRange::is_end_mark)) {
-    read =
-        co_await states.write(key_, state_of(deliveries->unstored(), state_epoch_, leader_epoch_));
+    ShareState first = state_of(deliveries->unstored(), state_epoch_, leader_epoch_);
+    // DescribeShareGroupOffsets tells this from a start offset 0 that an admin has set.
+    if (unread) first.delivery_complete_count = -1;
+    read = co_await states.write(key_, std::move(first));
     if (!co_await succeeded(&read, load)) co_return;
   }
   if (!settings_->rules.dead_letters && !settings_->own.dead_letter_topic.empty()) {
@@ -211,17 +217,28 @@ rt::Task<bool> SharePartition::is_current() {
   const std::uint64_t load = load_;
   const ShareStateResult read = co_await shares_->shard().share_states().read(key_, leader_epoch_);
   if (!co_await succeeded(&read, load)) co_return false;
-  const base::Offset start = read.state.start_offset;
   // Ours has at least its mark.
   if (read.state.state_epoch == state_epoch_ && !read.state.batches.empty() &&
-      start >= stored_start_ && start <= deliveries_->start()) {
+      read.state.start_offset >= stored_start_ && !deliveries_->is_behind(stored_of(read.state))) {
     co_return true;
   }
   unload({wire::ErrorCode::kNotLeaderOrFollower});
   co_return false;
 }
 
+// In a new leader epoch the locks stay, and the read stores the epoch.
 rt::Task<> SharePartition::check() {
+  const base::LeaderEpoch epoch = led_partition()->replica()->leader_epoch();
+  // The metadata has skipped an epoch. Another leader that has served the group has stored its own.
+  if (epoch.value() - 1 > leader_epoch_.value()) {
+    const std::uint64_t load = load_;
+    const ShareStateResult summary = co_await shares_->shard().share_states().summarize(key_);
+    if (!co_await succeeded(&summary, load)) co_return;
+    if (summary.state.leader_epoch > leader_epoch_) {
+      co_return unload({wire::ErrorCode::kNotLeaderOrFollower});
+    }
+  }
+  leader_epoch_ = epoch;
   if (!co_await is_current()) co_return;
   phase_ = Phase::kServing;
   wake_waiters();

@@ -26,6 +26,8 @@ using ShareItems = std::map<base::TopicIdPartition, ShareItem>;
 constexpr std::int8_t kRecordLimitMode = 1;
 // Of a client whose fetch may not wait here.
 constexpr base::Milliseconds32 kRefusedWaitPause(1000);
+// Records that wait in a gateway for this leader's response lose at most that part of their lock.
+constexpr int kLockTimeToGrace = 10;
 
 template <class Message>
 std::expected<SessionStep, ErrorCode> step_of(const ApiContext& shard,
@@ -219,6 +221,14 @@ rt::Task<Answer> refuse_share(ApiContext* shard, RequestContext context, ErrorCo
   co_return throttled_answer(*shard, context, response, throttle);
 }
 
+// The session ends with the connection, so a client that has closed its side could acknowledge
+// nothing. A gateway also stops `peer_gone` to get a response sooner.
+bool has_left(const RequestContext& context, const SessionStep& step) {
+  return context.closed.stop_requested() ||
+         (context.peer_gone.stop_requested() &&
+          (!step.routed || context.next_request.stop_requested()));
+}
+
 std::size_t record_bytes_of(const ShareItems& items) {
   std::size_t bytes = 0;
   for (const auto& [id, item] : items) bytes += item.records.size();
@@ -250,6 +260,7 @@ rt::Task<Answer> serve_share_fetch(NodeShares* node, ApiContext* shard, Request 
   }
   ShareTerms terms = terms_of(*step, *session);
   if (!ends) terms = fetch_terms_of(*shard, context, message, std::move(terms));
+  if (step->routed) terms.confirm_grace = lock_timeout_of(shares, step->group) / kLockTimeToGrace;
   const bool fetches = terms.acquire.records_max > 0;
   const bool wait_refused = fetches && message.max_wait_ms.count() > 0 && shard->parks_too_many();
   add_session(items, *session, fetches);
@@ -260,8 +271,10 @@ rt::Task<Answer> serve_share_fetch(NodeShares* node, ApiContext* shard, Request 
   const std::size_t bytes = record_bytes_of(items);
   base::Milliseconds32 throttle(0);
   if (has_quotas(*shard)) throttle = co_await shard->quotas().pause_after_fetch(context, bytes);
-  if (bytes > 0 && (throttle.count() > 0 || context.closed.stop_requested())) {
+  if (bytes > 0 && (throttle.count() > 0 || has_left(context, *step))) {
     co_await work.give_back();
+  } else if (bytes > 0) {
+    co_await work.deliver();
   }
   if (wait_refused && bytes == 0) {
     throttle = std::max(throttle, std::min(message.max_wait_ms, kRefusedWaitPause));

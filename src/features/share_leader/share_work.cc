@@ -7,6 +7,7 @@
 #include "replication/route.h"
 #include "rt/call.h"
 #include "rt/scope.h"
+#include "rt/sleep.h"
 
 namespace moldau::broker::share_leader {
 namespace {
@@ -43,6 +44,10 @@ bool ShareWork::Part::has_tickets() const {
       items, [](const ShareItem* item) { return item->acknowledged || item->fence; });
 }
 
+bool ShareWork::Part::has_records() const {
+  return std::ranges::any_of(items, [](const ShareItem* item) { return !item->acquired.empty(); });
+}
+
 ShareWork::ShareWork(LoopShares& shares, ShareTerms terms)
     : shares_(&shares),
       terms_(std::move(terms)),
@@ -71,10 +76,35 @@ rt::Task<> ShareWork::run(rt::StopToken token) {
     if (needed) co_await call(&part, visit_here(&part, &part == &parts_.back()));
   }
   if (waits()) co_await wait(token);
-  // The writes run side by side, so waiting for one after the other takes no longer.
-  for (Part& part : parts_) {
-    if (part.has_tickets()) co_await call(&part, confirm_here(&part));
+  if (std::ranges::any_of(parts_, &Part::has_tickets)) co_await confirm(token);
+}
+
+// A gateway stops the token when it has records of another leader, whose locks run already.
+rt::Task<> ShareWork::confirm(rt::StopToken token) {
+  rt::Scope grace(shares_->loop());
+  {
+    const rt::OnStop hurry(token, [&] {
+      if (terms_.confirm_grace) {
+        grace.spawn(end_confirming_after(*terms_.confirm_grace, grace.token()));
+      }
+    });
+    // The writes run side by side, so waiting for one after the other takes no longer.
+    for (Part& part : parts_) {
+      if (part.has_tickets()) co_await call(&part, confirm_here(&part));
+    }
   }
+  co_await grace.stop_and_join();
+}
+
+rt::Task<> ShareWork::end_confirming_after(base::Duration grace, rt::StopToken done) {
+  if (!co_await rt::sleep_for(shares_->loop(), grace, done)) co_return;
+  for (Part& part : parts_) co_await call(&part, end_confirming_here(&part));
+}
+
+rt::Task<> ShareWork::end_confirming_here(Part* part) {
+  part->confirms_no_more = true;
+  if (part->confirming != nullptr) part->confirming->request_stop();
+  co_return;
 }
 
 bool ShareWork::waits() const {
@@ -92,7 +122,7 @@ rt::Task<> ShareWork::visit_here(Part* part, bool is_last) {
     part->fetches = part->fetches || item->fetches;
   }
   if (terms_.bytes_min <= 1) acquire(*part);
-  if (is_last && !waits()) co_await confirm_here(part);
+  if (is_last && !waits() && !terms_.confirm_grace) co_await confirm_here(part);
 }
 
 void ShareWork::acknowledge(Part& part, ShareItem& item) const {
@@ -215,6 +245,10 @@ rt::Task<> ShareWork::end_here(Part* part) {
 rt::Task<> ShareWork::confirm_here(Part* part) {
   const base::Instant deadline =
       std::max(part->shares->loop().now() + kBusyWait, began_ + kShareStatePatience);
+  rt::StopSource stop;
+  const rt::StopToken token(stop);
+  if (part->confirms_no_more) stop.request_stop();
+  part->confirming = &stop;
   for (ShareItem* item : part->items) {
     const std::optional<Ticket> acknowledged = std::exchange(item->acknowledged, std::nullopt);
     const std::optional<Ticket> fence = std::exchange(item->fence, std::nullopt);
@@ -222,16 +256,35 @@ rt::Task<> ShareWork::confirm_here(Part* part) {
     const auto partition = part->shares->find(key_of(*item));
     Problem problem{wire::ErrorCode::kNotLeaderOrFollower};
     if (acknowledged) {
-      if (partition != nullptr) problem = co_await partition->confirm(*acknowledged, deadline);
+      if (partition != nullptr)
+        problem = co_await partition->confirm(*acknowledged, deadline, token);
       item->acknowledge_problem = problem;
     }
     if (!fence) continue;
-    if (partition != nullptr) problem = co_await partition->confirm(*fence, deadline);
+    if (partition != nullptr) problem = co_await partition->confirm(*fence, deadline, token);
     if (!problem) continue;
     give_back(*part, *item);
     // The Java client would end with an exception at the coordinator's error.
     if (problem.error != wire::ErrorCode::kCoordinatorNotAvailable) item->fetch_problem = problem;
   }
+  part->confirming = nullptr;
+}
+
+rt::Task<> ShareWork::deliver() {
+  for (Part& part : parts_) {
+    if (part.has_records()) co_await call(&part, deliver_here(&part));
+  }
+}
+
+rt::Task<> ShareWork::deliver_here(Part* part) {
+  for (ShareItem* item : part->items) {
+    if (item->acquired.empty()) continue;
+    const auto partition = part->shares->find(key_of(*item));
+    if (partition == nullptr || !partition->deliver(*terms_.acquire.holder, item->acquired)) {
+      give_back(*part, *item);
+    }
+  }
+  co_return;
 }
 
 rt::Task<> ShareWork::give_back() {
@@ -246,7 +299,7 @@ rt::Task<> ShareWork::give_back_here(Part* part) {
 void ShareWork::give_back(Part& part, ShareItem& item) const {
   if (item.acquired.empty()) return;
   if (const auto partition = part.shares->find(key_of(item))) {
-    partition->give_back(*terms_.acquire.holder, item.acquired);
+    partition->give_back(*terms_.acquire.holder);
   }
   item.acquired.clear();
   item.records = {};

@@ -1,7 +1,8 @@
 // ShareWork is what one ShareFetch or ShareAcknowledge does on the loops of its partitions. It
 // visits them in turn, acknowledging and acquiring, so that the limits of the request hold exactly.
 // If that brings no record it waits on all of them, and the first that has records delivers. At
-// last it waits for the state writes. Made and used on the loop of the connection.
+// last it waits for the state writes. Until deliver() the records are only reserved. Made and used
+// on the loop of the connection.
 #pragma once
 
 #include <atomic>
@@ -41,6 +42,8 @@ struct ShareTerms {
   share::AcquireTerms acquire{};
   std::size_t bytes_min = 0;
   base::Instant deadline{};
+  // Behind a gateway: how long it still waits for the state writes once its token has stopped.
+  std::optional<base::Duration> confirm_grace{};
 };
 
 class ShareWork {
@@ -51,7 +54,9 @@ class ShareWork {
   void add(ShareItem& item);
   // The token ends the wait for records.
   rt::Task<> run(rt::StopToken token);
-  // Takes the records out of the items again.
+  // One of these two follows a run() that has brought records. The locks begin with deliver(), so
+  // the response must leave at once. Both take the records that may not be sent out of the items.
+  rt::Task<> deliver();
   rt::Task<> give_back();
 
  private:
@@ -64,9 +69,12 @@ class ShareWork {
     bool urgent = false;  // its wait has ended with records or a problem
     bool ended = false;
     rt::Signal* waiting = nullptr;
+    bool confirms_no_more = false;
+    rt::StopSource* confirming = nullptr;
     bool returned = false;  // of the connection's loop
 
     [[nodiscard]] bool has_tickets() const;
+    [[nodiscard]] bool has_records() const;
   };
 
   [[nodiscard]] SharePartitionKey key_of(const ShareItem& item) const {
@@ -75,6 +83,8 @@ class ShareWork {
   [[nodiscard]] bool waits() const;
   rt::Task<> wait(rt::StopToken token);
   rt::Task<> wait_on(Part* part, rt::Event* enough);
+  rt::Task<> confirm(rt::StopToken token);
+  rt::Task<> end_confirming_after(base::Duration grace, rt::StopToken done);
   rt::Task<> call(Part* part, rt::Task<> task);
 
   // On the loop of the part.
@@ -88,6 +98,8 @@ class ShareWork {
   rt::Task<> wait_here(Part* part, rt::StopToken token);
   static rt::Task<> end_here(Part* part);
   rt::Task<> confirm_here(Part* part);
+  static rt::Task<> end_confirming_here(Part* part);
+  rt::Task<> deliver_here(Part* part);
   rt::Task<> give_back_here(Part* part);
   void give_back(Part& part, ShareItem& item) const;
 

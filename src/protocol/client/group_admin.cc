@@ -33,6 +33,7 @@
 #include "wire/reader.h"
 #include "wire/share_group_describe_request.h"
 #include "wire/share_group_describe_response.h"
+#include "wire/share_tags.h"
 #include "wire/streams_group_describe_request.h"
 #include "wire/streams_group_describe_response.h"
 
@@ -446,6 +447,7 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_streams(base::Grou
 rt::Task<ClientResult<std::vector<CommittedOffset>>> GroupAdmin::share_starts(base::GroupId group) {
   wire::DescribeShareGroupOffsetsRequest request;
   request.groups.push_back({.group_id = group, .topics = std::nullopt});
+  request.groups.back().unknown_tags = {{.tag = wire::kAllShareStartsTag, .bytes = {}}};
   const auto answer =
       CO_TRY(co_await ask<wire::DescribeShareGroupOffsetsResponse>(group, std::move(request)));
   if (const ErrorCode code = first_error(answer); code != ErrorCode::kNone) {

@@ -12,6 +12,7 @@
 #include "rt/call_all.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
+#include "wire/share_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -91,9 +92,14 @@ rt::Task<PartitionEnds> ends_at_leader(ApiContext* shard, ImagePtr image, base::
   co_return ends;
 }
 
+// A leader has chosen the start offset 0, and has written nothing since.
+bool is_unread_share(const ShareState& state) {
+  return state.start_offset.value() == 0 && state.delivery_complete_count < 0;
+}
+
 bool has_share_lag(const ShareStateResult& summary) {
   return summary.error == wire::ErrorCode::kNone && summary.state.start_offset.value() >= 0 &&
-         summary.state.delivery_complete_count >= 0;
+         (summary.state.delivery_complete_count >= 0 || is_unread_share(summary.state));
 }
 
 // Without those whose leader does not respond.
@@ -154,7 +160,7 @@ void list_named_shares(ApiContext& shard, const RequestContext& context,
 
 // `image` has the topics of all summaries.
 void add_share_lags(const metadata::Image& image, const ShareSummaries& summaries,
-                    const PartitionEnds& ends, ShareOffsetsTold& told) {
+                    const PartitionEnds& ends, bool all_starts, ShareOffsetsTold& told) {
   for (const auto& [place, summary] : summaries) {
     // Kafka says "no offset" for any error, and so hides a share coordinator that is away.
     const bool absent = summary.error == wire::ErrorCode::kUnknownTopicOrPartition ||
@@ -168,14 +174,18 @@ void add_share_lags(const metadata::Image& image, const ShareSummaries& summarie
       } else {
         const std::int64_t above = end->second->value() - summary.state.start_offset.value();
         lag = std::max<std::int64_t>(
-            std::max<std::int64_t>(above, 0) - summary.state.delivery_complete_count, 0);
+            std::max<std::int64_t>(above, 0) - std::max(summary.state.delivery_complete_count, 0),
+            0);
       }
     }
     add_share_offset(told, image.topic(place.topic_id)->name, place, error);
     if (summary.error != wire::ErrorCode::kNone) continue;
     auto& partition = told.topics.back().partitions.back();
-    partition.start_offset = summary.state.start_offset;
     partition.leader_epoch = summary.state.leader_epoch;
+    // Kafka has no start offset before the first acknowledgement. We keep ours back only while the
+    // partition is empty, so that no lag is hidden.
+    if (!all_starts && lag == 0 && is_unread_share(summary.state)) continue;
+    partition.start_offset = summary.state.start_offset;
     partition.lag = lag;
   }
 }
@@ -217,7 +227,7 @@ rt::Task<ShareOffsetsTold> describe_share_offsets(ApiContext* shard, const Reque
   const ShareSummaries summaries =
       co_await summarize_shares(shard, asked.group_id, std::move(places));
   const PartitionEnds ends = co_await ends_for_lag(shard, &summaries);
-  add_share_lags(*image, summaries, ends, told);
+  add_share_lags(*image, summaries, ends, wire::asks_all_share_starts(asked.unknown_tags), told);
   append(told.topics, std::move(refused.topics));
   co_return told;
 }

@@ -234,9 +234,20 @@ TEST_F(ShareGroups, AMemberWaitsUntilAResetIsStored) {
   finish(reset);
   const ShareWork rest = share_beat("a").work;
   ASSERT_EQ(rest.to_initialize.size(), 5U);
-  EXPECT_EQ(rest.to_initialize[0], start_of(1, 0));
+  EXPECT_EQ(rest.to_initialize[0], start_of(1, -1));
   finish(rest);
   EXPECT_EQ(ask(ShareReset{{start_of(0, 1)}}).error_code, ErrorCode::kNonEmptyGroup);
+}
+
+TEST_F(ShareGroups, AfterAResetOfOnePartitionOnlyLaterOnesCountAsAdded) {
+  finish(ask(ShareReset{{start_of(2, 40)}}).work);
+  add_partition(1, 6);
+  fail_over();
+  const std::vector expected{start_of(0, -1), start_of(1, -1), start_of(3, -1),
+                             start_of(4, -1), start_of(5, -1), start_of(6, 0)};
+  EXPECT_EQ(share_beat("a").work.to_initialize, expected);
+  fail_over();
+  EXPECT_EQ(share_beat("a").work.to_initialize, expected);
 }
 
 TEST_F(ShareGroups, AJoinThatIsNotWrittenLeavesNothing) {

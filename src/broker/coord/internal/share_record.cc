@@ -19,6 +19,7 @@
 #include "wire/share_group_target_assignment_member_value.h"
 #include "wire/share_group_target_assignment_metadata_key.h"
 #include "wire/share_group_target_assignment_metadata_value.h"
+#include "wire/share_tags.h"
 
 namespace moldau::coord {
 namespace {
@@ -122,6 +123,7 @@ struct ShareForm<ShareTopics> {
         auto& added = list.emplace_back();
         added.topic_id = id;
         added.topic_name = topic.name;
+        added.unknown_tags = wire::first_partitions_tags(topic.first_partitions);
         return added;
       };
       if (!topic.initializing.empty()) {
@@ -141,6 +143,7 @@ struct ShareForm<ShareTopics> {
     const auto topic_of = [&](const auto& listed) -> ShareTopic& {
       ShareTopic& topic = topics[listed.topic_id];
       topic.name = listed.topic_name;
+      topic.first_partitions = wire::first_partitions_in(listed.unknown_tags);
       return topic;
     };
     for (const auto& listed : value.deleting_topics) topic_of(listed).deleting = true;

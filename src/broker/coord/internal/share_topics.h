@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <vector>
 
@@ -17,6 +18,9 @@ struct ShareTopic {
   PartitionList initializing;  // they may have state, and are not assigned
   PartitionList initialized;
   bool deleting = false;  // any partition may still have state
+  // The topic had so many partitions when a reset brought only some of them into the group. The
+  // others are not added ones. 0 when they all have state.
+  std::int32_t first_partitions = 0;
 
   [[nodiscard]] bool has(base::PartitionIndex partition) const {
     return std::ranges::binary_search(initialized, partition);

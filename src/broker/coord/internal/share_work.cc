@@ -29,8 +29,9 @@ void add_missing_starts(const metadata::Topic& topic, const ShareTopic* known,
   for (const base::PartitionIndex index : repeats ? known->initializing : all_partitions(topic)) {
     if (has_begun && known->has(index)) continue;
     // All records of an added partition are newer than the group's start.
+    const bool added = has_begun && index.value() >= known->first_partitions;
     starts.push_back({.place = {.topic_id = topic.id, .partition = index},
-                      .offset = has_begun ? base::Offset(0) : base::kNoOffset});
+                      .offset = added ? base::Offset(0) : base::kNoOffset});
   }
 }
 
@@ -50,7 +51,12 @@ std::expected<ShareTopics, GroupError> intent_to_initialize(const ShareStep& tur
   ShareTopics next = before;
   for (auto& [id, partitions] : starts_by_topic(starts)) {
     ShareTopic& topic = next[id];
-    topic.name = turn.shard().image->topic(id)->name;
+    const metadata::Topic& present = *turn.shard().image->topic(id);
+    if (topic.initializing.empty() && topic.initialized.empty() &&
+        partitions.size() < present.partitions.size()) {
+      topic.first_partitions = static_cast<std::int32_t>(present.partitions.size());
+    }
+    topic.name = present.name;
     topic.deleting = false;
     std::erase_if(partitions, [&](base::PartitionIndex index) { return topic.has(index); });
     add_partitions(topic.initializing, partitions);
@@ -152,6 +158,9 @@ ShareResult serve_share(ShareStep& turn, const Caller&, const ShareWorkDone& don
     if (found == next.end() || failed(id)) continue;
     ShareTopic& topic = found->second;
     add_partitions(topic.initialized, partitions);
+    const auto added =
+        std::ranges::lower_bound(topic.initialized, base::PartitionIndex(topic.first_partitions));
+    if (added - topic.initialized.begin() == topic.first_partitions) topic.first_partitions = 0;
     std::erase_if(topic.initializing, [&](base::PartitionIndex index) { return topic.has(index); });
   }
   for (const base::TopicIdPartition& place : done.work.to_delete) {

@@ -216,9 +216,13 @@ class RelayedShare {
       served = own.frame.value_or(base::ByteChain()).flatten();
     } else {
       Targets& targets = router_->targets();
-      Reply reply =
-          co_await targets.receive(targets.send(leg->node, context, *frame),
-                                   kFetches ? Impatience::kWake : Impatience::kWait, enough);
+      Targets::Sent sent = targets.send(leg->node, context, *frame);
+      // A leader that was only woken would count a delivery to a client that has left.
+      const rt::OnStop left(context.next_request, [&] {
+        if (kFetches && context.peer_gone.stop_requested()) targets.finish(leg->node);
+      });
+      Reply reply = co_await targets.receive(
+          std::move(sent), kFetches ? Impatience::kWake : Impatience::kWait, enough);
       if (reply.outcome == Reply::Outcome::kServed) served = std::move(reply.frame);
     }
     if (served) {

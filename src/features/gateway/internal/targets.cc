@@ -105,6 +105,12 @@ rt::Task<Reply> Targets::receive(Sent sent, Impatience impatience, rt::StopToken
   co_return Reply{.frame = std::move(*frame)};
 }
 
+void Targets::finish(base::BrokerId node) {
+  if (const auto found = targets_.find(node); found != targets_.end()) {
+    found->second->stream->finish();
+  }
+}
+
 Reply Targets::failed(const Sent& sent) {
   const tunnel::Stream& stream = *sent.target_->stream;
   failure_ = stream.failure().empty() ? "the stream was closed" : stream.failure();

@@ -91,6 +91,9 @@ class Targets {
   rt::Task<Reply> receive(Sent sent, Impatience impatience = Impatience::kWait,
                           rt::StopToken token = {});
 
+  // Ends the stream to that node once its requests have left. Their responses are not read.
+  void finish(base::BrokerId node);
+
   // Why the last stream ended, as a clause.
   [[nodiscard]] const std::string& failure() const { return failure_; }
 

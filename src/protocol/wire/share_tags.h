@@ -1,0 +1,42 @@
+// Tagged fields of our own for share groups. Kafka and older releases pass over them. Pure; any
+// loop.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "base/endian.h"
+#include "wire/unknown_tag.h"
+
+namespace moldau::wire {
+
+// Frozen. In a topic of ShareGroupStatePartitionMetadataValue: how many partitions the topic had
+// when the group began with it.
+inline constexpr std::uint32_t kFirstPartitionsTag = 19'970;
+// Frozen, and without content. In a group of DescribeShareGroupOffsets: also give the start offset
+// of a partition that has never had a record.
+inline constexpr std::uint32_t kAllShareStartsTag = 19'971;
+
+// None for 0.
+[[nodiscard]] inline UnknownTags first_partitions_tags(std::int32_t count) {
+  if (count == 0) return {};
+  std::array<std::byte, sizeof(count)> bytes{};
+  base::store_be(bytes.data(), count);
+  return {{.tag = kFirstPartitionsTag, .bytes = base::SharedBytes::copy_of(bytes)}};
+}
+
+// 0 when the field is missing or malformed.
+[[nodiscard]] inline std::int32_t first_partitions_in(const UnknownTags& tags) {
+  const auto found = std::ranges::find(tags, kFirstPartitionsTag, &UnknownTag::tag);
+  if (found == tags.end() || found->bytes.size() < sizeof(std::int32_t)) return 0;
+  return std::max(base::load_be<std::int32_t>(found->bytes.data()), 0);
+}
+
+[[nodiscard]] inline bool asks_all_share_starts(const UnknownTags& tags) {
+  return std::ranges::count(tags, kAllShareStartsTag, &UnknownTag::tag) > 0;
+}
+
+}  // namespace moldau::wire
