@@ -10,6 +10,7 @@
 #include "apis/handlers.h"
 #include "apis/security/allowed_operations.h"
 #include "controller/topic_name.h"
+#include "metadata/replica_status.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 
@@ -44,7 +45,7 @@ std::vector<base::BrokerId> offline_replicas(const metadata::Image& image,
   for (const base::BrokerId id : partition.replicas) {
     const metadata::BrokerRegistration* broker = image.broker(id);
     const bool online =
-        broker != nullptr && !broker->fenced && broker->has_online_dir(partition.directory_of(id));
+        broker != nullptr && !broker->fenced && !metadata::is_offline(*broker, partition);
     if (!online) offline.push_back(id);
   }
   return offline;

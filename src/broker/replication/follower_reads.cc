@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "metadata/replica_status.h"
 #include "replication/joining_replicas.h"
 #include "replication/replica_manager.h"
 #include "rt/sync.h"
@@ -27,7 +28,7 @@ bool is_replica_offline(const metadata::Image& image, const base::TopicIdPartiti
   const metadata::Partition* partition = image.partition(id);
   const metadata::BrokerRegistration* broker = image.broker(replica);
   return partition != nullptr && broker != nullptr && partition->replicas.contains(replica) &&
-         !broker->has_online_dir(partition->directory_of(replica));
+         metadata::is_offline(*broker, *partition);
 }
 
 }  // namespace

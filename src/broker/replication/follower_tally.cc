@@ -1,5 +1,7 @@
 #include "replication/follower_tally.h"
 
+#include "metadata/replica_status.h"
+
 namespace moldau::broker {
 namespace {
 
@@ -48,7 +50,7 @@ void FollowerTally::count(const metadata::BrokerRegistration& self,
                           const metadata::Partition& partition, std::int64_t by) {
   if (!partition.replicas.contains(self.id)) return;
   // A replica that has handed over is offline, and has to learn when it is reached again.
-  if (partition.leader == self.id || !self.has_online_dir(partition.directory_of(self.id))) {
+  if (partition.leader == self.id || metadata::is_offline(self, partition)) {
     for (const base::BrokerId id : partition.replicas) followers_[id] += by;
   } else if (partition.isr.size() > 1 && !partition.isr.contains(self.id) &&
              !partition.adding_replicas.contains(self.id)) {

@@ -1,6 +1,7 @@
 // What a leader does about followers that cannot reach it (replica/reachability.h). It hands over
 // by withdrawing, which every controller understands. It then follows the new leader and may join
 // the ISR, but stays offline for the controller, so that no election takes it.
+#include "metadata/replica_status.h"
 #include "replica/reachability.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
@@ -19,7 +20,7 @@ bool has_better_leader(const metadata::Image& image, const metadata::Partition& 
     const metadata::BrokerRegistration* broker = image.broker(id);
     if (id == registration.leader || broker == nullptr || !broker->active()) continue;
     followers.insert(id);
-    if (complete.contains(id) && broker->has_online_dir(registration.directory_of(id))) {
+    if (complete.contains(id) && !metadata::is_offline(*broker, registration)) {
       candidates.insert(id);
     }
   }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "config/memory_budget.h"
+#include "metadata/replica_status.h"
 #include "replication/tiered_partitions.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
@@ -196,7 +197,7 @@ rt::Task<> ReplicaManager::clear_strays(DeletedTopics deleted) {
 bool ReplicaManager::is_offline(const metadata::Partition& partition) const {
   const ImagePtr seen = image();
   const metadata::BrokerRegistration* self = seen->broker(node_id());
-  return self != nullptr && !self->has_online_dir(partition.directory_of(self->id));
+  return self != nullptr && metadata::is_offline(*self, partition);
 }
 
 bool ReplicaManager::may_be_elected(const base::TopicIdPartition& id) const {

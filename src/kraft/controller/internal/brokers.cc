@@ -111,17 +111,14 @@ wire::RegisterBrokerRecord registration_record(const View& view,
   return record;
 }
 
-// Whether the broker has all that its former incarnation acknowledged, in the directories that it
-// still has: that one stopped cleanly, or synced each write and this one replays its journal. The
-// marker of another clean stop than the last shows a directory that was restored from a backup.
-bool kept_its_records(const RegistrationRequest& request, const BrokerRegistration* existing) {
-  if (existing == nullptr) return false;
-  if (existing->epoch == request.previous_broker_epoch) return true;
-  return request.previous_broker_epoch == base::kNoBrokerEpoch &&
-         existing->features.contains(metadata::kSyncedWritesFeature) &&
-         std::ranges::any_of(request.features, [](const auto& feature) {
-           return feature.name == metadata::kSyncedWritesFeature;
-         });
+LastRun last_run_of(const RegistrationRequest& request, const BrokerRegistration& existing) {
+  if (existing.epoch == request.previous_broker_epoch) return LastRun::kStoppedCleanly;
+  const bool synced = request.previous_broker_epoch == base::kNoBrokerEpoch &&
+                      existing.features.contains(metadata::kSyncedWritesFeature) &&
+                      std::ranges::any_of(request.features, [](const auto& feature) {
+                        return feature.name == metadata::kSyncedWritesFeature;
+                      });
+  return synced ? LastRun::kSyncedItsWrites : LastRun::kUnknown;
 }
 
 bool lacks_a_directory(const RegistrationRequest& request, const BrokerRegistration& existing) {
@@ -131,8 +128,7 @@ bool lacks_a_directory(const RegistrationRequest& request, const BrokerRegistrat
 }
 
 // What a former incarnation leaves behind. It is as if it had been fenced, unless it may have lost
-// records: then it leaves every ELR too. A replica whose directory is gone cannot lead in any case
-// (directories.cc).
+// records (comeback.h).
 void clean_up_incarnation(const View& view, const DiskProgress& disks,
                           const RegistrationRequest& request, const BrokerRegistration* existing,
                           std::vector<metadata::Record>& records) {
@@ -141,21 +137,20 @@ void clean_up_incarnation(const View& view, const DiskProgress& disks,
   if (report && report->metadata_end == base::kNoOffset) {
     skip_leader_epochs(view, request.broker_id, records);
   }
-  Departure gone{.removed = request.broker_id};
-  if (existing == nullptr || existing->epoch != request.previous_broker_epoch) {
-    gone.rolled_back = disks.rolled_back(request);
+  Comeback comeback;
+  if (existing != nullptr) {
+    comeback.last_run = last_run_of(request, *existing);
+    comeback.lacks_a_directory = lacks_a_directory(request, *existing);
   }
-  if (!kept_its_records(request, existing) || !gone.rolled_back.empty()) {
-    gone.unclean_shutdown = request.broker_id;
-  }
-  if (existing != nullptr && lacks_a_directory(request, *existing)) {
-    gone.lost_directory = request.broker_id;
+  if (comeback.last_run != LastRun::kStoppedCleanly) {
+    comeback.rolled_back = disks.rolled_back(request);
   }
   // An unclean election would also take a wiped replica that was out of sync.
-  const auto partitions = gone.rolled_back.empty()
+  const auto partitions = comeback.rolled_back.empty()
                               ? partitions_with_candidate(view, request.broker_id)
                               : partitions_with_replica(view, request.broker_id);
-  move_leaders(view, gone, partitions, records);
+  move_leaders(view, {.removed = request.broker_id, .comeback = std::move(comeback)}, partitions,
+               records);
 }
 
 enum class Liveness : std::uint8_t { kFenced, kUnfenced, kControlledShutdown, kShutdownNow };
@@ -386,7 +381,7 @@ Decision<wire::UnregisterBrokerResponse> unregister_broker(
         "The broker still holds a replica, of a topic that is new or that ACLs hide from you";
     return decision;
   }
-  move_leaders(view, {.removed = broker->id, .unclean_shutdown = broker->id},
+  move_leaders(view, {.removed = broker->id, .comeback = Comeback{.last_run = LastRun::kUnknown}},
                partitions_with_candidate(view, broker->id), decision.records);
   wire::UnregisterBrokerRecord record;
   record.broker_id = broker->id;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "config/residency.h"
+#include "controller/internal/comeback.h"
 #include "controller/internal/partition_change.h"
 #include "controller/internal/view.h"
 
@@ -78,25 +79,18 @@ Decision<wire::ElectLeadersResponse> elect_leaders(const View& view,
 std::optional<wire::PartitionChangeRecord> nominate_if_withdrawn(
     const View& view, const metadata::Topic& topic, base::PartitionIndex index,
     const metadata::Partition& partition, base::BrokerId replica);
-// A change of one partition under this cluster's rules. `may_lead` replaces the usual question
+// A change of one partition under this cluster's rules. `is_active` replaces the usual question
 // whether a broker is active.
 PartitionChange change_of(const View& view, const metadata::Topic& topic,
                           base::PartitionIndex index, const metadata::Partition& partition,
-                          std::function<bool(base::BrokerId)> may_lead = nullptr);
+                          std::function<bool(base::BrokerId)> is_active = nullptr);
 
 // How brokers come and go, for all partitions that it concerns; kNoBroker for none.
 struct Departure {
-  base::BrokerId removed = base::kNoBroker;           // leaves every ISR and leadership
-  base::BrokerId added = base::kNoBroker;             // may lead, though it is still fenced
-  base::BrokerId unclean_shutdown = base::kNoBroker;  // leaves every ISR and ELR for good
-  // Came back without one of its directories: a replica of unknown place may have lain there.
-  base::BrokerId lost_directory = base::kNoBroker;
-  // Directories of `unclean_shutdown` that were wiped or restored, and have kept their ids.
-  std::vector<base::DirectoryId> rolled_back;
+  base::BrokerId removed = base::kNoBroker;  // leaves every ISR and leadership
+  base::BrokerId added = base::kNoBroker;    // may lead, though it is still fenced
+  std::optional<Comeback> comeback;          // of `removed`, when its incarnation ends
 };
-// Whether the departing replica is to be treated as one on a replaced disk.
-bool loses_directory(const View& view, const Departure& departure,
-                     const metadata::Partition& partition);
 void move_leaders(const View& view, const Departure& departure,
                   const std::vector<base::TopicIdPartition>& partitions,
                   std::vector<metadata::Record>& records);
@@ -130,6 +124,8 @@ ApiError elect_designated(const View& view, const metadata::Topic& topic,
 bool is_fenced_for_disk(const View& view, const metadata::BrokerRegistration& broker);
 
 // --- directories.cc: where on its broker a replica lies ---
+bool another_may_have_records(const View& view, const metadata::Partition& partition,
+                              base::BrokerId broker);
 Decision<wire::AssignReplicasToDirsResponse> assign_replicas_to_dirs(
     const View& view, const wire::AssignReplicasToDirsRequest& request);
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "controller/internal/decisions.h"
-#include "metadata/withdrawn_directory.h"
+#include "metadata/replica_status.h"
 
 namespace moldau::controller {
 namespace {
@@ -9,33 +9,16 @@ namespace {
 using base::BrokerId;
 using wire::ErrorCode;
 
-bool may_have_records(const View& view, const metadata::Partition& partition, BrokerId broker) {
-  const auto* registration = view.image().broker(broker);
-  if (registration == nullptr) return false;
-  const base::DirectoryId recorded = partition.directory_of(broker);
-  return registration->has_online_dir(recorded) ||
-         std::ranges::any_of(registration->log_dirs, [&](const auto& directory) {
-           return recorded == metadata::withdrawn_from(directory);
-         });
-}
-
-bool another_may_have_records(const View& view, const metadata::Partition& partition,
-                              BrokerId broker) {
-  return std::ranges::any_of(partition.replicas, [&](BrokerId other) {
-    return other != broker && may_have_records(view, partition, other);
-  });
-}
-
 // A replica that turns up in another directory after its own is gone has begun anew, on a replaced
 // disk for instance. It has the records again once a leader has taken it into the ISR.
 bool begins_empty(const View& view, const metadata::Partition& partition, BrokerId broker,
                   const base::DirectoryId& directory) {
   const base::DirectoryId recorded = partition.directory_of(broker);
-  if (recorded == directory || recorded == metadata::withdrawn_from(directory)) return false;
+  if (metadata::lies_in(recorded, directory)) return false;
   // Without ELR the last member of an ISR stays in it, even with a new disk.
   const bool isr_is_current =
       partition.has_leader() || (view.image().elr_enabled() && !partition.last_known_elr.empty());
-  return !view.image().broker(broker)->has_online_dir(recorded) &&
+  return metadata::is_offline(*view.image().broker(broker), partition) &&
          !(isr_is_current && partition.isr.contains(broker));
 }
 
@@ -43,7 +26,8 @@ void assign(const View& view, BrokerId broker, const base::DirectoryId& director
             const metadata::Topic& topic, base::PartitionIndex index,
             const metadata::Partition& partition, std::vector<metadata::Record>& records) {
   PartitionChange change = change_of(view, topic, index, partition);
-  const bool online = view.image().broker(broker)->has_online_dir(directory);
+  const bool online =
+      metadata::place_of(*view.image().broker(broker), directory) == metadata::Place::kOnline;
   bool withheld = false;
   if (begins_empty(view, partition, broker, directory)) {
     change.unclean_shutdown({broker});
@@ -76,19 +60,12 @@ ErrorCode assign_one(const View& view, BrokerId broker, const base::DirectoryId&
 
 }  // namespace
 
-bool loses_directory(const View& view, const Departure& departure,
-                     const metadata::Partition& partition) {
-  const BrokerId broker = departure.removed;
-  if (!partition.replicas.contains(broker)) return false;
-  const base::DirectoryId recorded = partition.directory_of(broker);
-  const bool place_unknown = base::is_reserved(recorded);
-  if (place_unknown && departure.lost_directory == broker) return true;
-  const bool rolled_back = std::ranges::any_of(departure.rolled_back, [&](const auto& directory) {
-    return place_unknown || recorded == directory ||
-           recorded == metadata::withdrawn_from(directory);
+bool another_may_have_records(const View& view, const metadata::Partition& partition,
+                              BrokerId broker) {
+  return std::ranges::any_of(partition.replicas, [&](BrokerId other) {
+    return other != broker &&
+           metadata::status_of(view.image(), partition, other).records != metadata::Records::kLost;
   });
-  // Out of the ELR it would still be elected as the last leader, and the others would truncate.
-  return rolled_back && another_may_have_records(view, partition, broker);
 }
 
 Decision<wire::AssignReplicasToDirsResponse> assign_replicas_to_dirs(

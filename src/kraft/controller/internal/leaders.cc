@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "controller/internal/decisions.h"
-#include "metadata/withdrawn_directory.h"
+#include "metadata/replica_status.h"
 #include "wire/log_end.h"
 
 namespace moldau::controller {
@@ -125,13 +125,6 @@ wire::AlterPartitionResponse::PartitionData alter_one(const View& view, BrokerId
 
 enum class ElectionType : std::uint8_t { kPreferred, kUnclean };
 
-bool has_withdrawn(const View& view, const Partition& partition, BrokerId replica) {
-  if (!view.is_active(replica)) return false;
-  return std::ranges::any_of(view.image().broker(replica)->log_dirs, [&](const auto& directory) {
-    return partition.directory_of(replica) == metadata::withdrawn_from(directory);
-  });
-}
-
 std::optional<wire::PartitionChangeRecord> nominate_withdrawn(const View& view,
                                                               const metadata::Topic& topic,
                                                               base::PartitionIndex index,
@@ -166,7 +159,7 @@ ApiError elect_one(const View& view, const metadata::Topic* topic, std::string_v
   }
   if (designated) return elect_designated(view, *topic, index, *designated, records);
   auto record = change_of(view, *topic, index, *partition)
-                    .election(unclean ? Election::kUnclean : Election::kPreferred)
+                    .election(unclean ? Election::kRequested : Election::kPreferred)
                     .build();
   if (!record && unclean) record = nominate_withdrawn(view, *topic, index, *partition);
   if (!record) {
@@ -208,7 +201,10 @@ std::optional<wire::PartitionChangeRecord> nominate_if_withdrawn(const View& vie
                                                                  base::PartitionIndex index,
                                                                  const Partition& partition,
                                                                  BrokerId replica) {
-  if (!has_withdrawn(view, partition, replica)) return std::nullopt;
+  const metadata::ReplicaStatus status = metadata::status_of(view.image(), partition, replica);
+  if (metadata::may_lead(status, Election::kRequested) != metadata::Mandate::kNominated) {
+    return std::nullopt;
+  }
   wire::PartitionChangeRecord record = empty_change(topic, index);
   record.isr = std::vector{replica};
   if (!partition.eligible_leader_replicas.empty()) record.eligible_leader_replicas.emplace();
@@ -233,16 +229,15 @@ wire::ElectLeadersResponse refuse_election(const wire::ElectLeadersRequest& requ
 
 PartitionChange change_of(const View& view, const metadata::Topic& topic,
                           base::PartitionIndex index, const Partition& partition,
-                          std::function<bool(BrokerId)> may_lead) {
-  if (!may_lead) may_lead = [&view](BrokerId broker) { return view.is_active(broker); };
+                          std::function<bool(BrokerId)> is_active) {
   const auto min_isr = static_cast<std::size_t>(view.min_isr(topic));
   PartitionChange::Rules rules{
-      .may_lead =
-          [&view, may_lead = std::move(may_lead)](BrokerId broker,
-                                                  const base::DirectoryId& directory) {
-            const auto* registration = view.image().broker(broker);
-            return may_lead(broker) && registration != nullptr &&
-                   registration->has_online_dir(directory);
+      .whereabouts =
+          [&view, is_active = std::move(is_active)](BrokerId broker,
+                                                    const base::DirectoryId& directory) {
+            metadata::Whereabouts found = metadata::whereabouts_of(view.image(), broker, directory);
+            if (is_active) found.active = is_active(broker);
+            return found;
           },
       .default_directory = [&view](BrokerId broker) { return view.default_directory(broker); },
       .version = view.version(),
@@ -255,8 +250,8 @@ PartitionChange change_of(const View& view, const metadata::Topic& topic,
 void move_leaders(const View& view, const Departure& departure,
                   const std::vector<base::TopicIdPartition>& partitions,
                   std::vector<metadata::Record>& records) {
-  const auto may_lead = [&](BrokerId broker) {
-    if (broker == departure.removed || broker == departure.unclean_shutdown) return false;
+  const auto is_active = [&](BrokerId broker) {
+    if (broker == departure.removed) return false;
     return broker == departure.added || view.is_active(broker);
   };
   // Records are large to move. The broker's own follow these.
@@ -266,20 +261,17 @@ void move_leaders(const View& view, const Departure& departure,
     const metadata::Topic* topic = view.image().topic(id.topic_id);
     const Partition* partition = topic == nullptr ? nullptr : topic->partitions.find(id.partition);
     if (partition == nullptr) continue;
-    PartitionChange change = change_of(view, *topic, id.partition, *partition, may_lead);
+    PartitionChange change = change_of(view, *topic, id.partition, *partition, is_active);
     if (view.unclean_election(*topic)) change.election(Election::kUnclean);
-    if (departure.unclean_shutdown != base::kNoBroker) {
-      change.unclean_shutdown({departure.unclean_shutdown});
+    const BrokerId gone = departure.removed;
+    if (departure.comeback && partition->replicas.contains(gone)) {
+      const Kept kept = kept_after(*departure.comeback, partition->directory_of(gone),
+                                   another_may_have_records(view, *partition, gone));
+      if (kept != Kept::kAll) change.unclean_shutdown({gone});
+      if (kept == Kept::kUnknown) change.directory(gone, base::kDirectoryLost);
     }
-    if (loses_directory(view, departure, *partition)) {
-      change.directory(departure.removed, base::kDirectoryLost);
-    }
-    std::vector<BrokerId> isr;
-    for (const BrokerId broker : partition->isr) {
-      if (broker != departure.removed && broker != departure.unclean_shutdown) {
-        isr.push_back(broker);
-      }
-    }
+    std::vector<BrokerId> isr = partition->isr.to_vector();
+    std::erase(isr, gone);
     if (auto record = change.isr(std::move(isr)).build()) {
       records.push_back(view.record(std::move(*record)));
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/planted.h"
 
 namespace moldau::controller {
@@ -51,41 +52,34 @@ base::DirectoryId PartitionChange::directory_of(BrokerId replica) const {
                                                : rules_.default_directory(replica);
 }
 
-bool PartitionChange::may_lead(BrokerId replica) const {
-  return rules_.may_lead(replica, directory_of(replica));
-}
-
-bool PartitionChange::is_valid_leader(BrokerId replica) const {
-  const bool in_sync = contains(isr_, replica) || (isr_.empty() && contains(elr_, replica));
-  return in_sync && may_lead(replica);
-}
-
-// With an empty ISR and ELR, whoever led last has most of the records.
-bool PartitionChange::may_elect_last_known_leader() const {
-  if (!rules_.elr_enabled || !elr_.empty() || !isr_.empty()) return false;
-  if (partition_.last_known_elr.size() != 1) return false;
-  const BrokerId last = partition_.last_known_elr[0];
-  return contains(replicas_, last) && may_lead(last);
+metadata::ReplicaStatus PartitionChange::status_of(BrokerId replica) const {
+  metadata::Candidates candidates{.isr = isr_, .eligible = elr_};
+  if (rules_.elr_enabled) candidates.last_known_elr = partition_.last_known_elr.span();
+  return metadata::status_of(candidates, replica,
+                             rules_.whereabouts(replica, directory_of(replica)));
 }
 
 PartitionChange::Elected PartitionChange::elect() const {
-  if (election_ == Election::kPreferred && !replicas_.empty() &&
-      is_valid_leader(replicas_.front())) {
+  const auto leads_cleanly = [&](BrokerId replica) {
+    return metadata::may_lead(status_of(replica), election_) == metadata::Mandate::kClean;
+  };
+  if (election_ == Election::kPreferred && !replicas_.empty() && leads_cleanly(replicas_.front())) {
     return {.leader = replicas_.front()};
   }
-  if (is_valid_leader(partition_.leader)) return {.leader = partition_.leader};
+  if (partition_.has_leader() && leads_cleanly(partition_.leader)) {
+    return {.leader = partition_.leader};
+  }
+  Elected best{.leader = kNoLeader};
+  std::optional<metadata::Records> best_records;
   for (const BrokerId replica : replicas_) {
-    if (is_valid_leader(replica)) return {.leader = replica};
+    const metadata::ReplicaStatus status = status_of(replica);
+    const auto mandate = metadata::may_lead(status, election_);
+    if (!mandate || *mandate == metadata::Mandate::kNominated) continue;
+    if (best_records && *best_records <= status.records) continue;
+    best = {.leader = replica, .unclean = *mandate == metadata::Mandate::kUnclean};
+    best_records = status.records;
   }
-  if (may_elect_last_known_leader()) {
-    return {.leader = partition_.last_known_elr[0], .unclean = true};
-  }
-  if (election_ == Election::kUnclean) {
-    for (const BrokerId replica : replicas_) {
-      if (may_lead(replica)) return {.leader = replica, .unclean = true};
-    }
-  }
-  return {.leader = kNoLeader};
+  return best;
 }
 
 // A reassignment is done when all new replicas are in sync and someone stays.
@@ -126,6 +120,10 @@ void PartitionChange::populate_elr() {
 void PartitionChange::try_election() {
   const Elected elected = elect();
   if (elected.leader == partition_.leader) return;
+  if (elected.leader != kNoLeader && !elected.unclean) {
+    // The followers will truncate to this replica's log.
+    ASSERT(contains(isr_.empty() ? elr_ : isr_, elected.leader));
+  }
   if (contains(elr_, elected.leader)) {
     isr_ = {elected.leader};
     // Where one replica is enough, the high watermark moves on without the others.

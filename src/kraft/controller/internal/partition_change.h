@@ -12,23 +12,20 @@
 #include "base/ids.h"
 #include "metadata/image.h"
 #include "metadata/metadata_version.h"
+#include "metadata/replica_status.h"
 #include "wire/partition_change_record.h"
 
 namespace moldau::controller {
 
-enum class Election : std::uint8_t {
-  kPreferred,  // the first replica if it may lead, else as kOnline
-  kOnline,     // someone from the ISR, or from the ELR when the ISR is empty
-  kUnclean,    // as kOnline, but rather someone else than nobody
-};
+using metadata::Election;
 
 class PartitionChange {
  public:
   using Replicas = std::vector<base::BrokerId>;
 
   struct Rules {
-    // Whether a broker may lead: active, and the directory of its replica online.
-    std::function<bool(base::BrokerId, const base::DirectoryId&)> may_lead;
+    // Of a replica in that directory.
+    std::function<metadata::Whereabouts(base::BrokerId, const base::DirectoryId&)> whereabouts;
     std::function<base::DirectoryId(base::BrokerId)> default_directory;
     metadata::MetadataVersion version;
     std::int32_t min_isr = 1;
@@ -85,9 +82,7 @@ class PartitionChange {
     base::DirectoryId directory;
   };
   [[nodiscard]] base::DirectoryId directory_of(base::BrokerId replica) const;
-  [[nodiscard]] bool may_lead(base::BrokerId replica) const;
-  [[nodiscard]] bool is_valid_leader(base::BrokerId replica) const;
-  [[nodiscard]] bool may_elect_last_known_leader() const;
+  [[nodiscard]] metadata::ReplicaStatus status_of(base::BrokerId replica) const;
   [[nodiscard]] Elected elect() const;
   void complete_reassignment();
   [[nodiscard]] bool has_min_isr() const;

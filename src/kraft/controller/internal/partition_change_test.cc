@@ -38,9 +38,12 @@ struct World {
   PartitionChange change(const Partition& of) const {
     return {of,
             {.topic_id = {}, .partition = base::PartitionIndex(0)},
-            {.may_lead =
+            {.whereabouts =
                  [this](BrokerId broker, const base::DirectoryId& directory) {
-                   return alive.contains(broker.value()) && directory != base::kDirectoryLost;
+                   const bool lost = directory == base::kDirectoryLost;
+                   return metadata::Whereabouts{
+                       .active = alive.contains(broker.value()),
+                       .place = lost ? metadata::Place::kLost : metadata::Place::kOnline};
                  },
              .default_directory = [](BrokerId) { return base::kDirectoryUnassigned; },
              .version = *metadata::MetadataVersion::from_level(level),

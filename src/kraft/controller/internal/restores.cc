@@ -38,10 +38,10 @@ ApiError elect_designated(const View& view, const metadata::Topic& topic,
       PartitionChange change = change_of(view, topic, index, partition,
                                          [broker](base::BrokerId id) { return id == broker; });
       // The broker reports the directory again.
-      if (!view.image().broker(broker)->has_online_dir(partition.directory_of(broker))) {
+      if (metadata::is_offline(*view.image().broker(broker), partition)) {
         change.directory(broker, base::kDirectoryUnassigned);
       }
-      record = change.election(Election::kUnclean).build();
+      record = change.election(Election::kDesignated).build();
     }
   }
   if (!record) {
