@@ -5,7 +5,10 @@
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "apis/feature.h"
+#include "apis/metadata_barrier.h"
 #include "base/result.h"
+#include "rt/call.h"
 #include "rt/sleep.h"
 
 namespace moldau::broker {
@@ -14,9 +17,15 @@ namespace {
 // A follower hears of the high watermark with its next fetch.
 constexpr base::Duration kStagingWatermarkWait = std::chrono::seconds(5);
 constexpr base::Duration kStagingLook = std::chrono::milliseconds(5);
+constexpr base::Duration kStagingBarrierPause = std::chrono::seconds(10);
 
 storage::Error staging_error(std::string message) {
   return storage::error(storage::ErrorCode::kKafkaStorageError, std::move(message)).error();
+}
+
+rt::Task<bool> is_staged_here(const PerLoop<ForkStagings>* all, ApiContext* shard,
+                              base::TopicIdPartition id) {
+  co_return all->of(*shard).has_begun(id);
 }
 
 }  // namespace
@@ -32,7 +41,10 @@ struct ForkStagings::Job {
 };
 
 ForkStagings::ForkStagings(ApiContext& shard)
-    : shard_(&shard), working_(shard.loop(), kStagedAtOnceMax), scope_(shard.loop()) {}
+    : shard_(&shard),
+      working_(shard.loop(), kStagedAtOnceMax),
+      barrier_(shard.loop(), 1),
+      scope_(shard.loop()) {}
 ForkStagings::~ForkStagings() = default;
 
 void ForkStagings::forget(const JobRef& job) {
@@ -100,11 +112,16 @@ rt::Task<> ForkStagings::run(JobRef job) {
   } else {
     job->status.error = staged.error();
   }
-  while (loop.now() < job->asked + kStagedForkLease) {
-    if (!co_await rt::sleep_until(loop, job->asked + kStagedForkLease, token)) co_return;
+  // The client may ask again during either wait, and get a new receipt.
+  for (std::optional<base::Instant> asked; asked != job->asked;) {
+    asked = job->asked;
+    const base::Instant expiry = *asked + kStagedForkLease;
+    if (!co_await rt::sleep_until(loop, expiry, token)) co_return;
+    if (staged && asked == job->asked && !co_await await_metadata(job->id, expiry, token))
+      co_return;
   }
   forget(job);
-  if (staged) co_await remove_unless_wanted(job->id, staged->path, scope_.token());
+  if (staged) co_await remove_unless_wanted(job->id, staged->path);
 }
 
 rt::Task<ForkStagings::Status> ForkStagings::cancel(base::TopicIdPartition source,
@@ -125,30 +142,56 @@ rt::Task<ForkStagings::Status> ForkStagings::cancel(base::TopicIdPartition sourc
   co_return Status{.done = true};
 }
 
-void ForkStagings::watch_those_of_last_run() {
+void ForkStagings::watch_those_of_last_run(const PerLoop<ForkStagings>* all) {
   for (const auto& directory : shard_->broker().storage().directories()) {
     for (const std::string& name : directory->staged_forks()) {
       const auto id = storage::parse_staged_fork_name(name);
-      if (id) scope_.spawn(watch(*id, directory->path() + "/" + name));
+      if (id) scope_.spawn(watch(all, *id, directory->path() + "/" + name));
     }
   }
 }
 
-rt::Task<> ForkStagings::watch(base::TopicIdPartition id, std::string path) {
-  if (!co_await rt::sleep_for(scope_.loop(), kStagedForkLease, scope_.token())) co_return;
-  co_await remove_unless_wanted(id, std::move(path), scope_.token());
+rt::Task<> ForkStagings::watch(const PerLoop<ForkStagings>* all, base::TopicIdPartition id,
+                               std::string path) {
+  rt::Loop& loop = scope_.loop();
+  const base::Instant expiry = loop.now() + kStagedForkLease;
+  if (!co_await rt::sleep_until(loop, expiry, scope_.token())) co_return;
+  if (!co_await await_metadata(id, expiry, scope_.token())) co_return;
+  // A client that has asked again since the start has a lease of its own on this path.
+  BrokerServices& broker = shard_->broker();
+  for (std::size_t i = 0; i < broker.shard_count(); ++i) {
+    ApiContext* shard = &broker.shard(i);
+    if (co_await rt::call(loop, shard->loop(), is_staged_here(all, shard, id))) co_return;
+  }
+  co_await remove_unless_wanted(id, std::move(path));
 }
 
-rt::Task<> ForkStagings::remove_unless_wanted(base::TopicIdPartition id, std::string path,
-                                              rt::StopToken token) {
-  rt::Loop& loop = scope_.loop();
-  // A broker that is cut off does not know which topics there are.
-  while (!shard_->broker().session_lease().holds(loop.now())) {
-    if (!co_await rt::sleep_for(loop, std::chrono::seconds(10), token)) co_return;
-  }
+bool ForkStagings::is_wanted(const base::TopicIdPartition& id) const {
   const ImagePtr image = shard_->image();
   const metadata::Partition* partition = image->partition(id);
-  if (partition != nullptr && partition->replicas.contains(shard_->node_id())) co_return;
+  return partition != nullptr && partition->replicas.contains(shard_->node_id());
+}
+
+rt::Task<bool> ForkStagings::await_metadata(base::TopicIdPartition id, base::Instant since,
+                                            rt::StopToken token) {
+  rt::Loop& loop = scope_.loop();
+  BrokerServices& broker = shard_->broker();
+  if (!co_await barrier_.acquire(1, token)) co_return false;
+  while (!token.stop_requested() && !is_wanted(id) && metadata_as_of_ < since) {
+    const base::Instant began = loop.now();
+    if (co_await rt::call(loop, broker.loop0(), pass_metadata_barrier(&broker))) {
+      metadata_as_of_ = began;
+    } else {
+      co_await rt::sleep_for(loop, kStagingBarrierPause, token);
+    }
+  }
+  barrier_.release(1);
+  co_return !token.stop_requested();
+}
+
+rt::Task<> ForkStagings::remove_unless_wanted(base::TopicIdPartition id, std::string path) {
+  rt::Loop& loop = scope_.loop();
+  if (is_wanted(id)) co_return;
   const auto removed = co_await storage::remove_staged_fork(&loop, path);
   if (!removed) {
     LOG_WARN(loop.log(), "storage", "{error}; it belongs to no topic", removed.error().message);

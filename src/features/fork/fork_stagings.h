@@ -18,6 +18,8 @@
 namespace moldau::broker {
 
 class ApiContext;
+template <class T>
+class PerLoop;
 
 // A staged directory stays so long after its client has asked for it last, or the node has started.
 inline constexpr base::Duration kStagedForkLease = std::chrono::minutes(10);
@@ -46,7 +48,7 @@ class ForkStagings {
   // When it is done, nothing of the staging is left.
   rt::Task<Status> cancel(base::TopicIdPartition source, storage::ForkTerms terms);
   // Once, on one loop, when the image has caught up.
-  void watch_those_of_last_run();
+  void watch_those_of_last_run(const PerLoop<ForkStagings>* all);
   rt::Task<> stop();
 
  private:
@@ -55,15 +57,22 @@ class ForkStagings {
 
   rt::Task<> run(JobRef job);
   rt::Task<storage::Result<storage::StagedFork>> stage_now(JobRef job);
-  rt::Task<> watch(base::TopicIdPartition id, std::string path);
-  // Removes the directory unless it is a partition's of this broker; waits until that is known.
-  rt::Task<> remove_unless_wanted(base::TopicIdPartition id, std::string path, rt::StopToken token);
+  rt::Task<> watch(const PerLoop<ForkStagings>* all, base::TopicIdPartition id, std::string path);
+  // Whether the metadata gives this broker the fork's partition.
+  [[nodiscard]] bool is_wanted(const base::TopicIdPartition& id) const;
+  // Waits until is_wanted() holds, or knows every topic that was made before `since`. Heartbeats
+  // prove nothing here: they pass while the metadata is far behind. False when it is stopped.
+  rt::Task<bool> await_metadata(base::TopicIdPartition id, base::Instant since,
+                                rt::StopToken token);
+  rt::Task<> remove_unless_wanted(base::TopicIdPartition id, std::string path);
   void forget(const JobRef& job);
 
   ApiContext* shard_;
   std::map<base::TopicIdPartition, JobRef> jobs_;  // by the fork's partition
   rt::Semaphore working_;
-  rt::Scope scope_;  // last: its frames use the members above
+  rt::Semaphore barrier_;  // partitions share one, because each adds a metadata record
+  std::optional<base::Instant> metadata_as_of_;  // when the last barrier that passed began
+  rt::Scope scope_;                              // last: its frames use the members above
 };
 
 }  // namespace moldau::broker

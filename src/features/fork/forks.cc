@@ -30,7 +30,7 @@ using StagedPart = wire::StageForkResponse::Partition;
 
 // A response to StageFork waits so long for the work to end.
 constexpr base::Duration kStageForkWait = std::chrono::milliseconds(250);
-// The rest of the lease is for the new topic to reach this broker, and for clocks that differ.
+// The rest of the lease is for clocks that differ.
 constexpr base::Duration kForkReceiptLife = kStagedForkLease - std::chrono::minutes(2);
 
 // On loop 0. The epoch is this process's own: the image may have that of a successor.
@@ -253,7 +253,7 @@ class Forks final : public Feature {
   std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
     return make_staged_logs(replicas);
   }
-  void caught_up() override { stagings_.of(broker_->shard(0)).watch_those_of_last_run(); }
+  void caught_up() override { stagings_.of(broker_->shard(0)).watch_those_of_last_run(&stagings_); }
   rt::Task<> stop_on_loop(ApiContext* shard) override { co_await stagings_.of(*shard).stop(); }
 
  private:
