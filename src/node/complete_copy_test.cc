@@ -2,6 +2,7 @@
 #include "node/cluster_test.h"
 #include "wire/elect_leaders_request.h"
 #include "wire/elect_leaders_response.h"
+#include "wire/log_end.h"
 
 namespace moldau::broker::testing {
 namespace complete_copy {
@@ -39,6 +40,28 @@ TEST(CompleteCopy, ADamagedReplicaLeadsWhenAnOperatorAsks) {
   wire::ElectLeadersRequest request;
   request.election_type = 1;
   request.topic_partitions = std::nullopt;
+  cluster.ask<wire::ElectLeadersResponse>(1, request);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.leads(1, "t"); }, 5s));
+  EXPECT_EQ(cluster.produce(1, "t", {}, 1), ErrorCode::kNone);
+}
+
+TEST(CompleteCopy, ADamagedReplicaThatCountsAsLostLeadsWhenAnOperatorNamesIt) {
+  TestCluster cluster;
+  lose_the_log_of_the_leader(cluster, "false");
+  EXPECT_FALSE(cluster.eventually([&] { return cluster.leads(1, "t"); }, 5s));
+  const base::TopicIdPartition id = cluster.partition(1, "t")->id();
+  const auto report_as_lost = [](ApiContext* shard, base::TopicIdPartition lost) -> rt::Task<> {
+    shard->replicas().tell_directory(lost, base::kDirectoryLost);
+    co_return;
+  };
+  ApiContext& shard = cluster.broker(1).shard(loop_of(id, 2));
+  sim::run_task(cluster.world, shard.loop(), report_as_lost(&shard, id));
+  ASSERT_TRUE(cluster.eventually([&] {
+    return shard.image()->partition(id)->directory_of(base::BrokerId(1)) == base::kDirectoryLost;
+  }));
+  wire::ElectLeadersRequest request{.election_type = wire::kDesignatedElection};
+  request.topic_partitions = std::nullopt;
+  request.unknown_tags.push_back(wire::designated_leader_tag(base::BrokerId(1)));
   cluster.ask<wire::ElectLeadersResponse>(1, request);
   ASSERT_TRUE(cluster.eventually([&] { return cluster.leads(1, "t"); }, 5s));
   EXPECT_EQ(cluster.produce(1, "t", {}, 1), ErrorCode::kNone);

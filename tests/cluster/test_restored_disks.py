@@ -155,6 +155,8 @@ def test_the_longest_log_is_elected_and_not_the_one_that_kept_its_disk(folder):
         expect("--without 2" in said, f"the broker that is down was not named: {said}")
         plan = cluster.query("cluster", "elect", "--topic", "a", "--without", 2)["partitions"]
         expect([each["leader"] for each in plan] == [3], f"the plan without broker 2 is {plan}")
+        reasons = {each["broker"]: each["reason"] for each in plan[0]["reasons"]}
+        expect(reasons[2].startswith("is eligible, but") and "in sync" in reasons[3], reasons)
 
         restore(restored.data, folder / "backup")
         shutil.rmtree(folder / "backup")
@@ -163,6 +165,36 @@ def test_the_longest_log_is_elected_and_not_the_one_that_kept_its_disk(folder):
         done = cluster.query("cluster", "elect", "--execute")["partitions"]
         expect([log["end_offset"] for log in done[0]["logs"]] == [2, 1], f"the logs are {done}")
         expect_both_records(cluster)
+
+
+@guards("restored-disk")
+def test_an_empty_last_leader_that_starts_last_does_not_win_over_a_backup(folder):
+    settings = {"min.insync.replicas": 1, "broker.heartbeat.interval.ms": 200}
+    with Cluster(folder, ROLES, settings=settings) as cluster:
+        restored, emptied = cluster[2], cluster[3]
+        cluster.create_topic("a", 1)
+        cluster.run("produce", "a", text="first\nsecond\n")
+        cluster.run("consume", "a", "--group", "g", "--from", "beginning", "--exit")
+        restored.stop()
+        shutil.copytree(restored.data, folder / "backup")
+        cluster.start(restored)
+        end = metadata_end(cluster) + 4
+        cluster.wait("heartbeats have told of the newer disk", lambda: metadata_end(cluster) > end)
+        restored.stop()
+        emptied.stop()
+        restore(restored.data, folder / "backup")
+        shutil.rmtree(folder / "backup")
+        shutil.copy(emptied.data / "meta.properties", folder)
+        wipe(emptied.data, folder)
+        cluster.start(restored)
+        cluster.start(emptied)
+        expect(cluster.partitions("a")[0]["leader"] < 0, "the order of the starts has decided")
+        plan = cluster.run("cluster", "elect", "--topic", "a").stdout
+        expect(plan.count("is on an empty, restored or failed disk") == 2, plan)
+        cluster.run("cluster", "elect", "--execute")
+        expect_both_records(cluster)
+        again = cluster.run("consume", "a", "--group", "g", "--from", "beginning", "--exit").stdout
+        expect(again == "", f"the group has lost its offset, and reads {again!r}")
 
 
 @guards("damaged-replica", short=True)

@@ -14,6 +14,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/topic_lookup.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "metadata/replica_status_tag.h"
 #include "wire/describe_log_dirs_request.h"
 #include "wire/describe_log_dirs_response.h"
 #include "wire/log_end.h"
@@ -32,6 +33,7 @@ struct ElectOptions {
 struct LogElection {
   std::vector<base::BrokerId> replicas;
   std::map<base::BrokerId, wire::LogEnd> ends;  // of the brokers that have reported one
+  metadata::ReplicaStatuses statuses;           // empty from brokers up to 0.6.2
   base::BrokerId winner = base::kNoBroker;
   std::string error;
 };
@@ -82,8 +84,10 @@ void add_log_ends(const wire::DescribeLogDirsResponse& response, LogElections& e
     for (const auto& topic : directory.topics) {
       for (const auto& partition : topic.partitions) {
         const auto election = elections.find({topic.name, partition.partition_index});
+        if (election == elections.end()) continue;
         const auto log = wire::log_end_in(partition.unknown_tags);
-        if (log && election != elections.end()) election->second.ends[log->broker] = log->end;
+        if (log) election->second.ends[log->broker] = log->end;
+        election->second.statuses.merge(metadata::replica_statuses_in(partition.unknown_tags));
       }
     }
   }
@@ -158,6 +162,18 @@ rt::Task<> elect_winners(client::Cluster* cluster, LogElections* elections) {
   }
 }
 
+// Why the controller does not elect the replica by itself. Empty when no broker has said so.
+std::string obstacle_of(const LogElection& election, base::BrokerId broker) {
+  const auto found = election.statuses.find(broker);
+  if (found == election.statuses.end()) return "";
+  const metadata::ReplicaStatus status = found->second;
+  const auto mandate = metadata::may_lead(status, metadata::Election::kOnline);
+  if (mandate) return "";
+  const bool awaited = status.presence == metadata::Presence::kFenced &&
+                       status.records <= metadata::Records::kEligible;
+  return (awaited ? "is eligible, but " : "") + std::string(metadata::to_text(mandate.error()));
+}
+
 void print_elections_as_json(const LogElections& elections, bool done) {
   boost::json::array entries;
   for (const auto& [id, election] : elections) {
@@ -167,9 +183,16 @@ void print_elections_as_json(const LogElections& elections, bool done) {
                                             {"last_epoch", end.last_epoch.value()},
                                             {"end_offset", end.offset.value()}});
     }
+    boost::json::array reasons;
+    for (const base::BrokerId broker : election.replicas) {
+      const std::string reason = obstacle_of(election, broker);
+      if (reason.empty()) continue;
+      reasons.emplace_back(boost::json::object{{"broker", broker.value()}, {"reason", reason}});
+    }
     boost::json::object entry{{"topic", id.topic.value()},
                               {"partition", id.partition.value()},
                               {"logs", std::move(logs)},
+                              {"reasons", std::move(reasons)},
                               {"leader", nullptr}};
     if (election.error.empty()) entry["leader"] = election.winner.value();
     if (!election.error.empty()) entry["error"] = election.error;
@@ -183,7 +206,8 @@ void print_elections(const LogElections& elections, bool execute) {
     std::cout << "No partition needs an election.\n";
     return;
   }
-  Table table({"PARTITION", ">BROKER", ">LAST EPOCH", ">END OFFSET", "RESULT"});
+  Table table(
+      {"PARTITION", ">BROKER", ">LAST EPOCH", ">END OFFSET", "RESULT", "WHY NOT ELECTED SO FAR"});
   for (const auto& [id, election] : elections) {
     for (const base::BrokerId broker : election.replicas) {
       const auto end = election.ends.find(broker);
@@ -192,7 +216,8 @@ void print_elections(const LogElections& elections, bool execute) {
       table.add({id.to_string(), std::to_string(broker.value()),
                  known ? std::to_string(end->second.last_epoch.value()) : "-",
                  known ? std::to_string(end->second.offset.value()) : "-",
-                 election.error.empty() && broker == election.winner ? result : ""});
+                 election.error.empty() && broker == election.winner ? result : "",
+                 obstacle_of(election, broker)});
     }
   }
   table.print();

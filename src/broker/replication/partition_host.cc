@@ -6,6 +6,7 @@
 
 #include "base/backoff.h"
 #include "metadata/schemas_topic.h"
+#include "metadata/withdrawn_directory.h"
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
 #include "rt/sleep.h"
@@ -152,6 +153,12 @@ void PartitionHost::follow(Partition& partition, const metadata::Partition& regi
   const storage::Log* log = partition.log();
   if (log == nullptr || registration.directory_of(replicas_->node_id()) == log->directory_id())
     return;
+  // An operator has elected a replica that the controller knew only as lost. Its repair goes on
+  // once it is offline again, now as the only candidate.
+  if (partition.withdrawn() && registration.leader == replicas_->node_id() &&
+      registration.directory_of(replicas_->node_id()) == base::kDirectoryUnassigned) {
+    replicas_->tell_directory(partition.id(), metadata::withdrawn_from(log->directory_id()));
+  }
   if (partition.withdrawn() || partition.handed_over()) return;
   // A replica that was offline may lack committed records. It stays offline for the controller,
   // which therefore does not elect it, until it has caught up with the leader.

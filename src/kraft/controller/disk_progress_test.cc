@@ -61,7 +61,7 @@ TEST_F(RolledBackDiskTest, ASnapshotLeadsOnlyAfterItHasCaughtUp) {
   EXPECT_EQ(leaders(), "leader 3 isr 3 elr 2");
 }
 
-TEST_F(RolledBackDiskTest, ASnapshotLeadsWhenTheOtherBrokersAreGivenUp) {
+TEST_F(RolledBackDiskTest, ASnapshotWaitsThoughTheOtherBrokersAreUnregistered) {
   stop_all("1");
   restart(3, {.report = report(3, 9)});
   EXPECT_EQ(leaders(), "leader -1 isr  elr ");
@@ -71,7 +71,7 @@ TEST_F(RolledBackDiskTest, ASnapshotLeadsWhenTheOtherBrokersAreGivenUp) {
     ASSERT_EQ(serve(request).error_code, ErrorCode::kNone);
   }
   restart(3, {.report = report(3, 10)});
-  EXPECT_EQ(leaders(), "leader 3 isr 3 elr ");
+  EXPECT_EQ(leaders(), "leader -1 isr  elr ");
 }
 
 TEST_F(RolledBackDiskTest, ACrashOrANewMetadataLogIsNoSnapshot) {

@@ -19,7 +19,8 @@ Records records_of(const Candidates& candidates, base::BrokerId broker, Place pl
     const bool led_last = candidates.last_known_elr.size() == 1 && is_in(candidates.last_known_elr);
     if (led_last && candidates.eligible.empty()) return Records::kLastLeader;
   }
-  return Records::kBehind;
+  const bool is_new = is_in(candidates.adding) && !is_in(candidates.eligible);
+  return is_new ? Records::kNew : Records::kBehind;
 }
 
 }  // namespace
@@ -57,7 +58,8 @@ ReplicaStatus status_of(const Candidates& candidates, base::BrokerId broker,
 ReplicaStatus status_of(const Image& image, const Partition& partition, base::BrokerId broker) {
   return status_of({.isr = partition.isr.span(),
                     .eligible = partition.eligible_leader_replicas.span(),
-                    .last_known_elr = partition.last_known_elr.span()},
+                    .last_known_elr = partition.last_known_elr.span(),
+                    .adding = partition.adding_replicas.span()},
                    broker, whereabouts_of(image, broker, partition.directory_of(broker)));
 }
 
@@ -79,6 +81,8 @@ std::expected<Mandate, NoMandate> may_lead(ReplicaStatus status, Election electi
       return Mandate::kUnclean;
     case Records::kBehind:
       return needs(Election::kUnclean, Mandate::kUnclean, NoMandate::kBehind);
+    case Records::kNew:
+      return needs(Election::kRequested, Mandate::kUnclean, NoMandate::kNew);
     case Records::kLost:
       return needs(Election::kDesignated, Mandate::kUnclean, NoMandate::kLost);
   }
@@ -93,6 +97,8 @@ std::string_view to_text(NoMandate reason) {
       return "is on an empty, restored or failed disk";
     case NoMandate::kWithdrawn:
       return "was taken offline by its broker";
+    case NoMandate::kNew:
+      return "is being added, and has not caught up";
     case NoMandate::kBehind:
       return "is neither in sync nor eligible";
   }

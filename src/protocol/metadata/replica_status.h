@@ -27,18 +27,20 @@ enum class Place : std::uint8_t {
 [[nodiscard]] bool lies_in(const base::DirectoryId& recorded, const base::DirectoryId& directory);
 
 // What a replica is known to have. An election takes the first that it may, in this order.
+// The numbers of both enums are those of replica_status_tag.h (frozen).
 enum class Records : std::uint8_t {
-  kInSync,
-  kEligible,    // in the ELR, and the ISR is empty
-  kLastLeader,  // led last, and both the ISR and the ELR are empty
-  kBehind,
-  kLost,
+  kInSync = 0,
+  kEligible = 1,    // in the ELR, and the ISR is empty
+  kLastLeader = 2,  // led last, and both the ISR and the ELR are empty
+  kBehind = 3,
+  kNew = 4,  // a reassignment adds it, so it may be empty
+  kLost = 5,
 };
 
 enum class Presence : std::uint8_t {
-  kActive,
-  kWithdrawn,
-  kFenced,  // or shutting down, or unregistered
+  kActive = 0,
+  kWithdrawn = 1,
+  kFenced = 2,  // or shutting down, or unregistered
 };
 
 struct ReplicaStatus {
@@ -53,6 +55,7 @@ struct Candidates {
   std::span<const base::BrokerId> isr;
   std::span<const base::BrokerId> eligible;
   std::span<const base::BrokerId> last_known_elr;
+  std::span<const base::BrokerId> adding;
 };
 
 struct Whereabouts {
@@ -82,7 +85,7 @@ enum class Mandate : std::uint8_t {
   kNominated,  // the replica becomes the only candidate, and is elected when it is online again
 };
 
-enum class NoMandate : std::uint8_t { kFenced, kLost, kWithdrawn, kBehind };
+enum class NoMandate : std::uint8_t { kFenced, kLost, kWithdrawn, kNew, kBehind };
 
 [[nodiscard]] std::expected<Mandate, NoMandate> may_lead(ReplicaStatus status, Election election);
 // A clause whose subject is the replica: "is neither in sync nor eligible".

@@ -34,6 +34,7 @@ TEST(ReplicaStatus, WhoMayLead) {
       {Records::kEligible, "yes | yes | yes | yes"},
       {Records::kLastLeader, "unclean | unclean | unclean | unclean"},
       {Records::kBehind, "no | unclean | unclean | unclean"},
+      {Records::kNew, "no | no | unclean | unclean"},
       {Records::kLost, "no | no | no | unclean"},
   };
   for (const auto& [records, row] : rows) {
@@ -55,6 +56,9 @@ TEST(ReplicaStatus, WhatThePartitionKnowsOfAReplica) {
       {{.eligible = other, .last_known_elr = self}, Records::kBehind},
       {{.isr = other, .last_known_elr = self}, Records::kBehind},
       {{.last_known_elr = both}, Records::kBehind},
+      {{.adding = self}, Records::kNew},
+      {{.isr = self, .adding = self}, Records::kInSync},
+      {{.isr = other, .eligible = self, .adding = self}, Records::kBehind},
       {{}, Records::kBehind},
   };
   for (const auto& [candidates, records] : rows) {

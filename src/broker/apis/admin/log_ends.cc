@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "apis/broker_services.h"
+#include "metadata/replica_status_tag.h"
 #include "rt/call_all.h"
 #include "wire/log_end.h"
 
@@ -47,6 +48,9 @@ rt::Task<> add_log_ends(ApiContext* shard, wire::DescribeLogDirsResponse* respon
         if (topic == nullptr || partition.is_future_key) continue;
         ids.push_back({.topic_id = topic->id, .partition = partition.partition_index});
         tags[ids.back()] = &partition.unknown_tags;
+        if (const metadata::Partition* registration = image->partition(ids.back())) {
+          partition.unknown_tags.push_back(metadata::replica_status_tag(*image, *registration));
+        }
       }
     }
   }
@@ -57,7 +61,7 @@ rt::Task<> add_log_ends(ApiContext* shard, wire::DescribeLogDirsResponse* respon
   }
   for (const LogEnds& ends : co_await calls) {
     for (const auto& [id, end] : ends) {
-      *tags.at(id) = {wire::log_end_tag({.broker = shard->node_id(), .end = end})};
+      tags.at(id)->push_back(wire::log_end_tag({.broker = shard->node_id(), .end = end}));
     }
   }
 }

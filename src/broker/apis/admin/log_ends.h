@@ -7,7 +7,8 @@
 
 namespace moldau::broker {
 
-// Loads each log that the response lists, and adds its end. A log that cannot be read gets none.
+// Loads each log that the response lists, and adds its end and the status of the partition's
+// replicas. A log that cannot be read gets no end.
 rt::Task<> add_log_ends(ApiContext* shard, wire::DescribeLogDirsResponse* response);
 
 }  // namespace moldau::broker

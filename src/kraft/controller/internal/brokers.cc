@@ -146,7 +146,7 @@ void clean_up_incarnation(const View& view, const DiskProgress& disks,
     comeback.rolled_back = disks.rolled_back(request);
   }
   // An unclean election would also take a wiped replica that was out of sync.
-  const auto partitions = comeback.rolled_back.empty()
+  const auto partitions = comeback.rolled_back.empty() && !comeback.lacks_a_directory
                               ? partitions_with_candidate(view, request.broker_id)
                               : partitions_with_replica(view, request.broker_id);
   move_leaders(view, {.removed = request.broker_id, .comeback = std::move(comeback)}, partitions,

@@ -27,8 +27,9 @@ enum class Kept : std::uint8_t {
   kUnknown,    // it leaves the ELR, and counts as lost until it has caught up
 };
 
-// `recorded`: the replica's directory id. `has_rival`: another replica could have more records.
+// `recorded`: the replica's directory id. `replicated`: the partition has other replicas, whose
+// logs may be newer even if they were restored too.
 [[nodiscard]] Kept kept_after(const Comeback& comeback, const base::DirectoryId& recorded,
-                              bool has_rival);
+                              bool replicated);
 
 }  // namespace moldau::controller

@@ -124,8 +124,6 @@ ApiError elect_designated(const View& view, const metadata::Topic& topic,
 bool is_fenced_for_disk(const View& view, const metadata::BrokerRegistration& broker);
 
 // --- directories.cc: where on its broker a replica lies ---
-bool another_may_have_records(const View& view, const metadata::Partition& partition,
-                              base::BrokerId broker);
 Decision<wire::AssignReplicasToDirsResponse> assign_replicas_to_dirs(
     const View& view, const wire::AssignReplicasToDirsRequest& request);
 

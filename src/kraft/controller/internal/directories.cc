@@ -31,9 +31,10 @@ void assign(const View& view, BrokerId broker, const base::DirectoryId& director
   bool withheld = false;
   if (begins_empty(view, partition, broker, directory)) {
     change.unclean_shutdown({broker});
-    // With its old directory on record no election takes it, not even an unclean one, while
-    // another replica may have records. The broker tells again when the partition changes.
-    withheld = online && another_may_have_records(view, partition, broker);
+    // With its old directory on record only an operator elects it. The broker tells again when
+    // the partition changes. A withdrawal would hide the loss, for a replica may return from one.
+    const bool hides_loss = !partition.has_leader() && directory != base::kDirectoryLost;
+    withheld = partition.replicas.size() > 1 && (online || hides_loss);
   }
   if (!withheld) change.directory(broker, directory);
   if (view.unclean_election(topic)) change.election(Election::kUnclean);
@@ -59,14 +60,6 @@ ErrorCode assign_one(const View& view, BrokerId broker, const base::DirectoryId&
 }
 
 }  // namespace
-
-bool another_may_have_records(const View& view, const metadata::Partition& partition,
-                              BrokerId broker) {
-  return std::ranges::any_of(partition.replicas, [&](BrokerId other) {
-    return other != broker &&
-           metadata::status_of(view.image(), partition, other).records != metadata::Records::kLost;
-  });
-}
 
 Decision<wire::AssignReplicasToDirsResponse> assign_replicas_to_dirs(
     const View& view, const wire::AssignReplicasToDirsRequest& request) {

@@ -139,6 +139,29 @@ std::optional<wire::PartitionChangeRecord> nominate_withdrawn(const View& view,
   return std::nullopt;
 }
 
+// Then no backup is known that an election without a comparison of logs could pass over.
+bool has_only_new_disks(const View& view, const Partition& partition) {
+  constexpr metadata::ReplicaStatus kRunsWithoutItsDisk{.records = metadata::Records::kLost,
+                                                        .presence = metadata::Presence::kActive};
+  if (partition.replicas.size() == 1 || !partition.eligible_leader_replicas.empty()) return false;
+  return std::ranges::all_of(partition.replicas, [&](BrokerId replica) {
+    return metadata::status_of(view.image(), partition, replica) == kRunsWithoutItsDisk &&
+           partition.directory_of(replica) != base::kDirectoryLost;
+  });
+}
+
+std::string why_none_is_elected(const View& view, const Partition& partition) {
+  std::string text = "Eligible topic partition leaders are not available.";
+  const bool has_lost = std::ranges::any_of(partition.replicas, [&](BrokerId replica) {
+    const metadata::ReplicaStatus status = metadata::status_of(view.image(), partition, replica);
+    return metadata::may_lead(status, Election::kDesignated).has_value();
+  });
+  if (has_lost) {
+    text += " A replica is on an empty, restored or failed disk: run `moldau cluster elect`.";
+  }
+  return text;
+}
+
 ApiError elect_one(const View& view, const metadata::Topic* topic, std::string_view name,
                    base::PartitionIndex index, ElectionType type,
                    std::optional<BrokerId> designated, std::vector<metadata::Record>& records) {
@@ -157,6 +180,9 @@ ApiError elect_one(const View& view, const metadata::Topic* topic, std::string_v
     return {.code = ErrorCode::kElectionNotNeeded,
             .message = "Leader election not needed for topic partition."};
   }
+  if (unclean && !designated && has_only_new_disks(view, *partition)) {
+    designated = partition->preferred_replica();
+  }
   if (designated) return elect_designated(view, *topic, index, *designated, records);
   auto record = change_of(view, *topic, index, *partition)
                     .election(unclean ? Election::kRequested : Election::kPreferred)
@@ -165,7 +191,7 @@ ApiError elect_one(const View& view, const metadata::Topic* topic, std::string_v
   if (!record) {
     if (unclean) {
       return {.code = ErrorCode::kEligibleLeadersNotAvailable,
-              .message = "Eligible topic partition leaders are not available."};
+              .message = why_none_is_elected(view, *partition)};
     }
     return {.code = ErrorCode::kPreferredLeaderNotAvailable,
             .message = "The preferred leader was not available."};
@@ -266,7 +292,7 @@ void move_leaders(const View& view, const Departure& departure,
     const BrokerId gone = departure.removed;
     if (departure.comeback && partition->replicas.contains(gone)) {
       const Kept kept = kept_after(*departure.comeback, partition->directory_of(gone),
-                                   another_may_have_records(view, *partition, gone));
+                                   partition->replicas.size() > 1);
       if (kept != Kept::kAll) change.unclean_shutdown({gone});
       if (kept == Kept::kUnknown) change.directory(gone, base::kDirectoryLost);
     }

@@ -53,10 +53,14 @@ base::DirectoryId PartitionChange::directory_of(BrokerId replica) const {
 }
 
 metadata::ReplicaStatus PartitionChange::status_of(BrokerId replica) const {
-  metadata::Candidates candidates{.isr = isr_, .eligible = elr_};
+  metadata::Candidates candidates{.isr = isr_, .eligible = elr_, .adding = adding_};
   if (rules_.elr_enabled) candidates.last_known_elr = partition_.last_known_elr.span();
   return metadata::status_of(candidates, replica,
                              rules_.whereabouts(replica, directory_of(replica)));
+}
+
+bool PartitionChange::is_lost(BrokerId replica) const {
+  return status_of(replica).records == metadata::Records::kLost;
 }
 
 PartitionChange::Elected PartitionChange::elect() const {
@@ -89,6 +93,8 @@ void PartitionChange::complete_reassignment() {
   const Replicas isr = without(isr_, removing_);
   const Replicas replicas = without(replicas_, removing_);
   if (isr.empty() || replicas.empty()) return;
+  // Without ELR the last member of an ISR stays in it, even with an empty disk.
+  if (std::ranges::all_of(isr, [&](BrokerId replica) { return is_lost(replica); })) return;
   if (!contains_all(isr, adding_)) return;
   // When replicas become fewer, dropping those in sync too early would shrink the ISR.
   if (adding_.size() < removing_.size() && !contains_all(isr, replicas)) return;
@@ -131,6 +137,8 @@ void PartitionChange::try_election() {
   }
   record_.leader = elected.leader;
   if (!elected.unclean) return;
+  // Its broker reports the directory again.
+  if (is_lost(elected.leader)) directory(elected.leader, base::kDirectoryUnassigned);
   // An unclean leader is alone: what the others have beyond it is lost.
   record_.isr = Replicas{elected.leader};
   if (partition_.leader_recovery_state != metadata::LeaderRecoveryState::kRecovering) {

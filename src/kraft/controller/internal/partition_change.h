@@ -83,6 +83,7 @@ class PartitionChange {
   };
   [[nodiscard]] base::DirectoryId directory_of(base::BrokerId replica) const;
   [[nodiscard]] metadata::ReplicaStatus status_of(base::BrokerId replica) const;
+  [[nodiscard]] bool is_lost(base::BrokerId replica) const;
   [[nodiscard]] Elected elect() const;
   void complete_reassignment();
   [[nodiscard]] bool has_min_isr() const;

@@ -73,18 +73,25 @@ Reassigned cancel_reassignment(const View& view, const metadata::Topic& topic,
   Brokers isr = originals_among(partition.isr, partition);
   PartitionChange change = change_of(view, topic, index, partition);
   if (view.unclean_election(topic)) change.election(Election::kUnclean);
+  // An eligible replica in a failed directory may return with it. One that began anew has left the
+  // ELR, but may still be the last leader, or the last member of the ISR.
+  Brokers intact = replicas;
+  std::erase_if(intact, [&](auto broker) {
+    return !partition.eligible_leader_replicas.contains(broker) &&
+           metadata::status_of(view.image(), partition, broker).records == metadata::Records::kLost;
+  });
   const bool clean = std::ranges::any_of(
-      replicas, [&](auto broker) { return is_known_complete(partition, broker); });
+      intact, [&](auto broker) { return is_known_complete(partition, broker); });
   if (!clean) {
-    if (!view.unclean_election(topic) || replicas.empty()) {
+    if (!view.unclean_election(topic) || intact.empty()) {
       return refuse(wire::ErrorCode::kInvalidReplicaAssignment,
                     "Unable to revert partition assignment for " + topic.name.value() + ":" +
                         std::to_string(index.value()) +
                         " because it would require an unclean leader election.");
     }
     const auto active =
-        std::ranges::find_if(replicas, [&](auto broker) { return view.is_active(broker); });
-    isr = {active == replicas.end() ? replicas.front() : *active};
+        std::ranges::find_if(intact, [&](auto broker) { return view.is_active(broker); });
+    isr = {active == intact.end() ? intact.front() : *active};
   }
   return change.isr(std::move(isr)).replicas(std::move(replicas)).adding({}).removing({}).build();
 }

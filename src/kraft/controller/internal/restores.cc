@@ -35,13 +35,10 @@ ApiError elect_designated(const View& view, const metadata::Topic& topic,
   if (partition.replicas.contains(broker) && view.is_active(broker)) {
     record = nominate_if_withdrawn(view, topic, index, partition, broker);
     if (!record) {
-      PartitionChange change = change_of(view, topic, index, partition,
-                                         [broker](base::BrokerId id) { return id == broker; });
-      // The broker reports the directory again.
-      if (metadata::is_offline(*view.image().broker(broker), partition)) {
-        change.directory(broker, base::kDirectoryUnassigned);
-      }
-      record = change.election(Election::kDesignated).build();
+      const auto is_named = [broker](base::BrokerId id) { return id == broker; };
+      record = change_of(view, topic, index, partition, is_named)
+                   .election(Election::kDesignated)
+                   .build();
     }
   }
   if (!record) {
