@@ -14,6 +14,8 @@ namespace {
 
 class ForkReplicas : public ::testing::Test {
  protected:
+  explicit ForkReplicas(TestCluster::Settings settings = {}) : cluster(std::move(settings)) {}
+
   void fill_source(const TestCluster::Ids& replicas) {
     cluster.create("t", replicas);
     ASSERT_EQ(cluster.produce(1, "t", {.records = 5}), wire::ErrorCode::kNone);
@@ -62,6 +64,7 @@ TEST_F(ForkReplicas, AForkWaitsForAReplicaThatReturns) {
 // Staging and creation are separate requests here, so that a fault can fall between them.
 class ForkInSteps : public ForkReplicas {
  protected:
+  explicit ForkInSteps(TestCluster::Settings settings = {}) : ForkReplicas(std::move(settings)) {}
   void SetUp() override { fill_source({1, 2, 3}); }
 
   void stage_on(int id) {
@@ -125,7 +128,14 @@ TEST_F(ForkInSteps, ABrokerThatLostItsStagedFilesDoesNotLead) {
   EXPECT_EQ(cluster.bytes(1, "f"), cluster.bytes(2, "t"));
 }
 
-TEST_F(ForkInSteps, StagedFilesOutlastMetadataThatIsFarBehind) {
+// With this timeout a node without new metadata counts as in touch, like one that fetches slowly.
+class ForkUnderStaleMetadata : public ForkInSteps {
+ protected:
+  ForkUnderStaleMetadata()
+      : ForkInSteps(TestCluster::Settings{{"controller.quorum.fetch.timeout.ms", "3600000"}}) {}
+};
+
+TEST_F(ForkUnderStaleMetadata, StagedFilesStayWhileHeartbeatsPass) {
   wire::DescribeQuorumRequest describe;
   describe.topics.emplace_back().topic_name = base::TopicName("__cluster_metadata");
   describe.topics.back().partitions.emplace_back();
@@ -146,6 +156,7 @@ TEST_F(ForkInSteps, StagedFilesOutlastMetadataThatIsFarBehind) {
   create_at(controller);
   let_pass(late, 11min);
   ASSERT_EQ(cluster.broker(late).image()->topic("f"), nullptr);
+  ASSERT_TRUE(cluster.broker(late).session_lease().holds(cluster.machine(late).loop(0).now()));
   EXPECT_TRUE(has_staged_files(late));
   cluster.world.silence_connections({});
   ASSERT_TRUE(cluster.eventually([&] { return cluster.durable_end(late, "f") == 5; }));
