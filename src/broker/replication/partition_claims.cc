@@ -1,6 +1,7 @@
 // What a leader does about a follower that has more than itself (replica/log_claim.h).
 #include "config/lineage_settings.h"
 #include "metadata/moldau_version.h"
+#include "metadata/replica_status.h"
 #include "replica/log_claim.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
@@ -55,7 +56,7 @@ bool Partition::yields_to(const replica::FetchPosition& position, const replica:
                         log_->epoch_for_offset(own_from - 1).value_or(base::kNoLeaderEpoch),
       .follower_eligible = registration->isr.contains(follower) ||
                            registration->eligible_leader_replicas.contains(follower),
-      .follower_offline = !broker->has_online_dir(registration->directory_of(follower)),
+      .follower_offline = metadata::is_offline(*broker, *registration),
       .cut_on_purpose = may_have_rewound(*image, *this)};
   if (!replica::upholds_claim(facts)) return false;
   const replica::Output output =

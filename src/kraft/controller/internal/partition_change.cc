@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/planted.h"
 
 namespace moldau::controller {
@@ -51,41 +52,38 @@ base::DirectoryId PartitionChange::directory_of(BrokerId replica) const {
                                                : rules_.default_directory(replica);
 }
 
-bool PartitionChange::may_lead(BrokerId replica) const {
-  return rules_.may_lead(replica, directory_of(replica));
+metadata::ReplicaStatus PartitionChange::status_of(BrokerId replica) const {
+  metadata::Candidates candidates{.isr = isr_, .eligible = elr_, .adding = adding_};
+  if (rules_.elr_enabled) candidates.last_known_elr = partition_.last_known_elr.span();
+  return metadata::status_of(candidates, replica,
+                             rules_.whereabouts(replica, directory_of(replica)));
 }
 
-bool PartitionChange::is_valid_leader(BrokerId replica) const {
-  const bool in_sync = contains(isr_, replica) || (isr_.empty() && contains(elr_, replica));
-  return in_sync && may_lead(replica);
-}
-
-// With an empty ISR and ELR, whoever led last has most of the records.
-bool PartitionChange::may_elect_last_known_leader() const {
-  if (!rules_.elr_enabled || !elr_.empty() || !isr_.empty()) return false;
-  if (partition_.last_known_elr.size() != 1) return false;
-  const BrokerId last = partition_.last_known_elr[0];
-  return contains(replicas_, last) && may_lead(last);
+bool PartitionChange::is_lost(BrokerId replica) const {
+  return status_of(replica).records == metadata::Records::kLost;
 }
 
 PartitionChange::Elected PartitionChange::elect() const {
-  if (election_ == Election::kPreferred && !replicas_.empty() &&
-      is_valid_leader(replicas_.front())) {
+  const auto leads_cleanly = [&](BrokerId replica) {
+    return metadata::may_lead(status_of(replica), election_) == metadata::Mandate::kClean;
+  };
+  if (election_ == Election::kPreferred && !replicas_.empty() && leads_cleanly(replicas_.front())) {
     return {.leader = replicas_.front()};
   }
-  if (is_valid_leader(partition_.leader)) return {.leader = partition_.leader};
+  if (partition_.has_leader() && leads_cleanly(partition_.leader)) {
+    return {.leader = partition_.leader};
+  }
+  Elected best{.leader = kNoLeader};
+  std::optional<metadata::Records> best_records;
   for (const BrokerId replica : replicas_) {
-    if (is_valid_leader(replica)) return {.leader = replica};
+    const metadata::ReplicaStatus status = status_of(replica);
+    const auto mandate = metadata::may_lead(status, election_);
+    if (!mandate || *mandate == metadata::Mandate::kNominated) continue;
+    if (best_records && *best_records <= status.records) continue;
+    best = {.leader = replica, .unclean = *mandate == metadata::Mandate::kUnclean};
+    best_records = status.records;
   }
-  if (may_elect_last_known_leader()) {
-    return {.leader = partition_.last_known_elr[0], .unclean = true};
-  }
-  if (election_ == Election::kUnclean) {
-    for (const BrokerId replica : replicas_) {
-      if (may_lead(replica)) return {.leader = replica, .unclean = true};
-    }
-  }
-  return {.leader = kNoLeader};
+  return best;
 }
 
 // A reassignment is done when all new replicas are in sync and someone stays.
@@ -95,6 +93,8 @@ void PartitionChange::complete_reassignment() {
   const Replicas isr = without(isr_, removing_);
   const Replicas replicas = without(replicas_, removing_);
   if (isr.empty() || replicas.empty()) return;
+  // Without ELR the last member of an ISR stays in it, even with an empty disk.
+  if (std::ranges::all_of(isr, [&](BrokerId replica) { return is_lost(replica); })) return;
   if (!contains_all(isr, adding_)) return;
   // When replicas become fewer, dropping those in sync too early would shrink the ISR.
   if (adding_.size() < removing_.size() && !contains_all(isr, replicas)) return;
@@ -126,6 +126,10 @@ void PartitionChange::populate_elr() {
 void PartitionChange::try_election() {
   const Elected elected = elect();
   if (elected.leader == partition_.leader) return;
+  if (elected.leader != kNoLeader && !elected.unclean) {
+    // The followers will truncate to this replica's log.
+    ASSERT(contains(isr_.empty() ? elr_ : isr_, elected.leader));
+  }
   if (contains(elr_, elected.leader)) {
     isr_ = {elected.leader};
     // Where one replica is enough, the high watermark moves on without the others.
@@ -133,6 +137,8 @@ void PartitionChange::try_election() {
   }
   record_.leader = elected.leader;
   if (!elected.unclean) return;
+  // Its broker reports the directory again.
+  if (is_lost(elected.leader)) directory(elected.leader, base::kDirectoryUnassigned);
   // An unclean leader is alone: what the others have beyond it is lost.
   record_.isr = Replicas{elected.leader};
   if (partition_.leader_recovery_state != metadata::LeaderRecoveryState::kRecovering) {

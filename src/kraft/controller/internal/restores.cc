@@ -35,13 +35,10 @@ ApiError elect_designated(const View& view, const metadata::Topic& topic,
   if (partition.replicas.contains(broker) && view.is_active(broker)) {
     record = nominate_if_withdrawn(view, topic, index, partition, broker);
     if (!record) {
-      PartitionChange change = change_of(view, topic, index, partition,
-                                         [broker](base::BrokerId id) { return id == broker; });
-      // The broker reports the directory again.
-      if (!view.image().broker(broker)->has_online_dir(partition.directory_of(broker))) {
-        change.directory(broker, base::kDirectoryUnassigned);
-      }
-      record = change.election(Election::kUnclean).build();
+      const auto is_named = [broker](base::BrokerId id) { return id == broker; };
+      record = change_of(view, topic, index, partition, is_named)
+                   .election(Election::kDesignated)
+                   .build();
     }
   }
   if (!record) {
