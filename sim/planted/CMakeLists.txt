@@ -7,7 +7,7 @@ set(src ${PROJECT_SOURCE_DIR}/src)
 add_test_binary(sim_planted_test TIER sim OPTIMISED
   SOURCES planted_test.cc
           ${storage}/log/committer.cc ${storage}/cleaner/compaction.cc
-          ${storage}/log/log_change.cc ${storage}/cleaner/log_cleaner.cc
+          ${storage}/log/log_change.cc ${storage}/cleaner/segment_swap.cc
           ${storage}/log/log_files.cc ${storage}/recovery/log_loader.cc
           ${storage}/recovery/log_mending.cc ${storage}/dirs/space_budget.cc
           ${storage}/dirs/storage_recovery.cc ${storage}/journal/journal_replay.cc

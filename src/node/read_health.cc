@@ -86,6 +86,13 @@ void check_node_health(Broker& broker, const DiskProbe& disks, Health& health) {
       health.add(HealthKind::kDiskFull, space.path);
     }
   }
+  for (const auto& [path, records] : broker.storage().dropped_files()) {
+    health.add(records.keep == storage::Keep::kCommitted ? HealthKind::kRecordsDropped
+                                                         : HealthKind::kRecordsUnconfirmed,
+               "offsets " + std::to_string(records.first.value()) + " to " +
+                   std::to_string(records.last.value()) + " of " + records.partition + " in " +
+                   path);
+  }
   const config::Layers& layers = broker.publisher().layers();
   for (const config::Values* stored : {&layers.dynamic_broker, &layers.dynamic_default}) {
     for (const auto& [name, text] : *stored) {

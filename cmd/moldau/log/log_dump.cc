@@ -18,6 +18,7 @@
 #include "logstate/aborted_txn.h"
 #include "logstate/producer_snapshot.h"
 #include "rt/disk.h"
+#include "storage/dropped_files.h"
 
 namespace moldau::cmd {
 namespace {
@@ -68,7 +69,9 @@ class LogDump {
       co_return false;
     }
     if (!options_->dump.json) std::cout << path << ":\n";
-    constexpr std::string_view kWithBatches[] = {".log", ".checkpoint", ".refused", ".damaged"};
+    constexpr std::string_view kWithBatches[] = {
+        ".log",     ".checkpoint",           ".refused",
+        ".damaged", storage::kDroppedSuffix, storage::kUnconfirmedSuffix};
     if (std::ranges::any_of(kWithBatches, [&](auto end) { return path.ends_with(end); })) {
       co_return co_await dump_log(std::move(path), info->size);
     }
@@ -129,8 +132,9 @@ class LogDump {
       co_return false;
     }
     const bool metadata = options_->as_metadata || path.ends_with(".checkpoint");
-    BatchDumper dumper(metadata ? LogContent::kMetadata : content_of(directory_of(path)),
-                       options_->dump);
+    const auto dropped = storage::parse_dropped_file_name(name_of(path));
+    const std::string_view partition = dropped ? dropped->partition : directory_of(path);
+    BatchDumper dumper(metadata ? LogContent::kMetadata : content_of(partition), options_->dump);
     bool well = true;
     std::uint64_t position = 0;
     std::size_t window = kReadBytes;

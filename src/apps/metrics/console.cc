@@ -128,7 +128,7 @@ rt::Task<Outcome> Console::readiness(Exchange* exchange) {
     const bool named_above = info.kind == broker::HealthKind::kDirectoryOffline ||
                              info.kind == broker::HealthKind::kDiskFull;
     const std::size_t count = health.of(info.kind).count;
-    if (count == 0) continue;
+    if (count == 0 || !info.is_problem) continue;
     if (!with_names) {
       text += "; " + std::to_string(count) + " " + std::string(count == 1 ? info.one : info.many);
     } else if (!named_above) {

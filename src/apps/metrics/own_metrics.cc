@@ -33,6 +33,7 @@ void health_part(MetricsText& text, const broker::Health& health) {
   text.describe("moldau_problems", "gauge",
                 "Partitions, topics or directories that are not served or at risk; see /readyz.");
   for (const broker::HealthKindInfo& info : broker::kHealthKinds) {
+    if (!info.is_problem) continue;
     text.value("moldau_problems", {{"kind", info.name}},
                static_cast<double>(health.of(info.kind).count));
   }

@@ -124,6 +124,16 @@ constexpr HealthRule kHealthRules[] = {
     {broker::HealthKind::kTierBackup, Gravity::kWarning,
      "A restore would bring back older settings, users, ACLs and groups' offsets.",
      "remove the cause, then run `moldau tier sync`"},
+    {broker::HealthKind::kRecordsDropped, Gravity::kWarning,
+     "The replica followed a leader that lacked them, or was damaged. No consumer gets them from "
+     "these files, which may be their only copy.",
+     "read each file on that broker with `moldau log dump FILE --records`, produce again what the "
+     "topic lacks, then remove the file"},
+    {broker::HealthKind::kRecordsUnconfirmed, Gravity::kNote,
+     "A failover leaves such records, and their producers got no acknowledgement with acks=all. "
+     "After an unclean election or a restore they may have got one.",
+     "nothing: the broker removes the files after 7 days. If records are missing, copy the files "
+     "and read them with `moldau log dump FILE --records`"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
      "with a readable value the broker deletes old records again; retention.ms=-1 on the topic "

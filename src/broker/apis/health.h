@@ -29,6 +29,7 @@ enum class HealthKind : std::uint8_t {
   kTierStore,
   kTierLag,
   kTierBackup,
+  kRecordsDropped,
   kCleanupSuspended,
   kSettingUnreadable,
   kUnderReplicated,
@@ -36,16 +37,18 @@ enum class HealthKind : std::uint8_t {
   kCertificateExpired,
   kCertificateExpiring,
   kCertificateNotReloaded,
+  kRecordsUnconfirmed,
 };
 
 struct HealthKindInfo {
   HealthKind kind;
-  std::string_view name;  // a label of the metrics and a rule of `moldau check` (frozen)
-  std::string_view one;   // follows "1"
-  std::string_view many;  // follows any other count
+  std::string_view name;   // a label of the metrics and a rule of `moldau check` (frozen)
+  std::string_view one;    // follows "1"
+  std::string_view many;   // follows any other count
+  bool is_problem = true;  // otherwise only `moldau check` tells of it
 };
 
-inline constexpr std::array<HealthKindInfo, 23> kHealthKinds = {{
+inline constexpr std::array<HealthKindInfo, 25> kHealthKinds = {{
     {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
      "metadata quorums have no leader"},
     {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
@@ -80,6 +83,9 @@ inline constexpr std::array<HealthKindInfo, 23> kHealthKinds = {{
      "partitions are behind with their copies in tiered storage"},
     {HealthKind::kTierBackup, "tier-backup", "backup of the metadata is missing or old",
      "backups of the metadata are missing or old"},
+    {HealthKind::kRecordsDropped, "records-dropped",
+     "file holds committed records that a replica has dropped",
+     "files hold committed records that replicas have dropped"},
     {HealthKind::kCleanupSuspended, "cleanup-suspended",
      "topic has retention and compaction suspended",
      "topics have retention and compaction suspended"},
@@ -96,6 +102,9 @@ inline constexpr std::array<HealthKindInfo, 23> kHealthKinds = {{
      "listeners have certificates that expire within 30 days"},
     {HealthKind::kCertificateNotReloaded, "certificate-not-reloaded",
      "listener cannot use its new stores", "listeners cannot use their new stores"},
+    {HealthKind::kRecordsUnconfirmed, "records-unconfirmed",
+     "file holds records that a replica has dropped for a new leader",
+     "files hold records that replicas have dropped for new leaders", false},
 }};
 
 inline constexpr std::size_t kHealthExamplesMax = 3;

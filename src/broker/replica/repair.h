@@ -20,18 +20,24 @@ struct RepairFacts {
   // It has fetched since the last change of its directory, which raised the partition epoch. So the
   // controller may still accept an ISR expansion that rests on its present log end.
   bool may_be_joining = false;
+  // Replicas from which it has taken all that they have and it lacked.
+  std::vector<base::BrokerId> exhausted;
+  bool is_filled = false;        // all records that it knows to have lost are back
+  bool awaits_response = false;  // of a replica on a running broker
 };
 
 enum class RepairStep : std::uint8_t {
-  kWaitForCopy,   // a replica with all committed records may return
-  kLeadWithLoss,  // go online, so that the controller can elect this replica
-  kLeaveIsr,      // withdraw again: a late ISR change has added this replica
-  kLeaveElr,      // report the directory as lost, before the truncation drops committed records
-  kFenceJoin,     // report another offline directory, so that an ISR expansion in flight fails
-  kTruncate,      // to the first lost offset; the leader has the rest
+  kWaitForCopy,  // a replica with all committed records may return
+  kAskAgain,
+  kGoOnWhole,       // forget the loss
+  kLeadWithLoss,    // go online, so that the controller can elect this replica
+  kLeaveIsr,        // withdraw again: a late ISR change has added this replica
+  kLeaveElr,        // report the directory as lost, before the truncation drops committed records
+  kFenceJoin,       // report another offline directory, so that an ISR expansion in flight fails
+  kCopyFromLeader,  // fill the holes, or else truncate to the first one
 };
 
-// The other replicas that the controller may elect cleanly.
+// The other replicas that the controller may elect cleanly, and that may have more than this one.
 [[nodiscard]] std::vector<base::BrokerId> other_candidates(const RepairFacts& facts);
 [[nodiscard]] RepairStep next_repair_step(const RepairFacts& facts);
 

@@ -33,8 +33,8 @@ TEST(Repair, TheNextStepOfBroker1) {
       {"no replica is eligible", false, "", "", kLeadWithLoss, kLeadWithLoss},
       {"in the ISR", true, "21", "", kLeaveIsr, kLeaveIsr},
       {"still eligible", true, "2", "1", kLeaveElr, kLeaveElr},
-      {"another is eligible", true, "2", "3", kTruncate, kTruncate},
-      {"the others are in sync", true, "23", "", kTruncate, kTruncate},
+      {"another is eligible", true, "2", "3", kCopyFromLeader, kCopyFromLeader},
+      {"the others are in sync", true, "23", "", kCopyFromLeader, kCopyFromLeader},
   };
   for (const Row& row : rows) {
     RepairFacts facts{.self = base::BrokerId(1),
@@ -53,6 +53,31 @@ TEST(Repair, AReplicaThatMayBeJoiningTheIsrKeepsItsLog) {
   EXPECT_EQ(next_repair_step(facts), RepairStep::kFenceJoin);
   facts.isr = brokers_in("231");
   EXPECT_EQ(next_repair_step(facts), RepairStep::kLeaveIsr);
+}
+
+// Guards: damaged-replica
+TEST(Repair, AReplicaDoesNotWaitForOneThatHasNothingMore) {
+  using enum RepairStep;
+  struct Row {
+    std::string_view exhausted;
+    bool is_filled;
+    bool awaits_response;
+    RepairStep step;
+  };
+  const std::vector<Row> rows = {
+      {"2", true, false, kWaitForCopy}, {"23", true, false, kGoOnWhole},
+      {"23", true, true, kGoOnWhole},   {"23", false, false, kLeadWithLoss},
+      {"23", false, true, kAskAgain},   {"4", false, false, kWaitForCopy},
+  };
+  for (const Row& row : rows) {
+    EXPECT_EQ(next_repair_step({.self = base::BrokerId(1),
+                                .eligible = brokers_in("123"),
+                                .exhausted = brokers_in(row.exhausted),
+                                .is_filled = row.is_filled,
+                                .awaits_response = row.awaits_response}),
+              row.step)
+        << &row - rows.data();
+  }
 }
 
 }  // namespace

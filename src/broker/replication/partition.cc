@@ -199,6 +199,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
   // An unreachable leader is better than none.
   if (is_leader() || replica_->leader() == base::kNoBroker) handed_over_ = false;
   if (replicated_) brokers_changed(*replicas_->image());
+  seek_wanted();
   // A consumer that waits here has to go back to the leader.
   if (!is_leader() && !follows_in_sync_) wake_watches();
 }

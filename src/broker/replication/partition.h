@@ -152,6 +152,7 @@ struct Truncation {
   base::Offset end;
   bool everything = false;                    // the log starts anew at `end`
   std::shared_ptr<const storage::Seed> seed;  // with that, behind what the store has
+  bool for_damage = false;                    // of this replica, which had the offsets
 };
 
 struct ReadTerms {
@@ -387,6 +388,8 @@ class Partition final : public storage::LogListener {
   friend class FollowerWatch;
   friend class TieredPartition;
   using Event = replica::PartitionState::Event;
+  struct Repair;
+  struct Seeking;
   struct Ticker;
   struct Transactions {
     struct Line {
@@ -406,6 +409,7 @@ class Partition final : public storage::LogListener {
   void notify_followers(bool urgent);
   void change_fetcher();
   static rt::Task<> load_log_of(ReplicaManager* replicas, base::TopicIdPartition id);
+  [[nodiscard]] storage::Keep keep_for(const Truncation& truncation) const;
   rt::Task<storage::Result<void>> truncate_log(Truncation truncation);
 
   // After a truncation without a role: the replica takes the one that the metadata gives it.
@@ -437,12 +441,26 @@ class Partition final : public storage::LogListener {
   static rt::Task<> repair_of(ReplicaManager* replicas, base::TopicIdPartition id);
   rt::Task<> repair();
   // False while it is not known yet whether another replica has what this one has lost.
-  rt::Task<bool> repair_loss(metadata::Partition registration, bool* wait_logged);
+  rt::Task<bool> repair_loss(metadata::Partition registration, Repair* repair);
+  // False when the log cannot tell its holes at present.
+  rt::Task<bool> look_for_holes(Repair* repair);
+  rt::Task<> fill_from_others(Repair* repair);
+  // The log gets what the leader has: by filling, or else by a truncation.
+  rt::Task<> repair_from_leader(base::BrokerId leader, Repair* repair);
+  [[nodiscard]] std::vector<base::BrokerId> other_replicas() const;
+  // stop() ends it.
+  rt::Task<> pause_for(base::Duration time);
   // True when the replica may not take this role, because its log has lost records.
   [[nodiscard]] bool withdraws_for_loss(const metadata::Partition& registration);
   static rt::Task<> settle_loss_of(ReplicaManager* replicas, base::TopicIdPartition id);
   // Nothing when the partition is about to go.
   rt::Task<std::optional<metadata::Partition>> wait_until_offline();
+
+  // partition_holes.cc
+  void want_lost_records(const std::vector<record::StoredBatch>& batches);
+  void seek_wanted();
+  static rt::Task<> seek_wanted_of(ReplicaManager* replicas, base::TopicIdPartition id);
+  rt::Task<> seek_once(Seeking* seeking);
 
   // kNone when the replica has a log that it may serve.
   [[nodiscard]] wire::ErrorCode unavailable() const;
@@ -490,6 +508,7 @@ class Partition final : public storage::LogListener {
   bool replicated_ = false;       // other brokers have replicas
   bool follows_in_sync_ = false;  // the metadata has it in the ISR
   bool isr_has_spare_ = false;    // the ISR is large enough for acks=all without this replica
+  bool seeking_ = false;          // a task asks other replicas for lost records
   bool loading_ = false;          // for a follower's fetch
   bool handed_over_ = false;
   // Of a follower that was offline when it withdrew: the metadata must show it before a truncation.

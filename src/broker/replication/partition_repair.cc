@@ -1,8 +1,11 @@
 // What a replica does when its own disk lets it down and other replicas exist. It tells the
 // controller that its directory is offline, which takes the leadership from it and takes it out of
 // the ISR. Only then does it take a role again, so whatever it has lost, it has lost in an old
-// leader epoch. PartitionHost::follow() names the real directory again.
+// leader epoch. It fills its holes from the other replicas (hole_filler.h), and truncates only when
+// the leader cannot fill them. PartitionHost::follow() names the real directory again.
+#include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -10,6 +13,7 @@
 #include "metadata/node_kind.h"
 #include "metadata/withdrawn_directory.h"
 #include "replica/repair.h"
+#include "replication/hole_filler.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
 
@@ -19,6 +23,11 @@ namespace {
 // When all disks are full, each new leader refuses too: the leadership must not go round and round.
 constexpr base::Duration kWithdrawAgainAfter = std::chrono::seconds(30);
 constexpr base::Duration kRepairLook = std::chrono::milliseconds(100);
+constexpr base::Duration kAskAgainAfter = std::chrono::milliseconds(500);
+// After a filling that failed, for want of space perhaps.
+constexpr base::Duration kFillAgainAfter = std::chrono::seconds(5);
+// A replica on a running broker may still be loading its log. Until then no consumer skips records.
+constexpr base::Duration kResponseWaitMax = std::chrono::seconds(5);
 // With doubling pauses these outlast a request's timeout.
 constexpr int kReturnReportsMax = 10;
 
@@ -90,6 +99,55 @@ rt::Task<> repeat_return_for_kafka(ReplicaManager* replicas, Partition* partitio
 }
 
 }  // namespace
+
+struct Partition::Repair {
+  base::Instant since;
+  bool wait_logged = false;
+  std::optional<storage::Holes> holes;  // nothing: the log has changed
+  std::size_t losses = 0;               // when they were found
+  std::map<base::BrokerId, FillOutcome> asked;
+  base::LeaderEpoch asked_in{-1};
+  base::Instant asks_from;
+  base::Instant fills_from;
+
+  // Those that have no record that this log lacks.
+  [[nodiscard]] std::vector<base::BrokerId> exhausted() const {
+    std::vector<base::BrokerId> ids;
+    for (const auto& [id, outcome] : asked) {
+      const bool is_complete = outcome.kind == FillOutcome::Kind::kAsked && !outcome.has_more;
+      if (is_complete && holes && !holes->unplaced) ids.push_back(id);
+    }
+    return ids;
+  }
+
+  [[nodiscard]] bool awaits_response(ReplicaManager& replicas) const {
+    const auto is_silent = [&](const auto& one) {
+      return one.second.kind == FillOutcome::Kind::kNoResponse &&
+             replicas.brokers().locate(one.first);
+    };
+    return replicas.loop().now() < since + kResponseWaitMax &&
+           std::ranges::any_of(asked, is_silent);
+  }
+};
+
+std::vector<base::BrokerId> Partition::other_replicas() const {
+  const ImagePtr image = replicas_->image();
+  const metadata::Partition* registration = image->partition(id_);
+  if (registration == nullptr) return {};
+  std::vector<base::BrokerId> others = registration->replicas.to_vector();
+  std::erase(others, replicas_->node_id());
+  return others;
+}
+
+rt::Task<> Partition::pause_for(base::Duration time) {
+  const base::Instant until = now() + time;
+  while (!state_.stopped() && now() < until) {
+    rt::TimedEvent pause(replicas_->loop(), until);
+    FetchWatch stopping(pause);
+    watch(stopping);
+    co_await pause.wait();
+  }
+}
 
 bool Partition::may_withdraw() const {
   if (base::planted(base::PlantedBug::kDamagedReplicaStays)) return false;
@@ -182,20 +240,120 @@ rt::Task<std::optional<metadata::Partition>> Partition::wait_until_offline() {
   co_return std::nullopt;
 }
 
-rt::Task<bool> Partition::repair_loss(metadata::Partition registration, bool* wait_logged) {
-  const std::optional<base::Offset> from = log_->lost_from();
-  if (!from) co_return true;
+rt::Task<bool> Partition::look_for_holes(Repair* repair) {
+  if (repair->losses != log_->loss_count()) {
+    repair->asked.clear();
+    repair->holes.reset();
+  }
+  if (repair->holes) co_return true;
+  repair->losses = log_->loss_count();
+  auto holes = co_await log_->holes();
+  if (!holes) repair->fills_from = now() + kFillAgainAfter;
+  if (!holes || repair->losses != log_->loss_count()) co_return false;
+  repair->holes = std::move(*holes);
+  co_return true;
+}
+
+rt::Task<> Partition::fill_from_others(Repair* repair) {
+  for (const base::BrokerId other : other_replicas()) {
+    if (now() < repair->fills_from || !co_await look_for_holes(repair)) co_return;
+    if (!replicas_->brokers().locate(other) || state_.stopped()) continue;
+    const auto known = repair->asked.find(other);
+    if (known != repair->asked.end() && known->second.kind == FillOutcome::Kind::kAsked &&
+        !known->second.has_more) {
+      continue;
+    }
+    HoleFiller filler(*replicas_, *this, other, HoleFiller::Mode::kFill);
+    const std::uint64_t past = log_->past_changes();
+    const FillOutcome outcome = co_await filler.run(repair->holes->all);
+    repair->asked[other] = outcome;
+    if (past != log_->past_changes()) repair->holes.reset();
+    if (outcome.found && past == log_->past_changes()) repair->fills_from = now() + kFillAgainAfter;
+  }
+  static_cast<void>(co_await look_for_holes(repair));
+}
+
+rt::Task<> Partition::repair_from_leader(base::BrokerId leader, Repair* repair) {
+  if (now() < repair->fills_from || !co_await look_for_holes(repair)) co_return;
+  storage::Holes holes = *repair->holes;
+  const base::Offset unplaced = holes.unplaced.value_or(base::Offset(INT64_MAX));
+  std::erase_if(holes.all, [&](const storage::Hole& hole) { return hole.from >= unplaced; });
+  const std::uint64_t past = log_->past_changes();
+  HoleFiller filler(*replicas_, *this, leader, HoleFiller::Mode::kFromLeader);
+  FillOutcome outcome = co_await filler.run(holes.all);
+  if (past != log_->past_changes()) repair->holes.reset();
+  if (outcome.kind == FillOutcome::Kind::kUnsupported) {
+    outcome = {.copy_from = holes.all.empty() ? holes.unplaced : holes.all.front().from};
+  }
+  if (outcome.kind == FillOutcome::Kind::kFailed) repair->fills_from = now() + kFillAgainAfter;
+  if (outcome.kind != FillOutcome::Kind::kAsked || !outcome.leads || state_.stopped()) co_return;
+  if (outcome.copy_from || holes.unplaced) {
+    const base::Offset end = outcome.copy_from.value_or(unplaced);
+    repair->holes.reset();
+    const auto truncated = co_await truncate_log({.end = end, .for_damage = true});
+    if (!truncated) {
+      LOG_WARN(replicas_->loop().log(), "replication",
+               "{topic}-{partition} cannot drop its damage yet: {error}", topic_, id_.partition,
+               truncated.error().message);
+      repair->fills_from = now() + kFillAgainAfter;
+      co_return;
+    }
+    replicas_->loop().mark("replica dropped its damage");
+    // The next look finds what is left: the truncation may have met more damage.
+    if (log_->lost_from() < log_->end_offset()) co_return;
+  } else {
+    // What the leader lacks too, a third replica may have.
+    if (!co_await look_for_holes(repair)) co_return;
+    const std::size_t losses = repair->losses;
+    if (!repair->holes->all.empty()) co_await fill_from_others(repair);
+    if (losses != log_->loss_count() || !repair->holes) co_return;
+  }
+  // After a failure the next look finds the loss again.
+  static_cast<void>(co_await log_->settle_loss());
+}
+
+rt::Task<bool> Partition::repair_loss(metadata::Partition registration, Repair* repair) {
+  if (!log_->lost_from()) co_return true;
+  // Another replica may have led meanwhile.
+  if (std::exchange(repair->asked_in, registration.leader_epoch) != registration.leader_epoch) {
+    repair->asked.clear();
+    repair->asks_from = now();
+  }
+  if (!registration.has_leader()) {
+    if (now() < repair->asks_from) co_return false;
+    co_await fill_from_others(repair);
+    repair->asks_from = now() + kAskAgainAfter;
+    // That took time, and the step has to fit the present metadata.
+    const ImagePtr image = replicas_->image();
+    const metadata::Partition* present = image->partition(id_);
+    if (state_.stopped() || present == nullptr ||
+        present->partition_epoch != registration.partition_epoch) {
+      co_return false;
+    }
+  }
   const base::DirectoryId recorded = registration.directory_of(replicas_->node_id());
   const base::DirectoryId fence = fence_directory_.value_or(recorded);
-  const replica::RepairFacts facts{.self = replicas_->node_id(),
-                                   .has_leader = registration.has_leader(),
-                                   .isr = registration.isr.to_vector(),
-                                   .eligible = registration.eligible_leader_replicas.to_vector(),
-                                   .unclean_election = config_->unclean_leader_election,
-                                   .may_be_joining = recorded != fence};
+  const bool is_current = repair->holes && repair->losses == log_->loss_count();
+  const replica::RepairFacts facts{
+      .self = replicas_->node_id(),
+      .has_leader = registration.has_leader(),
+      .isr = registration.isr.to_vector(),
+      .eligible = registration.eligible_leader_replicas.to_vector(),
+      .unclean_election = config_->unclean_leader_election,
+      .may_be_joining = recorded != fence,
+      .exhausted = is_current ? repair->exhausted() : std::vector<base::BrokerId>(),
+      .is_filled = is_current && repair->holes->all.empty() && !repair->holes->unplaced,
+      .awaits_response = repair->awaits_response(*replicas_)};
   switch (replica::next_repair_step(facts)) {
     case replica::RepairStep::kWaitForCopy:
-      if (!std::exchange(*wait_logged, true)) log_wait_for_copy(replicas_->loop(), *this, facts);
+      if (!std::exchange(repair->wait_logged, true)) {
+        log_wait_for_copy(replicas_->loop(), *this, facts);
+      }
+      co_return false;
+    case replica::RepairStep::kAskAgain:
+      co_return false;
+    case replica::RepairStep::kGoOnWhole:
+      static_cast<void>(co_await log_->settle_loss());
       co_return false;
     case replica::RepairStep::kLeadWithLoss:
       leads_with_loss_ = true;
@@ -209,29 +367,24 @@ rt::Task<bool> Partition::repair_loss(metadata::Partition registration, bool* wa
     case replica::RepairStep::kFenceJoin:
       replicas_->tell_directory(id_, fence);
       co_return false;
-    case replica::RepairStep::kTruncate:
+    case replica::RepairStep::kCopyFromLeader:
+      co_await repair_from_leader(registration.leader, repair);
       break;
   }
-  // The next look finds what is left: the truncation may fail, or meet more damage.
-  const storage::Result<void> truncated = co_await truncate_log({.end = *from});
-  if (truncated && log_->end_offset() <= *from && log_->lost_from() >= log_->end_offset()) {
-    static_cast<void>(co_await log_->settle_loss());
-  }
-  replicas_->loop().mark("replica dropped its damage");
   co_return false;
 }
 
 rt::Task<> Partition::repair() {
   const Use use(*this);
-  bool wait_logged = false;
-  const base::Instant since = now();
+  Repair repair{.since = now()};
   for (;;) {
     const std::optional<metadata::Partition> registration = co_await wait_until_offline();
     if (!registration) co_return;
     const bool gives_up = base::planted(base::PlantedBug::kDamagedReplicaOutwaits) &&
-                          !registration->has_leader() && now() - since > std::chrono::minutes(1);
+                          !registration->has_leader() &&
+                          now() - repair.since > std::chrono::minutes(1);
     if (gives_up) leads_with_loss_ = true;
-    if (gives_up || co_await repair_loss(*registration, &wait_logged)) {
+    if (gives_up || co_await repair_loss(*registration, &repair)) {
       state_.step(Event::kRepaired);
       apply(core().step(replica::LogChanged{log_offsets()}, now()));
       replicas_->partitions().follow(*this, *registration);

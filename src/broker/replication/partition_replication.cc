@@ -145,11 +145,13 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
 storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch> batches) {
   std::size_t bytes = 0;
   for (const record::StoredBatch& batch : batches) bytes += batch.size();
+  want_lost_records(batches);
   const auto appended = log_->append_as_follower(std::move(batches));
   if (!appended) {
     append_failed(appended.error());
     return std::unexpected(appended.error());
   }
+  seek_wanted();
   replicas_->traffic().replicated_in_bytes += bytes;
   apply(core().step(replica::Appended{log_->end_offset()}, now()));
   return {};
@@ -160,6 +162,17 @@ void Partition::set_leader_high_watermark(base::Offset offset) {
   if (tier_ != nullptr) tell_tier_of_leader(offset);
 }
 
+storage::Keep Partition::keep_for(const Truncation& truncation) const {
+  if (truncation.for_damage) return storage::Keep::kCommitted;
+  // A link has saved these records in a side topic, or they are copies.
+  const config::LinkState link = config_->link.state;
+  const bool is_links = config::is_copying(link) || link == config::LinkState::kRewinding;
+  const bool committed =
+      std::max(truncation.end, log_->log_start_offset()) < log_->high_watermark();
+  return committed && !is_links ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed;
+}
+
+// A log starts anew only for retention, compaction or tiering, so then nothing is set aside.
 rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
   const base::Offset end = log_->end_offset();
   replicas_->loop().mark("follower truncated");
@@ -176,7 +189,7 @@ rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
   LOG_INFO(replicas_->loop().log(), "replication",
            "truncating {topic}-{partition} from offset {end} to {offset} to match its leader",
            topic_, id_.partition, end, truncation.end);
-  CO_TRY(co_await log_->truncate_to(truncation.end));
+  CO_TRY(co_await log_->truncate_to(truncation.end, keep_for(truncation)));
   co_return {};
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "replication/hole_exchange.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
@@ -162,6 +163,7 @@ bool ReplicaFetcher::append(Followed& followed, const base::ByteChain& records) 
   if (!batches) retry_later(followed, batches.error());
   if (!batches || batches->empty()) return false;
   const Ticket ticket = ticket_of(followed);
+  clip_placeholder(batches->front(), followed.partition->log()->end_offset());
   const base::Offset first = batches->front().header.base_offset;
   if (first < followed.partition->log()->end_offset()) {
     // DeleteRecords has put the leader's log start, where this log began, inside a batch.

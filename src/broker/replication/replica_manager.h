@@ -63,6 +63,8 @@ class ReplicaManager {
   [[nodiscard]] FollowerReads& follower_reads() { return follower_reads_; }
   [[nodiscard]] ReplicaFetchers& fetchers() { return fetchers_; }
   [[nodiscard]] BrokerChannels& brokers() { return brokers_; }
+  // For the memory of a HoleFiller.
+  [[nodiscard]] rt::Semaphore& filling_turn() { return filling_turn_; }
   // Whether consumers are sent to a replica in their rack (replica.selector.class).
   [[nodiscard]] bool serves_from_followers() const { return serves_from_followers_; }
   // stop() waits for the task.
@@ -142,6 +144,7 @@ class ReplicaManager {
   record::CodecContexts codec_contexts_;
   std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
   BrokerChannels brokers_;
+  rt::Semaphore filling_turn_{*loop_, 1};
   AppendPolicy default_append_policy_;
   std::vector<std::unique_ptr<PartitionFeature>> features_;  // they outlive the partitions
   std::unique_ptr<TieredPartitions> tiered_;                 // likewise

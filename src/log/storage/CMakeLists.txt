@@ -8,7 +8,7 @@ add_fuzzer(storage_files_fuzz
           internal/log/sparse_index.cc
   DEPS base)
 # An object of their own, which sim_planted_test and storage_planted_test replace.
-set(planted_in internal/cleaner/compaction.cc internal/cleaner/log_cleaner.cc)
+set(planted_in internal/cleaner/compaction.cc internal/cleaner/segment_swap.cc)
 compile_apart(storage planted_compaction ${planted_in})
 plant_for_sim(storage
   internal/log/committer.cc internal/journal/journal_replay.cc internal/log/log_change.cc

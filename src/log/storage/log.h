@@ -32,8 +32,10 @@
 #include "record/batch.h"
 #include "rt/stop.h"
 #include "rt/task.h"
+#include "storage/dropped_files.h"
 #include "storage/error.h"
 #include "storage/fork.h"
+#include "storage/holes.h"
 #include "storage/log_options.h"
 
 namespace moldau::storage {
@@ -246,8 +248,9 @@ class Log {
 
   // --- Changing the past; durable when they return ----------------------------------------------
   // Drops everything at and above `offset`. When that lies inside a batch, the log ends where the
-  // batch began. True when something was dropped.
-  [[nodiscard]] rt::Task<Result<bool>> truncate_to(base::Offset offset);
+  // batch began. True when something was dropped. What is to be kept is set aside first: when that
+  // fails, the log stays as it is.
+  [[nodiscard]] rt::Task<Result<bool>> truncate_to(base::Offset offset, Keep keep = Keep::kNothing);
   // Drops everything; the log goes on at `offset`.
   [[nodiscard]] rt::Task<Result<void>> truncate_fully_and_start_at(base::Offset offset);
   // Moves the log start up (DeleteRecords, snapshots of the metadata log) and deletes whole
@@ -272,6 +275,22 @@ class Log {
   // The log's newest epoch cannot be true. If the last batch alone has it, and a start read that
   // batch from the disk, the batch counts as lost (lost_from()). It stays readable.
   [[nodiscard]] rt::Task<Result<void>> distrust_last_epoch();
+  // Grows when damage is found.
+  [[nodiscard]] std::size_t loss_count() const;
+  // Those in the segments with a loss or a note of wanted(). From now on they have such a note.
+  [[nodiscard]] rt::Task<Result<Holes>> holes();
+  // Only while the log has a loss and takes no appends. The
+  // patches ascend, and come from a log that is compacted so far. After an error a part of them may
+  // be in place. kRecordListTooLarge: a segment would grow beyond its limit.
+  [[nodiscard]] rt::Task<Result<void>> fill(std::vector<Patch> patches,
+                                            base::Offset compacted_upto);
+  // Offsets of holes for which other replicas are still to be asked. They outlast settle_loss().
+  [[nodiscard]] const std::vector<base::Offset>& wanted() const;
+  // Before the append of a placeholder with this offset.
+  void want(base::Offset offset);
+  [[nodiscard]] rt::Task<Result<void>> forget_wanted(std::vector<base::Offset> notes);
+  // Another replica has wanted records: they count as lost again.
+  [[nodiscard]] rt::Task<Result<void>> reopen_loss();
 
   [[nodiscard]] LogDescription describe() const;
 

@@ -17,15 +17,15 @@
 namespace moldau::storage {
 
 // After a move of the log these do the same again, where it lies then.
-rt::Task<Result<bool>> Log::truncate_to(base::Offset offset) {
+rt::Task<Result<bool>> Log::truncate_to(base::Offset offset, Keep keep) {
   CO_TRY(co_await prepare());
   for (;;) {
     internal::LogState& log = *state_;
     const internal::UseOfLog use(log);
     internal::Mending mending(log);
-    auto truncated = co_await internal::truncate(log, offset);
+    auto truncated = co_await internal::truncate(log, offset, keep);
     while (!truncated && co_await mending.helps(truncated.error().code)) {
-      truncated = co_await internal::truncate(log, offset);
+      truncated = co_await internal::truncate(log, offset, keep);
     }
     if (!log.left()) co_return truncated;
   }
@@ -36,7 +36,7 @@ rt::Task<Result<void>> Log::truncate_fully_and_start_at(base::Offset offset) {
   for (;;) {
     internal::LogState& log = *state_;
     const internal::UseOfLog use(log);
-    const auto truncated = co_await internal::restart_empty(&log, offset);
+    const auto truncated = co_await internal::restart_empty(&log, offset, Keep::kNothing);
     if (!log.left()) co_return truncated;
   }
 }

@@ -196,6 +196,7 @@ void LogStore::exchange(Log& log, Log& other) {
   fresh.past_changes = old.past_changes + 1;
   fresh.cleaning_upto = old.cleaning_upto;
   fresh.leader_compacted_upto = old.leader_compacted_upto;
+  fresh.producers_stale_from = old.producers_stale_from;
   fresh.fetched_gap = old.fetched_gap;
   fresh.purge = old.purge;
   fresh.notes_unsaved = old.notes_unsaved;

@@ -44,6 +44,15 @@ std::vector<DirectorySpace> Storage::space() const {
   }
   return all;
 }
+std::vector<DroppedFile> Storage::dropped_files() const {
+  std::vector<DroppedFile> all;
+  for (std::size_t i = 0; i < state_->directories.size(); ++i) {
+    for (const auto& [name, file] : state_->states[i]->dropped) {
+      all.push_back({.path = state_->directories[i]->path() + "/" + name, .records = file.records});
+    }
+  }
+  return all;
+}
 DataDirectory& Storage::metadata_directory() const {
   return *state_->directories[state_->metadata_index];
 }
@@ -100,6 +109,7 @@ void Storage::start() {
     state.scope.spawn(state.start_journal(i));
     state.scope.spawn(state.delete_leftovers(i));
     state.scope.spawn(state.watch_space(i));
+    state.scope.spawn(state.watch_dropped(i));
   }
   const StorageOptions& options = state.options;
   state.scope.spawn(

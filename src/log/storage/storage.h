@@ -93,6 +93,8 @@ class Storage {
   [[nodiscard]] const std::vector<std::unique_ptr<DataDirectory>>& directories() const;
   // Of the disks under them, and under what was left out.
   [[nodiscard]] std::vector<DirectorySpace> space() const;
+  // As the data directories had them a moment ago.
+  [[nodiscard]] std::vector<DroppedFile> dropped_files() const;
   [[nodiscard]] DataDirectory& metadata_directory() const;
   [[nodiscard]] const std::string& cluster_id() const;
   // The directory that holds the log's files; when there are none the one that was assigned, else

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "apis/broker_services.h"
+#include "replication/hole_filler.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
@@ -176,6 +177,17 @@ rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestCo
                                                     base::Duration* waited) {
   FollowerSessions& sessions = shard->replicas().follower_sessions();
   wire::FetchResponse response;
+  if (const auto hole = hole_request_in(request.unknown_tags)) {
+    HoleResponse found;
+    if (may_replicate(*shard, context)) {
+      BrokerServices& broker = shard->broker();
+      ApiContext& owner = broker.shard(loop_of(hole->partition, broker.shard_count()));
+      found =
+          co_await rt::call(shard->loop(), owner.loop(), read_for_hole(&owner.replicas(), *hole));
+    }
+    response.unknown_tags.push_back(hole_tag(found));
+    co_return response;
+  }
   if (is_from_broker(*shard, context, request)) {
     FetchContacts& contacts = shard->replicas().fetch_contacts();
     contacts.heard.insert(follower_of(request));

@@ -28,6 +28,9 @@ inline constexpr std::string_view kDamagedSuffix = ".damaged";
 inline constexpr std::string_view kGenerationSuffix = ".generation";
 // Ours, without content: from there on this replica lacks records that others may have.
 inline constexpr std::string_view kLostSuffix = ".lost";
+// Ours, without content: the segment with that offset has placeholders, and other replicas are
+// still to be asked for their records.
+inline constexpr std::string_view kWantedSuffix = ".wanted";
 inline constexpr std::string_view kDeletedSuffix = ".deleted";
 inline constexpr std::string_view kCleanedSuffix = ".cleaned";
 inline constexpr std::string_view kSwapSuffix = ".swap";

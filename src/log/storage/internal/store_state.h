@@ -132,6 +132,7 @@ struct StoreState {
   std::size_t loaded_index_bytes = 0;
   CheckpointWriter* checkpoints = nullptr;
   const std::atomic<double>* move_bytes_per_second = nullptr;
+  std::atomic<std::uint64_t>* files_dropped = nullptr;  // by all loops
   std::size_t pending_bytes = 0;
   bool told_producers_full = false;  // since the last look for expired records
   LogStoreStats stats;

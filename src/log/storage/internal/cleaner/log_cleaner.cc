@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/endian.h"
-#include "base/planted.h"
 #include "base/result.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
@@ -347,46 +346,10 @@ rt::Task<Result<void>> LogCleaner::write(CleanedBatches cleaned, Output& output)
   co_return Result<void>();
 }
 
-rt::Task<Result<void>> LogCleaner::write_file(std::string path, base::SharedBytes content) {
-  const auto file = co_await disk_of(*log_).open(path, rt::OpenMode::kCreateTruncate);
-  if (!file) co_return io_error("create", path, file.error());
-  const auto written = co_await disk_of(*log_).write_at(*file, 0, content.span());
-  if (!written) co_return io_error("write", path, written.error());
-  const auto synced = co_await disk_of(*log_).sync(*file);
-  if (!synced) co_return sync_error(*log_, path, synced.error());
-  co_return Result<void>();
-}
-
-// Everything of the new segment is on the disk afterwards, under its names for now.
 rt::Task<Result<void>> LogCleaner::finish(const std::vector<SegmentRef>& group, Output& output) {
-  Segment& segment = *output.segment;
-  const auto name = [&](std::string_view suffix) {
-    return log_->file_path(segment.base_offset, suffix) + std::string(kCleanedSuffix);
-  };
-  segment.index.finish();
-  CO_TRY(co_await write_file(name(kOffsetIndexSuffix),
-                             encode_offset_entries(segment.index.offsets())));
-  CO_TRY(co_await write_file(name(kTimeIndexSuffix), encode_time_entries(segment.index.times())));
-  if (!output.txns.empty()) {
-    CO_TRY(co_await write_file(name(kTxnIndexSuffix), encode_txn_index(output.txns)));
-  }
-  if (!base::planted(base::PlantedBug::kCleanedNotSynced)) {
-    const auto synced = co_await disk_of(*log_).sync(output.file);
-    if (!synced) co_return sync_error(*log_, output.file->path(), synced.error());
-  }
-  segment.written = segment.size;
-  segment.synced = segment.size;
-  segment.exists = true;
-  segment.has_txn_index = !output.txns.empty();
-  segment.index_loaded = true;
-  segment.offsets_saved = segment.index.offset_count();
-  segment.times_saved = segment.index.time_count();
-  segment.largest_known = true;
-  segment.largest_timestamp = segment.index.max_timestamp();
-  segment.largest_timestamp_offset = segment.index.max_timestamp_offset();
-  segment.created = group.back()->created;
-  segment.modified = group.back()->modified;
-  co_return Result<void>();
+  output.segment->created = group.back()->created;
+  output.segment->modified = group.back()->modified;
+  co_return co_await finish_replacement(log_, output.segment, output.file, std::move(output.txns));
 }
 
 }  // namespace moldau::storage::internal

@@ -67,7 +67,6 @@ class LogCleaner {
   [[nodiscard]] rt::Task<Result<void>> clean_segment(SegmentRef segment, Output& output);
   [[nodiscard]] rt::Task<Result<void>> write(CleanedBatches cleaned, Output& output);
   [[nodiscard]] rt::Task<Result<void>> finish(const std::vector<SegmentRef>& group, Output& output);
-  [[nodiscard]] rt::Task<Result<void>> write_file(std::string path, base::SharedBytes content);
 
   LogState* log_;
   CleanerShare share_;

@@ -5,11 +5,13 @@
 #include <string>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/result.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/segment_scan.h"
+#include "storage/internal/log/txn_index.h"
 #include "storage/internal/store_state.h"
 
 namespace moldau::storage::internal {
@@ -72,7 +74,48 @@ rt::Task<Result<void>> take_place(LogState& log, std::vector<SegmentRef> old, Se
   co_return Result<void>();
 }
 
+rt::Task<Result<void>> write_synced(LogState* log, std::string path, base::SharedBytes content) {
+  const auto file = co_await disk_of(*log).open(path, rt::OpenMode::kCreateTruncate);
+  if (!file) co_return io_error("create", path, file.error());
+  const auto written = co_await disk_of(*log).write_at(*file, 0, content.span());
+  if (!written) co_return io_error("write", path, written.error());
+  const auto synced = co_await disk_of(*log).sync(*file);
+  if (!synced) co_return sync_error(*log, path, synced.error());
+  co_return Result<void>();
+}
+
 }  // namespace
+
+rt::Task<Result<void>> finish_replacement(LogState* log, SegmentRef fresh, rt::FileRef file,
+                                          std::vector<logstate::AbortedTxn> txns) {
+  Segment& segment = *fresh;
+  const auto name = [&](std::string_view suffix) {
+    return log->file_path(segment.base_offset, suffix) + std::string(kCleanedSuffix);
+  };
+  segment.index.finish();
+  CO_TRY(co_await write_synced(log, name(kOffsetIndexSuffix),
+                               encode_offset_entries(segment.index.offsets())));
+  CO_TRY(co_await write_synced(log, name(kTimeIndexSuffix),
+                               encode_time_entries(segment.index.times())));
+  if (!txns.empty()) {
+    CO_TRY(co_await write_synced(log, name(kTxnIndexSuffix), encode_txn_index(txns)));
+  }
+  if (!base::planted(base::PlantedBug::kCleanedNotSynced)) {
+    const auto synced = co_await disk_of(*log).sync(file);
+    if (!synced) co_return sync_error(*log, file->path(), synced.error());
+  }
+  segment.written = segment.size;
+  segment.synced = segment.size;
+  segment.exists = true;
+  segment.has_txn_index = !txns.empty();
+  segment.index_loaded = true;
+  segment.offsets_saved = segment.index.offset_count();
+  segment.times_saved = segment.index.time_count();
+  segment.largest_known = true;
+  segment.largest_timestamp = segment.index.max_timestamp();
+  segment.largest_timestamp_offset = segment.index.max_timestamp_offset();
+  co_return Result<void>();
+}
 
 rt::Task<> discard_cleaned(LogState& log, base::Offset base) {
   // The .swap files first: without the .cleaned ones they would count.

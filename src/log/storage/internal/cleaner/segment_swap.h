@@ -18,6 +18,12 @@
 
 namespace moldau::storage::internal {
 
+// Step 1, once all batches are in `file` and in the segment's index: everything of the new segment
+// is on the disk afterwards, under its names for now.
+[[nodiscard]] rt::Task<Result<void>> finish_replacement(LogState* log, SegmentRef fresh,
+                                                        rt::FileRef file,
+                                                        std::vector<logstate::AbortedTxn> txns);
+
 // `old`: finished segments of the log that follow each other; `fresh` begins where they do;
 // `truncations`: of the log, before they were read. False when the log was changed since; the new
 // files are gone then. The log has failed when an error comes after the decision.

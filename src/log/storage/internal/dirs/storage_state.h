@@ -39,6 +39,11 @@ struct Checkpoints {
   OffsetCheckpoint cleaned;
 };
 
+struct WatchedFile {
+  DroppedRecords records;
+  base::Instant expires = base::kNever;
+};
+
 struct DirectoryState {
   DirectoryState(rt::Loop& first_loop, rt::Loop& journal_loop, JournalOptions journal_options,
                  std::shared_ptr<SpaceBudget> shared_space)
@@ -55,6 +60,7 @@ struct DirectoryState {
   std::uint64_t writes_requested = 0;
   std::uint64_t writes_done = 0;
   std::map<std::string, std::string> written;  // what each file has, to leave it alone
+  std::map<std::string, WatchedFile> dropped;  // by name
 };
 
 // An entry of log.dirs that the disk did not let open.
@@ -143,6 +149,8 @@ struct StorageState final : CheckpointWriter {
   [[nodiscard]] rt::Task<Result<std::shared_ptr<SpaceBudget>>> open_space(std::string path);
   [[nodiscard]] rt::Task<> watch_space(std::size_t index);
   [[nodiscard]] rt::Task<> delete_leftovers(std::size_t index);
+  [[nodiscard]] rt::Task<> watch_dropped(std::size_t index);
+  [[nodiscard]] rt::Task<bool> list_dropped(std::size_t index, bool at_start);
 
   // A partition that an unclean stop left and nobody has opened, and so recovered, since.
   [[nodiscard]] rt::Task<std::optional<base::TopicPartition>> not_recovered(std::size_t index);
@@ -163,6 +171,7 @@ struct StorageState final : CheckpointWriter {
   std::atomic<double> cleaner_bytes_per_second = 0;  // of one of them, read on all loops
   // Of each store.
   std::atomic<double> move_bytes_per_second = 0;
+  std::atomic<std::uint64_t> files_dropped = 0;
   bool started = false;
   rt::Scope scope;
 };

@@ -17,6 +17,8 @@
 #include "storage/internal/log/space_ahead.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
+#include "storage/internal/recovery/dropped_records.h"
+#include "storage/internal/recovery/log_holes.h"
 #include "storage/internal/recovery/log_loader.h"
 #include "storage/internal/recovery/log_loss.h"
 #include "storage/internal/recovery/log_mending.h"
@@ -382,13 +384,14 @@ SegmentRef next_written_segment(const LogState& log) {
 }
 
 // Yields where the batch begins that holds `offset`, and changes nothing unless that is `offset`.
-rt::Task<Result<base::Offset>> truncate_at_batch(LogState* of, base::Offset offset) {
+rt::Task<Result<base::Offset>> truncate_at_batch(LogState* of, base::Offset offset, Keep keep) {
   LogState& log = *of;
   const PastChange change(log);
   co_await settle(log);
   if (log.failed()) co_return std::unexpected(*log.failure);
   const Cut cut = CO_TRY(co_await check_cut(log, offset));
   if (cut.border < offset) co_return cut.border;
+  CO_TRY(co_await keep_dropped(&log, {log.segment_for(offset), cut.position, offset}, keep));
   // What is cut off because of damage is fetched again, perhaps from a leader that has compacted
   // less. The older records that it has replaced here stay missing.
   const base::Offset compacted = std::max(log.cleaned_upto, log.cleaning_upto);
@@ -423,7 +426,8 @@ bool has_gap_to_note(const LogState& log) {
 
 rt::Task<Result<void>> note_gaps(LogState* log) {
   while (std::exchange(log->notes_unsaved, false)) {
-    const auto saved = co_await save_compaction_notes(log);
+    auto saved = co_await save_compaction_notes(log);
+    if (saved) saved = co_await save_wanted(log);
     if (!saved) log->notes_unsaved = true;
     CO_TRY(saved);
   }
@@ -444,7 +448,7 @@ rt::Task<Result<void>> note_gaps(LogState* log) {
   co_return Result<void>();
 }
 
-rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset) {
+rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset, Keep keep) {
   // First, since they move the start and the end that decide what is to be done.
   if (offset < log.end) CO_TRY(co_await others_done(log));
   if (offset >= log.end) {
@@ -461,12 +465,12 @@ rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset) {
     // Nothing that anybody may read is left; the log start comes down with the end. Below its
     // local start a tiered log does not know its producers, and has to begin from the store.
     const base::Offset start = has_remote_part(log) ? std::min(offset, first_offset(log)) : offset;
-    CO_TRY(co_await restart_empty(&log, start));
+    CO_TRY(co_await restart_empty(&log, start, keep));
     co_return true;
   }
-  const base::Offset border = CO_TRY(co_await truncate_at_batch(&log, offset));
+  const base::Offset border = CO_TRY(co_await truncate_at_batch(&log, offset, keep));
   // Else the records of the batch that lie before `offset` would be a gap that nobody fills.
-  if (border < offset) co_return co_await truncate(log, border);
+  if (border < offset) co_return co_await truncate(log, border, keep);
   co_return true;
 }
 
@@ -536,7 +540,14 @@ rt::Task<Result<void>> restart_at(LogState& log, base::Offset offset) {
   co_return co_await write_offsets_now(log);
 }
 
-rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset) {
+rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset, Keep keep) {
+  if (keep != Keep::kNothing) {
+    CO_TRY(co_await others_done(*log));
+    const PastChange change(*log);
+    co_await settle(*log);
+    if (log->failed()) co_return std::unexpected(*log->failure);
+    CO_TRY(co_await keep_dropped(log, {}, keep));
+  }
   if (!log->options->tiered) co_return co_await restart_at(*log, offset);
   CO_TRY(co_await change_tier_note(log, {.standing = Standing::kPartial}));
   CO_TRY(co_await restart_at(*log, offset));

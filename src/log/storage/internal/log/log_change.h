@@ -24,10 +24,10 @@ namespace moldau::storage::internal {
 // entry for these files counts any more.
 [[nodiscard]] rt::Task<Result<void>> note_durable(LogState& log, base::Offset offset);
 // kCorruptMessage: nothing has changed, and mending may help.
-[[nodiscard]] rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset);
+[[nodiscard]] rt::Task<Result<bool>> truncate(LogState& log, base::Offset offset, Keep keep);
 [[nodiscard]] rt::Task<Result<void>> restart_at(LogState& log, base::Offset offset);
 // The same, and the offset is the log start of a tiered log too.
-[[nodiscard]] rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset);
+[[nodiscard]] rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset, Keep keep);
 // Raises the log start of a tiered log as far as its local start allows. Before move_log_start(),
 // unless the store has what goes.
 [[nodiscard]] rt::Task<Result<void>> raise_remote_start(LogState* log, base::Offset offset);

@@ -215,14 +215,17 @@ struct LogState : TailOwner {
   std::size_t listed_at = 0;         // where in that list
   bool syncing_for_journal = false;  // so that regions become free
 
-  SegmentRef damaged;                           // where somebody has met damage last
-  std::vector<base::Offset> losses;             // see log_loss.h
-  base::Instant mend_again_at;                  // after a failure: not before this
-  std::optional<base::Instant> last_disk_read;  // when a reader was behind the tail cache
-  std::uint32_t reads = 0;                      // tasks of callers that use the log
-  std::uint64_t truncations = 0;                // a read that waited compares
-  std::uint64_t past_changes = 0;               // see Log
-  std::uint64_t replacements = 0;               // of segments, by compaction or a load: the same
+  SegmentRef damaged;                                // where somebody has met damage last
+  std::vector<base::Offset> losses;                  // see log_loss.h
+  std::vector<base::Offset> wanted_notes;            // see log_holes.h
+  std::vector<base::Offset> wanted_unsaved;          // of these
+  std::optional<base::Offset> producers_stale_from;  // holes were filled from here on
+  base::Instant mend_again_at;                       // after a failure: not before this
+  std::optional<base::Instant> last_disk_read;       // when a reader was behind the tail cache
+  std::uint32_t reads = 0;                           // tasks of callers that use the log
+  std::uint64_t truncations = 0;                     // a read that waited compares
+  std::uint64_t past_changes = 0;                    // see Log
+  std::uint64_t replacements = 0;   // of segments, by compaction or a load: the same
   std::uint32_t moving_start = 0;   // tasks that move log_start and take the segments below
   base::Offset coming_start{0};     // while they do: what checkpoints have before readers see it
   bool maintaining = false;         // a background task works on the rolled segments

@@ -225,6 +225,13 @@ rt::Task<Result<std::vector<AbortedTxn>>> rebuild_txn_index(LogState& log, Segme
   co_return co_await rebuild(log, std::move(segment), producers);
 }
 
+rt::Task<Result<void>> rebuild_txn_index(LogState* log, SegmentRef segment,
+                                         std::optional<logstate::ProducerState>* producers) {
+  if (!*producers) *producers = no_producers(*log);
+  CO_TRY(co_await rebuild(*log, std::move(segment), **producers));
+  co_return Result<void>();
+}
+
 rt::Task<Result<void>> recover_txn_indexes(LogState& log, base::Offset durable,
                                            base::Offset newest_abort) {
   if (log.segments.empty()) co_return Result<void>();

@@ -7,6 +7,7 @@
 // storage/.../log/{LogSegment,TransactionIndex,LogLoader}.java (behaviour).
 #pragma once
 
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -38,6 +39,11 @@ namespace moldau::storage::internal {
 // not above the segment: a transaction may have begun before it.
 [[nodiscard]] rt::Task<Result<std::vector<logstate::AbortedTxn>>> rebuild_txn_index(
     LogState& log, SegmentRef segment);
+
+// The same for segments in a row. `producers` is empty for the first; afterwards it has those at
+// the segment's end.
+[[nodiscard]] rt::Task<Result<void>> rebuild_txn_index(
+    LogState* log, SegmentRef segment, std::optional<logstate::ProducerState>* producers);
 
 // At a start, when the log's end is known: entries of markers at and above `durable` may be missing
 // or too many, and `newest_abort` is the last marker there of an aborted transaction, if any. Finds

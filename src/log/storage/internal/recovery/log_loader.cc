@@ -89,6 +89,10 @@ rt::Task<Result<void>> LogLoader::list_files() {
   for (rt::FileEntry& entry : *entries) CO_TRY(co_await take_file(std::move(entry)));
   std::ranges::sort(log_->segments, {}, &Segment::base_offset);
   std::ranges::sort(log_->producer_snapshots);
+  // A crash may have come in the middle of a filling.
+  if (!log_->losses.empty() && !log_->wanted_notes.empty()) {
+    log_->producers_stale_from = std::ranges::min(log_->wanted_notes);
+  }
   co_return co_await remove_orphans();
 }
 
@@ -135,6 +139,9 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
   }
   if (const auto lost = offset_of_file(name, kLostSuffix); lost.has_value())
     log.losses.push_back(*lost);
+  if (const auto wanted = offset_of_file(name, kWantedSuffix); wanted.has_value()) {
+    if (std::ranges::count(log.wanted_notes, *wanted) == 0) log.wanted_notes.push_back(*wanted);
+  }
   if (const auto base = offset_of_file(name, kLogSuffix); base.has_value()) {
     auto segment = std::make_shared<Segment>(*base);
     segment->size = file.info.size;

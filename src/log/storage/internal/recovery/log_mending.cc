@@ -128,10 +128,6 @@ std::unexpected<Error> note_damage(LogState& log, const SegmentRef& segment, std
   return damage_error(log.file_path(segment->base_offset, kLogSuffix), position, fault);
 }
 
-namespace {
-
-// Nobody writes to a segment that is finished: an active one is rolled for it. False when the log
-// is about to change or to go.
 rt::Task<bool> finish_segment(LogState& log, SegmentRef segment) {
   while (!segment->deleted && !log.is_finished(segment)) {
     if (log.failed() || log.closing()) co_return false;
@@ -145,6 +141,8 @@ rt::Task<bool> finish_segment(LogState& log, SegmentRef segment) {
   }
   co_return !segment->deleted;
 }
+
+namespace {
 
 rt::Task<Result<void>> mend_finished(LogState& log, SegmentRef segment) {
   if (segment->deleted || !log.is_finished(segment)) co_return Result<void>();

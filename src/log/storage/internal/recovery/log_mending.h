@@ -23,6 +23,10 @@ namespace moldau::storage::internal {
 [[nodiscard]] std::unexpected<Error> note_damage(LogState& log, const SegmentRef& segment,
                                                  std::uint64_t position, std::string_view fault);
 
+// Nobody writes to a segment that is finished: an active one is rolled for it. False when the log
+// is about to change or to go.
+[[nodiscard]] rt::Task<bool> finish_segment(LogState& log, SegmentRef segment);
+
 // For one task that uses the log, without its gate.
 class Mending {
  public:

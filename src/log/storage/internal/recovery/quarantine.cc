@@ -132,15 +132,20 @@ rt::Task<Result<std::string>> free_damaged_path(rt::Disk& disk, std::string dire
   }
 }
 
+rt::Task<Result<void>> copy_file_part(rt::Disk* disk, rt::FileRef file, FilePart part,
+                                      std::string unfinished, std::string path) {
+  const auto copy = co_await disk->open(unfinished, rt::OpenMode::kCreateTruncate);
+  if (!copy) co_return io_error("create", unfinished, copy.error());
+  CO_TRY(co_await copy_part(*disk, file, part, *copy));
+  const auto renamed = co_await disk->rename(unfinished, path);
+  if (!renamed) co_return io_error("rename", unfinished, renamed.error());
+  co_return Result<void>();
+}
+
 rt::Task<Result<std::string>> keep_damaged(rt::Disk& disk, rt::FileRef file, std::string directory,
                                            FilePart part, base::Offset offset) {
   std::string path = CO_TRY(co_await free_damaged_path(disk, directory, offset));
-  const std::string unfinished = path + ".tmp";
-  const auto copy = co_await disk.open(unfinished, rt::OpenMode::kCreateTruncate);
-  if (!copy) co_return io_error("create", unfinished, copy.error());
-  CO_TRY(co_await copy_part(disk, file, part, *copy));
-  const auto renamed = co_await disk.rename(unfinished, path);
-  if (!renamed) co_return io_error("rename", unfinished, renamed.error());
+  CO_TRY(co_await copy_file_part(&disk, file, part, path + ".tmp", path));
   const auto synced = co_await disk.sync_directory(directory);
   if (!synced) co_return io_error("sync", directory, synced.error());
   co_return std::move(path);

@@ -23,6 +23,9 @@ struct FilePart {
   std::uint64_t from = 0;
   std::uint64_t upto = 0;
 };
+// Copies it to `unfinished`, syncs that, and renames it to `path`.
+[[nodiscard]] rt::Task<Result<void>> copy_file_part(rt::Disk* disk, rt::FileRef file, FilePart part,
+                                                    std::string unfinished, std::string path);
 // Copies a part of a file to such a path, durably. Yields the path.
 [[nodiscard]] rt::Task<Result<std::string>> keep_damaged(rt::Disk& disk, rt::FileRef file,
                                                          std::string directory, FilePart part,

@@ -1,0 +1,100 @@
+// A replica may serve with holes: it led when no other replica responded, or it has copied such a
+// leader's placeholders. It asks the other replicas until each has responded. When one has the
+// records, it withdraws as if it had just lost them (partition_repair.cc), and so never changes its
+// log under a reader, a coordinator or an append.
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "record/placeholder.h"
+#include "replication/hole_filler.h"
+#include "replication/partition.h"
+#include "replication/replica_manager.h"
+
+namespace moldau::broker {
+namespace {
+
+constexpr base::Duration kSeekPause = std::chrono::seconds(1);
+// A replica that cannot take the records must not give up its role again and again.
+constexpr base::Duration kReopenPauseMax = std::chrono::hours(1);
+
+}  // namespace
+
+struct Partition::Seeking {
+  // What the log said when `holes` were found.
+  std::vector<base::Offset> notes;
+  std::uint64_t past = 0;
+  std::vector<storage::Hole> holes;
+  std::set<base::BrokerId> lacking;
+  base::Duration pause;  // after the next withdrawal
+  base::Instant not_before;
+};
+
+void Partition::want_lost_records(const std::vector<record::StoredBatch>& batches) {
+  bool in_hole = false;
+  for (const record::StoredBatch& batch : batches) {
+    const bool begins = !std::exchange(in_hole, record::is_placeholder(batch.header)) && in_hole;
+    if (begins) log_->want(batch.header.base_offset);
+  }
+}
+
+void Partition::seek_wanted() {
+  if (seeking_ || log_->wanted().empty() || !state_.live() || !may_withdraw()) return;
+  seeking_ = true;
+  replicas_->spawn(seek_wanted_of(replicas_, id_));
+}
+
+rt::Task<> Partition::seek_wanted_of(ReplicaManager* replicas, base::TopicIdPartition id) {
+  Partition* partition = replicas->partitions().find_awake(id);
+  if (partition == nullptr || !partition->seeking_) co_return;
+  const Use use(*partition);
+  Seeking seeking{.pause = kSeekPause};
+  while (partition->live() && !partition->log_->wanted().empty() && partition->may_withdraw()) {
+    co_await partition->seek_once(&seeking);
+    co_await partition->pause_for(kSeekPause);
+  }
+  partition->seeking_ = false;
+}
+
+rt::Task<> Partition::seek_once(Seeking* seeking) {
+  if (state_.held() || log_->lost_from() || now() < seeking->not_before) co_return;
+  if (seeking->notes != log_->wanted() || seeking->past != log_->past_changes()) {
+    seeking->past = log_->past_changes();
+    seeking->notes = log_->wanted();
+    seeking->lacking.clear();
+    auto holes = co_await log_->holes();
+    if (!holes) {
+      seeking->notes.clear();
+      co_return;
+    }
+    seeking->holes = std::move(holes->all);
+  }
+  bool all_lack = true;
+  for (const base::BrokerId other : other_replicas()) {
+    if (seeking->holes.empty() || seeking->lacking.contains(other)) continue;
+    HoleFiller filler(*replicas_, *this, other, HoleFiller::Mode::kLook);
+    const FillOutcome outcome = co_await filler.run(seeking->holes);
+    if (!live() || state_.held() || log_->lost_from()) co_return;
+    if (outcome.found) {
+      seeking->not_before = now() + seeking->pause;
+      seeking->pause = std::min(2 * seeking->pause, kReopenPauseMax);
+      replicas_->loop().mark("lost records found elsewhere");
+      // After an error the next look finds them again.
+      static_cast<void>(co_await log_->reopen_loss());
+      co_return;
+    }
+    if (outcome.kind == FillOutcome::Kind::kAsked) {
+      seeking->lacking.insert(other);
+    } else {
+      all_lack = false;
+    }
+  }
+  // New notes may share their segment with the old ones. The next look has both.
+  if (all_lack && seeking->notes == log_->wanted() && seeking->past == log_->past_changes()) {
+    static_cast<void>(co_await log_->forget_wanted(seeking->notes));
+  }
+}
+
+}  // namespace moldau::broker

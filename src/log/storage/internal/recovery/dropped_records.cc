@@ -1,0 +1,109 @@
+#include "storage/internal/recovery/dropped_records.h"
+
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include <fmt/core.h>
+
+#include "base/crc32c.h"
+#include "base/result.h"
+#include "record/placeholder.h"
+#include "storage/internal/file_names.h"
+#include "storage/internal/log/log_files.h"
+#include "storage/internal/log/segment_scan.h"
+#include "storage/internal/recovery/quarantine.h"
+#include "storage/internal/store_state.h"
+
+namespace moldau::storage::internal {
+namespace {
+
+class SkipPlaceholders final : public BatchVisitor {
+ public:
+  bool visit(const ScannedBatch& batch) override { return record::is_placeholder(batch.header); }
+};
+
+std::string dropped_path(const LogState& log, const DroppedRecords& records, std::uint64_t bytes) {
+  const base::LeaderEpoch epoch =
+      log.epochs.epoch_for_offset(records.last).value_or(base::kNoLeaderEpoch);
+  const std::string history =
+      fmt::format("{} {} {}", log.topic_id.to_string(), epoch.value(), bytes);
+  return log.committer->directory().path() + "/" +
+         dropped_file_name(records, base::crc32c(base::as_bytes(history)));
+}
+
+rt::Task<Result<void>> copy_dropped(LogState* log, rt::FileRef file, FilePart part,
+                                    std::string path) {
+  SpaceBudget& space = log->committer->space();
+  // A small tail fits into the reserve, so that a replica on a full disk can follow a new leader.
+  if (!space.has(part.upto - part.from, SpaceUse::kInternal)) {
+    co_return space.refusal(log->committer->directory().path());
+  }
+  // In the log's directory, where a start removes it.
+  const std::string unfinished = log->path + "/dropped.tmp";
+  const auto copied = co_await copy_file_part(&disk_of(*log), file, part, unfinished, path);
+  if (!copied) std::ignore = co_await disk_of(*log).remove(unfinished);
+  co_return copied;
+}
+
+// `whole`: the segment's file is about to be removed, and not cut.
+rt::Task<Result<void>> keep_segment_part(LogState* log, DroppedTail part, bool whole, Keep keep) {
+  const SegmentRef segment = part.cut;
+  if (!segment->exists || part.position >= segment->written) co_return Result<void>();
+  const rt::FileRef file = CO_TRY(co_await open_segment(*log, segment));
+  SkipPlaceholders skip;
+  const ScanEnd records_begin = CO_TRY(co_await scan_segment(
+      *log->store->loop, file,
+      {.from = part.position, .upto = segment->written, .crc_from = kNoCrc}, skip));
+  if (records_begin.position >= segment->written) co_return Result<void>();
+  const Segment* next = log->segment_after(segment);
+  const DroppedRecords records{.partition = log->partition.to_string(),
+                               .first = part.from,
+                               .last = (next == nullptr ? log->end : next->base_offset) - 1,
+                               .keep = keep};
+  const std::string path = dropped_path(*log, records, segment->written - part.position);
+  rt::Disk& disk = disk_of(*log);
+  if (co_await disk.info(path)) co_return Result<void>();
+  if (whole && co_await disk.link(log->file_path(segment->base_offset, kLogSuffix), path)) {
+    segment->shared = true;
+  } else {
+    CO_TRY(co_await copy_dropped(log, file, {part.position, segment->written}, path));
+  }
+  ++*log->store->files_dropped;
+  log->store->loop->mark("dropped records kept");
+  if (keep == Keep::kCommitted) {
+    LOG_WARN(log->store->loop->log(), "storage",
+             "{directory} drops the offsets {first_offset} to {last_offset}, which may be on no "
+             "other replica: they are kept in {path}",
+             log->path, records.first, records.last, path);
+  } else {
+    LOG_INFO(log->store->loop->log(), "storage",
+             "{directory} drops the offsets {first_offset} to {last_offset}, which it does not "
+             "know to be committed: they are kept in {path} for a week",
+             log->path, records.first, records.last, path);
+  }
+  co_return Result<void>();
+}
+
+}  // namespace
+
+rt::Task<Result<void>> keep_dropped(LogState* log, DroppedTail tail, Keep keep) {
+  if (keep == Keep::kNothing || log->size_bytes() == 0) co_return Result<void>();
+  co_await log->gate.enter();
+  const Gate::Pass pass(log->gate);
+  // So far only the journal may have the newest records on the disk.
+  CO_TRY(co_await sync_log(*log));
+  if (tail.cut != nullptr) CO_TRY(co_await keep_segment_part(log, tail, false, keep));
+  const std::vector<SegmentRef> segments = log->segments;
+  for (const SegmentRef& segment : segments) {
+    if (tail.cut != nullptr && segment->base_offset <= tail.cut->base_offset) continue;
+    const DroppedTail all{.cut = segment, .position = 0, .from = segment->base_offset};
+    CO_TRY(co_await keep_segment_part(log, all, true, keep));
+  }
+  const auto synced = co_await log->committer->names().run();
+  if (!synced) co_return sync_error(*log, log->committer->directory().path(), synced.error());
+  co_return Result<void>();
+}
+
+}  // namespace moldau::storage::internal
