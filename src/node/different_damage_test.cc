@@ -124,7 +124,11 @@ TEST_F(DifferentDamage, OnlyTheRecordThatAllHaveLostIsSkipped) {
            cluster_.partition(1, "t")->log()->wanted().empty() &&
            cluster_.partition(2, "t")->log()->wanted().empty();
   }));
-  EXPECT_TRUE(cluster_.bytes(1, "t") == cluster_.bytes(2, "t"));
+  const std::size_t size = whole_.size() / kBatches;
+  for (const int id : replicas_) {
+    EXPECT_TRUE(cluster_.bytes(id, "t").starts_with(whole_.substr(0, 6 * size)));
+    EXPECT_TRUE(cluster_.bytes(id, "t").ends_with(whole_.substr(7 * size)));
+  }
 }
 
 // Guards: different-damage

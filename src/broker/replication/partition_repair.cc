@@ -102,6 +102,7 @@ rt::Task<> repeat_return_for_kafka(ReplicaManager* replicas, Partition* partitio
 
 struct Partition::Repair {
   base::Instant since;
+  base::Instant waits_until;  // for responses
   bool wait_logged = false;
   std::optional<storage::Holes> holes;  // nothing: the log has changed
   std::size_t losses = 0;               // when they were found
@@ -109,6 +110,11 @@ struct Partition::Repair {
   base::LeaderEpoch asked_in{-1};
   base::Instant asks_from;
   base::Instant fills_from;
+
+  // A filling that failed because it met more damage is repeated at once.
+  [[nodiscard]] bool is_put_off(const storage::Log& log, base::Instant now) const {
+    return now < fills_from && losses == log.loss_count();
+  }
 
   // Those that have no record that this log lacks.
   [[nodiscard]] std::vector<base::BrokerId> exhausted() const {
@@ -125,8 +131,7 @@ struct Partition::Repair {
       return one.second.kind == FillOutcome::Kind::kNoResponse &&
              replicas.brokers().locate(one.first);
     };
-    return replicas.loop().now() < since + kResponseWaitMax &&
-           std::ranges::any_of(asked, is_silent);
+    return replicas.loop().now() < waits_until && std::ranges::any_of(asked, is_silent);
   }
 };
 
@@ -244,6 +249,7 @@ rt::Task<bool> Partition::look_for_holes(Repair* repair) {
   if (repair->losses != log_->loss_count()) {
     repair->asked.clear();
     repair->holes.reset();
+    repair->fills_from = now();
   }
   if (repair->holes) co_return true;
   repair->losses = log_->loss_count();
@@ -256,7 +262,7 @@ rt::Task<bool> Partition::look_for_holes(Repair* repair) {
 
 rt::Task<> Partition::fill_from_others(Repair* repair) {
   for (const base::BrokerId other : other_replicas()) {
-    if (now() < repair->fills_from || !co_await look_for_holes(repair)) co_return;
+    if (repair->is_put_off(*log_, now()) || !co_await look_for_holes(repair)) co_return;
     if (!replicas_->brokers().locate(other) || state_.stopped()) continue;
     const auto known = repair->asked.find(other);
     if (known != repair->asked.end() && known->second.kind == FillOutcome::Kind::kAsked &&
@@ -274,7 +280,7 @@ rt::Task<> Partition::fill_from_others(Repair* repair) {
 }
 
 rt::Task<> Partition::repair_from_leader(base::BrokerId leader, Repair* repair) {
-  if (now() < repair->fills_from || !co_await look_for_holes(repair)) co_return;
+  if (repair->is_put_off(*log_, now()) || !co_await look_for_holes(repair)) co_return;
   storage::Holes holes = *repair->holes;
   const base::Offset unplaced = holes.unplaced.value_or(base::Offset(INT64_MAX));
   std::erase_if(holes.all, [&](const storage::Hole& hole) { return hole.from >= unplaced; });
@@ -318,10 +324,13 @@ rt::Task<bool> Partition::repair_loss(metadata::Partition registration, Repair* 
   if (std::exchange(repair->asked_in, registration.leader_epoch) != registration.leader_epoch) {
     repair->asked.clear();
     repair->asks_from = now();
+    repair->waits_until = now() + kResponseWaitMax;
   }
   if (!registration.has_leader()) {
     if (now() < repair->asks_from) co_return false;
+    const std::size_t losses = log_->loss_count();
     co_await fill_from_others(repair);
+    if (losses != log_->loss_count()) co_return false;
     repair->asks_from = now() + kAskAgainAfter;
     // That took time, and the step has to fit the present metadata.
     const ImagePtr image = replicas_->image();

@@ -172,7 +172,7 @@ storage::Keep Partition::keep_for(const Truncation& truncation) const {
   return committed && !is_links ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed;
 }
 
-// A log starts anew only for retention, compaction or tiering, so then nothing is set aside.
+// A follower starts anew only for its leader's retention, compaction or tiering: it keeps nothing.
 rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
   const base::Offset end = log_->end_offset();
   replicas_->loop().mark("follower truncated");

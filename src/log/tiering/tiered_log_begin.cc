@@ -63,6 +63,18 @@ rt::Task<Result<bool>> lacks_records_of(Copies copies, bool acknowledged) {
   co_return true;
 }
 
+// The store cannot bring back a tail that it does not have, so that is set aside.
+rt::Task<Result<void>> drop_other_history(storage::Log* log, const tier::Manifest* stored) {
+  const base::Offset from =
+      std::max({tier::common_end(*stored, log->epochs().entries(), log->end_offset()),
+                stored->start, log->local_log_start_offset()});
+  if (from >= log->end_offset()) co_return Result<void>();
+  const bool committed = from < log->high_watermark();
+  CO_TRY(of_log(co_await log->truncate_to(
+      from, committed ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed)));
+  co_return Result<void>();
+}
+
 }  // namespace
 
 Look TieredLog::look_for(const Election& election) const {
@@ -172,6 +184,9 @@ rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest sto
            "{topic}-{partition} ends at offset {end}, and goes on at {offset} from the store",
            visit->facts.topic, id_.partition, log_->end_offset(), stored.end);
   tier_->loop().mark("leader begins from the store");
+  if (access_.standing() != storage::Standing::kPartial) {
+    CO_TRY(co_await drop_other_history(log_, &stored));
+  }
   if (visit->config().cleanup_compact) co_return co_await download(visit, std::move(stored));
   const storage::OffsetRange local{log_->local_log_start_offset(), log_->end_offset()};
   if (local.from < local.upto && stored.state == tier::State::kLive) {
