@@ -4,23 +4,6 @@
 namespace moldau::tiering::testing {
 namespace {
 
-using sim::BucketFault;
-constexpr auto kRetriable = storage::ErrorCode::kKafkaStorageError;
-
-Values from(Values values, Offset start) {
-  values.erase(values.begin(), values.lower_bound(start));
-  return values;
-}
-
-// As a broker does with a follower that is behind the leader's local start.
-void begin_from_store(Replica& follower, Replica& leader) {
-  auto seed = follower.run(follower.tiered().seed_from(leader.local_start(), leader.epoch));
-  ASSERT_TRUE(seed) << seed.error().message;
-  const storage::TierAccess access(follower.log());
-  ASSERT_TRUE(follower.run(access.begin_at(*seed)));
-}
-
-// Guards: tier
 // Guards: set-aside
 TEST(TieredLog, SetsATailOfAnotherHistoryAsideBeforeItBeginsFromTheStore) {
   World world;
