@@ -16,6 +16,7 @@ TEST(TieredLog, SetsATailOfAnotherHistoryAsideBeforeItBeginsFromTheStore) {
   first.epoch = LeaderEpoch(1);
   first.fill(30, &written);
   ASSERT_TRUE(first.sync());
+  second.last_hope = true;  // A sole replica would keep its own history.
   second.epoch = LeaderEpoch(2);
   ASSERT_TRUE(second.run(second.tiered().catch_up(second.facts(), Look::kMust)));
   EXPECT_EQ(second.read_all(), written);
