@@ -51,14 +51,33 @@ void write_earlier(const ProducerEntry& entry, wire::Writer& out) {
   }
 }
 
-EarlierBatch read_earlier(wire::Reader& in) {
+EarlierBatch read_earlier(base::ProducerId id, wire::Reader& in) {
   EarlierBatch read;
-  read.producer_id = base::ProducerId(in.i64());
+  read.producer_id = id;
   read.batch.last_sequence = base::Sequence(in.i32());
   read.batch.last_offset = base::Offset(in.i64());
   read.batch.offset_delta = in.i32();
   read.batch.timestamp = base::Timestamp(in.i64());
   return read;
+}
+
+// Frozen. A row of that size with this id has the idle times of the next three entries. These rows
+// come first, and older releases take them for batches of a producer that has no entry.
+constexpr base::ProducerId kIdleTimesRow{INT64_MIN};
+constexpr std::size_t kIdleTimesInRow = 3;
+
+void write_idle_times(const ProducerState& state, base::Timestamp now, wire::Writer& out) {
+  std::vector<base::Timestamp> times;
+  times.reserve(state.producers().size() + kIdleTimesInRow);
+  for (const auto& [id, entry] : state.producers()) {
+    times.push_back(entry.idle_since == base::kNoTimestamp ? now : entry.idle_since);
+  }
+  if (std::ranges::count(times, base::kNoTimestamp) == std::ssize(times)) return;
+  while (times.size() % kIdleTimesInRow != 0) times.push_back(base::kNoTimestamp);
+  for (std::size_t i = 0; i < times.size(); ++i) {
+    if (i % kIdleTimesInRow == 0) out.i64(kIdleTimesRow.value());
+    out.i64(times[i].value());
+  }
 }
 
 // `earlier`: this producer's, oldest first.
@@ -84,7 +103,7 @@ ProducerEntry from_wire(const wire::ProducerSnapshotProducerEntry& from,
 
 }  // namespace
 
-base::SharedBytes encode_producer_snapshot(const ProducerState& state) {
+base::SharedBytes encode_producer_snapshot(const ProducerState& state, base::Timestamp now) {
   wire::ProducerSnapshot snapshot;
   snapshot.producer_entries.reserve(state.producers().size());
   for (const auto& [id, entry] : state.producers()) {
@@ -94,6 +113,7 @@ base::SharedBytes encode_producer_snapshot(const ProducerState& state) {
     wire::Writer out;
     out.i16(kProducerSnapshotVersion);
     wire::encode(snapshot, kProducerSnapshotVersion, out);
+    write_idle_times(state, now, out);
     for (const auto& [id, entry] : state.producers()) write_earlier(entry, out);
     const auto chain = out.finish();
     ASSERT(chain.has_value());  // fixed-size fields, at most kProducersMax entries
@@ -127,7 +147,16 @@ std::expected<std::vector<ProducerEntry>, std::string> decode_producer_snapshot(
   }
   std::vector<EarlierBatch> earlier;
   earlier.reserve(in.remaining() / kEarlierBatchBytes);
-  while (in.remaining() > 0) earlier.push_back(read_earlier(in));
+  std::vector<base::Timestamp> idle_times;
+  while (in.remaining() > 0) {
+    const base::ProducerId id(in.i64());
+    if (id != kIdleTimesRow) {
+      earlier.push_back(read_earlier(id, in));
+      continue;
+    }
+    for (std::size_t i = 0; i < kIdleTimesInRow; ++i) idle_times.emplace_back(in.i64());
+  }
+  idle_times.resize(snapshot.producer_entries.size(), base::kNoTimestamp);
 
   std::vector<ProducerEntry> entries;
   entries.reserve(snapshot.producer_entries.size());
@@ -135,6 +164,7 @@ std::expected<std::vector<ProducerEntry>, std::string> decode_producer_snapshot(
     const auto own =
         std::ranges::equal_range(earlier, entry.producer_id, {}, &EarlierBatch::producer_id);
     entries.push_back(from_wire(entry, own));
+    entries.back().idle_since = idle_times[entries.size() - 1];
   }
   return entries;
 }

@@ -1,6 +1,7 @@
 // The producer snapshot file (<20-digit offset>.snapshot): the producers of a log at that offset,
 // so that recovery need not read the whole log. Version 1, byte for byte Kafka's: version, CRC-32C
-// over what follows it, entries. Of the last five batches only the newest is kept, as in Kafka.
+// over what follows it, entries. Kafka reads no further. Behind the entries are rows of our own:
+// since when each producer is idle, and its batches before the last one.
 // Entries are written in order of producer id. A file is data from a disk: every length is checked,
 // a wrong one is an error with its reason. Source: storage/.../log/ProducerStateManager.java,
 // ProducerSnapshot.json. Pure functions; any loop.
@@ -20,7 +21,9 @@ namespace moldau::logstate {
 inline constexpr std::int16_t kProducerSnapshotVersion = 1;
 inline constexpr std::size_t kProducerSnapshotEntryBytes = 46;
 
-[[nodiscard]] base::SharedBytes encode_producer_snapshot(const ProducerState& state);
+// Producers that have written since the last check are stored as idle since `now`.
+[[nodiscard]] base::SharedBytes encode_producer_snapshot(const ProducerState& state,
+                                                         base::Timestamp now = base::kNoTimestamp);
 
 // The entries of a snapshot file, or what is wrong with it.
 [[nodiscard]] std::expected<std::vector<ProducerEntry>, std::string> decode_producer_snapshot(

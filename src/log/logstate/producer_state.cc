@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -36,14 +37,6 @@ bool may_forget(const ProducerEntry& entry) {
   return !entry.current_txn_first_offset && !record::is_reserved(entry.producer_id);
 }
 
-bool is_expired(const ProducerEntry& entry, base::Timestamp now, std::int64_t expiration_ms) {
-  // Timestamps are the producer's own and may be anything: the difference wraps.
-  const auto idle =
-      static_cast<std::int64_t>(static_cast<std::uint64_t>(now.value()) -
-                                static_cast<std::uint64_t>(entry.last_timestamp.value()));
-  return may_forget(entry) && idle >= expiration_ms;
-}
-
 }  // namespace
 
 base::Sequence BatchMetadata::first_sequence() const {
@@ -74,6 +67,7 @@ void ProducerEntry::add_batch(base::ProducerEpoch new_epoch, const BatchMetadata
   batches_[(first_ + count_) % kBatchesRetained] = batch;
   ++count_;
   last_timestamp = batch.timestamp;
+  idle_since = base::kNoTimestamp;
 }
 
 bool operator==(const ProducerEntry& a, const ProducerEntry& b) {
@@ -196,15 +190,20 @@ std::expected<void, ProducerRefusal> ProducerState::check_marker(
 }
 
 void ProducerState::evict_idle() {
-  std::vector<std::pair<base::Timestamp, base::ProducerId>> idle;
+  // The offset tells apart those that one check has found, or none yet.
+  std::vector<std::tuple<base::Timestamp, base::Offset, base::ProducerId>> idle;
   idle.reserve(producers_.size());
   for (const auto& [id, entry] : producers_) {
-    if (may_forget(entry)) idle.emplace_back(entry.last_timestamp, id);
+    if (!may_forget(entry)) continue;
+    const bool checked = entry.idle_since != base::kNoTimestamp;
+    const BatchMetadata* last = entry.last_batch();
+    idle.emplace_back(checked ? entry.idle_since : base::Timestamp(INT64_MAX),
+                      last == nullptr ? end_offset_ : last->last_offset, id);
   }
   const std::size_t count = std::min(idle.size(), kProducersMax / kEvictedShare);
   const auto end = idle.begin() + static_cast<std::ptrdiff_t>(count);
   std::ranges::nth_element(idle, end);
-  for (auto it = idle.begin(); it != end; ++it) producers_.erase(it->second);
+  for (auto it = idle.begin(); it != end; ++it) producers_.erase(std::get<base::ProducerId>(*it));
 }
 
 ProducerEntry& ProducerState::entry_for(base::ProducerId id) {
@@ -245,6 +244,7 @@ std::optional<CompletedTxn> ProducerState::replay_control(
   entry.set_epoch(marker->producer_epoch);
   entry.coordinator_epoch = marker->coordinator_epoch;
   entry.last_timestamp = marker->timestamp;
+  entry.idle_since = base::kNoTimestamp;
   entry.current_txn_first_offset.reset();
   if (!first) return std::nullopt;
 
@@ -270,8 +270,21 @@ void ProducerState::advance_log_start(base::Offset log_start) {
 }
 
 void ProducerState::remove_expired(base::Timestamp now, std::int64_t expiration_ms) {
-  std::erase_if(producers_,
-                [&](const auto& item) { return is_expired(item.second, now, expiration_ms); });
+  for (auto at = producers_.begin(); at != producers_.end();) {
+    ProducerEntry& entry = at->second;
+    // A time in the future comes from a clock that has been set back since.
+    if (entry.idle_since < base::Timestamp(0) || entry.idle_since > now) entry.idle_since = now;
+    const bool expired = may_forget(entry) && now - entry.idle_since >= expiration_ms;
+    at = expired ? producers_.erase(at) : std::next(at);
+  }
+}
+
+void ProducerState::follow_expiry_of(const ProducerState& log) {
+  for (auto at = producers_.begin(); at != producers_.end();) {
+    const ProducerEntry* known = log.find(at->first);
+    if (known != nullptr) at->second.idle_since = known->idle_since;
+    at = known == nullptr && may_forget(at->second) ? producers_.erase(at) : std::next(at);
+  }
 }
 
 void ProducerState::clear(base::Offset end_offset) {

@@ -50,7 +50,9 @@ class ProducerEntry {
   base::ProducerId producer_id{-1};
   base::ProducerEpoch epoch{-1};
   std::int32_t coordinator_epoch = -1;
-  base::Timestamp last_timestamp{-1};
+  base::Timestamp last_timestamp{-1};  // of its records, so it may be anything
+  // By this node's clock: the first check or snapshot after its last batch. -1 until then.
+  base::Timestamp idle_since{-1};
   std::optional<base::Offset> current_txn_first_offset;
 
   // Oldest first.
@@ -66,6 +68,7 @@ class ProducerEntry {
   void add_batch(base::ProducerEpoch new_epoch, const BatchMetadata& batch);
   void set_epoch(base::ProducerEpoch new_epoch);
 
+  // Compares what follows from the records, so not `idle_since`.
   friend bool operator==(const ProducerEntry& a, const ProducerEntry& b);
 
  private:
@@ -122,8 +125,12 @@ class ProducerState {
   void advance_log_start(base::Offset log_start);
   // Transactions that ended below the high watermark no longer hold back the last stable offset.
   void advance_high_watermark(base::Offset high_watermark);
-  // Forgets producers that wrote nothing for `expiration_ms` and have no open transaction.
+  // Forgets producers that have been idle for `expiration_ms` and have no open transaction. Those
+  // that have written since the last call are idle from `now` on.
   void remove_expired(base::Timestamp now, std::int64_t expiration_ms);
+  // For a state that is behind that of its log: forgets the producers that `log` has forgotten,
+  // unless they have an open transaction here, and takes over since when the others are idle.
+  void follow_expiry_of(const ProducerState& log);
   void clear(base::Offset end_offset);
 
   // First offset of the oldest transaction that is open, or decided above the high watermark: the
@@ -153,7 +160,7 @@ class ProducerState {
   }
 
   // Takes over the entries of a snapshot that was taken at `end_offset`, in the place of what was
-  // there. Those that have expired since, or have old timestamps, stay for remove_expired(): what
+  // there. Those that have expired since stay for remove_expired(): what
   // they had in flight at a crash may come again now.
   void load(const std::vector<ProducerEntry>& entries, base::Offset end_offset);
 

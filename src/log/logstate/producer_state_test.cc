@@ -249,25 +249,71 @@ TEST(ProducerState, MarkersAreChecked) {
 
 TEST(ProducerState, IdleProducersExpire) {
   Log log;
-  ASSERT_EQ(log.append({.producer = 1, .sequence = 0, .timestamp = 100}), ErrorCode::kNone);
-  ASSERT_EQ(log.append({.producer = 2, .sequence = 0, .timestamp = 600}), ErrorCode::kNone);
-  ASSERT_EQ(log.append({.producer = 3, .sequence = 0, .transactional = true, .timestamp = 0},
-                       AppendOrigin::kClient, true),
+  ASSERT_EQ(log.append({.producer = 1, .sequence = 0}), ErrorCode::kNone);
+  ASSERT_EQ(log.append({.producer = 2, .sequence = 0}), ErrorCode::kNone);
+  ASSERT_EQ(log.append({.producer = 3, .sequence = 0, .transactional = true}, AppendOrigin::kClient,
+                       true),
             ErrorCode::kNone);
+  log.state.remove_expired(Timestamp(100), kExpiration);
+  log.end_txn({.producer = 2}, true, 0);
   log.state.remove_expired(Timestamp(1099), kExpiration);
   EXPECT_EQ(log.state.producers().size(), 3u);
   log.state.remove_expired(Timestamp(1100), kExpiration);
   EXPECT_EQ(log.state.find(ProducerId(1)), nullptr);
-  EXPECT_NE(log.state.find(ProducerId(2)), nullptr);
+  EXPECT_NE(log.state.find(ProducerId(2)), nullptr);  // its marker came later
   EXPECT_NE(log.state.find(ProducerId(3)), nullptr);  // its transaction is open
   EXPECT_EQ(log.append({.producer = 1, .sequence = 55}), ErrorCode::kNone);
 }
 
-TEST(ProducerState, TimestampsMayBeAnything) {
+TEST(ProducerState, TheTimestampsOfItsRecordsDoNotSayHowLongAProducerIsIdle) {
+  const Timestamp now(1'700'000'000'000);
+  for (const std::int64_t timestamp : {INT64_MIN, std::int64_t{-1}, std::int64_t{5}, INT64_MAX}) {
+    Log log;
+    ASSERT_EQ(log.append({.sequence = 0, .timestamp = timestamp}), ErrorCode::kNone);
+    log.state.remove_expired(now, kExpiration);
+    log.state.remove_expired(now + (kExpiration - 1), kExpiration);
+    EXPECT_EQ(log.state.producers().size(), 1u) << timestamp;
+    log.state.remove_expired(now + kExpiration, kExpiration);
+    EXPECT_EQ(log.state.producers().size(), 0u) << timestamp;
+  }
+}
+
+TEST(ProducerState, AClockThatWasAheadKeepsNoProducerForLong) {
   Log log;
-  ASSERT_EQ(log.append({.sequence = 0, .timestamp = std::numeric_limits<std::int64_t>::min()}),
+  ASSERT_EQ(log.append({.sequence = 0}), ErrorCode::kNone);
+  for (const int now : {9'000'000, 5'000, 6'000})
+    log.state.remove_expired(Timestamp(now), kExpiration);
+  EXPECT_TRUE(log.state.producers().empty());
+}
+
+TEST(ProducerState, ACopyInTheTierForgetsWhatItsLogHasForgotten) {
+  Log log;
+  ASSERT_EQ(log.append({.producer = 1, .sequence = 0}), ErrorCode::kNone);
+  log.state.remove_expired(Timestamp(100), kExpiration);
+  ASSERT_EQ(log.append({.producer = 2, .sequence = 0}), ErrorCode::kNone);
+  ProducerState copy = log.state;
+  log.state.remove_expired(Timestamp(1100), kExpiration);
+  copy.follow_expiry_of(log.state);
+  ASSERT_EQ(copy.producers().size(), 1u);
+  EXPECT_EQ(copy.find(ProducerId(2))->idle_since, Timestamp(1100));
+}
+
+TEST(ProducerSnapshot, KeepsSinceWhenEachProducerIsIdle) {
+  Log log;
+  for (int producer = 1; producer <= 4; ++producer) {
+    log.state.remove_expired(Timestamp(producer), kExpiration);
+    ASSERT_EQ(log.append({.producer = producer, .sequence = 0}), ErrorCode::kNone);
+  }
+  ASSERT_EQ(log.append({.producer = 4,
+                        .sequence = log.state.find(ProducerId(4))->last_sequence().value() + 1}),
             ErrorCode::kNone);
-  log.state.remove_expired(Timestamp(1'700'000'000'000), kExpiration);
+  const auto entries =
+      decode_producer_snapshot(encode_producer_snapshot(log.state, Timestamp(5)).span());
+  ASSERT_EQ(entries->size(), 4u);
+  for (const ProducerEntry& entry : *entries) {
+    EXPECT_EQ(entry, *log.state.find(entry.producer_id));
+    EXPECT_EQ(entry.idle_since.value(), entry.producer_id.value() + 1);
+  }
 }
 
 TEST(ProducerState, ClearForgetsAll) {

@@ -163,6 +163,7 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   if (log.producers != nullptr) {
     log.producers->remove_expired(log.store->loop->wall_now(),
                                   log.options->producer_id_expiration.count());
+    internal::checkpoint_replayed_producers(log);
   }
   if (!log.options->cleanup_delete || log.is_metadata) co_return std::size_t{0};
   if (log.failed() || log.closing() || internal::is_offloaded(log)) co_return std::size_t{0};

@@ -193,7 +193,7 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
   if (base::planted(base::PlantedBug::kAbortsNotCopied)) aborted.clear();
   // The log start may have taken the index entries of these batches.
   if (from < log_->local_log_start_offset()) co_return false;
-  producers->remove_expired(loop.wall_now(), log_->options().producer_id_expiration.count());
+  if (log_->prepared()) producers->follow_expiry_of(log_->producers());
   const std::size_t bytes = builder.bytes();
   CO_TRY(co_await visit->store().write_segment(builder.finish(
       visit->store().new_id(from, visit->facts.epoch), std::move(aborted), loop.wall_now())));

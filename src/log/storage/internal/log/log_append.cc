@@ -192,7 +192,8 @@ void roll_to(LogState& log, base::Offset base) {
     producers.set_end_offset(base);
     log.rolled.push_back({.segment = old,
                           .next_base = base,
-                          .producer_snapshot = logstate::encode_producer_snapshot(producers)});
+                          .producer_snapshot = logstate::encode_producer_snapshot(
+                              producers, log.store->loop->wall_now())});
     log.bytes_since_checkpoint = 0;
     log.store->loop->mark("segment rolled");
   }

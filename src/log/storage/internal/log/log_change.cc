@@ -649,7 +649,9 @@ rt::Task<Result<void>> close_files(LogState& log) {
   if (log.unsynced_snapshot == log.end ||
       !std::ranges::binary_search(log.producer_snapshots, log.end)) {
     CO_TRY(co_await write_producer_snapshot(
-        log, log.end, logstate::encode_producer_snapshot(log.producer_state()), to_sync));
+        log, log.end,
+        logstate::encode_producer_snapshot(log.producer_state(), log.store->loop->wall_now()),
+        to_sync));
   }
   co_await remove_checkpoint_snapshots(log, log.end);
   // In whatever order it becomes durable: until the directory has its marker, the next start trusts

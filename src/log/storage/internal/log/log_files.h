@@ -109,6 +109,9 @@ void note_producer_snapshot(LogState& log, base::Offset offset);
 
 // What is due for the log after a round, in the background: finishing rolled segments, checkpoints.
 void start_maintenance(LogState& log);
+// Writes a snapshot if the start has found producers in records above the last one. Otherwise they
+// would be new after each crash, and never expire on a node that is killed daily.
+void checkpoint_replayed_producers(LogState& log);
 // Finishes what was rolled and is written. No background run of the same may be under way.
 [[nodiscard]] rt::Task<Result<void>> finish_rolled(LogState& log);
 

@@ -57,7 +57,8 @@ rt::Task<Result<void>> finish_one(LogState& log) {
 rt::Task<Result<void>> write_checkpoint(LogState& log) {
   note_checkpoint(log);
   const base::Offset offset = log.end;
-  const base::SharedBytes snapshot = logstate::encode_producer_snapshot(log.producer_state());
+  const base::SharedBytes snapshot =
+      logstate::encode_producer_snapshot(log.producer_state(), log.store->loop->wall_now());
   const std::uint64_t truncations = log.truncations;
   while (log.durable_end < offset && !log.failed()) co_await log.changed.wait();
   if (log.failed() || truncations != log.truncations) co_return Result<void>();
@@ -119,6 +120,17 @@ void start_maintenance(LogState& log) {
   if (!log.gate.try_enter()) return;
   log.maintaining = true;
   log.store->scope.spawn(maintain(log));
+}
+
+void checkpoint_replayed_producers(LogState& log) {
+  if (!log.prepared || log.segments.empty() || !log.rolled.empty()) return;
+  if (log.producer_state().producers().empty()) return;
+  const base::Offset saved =
+      log.producer_snapshots.empty() ? base::Offset(0) : log.producer_snapshots.back();
+  if (saved >= std::min(log.recovered_end, log.end)) return;
+  log.bytes_since_checkpoint =
+      std::max(log.bytes_since_checkpoint, log.store->options.checkpoint_bytes);
+  start_maintenance(log);
 }
 
 rt::Task<Result<void>> finish_rolled(LogState& log) {

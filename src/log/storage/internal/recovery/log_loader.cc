@@ -233,10 +233,21 @@ rt::Task<Result<bool>> LogLoader::load_snapshot(base::Offset offset) {
   const std::string path = log.file_path(offset, kProducerSnapshotSuffix);
   const auto content = co_await read_own_file(disk_of(log), path);
   if (!content) co_return io_error("read", path, content.error());
-  const auto entries = logstate::decode_producer_snapshot(content->span());
+  auto entries = logstate::decode_producer_snapshot(content->span());
   if (!entries) {
     LOG_WARN(logger_of(log), "storage", "dropping {path}: {error}", path, entries.error());
     co_return false;
+  }
+  // Kafka and older releases store no idle times. No producer has written later than the file.
+  const auto lacks_time = [](const logstate::ProducerEntry& entry) {
+    return entry.idle_since == base::kNoTimestamp;
+  };
+  if (std::ranges::any_of(*entries, lacks_time)) {
+    const auto info = co_await disk_of(log).info(path);
+    if (!info) co_return io_error("read", path, info.error());
+    for (logstate::ProducerEntry& entry : *entries) {
+      if (lacks_time(entry)) entry.idle_since = info->modified;
+    }
   }
   log.producers->load(*entries, offset);
   co_return true;
