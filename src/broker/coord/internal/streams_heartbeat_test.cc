@@ -236,6 +236,20 @@ TEST_F(Streams, TheStandbyOfADeadMemberTakesOverWithoutBeingClosed) {
   EXPECT_EQ(tasks("b"), kAllTasks);
 }
 
+// As Kafka 4.4: one new epoch for each change, and no active task moves.
+TEST_F(Streams, StandbysFollowAChangeOfTheGroupsSetting) {
+  converge({"a", "b", "c"});
+  const std::string active = tasks("a");
+  for (const int standbys : {1, 2, 1, 0}) {
+    const std::int32_t epoch = application().group_epoch;
+    set_for_group("streams.num.standby.replicas", std::to_string(standbys));
+    converge({"a", "b", "c"});
+    EXPECT_EQ(application().group_epoch, epoch + 1);
+    EXPECT_EQ(std::ranges::count(tasks("a") + tasks("b") + tasks("c"), 's'), 6 * standbys);
+    EXPECT_TRUE(tasks("a").starts_with(active));
+  }
+}
+
 TEST_F(Streams, TwoThreadsOfOneProcessKeepNoStandbysForEachOther) {
   set_for_group("streams.num.standby.replicas", "1");
   converge({"a1", "a2"});
