@@ -59,6 +59,8 @@ class ConsumerGroup {
   ConsumerValue exchange(const std::string& name, ConsumerValue value);
 
   [[nodiscard]] std::int32_t epoch() const { return epoch_ ? epoch_->epoch : kFirstGroupEpoch; }
+  // Null when the group has none.
+  [[nodiscard]] const GroupEpoch* epoch_record() const { return epoch_.get(); }
   [[nodiscard]] std::int64_t topics_hash() const { return epoch_ ? epoch_->metadata_hash : 0; }
   [[nodiscard]] std::int32_t target_epoch() const {
     return target_ ? target_->assignment_epoch : kFirstGroupEpoch;

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/record_parts.h"
 #include "wire/consumer_group_current_member_assignment_key.h"
 #include "wire/consumer_group_current_member_assignment_value.h"
@@ -135,6 +136,11 @@ template <class Value>
 Value kept_form(Value value) {
   value.unknown_tags.clear();
   if constexpr (requires { value.topics; }) normalize(value.topics);
+  return value;
+}
+
+GroupEpoch kept_form(GroupEpoch value) {
+  keep_idle_times_only(value.unknown_tags);
   return value;
 }
 

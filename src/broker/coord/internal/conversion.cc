@@ -225,8 +225,9 @@ void downgrade(ConsumerStep& turn, std::string_view reason) {
   ClassicGroup& group = shard.live.add(downgraded(turn));
   forget_consumer_group(shard, step, turn.id());
   step.records.emplace_back(GroupRecord{
-      .group = turn.id(),
-      .value = metadata_of(group, [](const Member& member) { return member.assignment; })});
+      .group = turn.id(), .value = metadata_of(shard, step, group, [](const Member& member) {
+                            return member.assignment;
+                          })});
   step.sequels.emplace_back(GroupCreated{.group = turn.id()});
   replay_so_far(shard, step);
   step.notes.push_back("group " + turn.id().value() + " changes to the classic protocol");

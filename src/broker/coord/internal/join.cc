@@ -142,10 +142,12 @@ void update_and_rebalance(Shard& shard, Step& step, ClassicGroup& group, Member&
 }
 
 // The member keeps its assignment if the group keeps its protocol: only its new id is stored.
-void keep_assignment(Step& step, ClassicGroup& group, StaticMemberReplaced replaced) {
+void keep_assignment(const Shard& shard, Step& step, ClassicGroup& group,
+                     StaticMemberReplaced replaced) {
   step.records.push_back(GroupRecord{
-      .group = group.id(),
-      .value = metadata_of(group, [](const Member& member) { return member.assignment; })});
+      .group = group.id(), .value = metadata_of(shard, step, group, [](const Member& member) {
+                             return member.assignment;
+                           })});
   step.sequels.push_back(std::move(replaced));
 }
 
@@ -176,7 +178,7 @@ void replace_static_member(Shard& shard, Step& step, ClassicGroup& group, const 
   switch (group.state()) {
     case GroupState::kStable:
       if (group.select_protocol() == group.protocol()) {
-        return keep_assignment(step, group, std::move(replaced));
+        return keep_assignment(shard, step, group, std::move(replaced));
       }
       return prepare_rebalance(shard, step, group, reason);
     case GroupState::kCompletingRebalance:

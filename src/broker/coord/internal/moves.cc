@@ -15,6 +15,15 @@ namespace {
 bool is_served(const StoredGroup& group) { return group.type != GroupType::kShare; }
 
 void adopt_moved(Shard& shard, Step& step, const MovedOffsets& moved) {
+  if (shard.durable.group(moved.group) == nullptr && !moved.offsets.empty()) {
+    // The group may have had members until now, however old its commits are.
+    wire::GroupMetadataValue empty;
+    empty.protocol.reset();
+    empty.leader.reset();
+    empty.current_state_timestamp = step.moment.wall;
+    step.records.emplace_back(
+        GroupRecord{.group = moved.group, .value = to_stored(std::move(empty))});
+  }
   for (const auto& [at, value] : moved.offsets) {
     const PartitionOffsets* own = shard.durable.offsets(moved.group, at.topic, at.partition);
     const bool superseded = own != nullptr && own->committed &&

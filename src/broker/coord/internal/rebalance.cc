@@ -141,9 +141,10 @@ void complete_join(Shard& shard, Step& step, ClassicGroup& group) {
   group.next_generation(step.moment.wall);
   if (group.is(GroupState::kEmpty)) {
     step.notes.push_back(describe(group) + " is empty");
-    step.records.push_back(GroupRecord{
-        .group = group.id(),
-        .value = metadata_of(group, [](const Member&) { return base::SharedBytes{}; })});
+    step.records.push_back(GroupRecord{.group = group.id(),
+                                       .value = metadata_of(shard, step, group, [](const Member&) {
+                                         return base::SharedBytes{};
+                                       })});
     step.sequels.push_back(GroupEmptied{.group = group.id()});
     return;
   }

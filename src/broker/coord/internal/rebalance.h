@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "coord/internal/classic_group.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/step.h"
 #include "wire/error_code.h"
 
@@ -52,8 +53,10 @@ void refuse_all(Step& step, ClassicGroup& group, wire::ErrorCode error);
 void run_timers(Shard& shard, Step& step, ClassicGroup& group);
 
 template <class AssignmentOf>
-GroupMetadata metadata_of(const ClassicGroup& group, AssignmentOf assignment_of) {
+GroupMetadata metadata_of(const Shard& shard, const Step& step, const ClassicGroup& group,
+                          AssignmentOf assignment_of) {
   auto value = std::make_shared<wire::GroupMetadataValue>();
+  value->unknown_tags = next_idle_times(shard, group.id(), step.moment.wall);
   value->protocol_type = group.protocol_type().value_or("");
   value->generation = group.generation();
   value->protocol = group.protocol();

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/record_parts.h"
 #include "coord/internal/share_record.h"
 #include "wire/group_metadata_key.h"
@@ -33,7 +34,10 @@ Extent write(wire::Writer& out, const GroupRecord& record) {
   out.i16(wire::GroupMetadataKey::kRecordType);
   encode(wire::GroupMetadataKey{.group = record.group}, 0, out);
   const std::size_t key_end = out.size();
-  if (record.value != nullptr) write_value(out, *record.value, kGroupMetadataVersion);
+  if (record.value != nullptr) {
+    const bool tagged = !record.value->unknown_tags.empty();
+    write_value(out, *record.value, tagged ? kGroupMetadataTaggedVersion : kGroupMetadataVersion);
+  }
   return {.key_end = key_end, .end = out.size()};
 }
 
@@ -67,7 +71,7 @@ Decoded read_group(wire::Reader& in, const std::optional<base::SharedBytes>& byt
   if (bytes) {
     auto value = TRY(read_value<wire::GroupMetadataValue>(*bytes));
     // It is kept for long: it must not hold on to the block that it was read from.
-    value.unknown_tags.clear();
+    keep_idle_times_only(value.unknown_tags);
     for (auto& member : value.members) {
       member.unknown_tags.clear();
       member.subscription = member.subscription.compacted();

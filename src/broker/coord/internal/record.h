@@ -26,6 +26,8 @@ namespace moldau::coord {
 // Frozen: what Kafka 4.4 writes at every metadata.version.
 inline constexpr std::int16_t kGroupMetadataVersion = 3;
 inline constexpr std::int16_t kOffsetCommitVersion = 4;
+// The first version with tagged fields, which Kafka reads and does not write (KIP-915).
+inline constexpr std::int16_t kGroupMetadataTaggedVersion = 4;
 // The only version that carries an expire timestamp (OffsetCommit v2 to v4 may set one).
 inline constexpr std::int16_t kOffsetCommitExpiringVersion = 1;
 

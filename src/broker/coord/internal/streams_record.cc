@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/record_parts.h"
 #include "wire/streams_group_current_member_assignment_key.h"
 #include "wire/streams_group_current_member_assignment_value.h"
@@ -28,7 +29,7 @@ struct StreamsForm<StreamsEpoch> {
   using Wire = StreamsEpoch;
   static const Wire& to_wire(const StreamsEpoch& value) { return value; }
   static StreamsEpoch from_wire(Wire value) {
-    value.unknown_tags.clear();
+    keep_idle_times_only(value.unknown_tags);
     auto configs =
         value.last_assignment_configs.value_or(std::vector<Wire::LastAssignmentConfig>());
     for (auto& config : configs) config.unknown_tags.clear();

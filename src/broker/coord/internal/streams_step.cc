@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "coord/internal/consumer_step.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/streams_reconcile.h"
 
@@ -148,6 +149,7 @@ void StreamsStep::update_epoch(const StreamsLayout& layout, std::string reason) 
 
 void StreamsStep::raise_epoch(StreamsEpoch next, std::string_view reason) {
   next.epoch = std::min(next.epoch, std::numeric_limits<std::int32_t>::max() - 1) + 1;
+  next.unknown_tags = next_idle_times(*shard_, *id_, step_->moment.wall);
   const wire::LastRebalance& last = live().last_rebalance.emplace(step_->moment.wall, reason);
   step_->notes.push_back("streams group " + id_->value() + " (epoch " + std::to_string(next.epoch) +
                          ", " + std::to_string(group().members().size()) +

@@ -46,10 +46,11 @@ bool has_room_for_assignments(const ClassicGroup& group, const StoredGroup* stor
 }
 
 // Who is not in the leader's list gets an empty assignment.
-void store_assignment(Step& step, ClassicGroup& group, const wire::SyncGroupRequest& request) {
+void store_assignment(const Shard& shard, Step& step, ClassicGroup& group,
+                      const wire::SyncGroupRequest& request) {
   std::map<std::string_view, const base::SharedBytes*> assignments;
   for (const auto& one : request.assignments) assignments[one.member_id] = &one.assignment;
-  GroupMetadata value = metadata_of(group, [&](const Member& member) {
+  GroupMetadata value = metadata_of(shard, step, group, [&](const Member& member) {
     const auto found = base::planted(base::PlantedBug::kOneAssignmentForAll)
                            ? assignments.begin()
                            : assignments.find(member.id);
@@ -96,7 +97,7 @@ void sync_group(Shard& shard, Step& step, const Caller& caller,
   if (const auto before = std::exchange(member.sync, waiting)) {
     refuse_sync(step, *before, ErrorCode::kRebalanceInProgress);
   }
-  if (group->is_leader(member.id)) store_assignment(step, *group, request);
+  if (group->is_leader(member.id)) store_assignment(shard, step, *group, request);
 }
 
 void heartbeat(Shard& shard, Step& step, const Caller& caller,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coord/internal/groups.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/offsets.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/share_groups.h"
@@ -19,26 +20,29 @@ struct Budget {
   [[nodiscard]] bool used_up() const { return offsets == 0 || tombstones == 0; }
 };
 
-// From when on the retention of a group's offsets counts.
-struct Retention {
-  bool expires = false;
-  base::Timestamp since{-1};  // -1: from each offset's commit
-};
-
-Retention retention_of(const GroupStatus& status) {
-  if (status.type != GroupType::kClassic) return {.expires = status.knows_topics()};
-  if (status.protocol_type.empty()) return {.expires = true};
-  if (status.state == GroupState::kEmpty) return {.expires = true, .since = status.state_since};
-  const bool consumers = status.protocol_type == kConsumerProtocolType;
-  const bool known = status.live != nullptr && status.live->knows_subscriptions();
-  return {.expires = consumers && known && status.state == GroupState::kStable};
+// Of a classic group with members only a stable one of consumers tells what they read.
+bool may_expire(const GroupStatus& status) {
+  if (status.type != GroupType::kClassic || status.is_empty()) return true;
+  return status.knows_topics() && status.state == GroupState::kStable && status.live != nullptr &&
+         status.live->knows_subscriptions();
 }
 
-bool has_expired(const CommittedOffset& offset, base::Timestamp since, base::Timestamp now,
+// Since when no member reads the topic: -1 in a group that never had one. Nothing when a member
+// reads it, or when the group's record does not have the time yet.
+std::optional<base::Timestamp> unread_since(const GroupStatus& status, const IdleTimes& times,
+                                            const base::TopicName& topic) {
+  if (!status.is_empty()) {
+    return status.is_subscribed_to(topic) ? std::nullopt : times.unsubscribed_since(topic);
+  }
+  if (status.type == GroupType::kClassic) return status.state_since;
+  return times.written_at == base::kNoTimestamp ? std::nullopt : std::optional(times.written_at);
+}
+
+bool has_expired(const CommittedOffset& offset, base::Timestamp unread, base::Timestamp now,
                  base::Milliseconds64 retention) {
   if (offset.expire_timestamp != base::kNoTimestamp) return now >= offset.expire_timestamp;
-  const base::Timestamp from = since == base::kNoTimestamp ? offset.commit_timestamp : since;
-  return from <= now - retention.count();  // whatever time a record names
+  // Without a difference, which could overflow: a record may name any time.
+  return std::max(unread, offset.commit_timestamp) <= now - retention.count();
 }
 
 enum class Progress : std::uint8_t { kDone, kMoreOffsets };
@@ -80,18 +84,25 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
   if (!status.exists) return Progress::kDone;
   // A share group never expires: the next member would skip what has come meanwhile.
   if (status.shares != nullptr) return clean_share_group(shard, step, id, budget);
-  const Retention retention = retention_of(status);
+  const bool expires = may_expire(status);
+  const IdleTimes times = stored_idle_times(shard, id);
   bool kept = false;
   const std::size_t before = step.records.size();
   const auto wants = [&](const base::TopicName& topic, const PartitionOffsets& offsets) {
-    return retention.expires && offsets.committed && offsets.transactional.empty() &&
-           !status.is_subscribed_to(topic) &&
-           has_expired(*offsets.committed, retention.since, step.moment.wall,
-                       shard.settings.offsets_retention);
+    if (!expires || !offsets.committed || !offsets.transactional.empty()) return false;
+    const std::optional<base::Timestamp> unread = unread_since(status, times, topic);
+    return unread && has_expired(*offsets.committed, *unread, step.moment.wall,
+                                 shard.settings.offsets_retention);
   };
   const Progress progress = remove_offsets(step, id, entry, budget, kept, wants);
   shard.totals.offset_expirations += step.records.size() - before;
-  if (progress == Progress::kDone && !kept && status.is_empty()) delete_group(shard, step, id);
+  if (progress != Progress::kDone) return progress;
+  if (!kept && status.is_empty()) {
+    delete_group(shard, step, id);
+  } else if (kept && expires && step.records.size() == before) {
+    // Such a record may be large, so it ends the slice.
+    if (complete_idle_times(shard, step, id)) budget.tombstones = 0;
+  }
   return progress;
 }
 

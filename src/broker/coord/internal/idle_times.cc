@@ -1,0 +1,135 @@
+#include "coord/internal/idle_times.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/endian.h"
+#include "base/hash.h"
+#include "coord/internal/groups.h"
+#include "coord/internal/shard.h"
+
+namespace moldau::coord {
+namespace {
+
+constexpr std::size_t kIdleFieldBytes = sizeof(std::int64_t);
+
+std::uint64_t hash_of_name(const base::TopicName& topic) {
+  base::Fnv64 hash;
+  hash.add(topic.view());
+  return hash.value();
+}
+
+// A malformed field counts as none, and is replaced.
+IdleTimes idle_times_in(const wire::UnknownTags& tags) {
+  IdleTimes times;
+  const auto found = std::ranges::find(tags, kIdleTimesTag, &wire::UnknownTag::tag);
+  if (found == tags.end() || found->bytes.size() % (2 * kIdleFieldBytes) != kIdleFieldBytes) {
+    return times;
+  }
+  const std::byte* bytes = found->bytes.data();
+  times.written_at = base::Timestamp(base::load_be<std::int64_t>(bytes));
+  for (std::size_t at = kIdleFieldBytes; at < found->bytes.size(); at += 2 * kIdleFieldBytes) {
+    times.unsubscribed.emplace(base::load_be<std::uint64_t>(bytes + at),
+                               base::load_be<std::int64_t>(bytes + at + kIdleFieldBytes));
+  }
+  return times;
+}
+
+wire::UnknownTags tags_with(const IdleTimes& times, GroupType type) {
+  // A classic group's record has its own time, and without a tag keeps the version of Kafka's.
+  if (type == GroupType::kClassic && times.unsubscribed.empty()) return {};
+  base::ByteBuffer bytes(kIdleFieldBytes * (1 + 2 * times.unsubscribed.size()));
+  base::store_be(bytes.extend(kIdleFieldBytes).data(), times.written_at.value());
+  for (const auto& [hash, since] : times.unsubscribed) {
+    base::store_be(bytes.extend(kIdleFieldBytes).data(), hash);
+    base::store_be(bytes.extend(kIdleFieldBytes).data(), since.value());
+  }
+  return {{.tag = kIdleTimesTag, .bytes = bytes.freeze()}};
+}
+
+// Topics keep their times while the group is empty: else a group that is restarted daily would
+// keep the offsets of a topic that it has given up for ever.
+IdleTimes advanced(const IdleTimes& before, const GroupEntry& entry, const GroupStatus& status,
+                   base::Timestamp now) {
+  IdleTimes next{.written_at = now, .unsubscribed = {}};
+  const bool empty = status.is_empty();
+  if (empty && before.unsubscribed.empty()) return next;
+  std::vector<std::uint64_t> added;
+  for (const auto& [topic, partitions] : entry.topics) {
+    if (!empty && (!status.knows_topics() || status.is_subscribed_to(topic))) continue;
+    if (const auto since = before.unsubscribed_since(topic)) {
+      next.unsubscribed.emplace(hash_of_name(topic), *since);
+    } else if (!empty) {
+      added.push_back(hash_of_name(topic));
+    }
+  }
+  for (const std::uint64_t hash : added) {
+    if (next.unsubscribed.size() < kUnsubscribedTopicsMax) next.unsubscribed.emplace(hash, now);
+  }
+  return next;
+}
+
+}  // namespace
+
+std::optional<base::Timestamp> IdleTimes::unsubscribed_since(const base::TopicName& topic) const {
+  const auto found = unsubscribed.find(hash_of_name(topic));
+  return found == unsubscribed.end() ? std::nullopt : std::optional(found->second);
+}
+
+void keep_idle_times_only(wire::UnknownTags& tags) {
+  std::erase_if(tags, [](const wire::UnknownTag& one) { return one.tag != kIdleTimesTag; });
+  for (wire::UnknownTag& one : tags) one.bytes = base::SharedBytes::copy_of(one.bytes.span());
+}
+
+IdleTimes stored_idle_times(const Shard& shard, const base::GroupId& id) {
+  const StoredGroup* stored = shard.durable.group(id);
+  if (stored == nullptr) return {};
+  if (stored->metadata != nullptr) return idle_times_in(stored->metadata->unknown_tags);
+  const GroupEntry& entry = *shard.durable.entry(id);
+  if (stored->type == GroupType::kStreams) {
+    return idle_times_in(entry.streams_state().epoch_record().unknown_tags);
+  }
+  const GroupEpoch* epoch = entry.consumer_state().epoch_record();
+  return epoch == nullptr ? IdleTimes() : idle_times_in(epoch->unknown_tags);
+}
+
+wire::UnknownTags next_idle_times(const Shard& shard, const base::GroupId& id,
+                                  base::Timestamp now) {
+  const GroupStatus status = status_of(shard, id);
+  if (!status.exists) return {};
+  return tags_with(advanced(stored_idle_times(shard, id), *shard.durable.entry(id), status, now),
+                   status.type);
+}
+
+bool complete_idle_times(const Shard& shard, Step& step, const base::GroupId& id) {
+  const GroupStatus status = status_of(shard, id);
+  const GroupEntry& entry = *shard.durable.entry(id);
+  const IdleTimes before = stored_idle_times(shard, id);
+  if (status.is_empty() &&
+      (status.type == GroupType::kClassic || before.written_at != base::kNoTimestamp)) {
+    return false;
+  }
+  const IdleTimes next = advanced(before, entry, status, step.moment.wall);
+  if (!status.is_empty() && next.unsubscribed == before.unsubscribed) return false;
+  const auto with_times = [&](auto value) {
+    value.unknown_tags = tags_with(next, status.type);
+    return to_stored(std::move(value));
+  };
+  if (status.streams != nullptr) {
+    step.records.emplace_back(StreamsRecord{
+        .group = id, .name = {}, .value = with_times(status.streams->epoch_record())});
+  } else if (status.consumers != nullptr) {
+    GroupEpoch epoch;
+    epoch.epoch = status.consumers->epoch();
+    epoch.metadata_hash = status.consumers->topics_hash();
+    step.records.emplace_back(
+        ConsumerRecord{.group = id, .name = {}, .value = with_times(std::move(epoch))});
+  } else if (const GroupMetadata& metadata = shard.durable.group(id)->metadata) {
+    step.records.emplace_back(GroupRecord{.group = id, .value = with_times(*metadata)});
+  }
+  return true;
+}
+
+}  // namespace moldau::coord
