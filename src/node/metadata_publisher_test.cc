@@ -63,6 +63,26 @@ metadata::Image with_more(const metadata::Image& image, const base::TopicId& id)
   return delta.take_image();
 }
 
+// An older release has stored the policy, or has let the topic inherit it.
+TEST_F(MetadataPublisherTest, APolicyThatWouldEmptyAnInternalTopicHasNoEffect) {
+  node.create("__consumer_offsets", 1);
+  for (const auto& policy : {std::optional<std::string>("delete"), std::optional<std::string>()}) {
+    metadata::Delta delta(*node.broker->image());
+    wire::ConfigRecord record;
+    record.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kTopic);
+    record.resource_name = "__consumer_offsets";
+    record.name = "cleanup.policy";
+    record.value = policy;
+    ASSERT_TRUE(delta.apply({.record = record, .version = 0}).has_value());
+    take_snapshot(delta.take_image());
+    node.world.run_for(1s);
+    const storage::LogOptions& options = node.partition("__consumer_offsets", 0)->log()->options();
+    EXPECT_FALSE(options.cleanup_delete);
+    EXPECT_TRUE(options.cleanup_compact);
+  }
+  EXPECT_TRUE(node.log.contains("has no effect on this broker"));
+}
+
 // Regression: a snapshot was in the image and nowhere else.
 TEST_F(MetadataPublisherTest, TheLoopsActOnASnapshotThatComesLate) {
   const ImagePtr before = node.broker->image();

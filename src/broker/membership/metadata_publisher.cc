@@ -1,14 +1,16 @@
 #include "membership/metadata_publisher.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
-#include "config/audit_topic.h"
 #include "config/guards.h"
+#include "config/own_topics.h"
 #include "config/providers.h"
 #include "config/stored_checks.h"
 #include "coordinator/group_host.h"
 #include "metadata/kafka_tier.h"
+#include "metadata/schemas_topic.h"
 #include "metadata/snapshot.h"
 #include "replication/replica_manager.h"
 #include "replication/route.h"
@@ -178,10 +180,28 @@ std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
   }
   const ImagePtr current = image();
   const auto& values = current->configs(metadata::ResourceType::kTopic, topic.name.view());
-  const bool of_audit = topic.name.view() == config::kAuditTopic;
-  if (values.empty() && !of_audit) return defaults_;
+  const config::OwnTopic* own = config::find_own_topic(topic.name.view());
+  const bool of_registry = metadata::is_registrys_topic(*current, topic.name.view());
+  if (values.empty() && own == nullptr && !of_registry) return defaults_;
   config::TopicConfig resolved = config::resolve_topic(layers_, {values.begin(), values.end()});
-  if (of_audit) resolved = config::within_audit_bounds(std::move(resolved));
+  const auto cleanup = [&resolved] {
+    return std::tuple(resolved.cleanup_compact, resolved.cleanup_delete, resolved.retention_time,
+                      resolved.retention_bytes);
+  };
+  const auto asked = cleanup();
+  if (own != nullptr) resolved = config::within_bounds(own->records, std::move(resolved));
+  // The registry does not serve a topic that has a wrong policy of its own, and says why.
+  if (of_registry && !values.contains("cleanup.policy") && resolved.cleanup_delete) {
+    resolved.cleanup_compact = true;
+    resolved.cleanup_delete = false;
+  }
+  if (cleanup() != asked) {
+    LOG_WARN(loop_->log(), "metadata",
+             "the cleanup.policy or retention that topic {topic} has or inherits would delete "
+             "records that the cluster needs, and has no effect on this broker; change it with "
+             "`moldau config set topic`, since Kafka and older releases would apply it",
+             topic.name);
+  }
   auto config = std::make_shared<const config::TopicConfig>(std::move(resolved));
   overrides_.emplace(topic.id, config);
   if (values.contains(config->unreadable_key)) {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "config/own_topics.h"
 #include "metadata/image.h"
 #include "wire/error_code.h"
 
@@ -19,7 +20,8 @@ inline constexpr std::string_view kShareStateTopic = "__share_group_state";
 
 // Topics that Kafka keeps for itself: clients may read but not write them.
 [[nodiscard]] inline bool is_internal_topic(std::string_view name) {
-  return name == kOffsetsTopic || name == kTransactionsTopic || name == kShareStateTopic;
+  const config::OwnTopic* own = config::find_own_topic(name);
+  return own != nullptr && own->has_coordinators();
 }
 
 struct FoundTopic {

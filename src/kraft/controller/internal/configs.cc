@@ -4,8 +4,8 @@
 #include <system_error>
 #include <utility>
 
-#include "config/audit_topic.h"
 #include "config/link_settings.h"
+#include "config/own_topics.h"
 #include "config/providers.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
@@ -213,8 +213,9 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
       error.failed()) {
     return error;
   }
-  if (resource.name == config::kAuditTopic) {
-    if (auto valid = config::check_audit_topic(next, before); !valid) return invalid(valid.error());
+  if (const config::OwnTopic* own = config::find_own_topic(resource.name)) {
+    if (auto valid = config::check_own_topic(*own, next, before); !valid)
+      return invalid(valid.error());
   }
   // A link brings the rule that its source has already. Without it this topic would go on passing
   // records to forbidden regions; with it those links are refused, and the report shows the copies.

@@ -54,6 +54,24 @@ TEST_F(ConfigsTest, TopicConfigsAreSetAndRemoved) {
   EXPECT_EQ(topic("retention.ms"), "none");
 }
 
+TEST_F(ConfigsTest, AnInternalTopicTakesNoSettingThatWouldEmptyIt) {
+  const std::string name = "__consumer_offsets";
+  EXPECT_EQ(create_error(name, 1, 1, {{"cleanup.policy", "delete"}}),
+            "INVALID_CONFIG: cleanup.policy=delete could delete groups and committed offsets. "
+            "__consumer_offsets needs cleanup.policy=compact, and is neither tiered nor linked.");
+  create(name, 1);
+  for (const int operation : {0, 1, 2}) {
+    EXPECT_TRUE(alter(2, name, "cleanup.policy", static_cast<std::int8_t>(operation), "delete")
+                    .starts_with("INVALID_CONFIG"))
+        << operation;
+  }
+  wire::AlterConfigsRequest replace_all;
+  replace_all.resources.emplace_back().resource_type = 2;
+  replace_all.resources[0].resource_name = name;
+  EXPECT_EQ(serve(replace_all).responses[0].error_code, wire::ErrorCode::kInvalidConfig);
+  EXPECT_EQ(stored(metadata::ResourceType::kTopic, name, "cleanup.policy"), "compact");
+}
+
 TEST_F(ConfigsTest, ListsGrowAndShrink) {
   EXPECT_EQ(alter(2, "t", "cleanup.policy", 2, "compact"), "NONE: ");
   EXPECT_EQ(topic("cleanup.policy"), "delete,compact");

@@ -2,6 +2,7 @@
 #include <set>
 #include <utility>
 
+#include "config/own_topics.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
@@ -43,8 +44,7 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
                       " would not be an increase.");
   }
   const std::string_view name = wanted.name.view();
-  if (name == "__consumer_offsets" || name == "__transaction_state" ||
-      name == "__share_group_state") {
+  if (const auto* own = config::find_own_topic(name); own != nullptr && own->has_coordinators()) {
     return refuse(ErrorCode::kPolicyViolation,
                   "The internal topic " + wanted.name.value() +
                       " cannot get more partitions: coordinators find their state, such as "

@@ -3,8 +3,8 @@
 #include <set>
 #include <utility>
 
-#include "config/audit_topic.h"
 #include "config/describe.h"
+#include "config/own_topics.h"
 #include "config/replication_floor.h"
 #include "config/topic_config.h"
 #include "controller/broker_defaults.h"
@@ -37,10 +37,7 @@ struct Plan {
   std::optional<base::TopicId> id = std::nullopt;  // nothing: by chance
 };
 
-bool is_clusters_own(std::string_view name) {
-  return name == "__consumer_offsets" || name == kTransactionStateTopic ||
-         name == kShareGroupStateTopic || name == config::kAuditTopic;
-}
+bool is_clusters_own(std::string_view name) { return config::find_own_topic(name) != nullptr; }
 
 Result refusal(const base::TopicName& name, ApiError error) {
   Result result;
@@ -271,9 +268,10 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
       error.failed()) {
     return std::unexpected(std::move(error));
   }
-  if (topic.name.view() == config::kAuditTopic) {
-    const auto valid = config::check_audit_topic(*configs, {});
+  if (const config::OwnTopic* own = config::find_own_topic(topic.name.view())) {
+    const auto valid = config::check_own_topic(*own, *configs, {});
     if (!valid) return refuse(ErrorCode::kInvalidConfig, valid.error());
+    config::add_needed_settings(*own, *configs);
   }
   // A restore has asked its broker for the store's region. The registry must have its topic.
   if (!context.by_link && topic.name.view() != metadata::kSchemasTopic) {
