@@ -11,11 +11,21 @@
 namespace moldau::broker {
 namespace {
 
-// Kafka's followers have the first of these, too.
+// Such as broker-1-fetcher-0, also in Kafka. An application may well be called broker-gateway.
+bool is_client_id_of_broker(std::string_view id) {
+  constexpr std::string_view kPrefix = "broker-";
+  if (!id.starts_with(kPrefix)) return false;
+  id.remove_prefix(kPrefix.size());
+  const std::size_t digits = std::min(id.find_first_not_of("0123456789"), id.size());
+  id.remove_prefix(digits);
+  return digits > 0 && (id.starts_with("-fetcher-") || id.starts_with("-transactions") ||
+                        id.starts_with("-txn-marker-sender") || id.starts_with("-link"));
+}
+
 bool has_client_id_of_node(base::Bytes frame) {
   constexpr std::size_t kClientIdAt = 10;
   const std::string_view id = base::as_text(frame.subspan(std::min(frame.size(), kClientIdAt)));
-  return id.starts_with("broker-") || id.starts_with("moldau-edge") ||
+  return is_client_id_of_broker(id) || id.starts_with("moldau-edge") ||
          id.starts_with("__moldau_audit");
 }
 

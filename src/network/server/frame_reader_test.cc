@@ -63,6 +63,34 @@ rt::Task<std::unique_ptr<rt::Listener>> listen_on(rt::Loop& loop, rt::Endpoint e
   co_return std::move(*listener);
 }
 
+TEST(FrameReader, AnApplicationThatIsNamedLikeABrokerGetsNoMemoryOfTheNodes) {
+  const std::vector<std::pair<std::string, bool>> cases{
+      {"broker-1-fetcher-0", true}, {"broker-12-transactions", true},
+      {"broker-3-link", true},      {"broker-gateway", false},
+      {"broker-1", false},          {"broker-7-quotes", false}};
+  for (const auto& [client_id, of_node] : cases) {
+    sim::Simulation world({.seed = 1});
+    sim::Node& server = world.add_node({});
+    rt::Loop& client = world.add_node({}).loop(0);
+    const rt::Endpoint address{.host = server.address(), .port = 9092};
+    const auto listener =
+        sim::run_task(world, server.loop(0), listen_on(server.loop(0), {.host = "", .port = 9092}));
+    rt::Scope sending(client);
+    sending.spawn(send_all(client, address, {framed(std::string(10, 'h') + client_id)}));
+    const auto claims = [&]() -> rt::Task<bool> {
+      auto connection = co_await listener->accept({});
+      FrameBudget budget(server.loop(0), 2 << 20);
+      FrameBudget of_nodes(server.loop(0), 2 << 20);
+      FrameReader reader(**connection, budget, kFrameMax);
+      reader.expect_nodes(of_nodes);
+      EXPECT_TRUE((co_await reader.next({})).has_value());
+      co_return reader.claims_node();
+    };
+    EXPECT_EQ(sim::run_task(world, server.loop(0), claims()), of_node) << client_id;
+    world.run_for(2s);
+  }
+}
+
 Received exchange(std::uint64_t seed, std::vector<base::SharedBytes> frames) {
   sim::Simulation world({.seed = seed});
   sim::Node& server = world.add_node({});
