@@ -7,6 +7,7 @@
 #include "metadata/delta.h"
 #include "node/api_tests/node_test.h"
 #include "wire/frame.h"
+#include "wire/metadata_request.h"
 
 namespace moldau::broker::testing {
 namespace {
@@ -231,20 +232,40 @@ TEST_F(ClientConnectionTest, ASlowConsumerMayStayWhenOnlyFramesAreShort) {
 }
 
 // Regression: each connection got one request through, and each fetch one batch.
-TEST_F(ClientConnectionTest, AFetchWaitsWhileOthersHoldTheMemoryAndAProduceDoesNot) {
+TEST_F(ClientConnectionTest, ALargeFetchWaitsWhileOthersHoldTheMemoryAndAProduceDoesNot) {
   std::deque<AnswerBudget::Hold> others;
   for (const std::size_t loop : {0U, 1U}) {
     AnswerBudget& budget = node.broker->shard(loop).answer_budget();
     others.emplace_back(budget).set(budget.bytes_max());
   }
+  node.produce("t", 0, batch_of({.value_bytes = 900'000}));
   send_all({produce(1), poll(2, 0)});
   node.world.run_for(5s);
-  EXPECT_EQ(node.partition("t", 0)->log()->end_offset(), base::Offset(1));
+  EXPECT_EQ(node.partition("t", 0)->log()->end_offset(), base::Offset(2));
   EXPECT_EQ(running(), 1U);
   for (AnswerBudget::Hold& hold : others) hold.set(0);
   EXPECT_EQ(answers(2), (std::vector{1, 2}));
   node.world.run_for(1s);
   for (const AnswerBudget::Hold& hold : others) EXPECT_EQ(hold.budget().taken(), 0U);
+}
+
+// Regression: each record waited until all slow consumers had had their turn.
+TEST_F(ClientConnectionTest, SmallResponsesDoNotWaitWhileOthersHoldTheMemory) {
+  node.produce("t", 0, batch_of({.value_bytes = 900'000}));
+  const std::size_t held = 2 * node.broker->shard(0).answer_budget().bytes_max();
+  for (const std::size_t loop : {0U, 1U}) node.broker->shard(loop).answer_budget().add(held);
+  send_all({poll_behind(1, 60'000),
+            wire::request_frame(wire::MetadataRequest(), 12, base::CorrelationId(2), "test")
+                ->flatten()});
+  node.world.run_for(1s);
+  node.produce("t", 0, batch_of({.value_bytes = 2'000}));
+  node.world.run_for(1s);
+  ASSERT_EQ(running(), 0U);
+  EXPECT_EQ(answers(2), (std::vector{1, 2}));
+  const auto response = node.ask<wire::FetchRequest, wire::FetchResponse>(
+      TestNode::fetch_request("t", {{0, 1}}), kTestedFetchVersion);
+  EXPECT_GT(response.responses.at(0).partitions.at(0).records->size(), 2'000U);
+  for (const std::size_t loop : {0U, 1U}) node.broker->shard(loop).answer_budget().give_back(held);
 }
 
 // KIP-219: the answer comes at once and says how long the pause is; what comes meanwhile waits.

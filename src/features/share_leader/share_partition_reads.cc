@@ -130,6 +130,12 @@ rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBu
   terms.waits_for_tier = false;
   base::Backoff download(kDownloadPauseMin, kDownloadPauseMax);
   std::size_t bytes = terms.bytes_max;
+  // Behind slow consumers it first tries the reserve. A larger batch is then withheld.
+  if (hold->bytes() == 0 && !budget.has_room()) {
+    bytes = budget.small_fetch_bytes();
+    terms.bytes_max = std::min(terms.bytes_max, bytes);
+    terms.first_bytes_max = bytes;
+  }
   for (;;) {
     const bool has_memory = hold->bytes() > 0 || co_await budget.wait_for_batch(hold, bytes, token);
     Partition* partition = has_memory ? led_partition() : nullptr;

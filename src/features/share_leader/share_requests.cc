@@ -245,9 +245,6 @@ rt::Task<Answer> serve_share_fetch(NodeShares* node, ApiContext* shard, Request 
     co_return co_await refuse_share<Response>(shard, context, session.error());
   }
   const bool ends = step->epoch == share::kFinalEpoch;
-  while (!ends && shard->answer_budget().full()) {
-    if (!co_await shard->answer_budget().returned(context.peer_gone)) break;
-  }
   ShareTerms terms = terms_of(*step, *session);
   if (!ends) terms = fetch_terms_of(*shard, context, message, std::move(terms));
   const bool fetches = terms.acquire.records_max > 0;

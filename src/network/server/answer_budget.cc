@@ -2,9 +2,38 @@
 
 #include <chrono>
 
+#include "base/assert.h"
 #include "rt/sleep.h"
 
 namespace moldau::broker {
+
+void AnswerBudget::add(std::size_t bytes) {
+  used_.store(used() + bytes, std::memory_order_relaxed);
+  small_used_.store(small_used_.load(std::memory_order_relaxed) + small_part(bytes),
+                    std::memory_order_relaxed);
+}
+
+void AnswerBudget::give_back(std::size_t bytes) {
+  const std::size_t small = small_used_.load(std::memory_order_relaxed);
+  ASSERT(bytes <= used() && small_part(bytes) <= small);
+  const bool was_full = full();
+  const bool had_reserve = has_reserve();
+  used_.store(used() - bytes, std::memory_order_relaxed);
+  small_used_.store(small - small_part(bytes), std::memory_order_relaxed);
+  if (was_full && (!full() || had_reserve != has_reserve())) returned_.notify_all();
+  room_.notify_one();
+  small_room_.notify_one();
+}
+
+std::size_t AnswerBudget::reserve_left() const {
+  const std::size_t small =
+      small_used_.load(std::memory_order_relaxed) + small_held_.load(std::memory_order_relaxed);
+  return reserve_bytes() - std::min(reserve_bytes(), small);
+}
+
+std::size_t AnswerBudget::small_fetch_bytes() const {
+  return std::clamp(reserve_left() / 8, kSmallRecordBytes / 8, kSmallRecordBytes);
+}
 
 // What goes beyond the usual batch has to be free, but no more than half: that much may be held by
 // polls that wait for more records.
@@ -25,14 +54,22 @@ rt::Task<bool> AnswerBudget::wait_for_batch(Hold* hold, std::size_t bytes, rt::S
   // A hold that shrinks on another loop wakes nobody.
   constexpr base::Duration kLookAgain = std::chrono::milliseconds(20);
   ++waiting_;
-  bool wanted = co_await line_.acquire(1, token);
+  const bool small = bytes <= kSmallRecordBytes;
+  rt::Semaphore& line = small ? small_line_ : line_;
+  rt::Signal& room = small ? small_room_ : room_;
+  const auto fits = [&] {
+    if (!small) return fits_batch(bytes);
+    // Small ones leave the room that a large one waits for.
+    return bytes <= reserve_left() || (line_.available() > 0 && fits_batch(bytes));
+  };
+  bool wanted = co_await line.acquire(1, token);
   if (wanted) {
-    while (wanted && !fits_batch(bytes)) {
-      co_await room_.wait(loop_->now() + kLookAgain, token);
+    while (wanted && !fits()) {
+      co_await room.wait(loop_->now() + kLookAgain, token);
       wanted = !token.stop_requested();
     }
     if (wanted) hold->set(bytes);
-    line_.release(1);
+    line.release(1);
   }
   --waiting_;
   co_return wanted;

@@ -4,16 +4,16 @@
 // all of it is taken; then fetches wait in line. So those who take much leave room for the others,
 // and those who take little do not starve them either. When the answers fill all of it, clients'
 // requests do not start until there is room again, and a connection that holds answers which do not
-// move is closed (Server). In a container, responses that are large for one loop also share the
-// node's Overdraft, from before they are built until they are sent. One loop, but for what says
-// otherwise.
+// move is closed (Server). Small answers and reads have a reserve of a quarter more, and a line of
+// their own: they wait only for each other, and a socket soon takes them. In a container, responses
+// that are large for one loop also share the node's Overdraft, from before they are built until
+// they are sent. One loop, but for what says otherwise.
 #pragma once
 
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
 
-#include "base/assert.h"
 #include "rt/sync.h"
 #include "rt/task.h"
 #include "server/allowance.h"
@@ -26,6 +26,9 @@ class AnswerBudget {
   // A fetch may read a first batch of this size without asking for it: Kafka's default
   // message.max.bytes.
   static constexpr std::size_t kBatchBytesUsual = (std::size_t{1} << 20) + 12;
+  // An answer of this size may come from the reserve, and this much of it may be records.
+  static constexpr std::size_t kSmallBytes = std::size_t{192} << 10;
+  static constexpr std::size_t kSmallRecordBytes = std::size_t{128} << 10;
 
   AnswerBudget(rt::Loop& loop, std::size_t bytes_max, Overdraft* overdraft = nullptr,
                std::size_t overdraft_bytes = 0)
@@ -34,15 +37,21 @@ class AnswerBudget {
         overdraft_(overdraft),
         overdraft_bytes_(overdraft_bytes),
         line_(loop, 1),
+        small_line_(loop, 1),
         overdraft_line_(loop, 1),
         returned_(loop),
-        room_(loop) {}
+        room_(loop),
+        small_room_(loop) {}
 
   // Any loop, down to fetch_bytes_max().
   [[nodiscard]] std::size_t used() const { return used_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t taken() const { return used() + held_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
   [[nodiscard]] bool full() const { return used() > bytes_max_; }
+  // Small answers do not fill their reserve, however full the rest is.
+  [[nodiscard]] bool has_reserve() const {
+    return small_used_.load(std::memory_order_relaxed) < reserve_bytes();
+  }
   // Nobody will have to wait soon.
   [[nodiscard]] bool is_ample() const { return taken() <= bytes_max_ / 2; }
   // Somebody waits for room.
@@ -61,14 +70,13 @@ class AnswerBudget {
     return std::max({left / kFetchPart, std::min(of_one_partition, far), kFetchBytesMin});
   }
 
-  void add(std::size_t bytes) { used_.store(used() + bytes, std::memory_order_relaxed); }
-  void give_back(std::size_t bytes) {
-    ASSERT(bytes <= used());
-    const bool was_full = full();
-    used_.store(used() - bytes, std::memory_order_relaxed);
-    if (was_full && !full()) returned_.notify_all();
-    room_.notify_one();
-  }
+  // What a fetch that has found no room reads from the reserve, before it knows the size of its
+  // batch. It shrinks as the reserve fills, so that slow consumers of small batches leave room.
+  [[nodiscard]] std::size_t small_fetch_bytes() const;
+
+  // One answer each.
+  void add(std::size_t bytes);
+  void give_back(std::size_t bytes);
 
   // What has been read, or is about to be read, until it is part of an answer. Made and destroyed
   // on the budget's loop.
@@ -80,10 +88,14 @@ class AnswerBudget {
     ~Hold() {
       set(0);
       budget_->room_.notify_one();
+      budget_->small_room_.notify_one();
     }
     // Any loop, one at a time.
     void set(std::size_t bytes) {
-      if (bytes != bytes_) budget_->held_.fetch_add(bytes - bytes_, std::memory_order_relaxed);
+      if (bytes == bytes_) return;
+      budget_->held_.fetch_add(bytes - bytes_, std::memory_order_relaxed);
+      budget_->small_held_.fetch_add(small_part(bytes) - small_part(bytes_),
+                                     std::memory_order_relaxed);
       bytes_ = bytes;
     }
     // Sets it to a batch of that size, unless it would have to wait for that.
@@ -96,8 +108,8 @@ class AnswerBudget {
     std::size_t bytes_ = 0;
   };
 
-  // Waits in line until there is room, and sets the hold to a batch of that size. False when the
-  // token stopped the wait.
+  // Waits in line until there is room, and sets the hold to a batch of that size. One of at most
+  // kSmallRecordBytes passes the larger ones. False when the token stopped the wait.
   rt::Task<bool> wait_for_batch(Hold* hold, std::size_t bytes, rt::StopToken token);
   // Replaces `charge` by what a response of that size needs of the overdraft. It comes before any
   // wait for this loop's room. False when the token stopped the wait.
@@ -105,7 +117,7 @@ class AnswerBudget {
   [[nodiscard]] bool needs_overdraft(std::size_t bytes) const {
     return overdraft_ != nullptr && bytes > std::max(bytes_max_ / 2, kBatchBytesUsual);
   }
-  // Look at full() again after it. False when the token stopped the wait.
+  // Look at full() and has_reserve() again after it. False when the token stopped the wait.
   [[nodiscard]] rt::ListWait returned(rt::StopToken token) { return returned_.wait(token); }
 
  private:
@@ -116,6 +128,11 @@ class AnswerBudget {
     return full() || waiting_.load(std::memory_order_relaxed) > 0;
   }
   [[nodiscard]] bool fits_batch(std::size_t bytes) const;
+  [[nodiscard]] static std::size_t small_part(std::size_t bytes) {
+    return bytes <= kSmallBytes ? bytes : 0;
+  }
+  [[nodiscard]] std::size_t reserve_bytes() const { return bytes_max_ / 4; }
+  [[nodiscard]] std::size_t reserve_left() const;
 
   rt::Loop* loop_;
   std::size_t bytes_max_;
@@ -123,11 +140,15 @@ class AnswerBudget {
   std::size_t overdraft_bytes_;
   std::atomic<std::size_t> used_ = 0;
   std::atomic<std::size_t> held_ = 0;
+  std::atomic<std::size_t> small_used_ = 0;  // of used_
+  std::atomic<std::size_t> small_held_ = 0;  // of held_
   std::atomic<std::size_t> waiting_ = 0;
   rt::Semaphore line_;
+  rt::Semaphore small_line_;
   rt::Semaphore overdraft_line_;
   rt::Signal returned_;
   rt::Signal room_;  // for the first in line
+  rt::Signal small_room_;
 };
 
 }  // namespace moldau::broker

@@ -75,6 +75,38 @@ TEST(AnswerBudget, FetchesWaitInLineForOneBatchEach) {
   EXPECT_EQ(budget.taken(), 4 * kBatch);
 }
 
+TEST(AnswerBudget, SmallReadsPassTheLineAndStayWithinTheirReserve) {
+  constexpr std::size_t kBatch = AnswerBudget::kBatchBytesUsual;
+  constexpr std::size_t kSmall = AnswerBudget::kSmallRecordBytes;
+  sim::Simulation world({.seed = 1});
+  rt::Loop& loop = world.add_node({}).loop(0);
+  AnswerBudget budget(loop, 4 * kBatch);
+  std::vector<std::size_t> served;
+  const auto fetch = [&](std::size_t bytes) -> rt::Task<> {
+    AnswerBudget::Hold hold(budget);
+    if (!co_await budget.wait_for_batch(&hold, bytes, {})) co_return;
+    served.push_back(bytes);
+    budget.add(bytes);
+  };
+  const auto whole = [&]() -> rt::Task<> {
+    rt::Scope scope(loop);
+    budget.add(5 * kBatch);
+    scope.spawn(fetch(kBatch));
+    for (int i = 0; i < 9; ++i) scope.spawn(fetch(kSmall));
+    co_await rt::sleep_for(loop, std::chrono::seconds(1));
+    EXPECT_EQ(served, std::vector(8, kSmall));
+    EXPECT_LT(budget.small_fetch_bytes(), kSmall);
+    budget.give_back(kSmall);
+    co_await rt::sleep_for(loop, std::chrono::seconds(1));
+    EXPECT_EQ(served.size(), 9U);
+    // The large one does not starve, although the reserve stays full.
+    budget.give_back(3 * kBatch);
+    co_await scope.join();
+  };
+  sim::run_task(world, loop, whole());
+  EXPECT_EQ(served.back(), kBatch);
+}
+
 TEST(AnswerBudget, LargeResponsesOfAllLoopsGoOneAtATime) {
   constexpr std::size_t kMiB = std::size_t{1} << 20;
   sim::Simulation world({.seed = 1});

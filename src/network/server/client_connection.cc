@@ -90,7 +90,11 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
   }
 }
 
-ClientConnection::~ClientConnection() { processor_->answer_budget().give_back(unsent_bytes_); }
+ClientConnection::~ClientConnection() {
+  for (const Slot& slot : slots_) {
+    if (slot.ready) processor_->answer_budget().give_back(slot.answer_bytes());
+  }
+}
 
 void ClientConnection::expect_nodes(bool only) {
   frames_.expect_nodes(processor_->frame_budget_of_nodes());
@@ -201,9 +205,18 @@ bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot)
   if (!budget.full() || slot.brief) return false;
   // Admin clients may use a controller's listener, too.
   if (of_cluster_ && slot.estimate.bytes == 0) return false;
-  if (api.key == wire::ApiKey::kFetch) return session_ != nullptr;
+  if (api.key == wire::ApiKey::kFetch && session_ == nullptr) return false;
   // Consumers on slow links keep the budget full. Others still have to find leaders and groups.
-  return budget.used() > budget.bytes_max() + budget.bytes_max() / 4;
+  const bool overfull = budget.used() > budget.bytes_max() + budget.bytes_max() / 4;
+  // The size of another node's response is unknown, and a container has no room for a wrong guess.
+  const bool may_guess = session_ == nullptr || !processor_->limits().in_container;
+  if (api.key != wire::ApiKey::kFetch && api.key != wire::ApiKey::kShareFetch) {
+    const bool small = may_guess && slot.estimate.bytes <= AnswerBudget::kSmallBytes;
+    return overfull && !(small && budget.has_reserve());
+  }
+  // Another node or loop reads these records, and the client's last fetch is the best guess.
+  if (!last_fetch_bytes_) return !budget.has_reserve() || (overfull && !may_guess);
+  return !budget.has_reserve() || *last_fetch_bytes_ > AnswerBudget::kSmallBytes;
 }
 
 // The requests that hold the memory may be routed ones, which wait for relayed ones.
@@ -516,6 +529,9 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
   if (slot.answer.throttle.count() > 0) {
     processor_->stats().of(api.key).count_throttled(slot.answer.throttle);
     muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);
+  }
+  if (api.key == wire::ApiKey::kFetch || api.key == wire::ApiKey::kShareFetch) {
+    last_fetch_bytes_ = slot.answer_bytes();
   }
   slot.overdrawn.shrink_to(slot.answer_bytes());
   unsent_bytes_ += slot.answer_bytes();

@@ -169,6 +169,7 @@ class ClientConnection {
   bool of_cluster_ = false;           // a controller's or a follower's: it never waits for clients
   bool of_node_ = false;              // a controller has served it what only nodes send
   bool only_for_nodes_ = false;
+  std::optional<std::size_t> last_fetch_bytes_;  // of the response to its last Fetch or ShareFetch
   rt::StopSource closed_;
   rt::Mutex gate_;  // keeps the order of requests that wait for memory
   bool drops_unlisted_brokers_ = false;

@@ -306,6 +306,25 @@ TEST_F(OneAddress, OneRecordEndsTheWaitOnAllLeaders) {
   }
 }
 
+TEST_F(OneAddress, SmallFetchesPassWhileOthersHoldTheMemoryOfEntryAndLeader) {
+  Channel* channel = land_on(1);
+  EXPECT_EQ(error_of_write(channel, 1), ErrorCode::kNone);
+  const auto for_each_budget = [&](void (AnswerBudget::*change)(std::size_t)) {
+    for (const int node : {1, 2}) {
+      for (const std::size_t loop : {0U, 1U}) {
+        AnswerBudget& budget = cluster.broker(node).shard(loop).answer_budget();
+        (budget.*change)(2 * budget.bytes_max());
+      }
+    }
+  };
+  for_each_budget(&AnswerBudget::add);
+  for (int fetch = 0; fetch < 2; ++fetch) {
+    EXPECT_FALSE(
+        part_of(read(channel, TestNode::fetch_request("t", {{1, 0}})), 1).records->empty());
+  }
+  for_each_budget(&AnswerBudget::give_back);
+}
+
 TEST_F(OneAddress, TheEntryKeepsTheFetchSession) {
   Channel* channel = land_on(1);
   wire::FetchRequest request = from_start();

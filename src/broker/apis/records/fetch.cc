@@ -57,7 +57,7 @@ struct Group {
 // The memory that a fetch waits for, before it tries again: for the first of its partitions that
 // has lacked some. If any loop could use it, the quickest would starve the others.
 struct BatchWanted {
-  std::size_t bytes = 0;
+  std::size_t bytes = 0;  // 0: the size of the batch is not known
   std::size_t loop = 0;
   std::size_t position = 0;
 };
@@ -283,9 +283,7 @@ class FetchOperation {
       if (read_nothing && !item.full) items_[item.position].at_end_on.emplace(item.id, group.loop);
       const bool lacks = item.withheld_bytes > 0 || (starved && read_nothing && item.full);
       if (lacks && (!wanted_ || item.position < wanted_->position)) {
-        wanted_ = {.bytes = std::max(item.withheld_bytes, AnswerBudget::kBatchBytesUsual),
-                   .loop = group.loop,
-                   .position = item.position};
+        wanted_ = {.bytes = item.withheld_bytes, .loop = group.loop, .position = item.position};
       }
       item.data.partition_index = item.id.partition;
       items_[item.position].data = std::move(item.data);
@@ -389,10 +387,27 @@ std::size_t response_bytes(ApiContext& shard, const RequestContext& context,
   return encoded_size(response, context.api_version) + sizeof(std::int32_t);
 }
 
-rt::Task<bool> wait_for_turn(AnswerBudget* budget, std::size_t bytes, AnswerBudget::Hold* turn,
+// A fetch first tries the reserve, and waits behind the large ones only if its batch is large.
+rt::Task<bool> wait_for_turn(AnswerBudget* budget, BatchWanted* wanted, AnswerBudget::Hold* turn,
                              Allowance::Charge* overdrawn, rt::StopToken token) {
+  std::size_t& bytes = wanted->bytes;
+  if (bytes == 0 && !budget->has_room()) {
+    bytes = budget->small_fetch_bytes();
+  } else if (bytes == 0 || bytes > AnswerBudget::kSmallRecordBytes) {
+    bytes = std::max(bytes, AnswerBudget::kBatchBytesUsual);
+  }
   if (overdrawn != nullptr && !co_await budget->overdraw(bytes, overdrawn, token)) co_return false;
   co_return co_await budget->wait_for_batch(turn, bytes, token);
+}
+
+// Whether the response without its records is a small one. Records get memory when they are read.
+bool may_use_reserve(const wire::FetchRequest& request) {
+  constexpr std::size_t kEntryBytes = 48;
+  std::size_t bytes = 0;
+  for (const auto& topic : request.topics) {
+    bytes += topic.topic.view().size() + (topic.partitions.size() + 1) * kEntryBytes;
+  }
+  return bytes <= AnswerBudget::kSmallBytes - AnswerBudget::kSmallRecordBytes;
 }
 
 }  // namespace
@@ -417,7 +432,7 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
     AnswerBudget::Hold turn(shard.answer_budget());
     std::optional<BatchWanted> wanted = last ? last->wanted() : std::nullopt;
     last.reset();  // Nobody may hold memory while waiting for more.
-    if (wanted && !co_await wait_for_turn(&shard.answer_budget(), wanted->bytes, &turn, overdrawn,
+    if (wanted && !co_await wait_for_turn(&shard.answer_budget(), &*wanted, &turn, overdrawn,
                                           context.peer_gone)) {
       wanted.reset();
     }
@@ -448,8 +463,9 @@ rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   base::Duration waited(0);
   const bool from_broker = is_from_broker(shard, request.context, message);
-  while (!from_broker && shard.answer_budget().full()) {
-    if (!co_await shard.answer_budget().returned(request.context.peer_gone)) break;
+  AnswerBudget& budget = shard.answer_budget();
+  while (!from_broker && budget.full() && !(budget.has_reserve() && may_use_reserve(message))) {
+    if (!co_await budget.returned(request.context.peer_gone)) break;
   }
   wire::FetchResponse response;
   if (follower_of(message) >= base::BrokerId(0)) {

@@ -26,7 +26,12 @@ class LoopReads {
         terms_(terms),
         hold_(*terms.hold),
         bytes_left_(std::min(terms.bytes_max, hold_.budget().fetch_bytes_max(most_asked(items)))),
-        has_turn_(terms.granted_bytes > 0) {}
+        has_turn_(terms.granted_bytes > 0),
+        first_bytes_max_(std::max(terms.granted_bytes, AnswerBudget::kBatchBytesUsual)) {
+    if (!has_turn_ || terms.granted_bytes > AnswerBudget::kSmallRecordBytes) return;
+    first_bytes_max_ = terms.granted_bytes;
+    bytes_left_ = std::min(bytes_left_, terms.granted_bytes);
+  }
 
   // Reads every item that may have more, the first time all of them. Returns how much more there
   // is for the answer than before.
@@ -50,7 +55,9 @@ class LoopReads {
       const std::uint32_t arrivals = partition->tier_arrivals();
       auto outcome = partition->try_read(terms);
       if (!outcome) {
-        const std::size_t batch = terms.at_least_one_batch ? AnswerBudget::kBatchBytesUsual : 0;
+        const std::size_t batch = terms.at_least_one_batch
+                                      ? std::min(first_bytes_max_, AnswerBudget::kBatchBytesUsual)
+                                      : 0;
         hold_.set(bytes_read_ + std::max(terms.bytes_max, batch));
         outcome = co_await partition->read(terms);
       }
@@ -161,7 +168,7 @@ class LoopReads {
                                                        : replica::Isolation::kHighWatermark},
             .bytes_max = std::min(item.bytes_left, bytes_left_),
             .at_least_one_batch = nothing_read_,
-            .first_bytes_max = std::max(terms_.granted_bytes, AnswerBudget::kBatchBytesUsual),
+            .first_bytes_max = first_bytes_max_,
             .waits_for_tier = false};
   }
 
@@ -222,6 +229,7 @@ class LoopReads {
   std::size_t bytes_left_;
   std::size_t bytes_read_ = 0;
   bool has_turn_;
+  std::size_t first_bytes_max_;
   bool starved_ = false;
   bool withheld_ = false;
   bool first_ = true;

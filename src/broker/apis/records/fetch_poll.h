@@ -50,7 +50,8 @@ struct FetchTerms {
   std::size_t bytes_max = 0;
   // Of the connection's loop, which keeps it until the records are part of the answer.
   AnswerBudget::Hold* hold = nullptr;
-  // The fetch has waited in line for a first batch of this size on this loop.
+  // The fetch has waited in line for a first batch of this size on this loop. A small size is from
+  // the reserve, and all that it may read.
   std::size_t granted_bytes = 0;
   bool committed = false;
   // The consumer may be sent to, and read from, a follower in its rack.
