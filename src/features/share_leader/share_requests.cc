@@ -255,9 +255,6 @@ rt::Task<Answer> serve_share_fetch(NodeShares* node, ApiContext* shard, Request 
     co_return co_await refuse_share<Response>(shard, context, session.error());
   }
   const bool ends = step->epoch == share::kFinalEpoch;
-  while (!ends && shard->answer_budget().full()) {
-    if (!co_await shard->answer_budget().returned(context.peer_gone)) break;
-  }
   ShareTerms terms = terms_of(*step, *session);
   if (!ends) terms = fetch_terms_of(*shard, context, message, std::move(terms));
   if (step->routed) terms.confirm_grace = lock_timeout_of(shares, step->group) / kLockTimeToGrace;
