@@ -4,7 +4,7 @@ apiVersion: v2
 name: moldau
 description: Apache Kafka in C++, one binary
 type: application
-version: 0.6.2
-appVersion: 0.6.2
+version: 0.7.0
+appVersion: 0.7.0
 # The node id comes from the label apps.kubernetes.io/pod-index.
 kubeVersion: ">=1.28.0-0"
