@@ -22,6 +22,12 @@ storage::CompactionMarks marks_of(const Partition* partition) {
   return marks;
 }
 
+// Followers delete what lies below. A log whose first files are missing still has their epochs.
+base::Offset start_for_followers(const storage::Log& log, base::Offset log_start) {
+  const auto earliest = log.epochs().earliest();
+  return earliest ? std::min(log_start, earliest->start_offset) : log_start;
+}
+
 bool is_replica_offline(const metadata::Image& image, const base::TopicIdPartition& id,
                         base::BrokerId replica) {
   const metadata::Partition* partition = image.partition(id);
@@ -267,6 +273,9 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
     ended_ = true;
     entries_.erase(base::TopicIdPartition(entry.id));
     return;
+  }
+  if (partition != nullptr && partition->log() != nullptr) {
+    outcome.decision.log_start = start_for_followers(*partition->log(), decision.log_start);
   }
   const std::size_t bytes = outcome.records.size();
   const bool high_watermark_moved =

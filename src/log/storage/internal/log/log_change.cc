@@ -607,6 +607,11 @@ rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset,
     // Somebody else has moved it there, perhaps not durably yet.
     while (log.moving_start > 0 && !log.failed()) co_await log.changed.wait();
     if (log.failed()) co_return std::unexpected(*log.failure);
+    // Records whose files were missing here are given up now.
+    if (log.epochs.truncate_from_start(std::min(offset, first_offset(log)))) {
+      ++log.epochs_version;
+      if (log.listener != nullptr) log.listener->log_start_moved(*log.log, first_offset(log));
+    }
     co_return std::size_t{0};
   }
   if (offset > log.durable_end) {

@@ -762,7 +762,10 @@ rt::Task<Result<void>> LogLoader::finish() {
   if (base::planted(base::PlantedBug::kProducersForgotten)) log.producers->clear(next_offset_);
   log.producers->advance_log_start(log.log_start);
   if (log.epochs.truncate_from_end(next_offset_)) ++log.epochs_version;
-  if (log.epochs.truncate_from_start(first_offset(log))) ++log.epochs_version;
+  // Epochs below the first segment go on telling that its files are missing, and were not given up.
+  const bool keeps_epochs = epochs_tell_start() && next_offset_ > log.log_start &&
+                            log.segments.front()->base_offset == log.log_start;
+  if (!keeps_epochs && log.epochs.truncate_from_start(first_offset(log))) ++log.epochs_version;
   if (!log.segments.empty()) {
     CO_TRY(co_await make_private(log_, log.segments.back()));
     CO_TRY(co_await load_first_timestamp());

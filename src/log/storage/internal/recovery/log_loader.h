@@ -68,6 +68,8 @@ class LogLoader final : private BatchVisitor {
   [[nodiscard]] Result<void> check_end();
   [[nodiscard]] Result<void> check_metadata_end(base::Offset end) const;
   [[nodiscard]] bool report_missing_segments() const;
+  // Whether the first leader epoch begins where retention or DeleteRecords has left the log.
+  [[nodiscard]] bool epochs_tell_start() const;
   void report_open_transactions() const;
 
   [[nodiscard]] rt::Task<Result<void>> load_clean();

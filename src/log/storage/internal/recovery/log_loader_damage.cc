@@ -100,18 +100,32 @@ Result<void> LogLoader::check_not_lost() {
   return damage_error(log.file_path(base, kLogSuffix), 0, "the file is missing");
 }
 
-// The records below the first segment that is there, although the log is as we left it.
+// The records below the first segment that is there. After a crash the checkpoint may lack what
+// retention has taken, but the journal has that until the leader epochs are saved without it.
 bool LogLoader::report_missing_segments() const {
   const LogState& log = *log_;
   const base::Offset first = log.segments.front()->base_offset;
-  if (!found_.end.has_value() || log.log_start >= first) return false;
+  base::Offset start = log.log_start;
+  if (!found_.end.has_value()) {
+    const auto earliest = log.epochs.earliest();
+    // A log that was just starting anew has a new segment and its old epochs.
+    if (!earliest || !epochs_tell_start() || noted_end_ <= first) return false;
+    start = std::max(start, earliest->start_offset);
+  }
+  if (start >= first) return false;
   LOG_ERROR(log.store->loop->log(), "storage",
-            "{path} begins at offset {first_offset}, and the last clean stop left it from offset "
+            "{path} begins at offset {first_offset}, and its last run left it from offset "
             "{log_start} on: files are missing. What is there is served; to have the rest back, "
             "stop the node and restore them from a backup",
-            log.path, first, log.log_start);
-  log.store->stats.lost_offsets += static_cast<std::uint64_t>(first - log.log_start);
+            log.path, first, start);
+  log.store->stats.lost_offsets += static_cast<std::uint64_t>(first - start);
   return true;
+}
+
+bool LogLoader::epochs_tell_start() const {
+  const LogState& log = *log_;
+  return !log.is_metadata && log.tier == nullptr && !log.options->tiered && log.synced_writes() &&
+         !log.committer->directory().left_by_others();
 }
 
 // Usually their coordinators end them soon. If damage took a marker, nobody does.

@@ -1,0 +1,71 @@
+// Three whole nodes: somebody removes the oldest segment of a replica while its node is down.
+#include "node/cluster_test.h"
+#include "wire/delete_records_request.h"
+#include "wire/delete_records_response.h"
+
+namespace moldau::broker::testing {
+namespace missing_segments {
+
+using Ids = TestCluster::Ids;
+
+class MissingSegments : public ::testing::Test {
+ protected:
+  static constexpr const char* kOldest = "/data/t-0/00000000000000000000.log";
+
+  void begin(const std::string& min_isr) {
+    cluster_.create("t", {1, 2},
+                    {{"internal.segment.bytes", "200"}, {"min.insync.replicas", min_isr}});
+    for (int i = 0; i < 10; ++i) ASSERT_EQ(cluster_.produce(1, "t"), wire::ErrorCode::kNone);
+    whole_ = cluster_.bytes(1, "t");
+  }
+  void await_isr(int leader, const Ids& isr) {
+    ASSERT_TRUE(cluster_.eventually([&] { return cluster_.isr(leader, "t") == isr; }));
+    cluster_.world.run_for(2s);
+  }
+  std::int64_t start_of(int id) {
+    return cluster_.partition(id, "t")->log()->log_start_offset().value();
+  }
+
+  TestCluster cluster_;
+  std::string whole_;
+};
+
+// Guards: damaged-replica
+TEST_F(MissingSegments, AreCopiedAgainAfterACrash) {
+  begin("2");
+  // The journal would bring the segment back.
+  cluster_.stop(1);
+  cluster_.restart(1);
+  await_isr(2, {1, 2});
+  cluster_.crash(1);
+  cluster_.restart(1, kOldest);
+  await_isr(2, {2});
+  await_isr(2, {1, 2});
+  EXPECT_TRUE(cluster_.bytes(1, "t") == whole_);
+}
+
+TEST_F(MissingSegments, OfTheLastReplicaStayOnItsFollowerUntilTheyAreDeleted) {
+  begin("1");
+  cluster_.stop(2);
+  cluster_.stop(1);
+  cluster_.restart(1, kOldest);
+  ASSERT_TRUE(cluster_.eventually([&] { return cluster_.leads(1, "t"); }));
+  cluster_.world.run_for(1s);
+  cluster_.stop(1);
+  cluster_.restart(1);
+  cluster_.restart(2);
+  await_isr(1, {1, 2});
+  ASSERT_GT(start_of(1), 0);
+  EXPECT_TRUE(cluster_.bytes(2, "t") == whole_);
+
+  wire::DeleteRecordsRequest request;
+  request.timeout_ms = 5s;
+  request.topics.emplace_back().name = base::TopicName("t");
+  request.topics.back().partitions.emplace_back().offset = base::Offset(start_of(1));
+  const auto response = cluster_.ask<wire::DeleteRecordsResponse>(1, request);
+  EXPECT_EQ(response.topics.at(0).partitions.at(0).error_code, wire::ErrorCode::kNone);
+  EXPECT_EQ(start_of(2), start_of(1));
+}
+
+}  // namespace missing_segments
+}  // namespace moldau::broker::testing
