@@ -153,11 +153,15 @@ class EdgeSession final : public broker::Session {
  private:
   // False when no tunnel is open.
   bool open_stream(const broker::RequestContext& context);
+  rt::Task<broker::Answer> relay_fetch(broker::Request* request);
+  // `turn`: a fetch first waits in line for so much memory, which its response then takes over.
+  rt::Task<broker::Answer> relay(broker::Request* asked, std::size_t turn = 0);
 
   EdgeProcessor* edge_;
   std::shared_ptr<Carried> carried_;
   std::list<broker::ClientConnection*>::iterator place_;
-  base::SharedBytes introduction_;  // the client's last ApiVersions request
+  base::SharedBytes introduction_;               // the client's last ApiVersions request
+  std::optional<std::size_t> last_fetch_bytes_;  // of the response
 };
 
 // The broker learns from the client's own ApiVersions request which software it is and which node
@@ -189,6 +193,42 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
     if (keeps) introduction_ = request.frame;
     co_return co_await edge_->serve_request(std::move(request));
   }
+  if (request.share != nullptr && broker::may_wait_for_others(context.api_key)) {
+    request.share->park();
+  }
+  const bool fetches =
+      context.api_key == wire::ApiKey::kFetch || context.api_key == wire::ApiKey::kShareFetch;
+  if (fetches) co_return co_await relay_fetch(&request);
+  co_return co_await relay(&request);
+}
+
+// Responses that overfill the budget brake the link for all clients. So a client whose last fetch
+// was large waits here for memory. The size of its first fetch is unknown: if there is no room for
+// that response, the edge drops it and asks again in its turn. A ShareFetch cannot be repeated.
+rt::Task<broker::Answer> EdgeSession::relay_fetch(broker::Request* request) {
+  using Budget = broker::AnswerBudget;
+  const auto turn_for = [](std::size_t bytes) {
+    return bytes > Budget::kSmallBytes ? std::min(bytes, Budget::kBatchBytesUsual) : 0;
+  };
+  const auto size_of = [](const broker::Answer& of) { return of.frame ? of.frame->size() : 0; };
+  broker::Answer answer = co_await relay(request, turn_for(last_fetch_bytes_.value_or(0)));
+  const bool may_repeat = !last_fetch_bytes_ && request->context.api_key == wire::ApiKey::kFetch &&
+                          !request->context.peer_gone.stop_requested();
+  if (const std::size_t turn = turn_for(size_of(answer));
+      may_repeat && turn > 0 && edge_->answer_budget().full()) {
+    answer = {};
+    answer = co_await relay(request, turn);
+  }
+  last_fetch_bytes_ = size_of(answer);
+  co_return answer;
+}
+
+rt::Task<broker::Answer> EdgeSession::relay(broker::Request* asked, std::size_t turn) {
+  broker::Request& request = *asked;
+  const broker::RequestContext& context = request.context;
+  base::ByteChain frame = within_memory(request, *edge_);
+  broker::AnswerBudget::Hold hold(edge_->answer_budget());
+  if (turn > 0) co_await edge_->answer_budget().wait_for_batch(&hold, turn, context.peer_gone);
   if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
     co_return hang_up();
   tunnel::Stream* stream = carried_->stream.get();
@@ -196,10 +236,7 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
   const rt::OnStop guard(context.peer_gone, [edge = edge_, &unread = *stream] {
     if (!edge->stopping()) unread.close();
   });
-  if (request.share != nullptr && broker::may_wait_for_others(context.api_key)) {
-    request.share->park();
-  }
-  stream->send_frame(within_memory(request, *edge_));
+  stream->send_frame(std::move(frame));
   if (!has_response(request)) {
     // The client may leave at once. A broker that then cannot respond to the introduction would
     // close the stream, and drop the requests behind it.
@@ -219,7 +256,10 @@ EdgeProcessor::EdgeProcessor(rt::Loop& loop, const broker::SharedNetwork& networ
     : Processor(loop, network), uplinks_(&uplinks), readers_(loop) {
   uplinks.on_new_tunnel([this](tunnel::Tunnel& tunnel) {
     // The brokers then keep what they have, and read no more than their own memory takes.
-    tunnel.set_brake([this] { return answer_budget().full(); });
+    tunnel.set_brake([this] {
+      const broker::AnswerBudget& budget = answer_budget();
+      return budget.used() > budget.bytes_max() + budget.bytes_max() / 4;
+    });
     if (limits().in_container) {
       tunnel.share_unread_limit(unread_in_tunnels(), limits().tunnel_bytes_max);
     }

@@ -390,6 +390,9 @@ std::optional<ReadResult> read_checked(LogState& log, const SegmentRef& segment,
   if (first.bytes > request.bytes_max) {
     if (!first.single) return std::nullopt;
     if (!request.at_least_one_batch) return ReadResult{.next_offset = request.from};
+    if (first.bytes > request.first_bytes_max) {
+      return ReadResult{.next_offset = request.from, .withheld_bytes = first.bytes};
+    }
   }
   const CheckedSpan all = log.store->checked_spans.extended(
       *segment, first, upto, std::min(request.bytes_max, kDiskReadBytesMax));
