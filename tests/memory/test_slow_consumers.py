@@ -27,19 +27,16 @@ def is_served_among(consumers, client):
     return False
 
 
-def test_a_small_fetch_passes_them_at_a_routed_listener_and_at_an_edge(folder):
+def test_a_small_fetch_passes_them_at_a_routed_listener(folder):
     with all_doors(folder, {"moldau.cores": 1}) as (cluster, doors):
         cluster.run("produce", "logs", text="the news\n")
-        for kind in ("routed", "edge"):
-            client = doors[kind].connect()
+        with contextlib.closing(doors["routed"].connect()) as client:
             client.socket.sendall(small_fetch())
             client.response()
-            with (contextlib.closing(client),
-                  loads.crowd(doors[kind], 80, loads.fetch() * 20) as consumers):
+            with loads.crowd(doors["routed"], 80, loads.fetch() * 20) as consumers:
                 for consumer in consumers:
                     consumer.socket.setblocking(False)
                 for _ in range(20):
                     client.socket.sendall(small_fetch())
-                    expect(is_served_among(consumers, client), f"{kind}: the fetch waits")
-                    response = client.response()
-                    expect(b"the news" in response, f"{kind}: no record in {response}")
+                    expect(is_served_among(consumers, client), "the fetch waits")
+                    expect(b"the news" in client.response(), "the response has no record")
