@@ -154,7 +154,7 @@ std::optional<std::uint64_t> Node::damage(std::string_view path, Damage damage) 
 base::Timestamp Node::wall_now() const {
   const base::Duration since = simulation_->now().since_start + wall_error_;
   return base::Timestamp(kWorldBeginsMs +
-                         std::chrono::duration_cast<std::chrono::milliseconds>(since).count());
+                         std::chrono::floor<std::chrono::milliseconds>(since).count());
 }
 
 std::uint16_t Node::next_port() { return port_++; }
