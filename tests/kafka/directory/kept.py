@@ -43,11 +43,15 @@ def compact_own_topics(journey):
     journey.start("moldau")
     before = {topic: records(place, topic) for topic in TOPICS}
     configure(place, "min.cleanable.dirty.ratio=0")
+    # The updates of a share partition have one key, so that topic ignores the stored policy.
+    updates = before.pop("__share_group_state")
     for topic, dirty in before.items():
         clean = records_when_fewer(place, topic, len(dirty))
         changed = dict(dirty).items() ^ dict(clean).items()
         if changed:
             raise Failure(f"compaction changed the newest values of {topic}: {changed}")
+    if records(place, "__share_group_state")[:len(updates)] != updates:
+        raise Failure("__share_group_state has lost records")
     place.stop()
     journey.start("kafka")
     journey.write()
