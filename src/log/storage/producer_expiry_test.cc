@@ -30,6 +30,9 @@ class ProducerExpiry : public ::testing::TestWithParam<std::uint64_t> {
     world_.crash(kind);
     start();
   }
+  void set_time(rt::ClusterTime time) {
+    for (rt::Loop* loop : world_.node->loops()) loop->set_cluster_time(time);
+  }
   // Its record is from 1970.
   void write() {
     ASSERT_TRUE(world_.append(*log_, {.producer = kProducer, .sequence = base::Sequence(0)}));
@@ -80,6 +83,18 @@ TEST_P(ProducerExpiry, CountsFromTheTimeOfASnapshotThatKafkaWrote) {
   ASSERT_TRUE(world_.run(0, world_.node->disk().write_files({snapshot})));
   start();
   expect_expiry_despite([&] { restart(); });
+}
+
+// Guards: wrong-clock
+TEST_P(ProducerExpiry, CountsFromTheFirstCheckAfterASnapshotWithoutAnAgreedTime) {
+  set_time(rt::ClusterTime::unknown());
+  write();
+  ASSERT_TRUE(world_.stop().has_value());
+  // To the node this looks like a clock that was behind and is set right.
+  world_.simulation.run_for(200s);
+  start();
+  set_time(rt::ClusterTime::own());
+  expect_expiry_despite([] {});
 }
 
 TEST_P(ProducerExpiry, OutlastsTheRecordsThatRetentionDeletes) {

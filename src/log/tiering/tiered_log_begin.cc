@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/result.h"
-#include "logstate/producer_snapshot.h"
 #include "record/control.h"
 #include "rt/sleep.h"
+#include "storage/encode_producers.h"
 #include "tiering/precious_objects.h"
 #include "tiering/same_batches.h"
 #include "tiering/tiered_log.h"
@@ -245,7 +245,7 @@ rt::Task<Result<storage::Seed>> TieredLog::seed_at(Visit* visit, tier::Manifest 
   co_return storage::Seed{.log_start = std::max(stored.start, log_->log_start_offset()),
                           .offset = offset,
                           .epochs = std::move(stored.epochs),
-                          .producers = logstate::encode_producer_snapshot(producers)};
+                          .producers = storage::encode_producers(producers, tier_->loop())};
 }
 
 rt::Task<Result<storage::Seed>> TieredLog::seed_of_leader(Visit* visit, base::Offset least) {

@@ -232,7 +232,7 @@ void ConsumerStep::raise_epoch(std::string_view reason) {
   GroupEpoch next;
   next.epoch = std::min(group().epoch(), std::numeric_limits<std::int32_t>::max() - 1) + 1;
   next.metadata_hash = hash_topics(group(), *shard_->image);
-  next.unknown_tags = next_idle_times(*shard_, *id_, step_->moment.wall);
+  next.unknown_tags = next_idle_times(*shard_, *id_, step_->moment);
   const wire::LastRebalance& last = live().last_rebalance.emplace(step_->moment.wall, reason);
   live().topics_version = shard_->topics_version;
   step_->notes.push_back("group " + id_->value() + " (epoch " + std::to_string(next.epoch) + ", " +

@@ -92,7 +92,9 @@ class CoordinatorTest : public testing::Test {
     start();
   }
   Moment moment() const {
-    return {.now = now_, .wall = base::Timestamp(1'000'000 + now_.since_start / milliseconds(1))};
+    const base::Timestamp wall(1'000'000 + now_.since_start / milliseconds(1));
+    if (clock_is_behind_) return {.now = now_, .wall = base::Timestamp(1), .may_expire = false};
+    return {.now = now_, .wall = wall};
   }
   void take(Output output) {
     for (Answer& answer : output.answers) {
@@ -296,6 +298,7 @@ class CoordinatorTest : public testing::Test {
 
   GroupSettings settings_;
   base::Instant now_{seconds(1'000)};
+  bool clock_is_behind_ = false;  // and no majority has agreed on a time
   std::unique_ptr<GroupCoordinator> coordinator_;
   std::vector<LoadedRecord> log_;
   std::vector<std::pair<std::size_t, TxnMarker>> markers_;  // each before that record of the log

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/memory.h"
 #include "wire/copied_offsets.h"
 
@@ -16,6 +17,8 @@ CommittedOffset offset_of(const wire::OffsetCommitValue& value, std::uint64_t or
   return {.offset = value.offset,
           .leader_epoch = value.leader_epoch,
           .copied = wire::marks_copied_offsets(value.unknown_tags),
+          .unconfirmed = std::ranges::count(value.unknown_tags, kUnconfirmedCommitTag,
+                                            &wire::UnknownTag::tag) > 0,
           .metadata = value.metadata,
           .commit_timestamp = value.commit_timestamp,
           .expire_timestamp = value.expire_timestamp,

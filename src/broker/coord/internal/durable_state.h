@@ -30,7 +30,8 @@ namespace moldau::coord {
 struct CommittedOffset {
   base::Offset offset;
   base::LeaderEpoch leader_epoch{-1};
-  bool copied = false;  // by a link, from its source
+  bool copied = false;       // by a link, from its source
+  bool unconfirmed = false;  // commit_timestamp is of a clock that may have been behind
   std::string metadata;
   base::Timestamp commit_timestamp;
   base::Timestamp expire_timestamp{-1};  // -1: the broker's retention counts

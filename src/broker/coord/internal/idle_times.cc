@@ -37,9 +37,7 @@ IdleTimes idle_times_in(const wire::UnknownTags& tags) {
   return times;
 }
 
-wire::UnknownTags tags_with(const IdleTimes& times, GroupType type) {
-  // A classic group's record has its own time, and without a tag keeps the version of Kafka's.
-  if (type == GroupType::kClassic && times.unsubscribed.empty()) return {};
+wire::UnknownTags tags_with(const IdleTimes& times) {
   base::ByteBuffer bytes(kIdleFieldBytes * (1 + 2 * times.unsubscribed.size()));
   base::store_be(bytes.extend(kIdleFieldBytes).data(), times.written_at.value());
   for (const auto& [hash, since] : times.unsubscribed) {
@@ -52,8 +50,9 @@ wire::UnknownTags tags_with(const IdleTimes& times, GroupType type) {
 // Topics keep their times while the group is empty: else a group that is restarted daily would
 // keep the offsets of a topic that it has given up for ever.
 IdleTimes advanced(const IdleTimes& before, const GroupEntry& entry, const GroupStatus& status,
-                   base::Timestamp now) {
-  IdleTimes next{.written_at = now, .unsubscribed = {}};
+                   const Moment& moment) {
+  const base::Timestamp now = moment.wall;
+  IdleTimes next{.written_at = moment.may_expire ? now : kUnconfirmedTime, .unsubscribed = {}};
   const bool empty = status.is_empty();
   if (empty && before.unsubscribed.empty()) return next;
   std::vector<std::uint64_t> added;
@@ -61,7 +60,7 @@ IdleTimes advanced(const IdleTimes& before, const GroupEntry& entry, const Group
     if (!empty && (!status.knows_topics() || status.is_subscribed_to(topic))) continue;
     if (const auto since = before.unsubscribed_since(topic)) {
       next.unsubscribed.emplace(hash_of_name(topic), *since);
-    } else if (!empty) {
+    } else if (!empty && moment.may_expire) {
       added.push_back(hash_of_name(topic));
     }
   }
@@ -96,25 +95,36 @@ IdleTimes stored_idle_times(const Shard& shard, const base::GroupId& id) {
 }
 
 wire::UnknownTags next_idle_times(const Shard& shard, const base::GroupId& id,
-                                  base::Timestamp now) {
+                                  const Moment& moment) {
   const GroupStatus status = status_of(shard, id);
   if (!status.exists) return {};
-  return tags_with(advanced(stored_idle_times(shard, id), *shard.durable.entry(id), status, now),
-                   status.type);
+  const IdleTimes next =
+      advanced(stored_idle_times(shard, id), *shard.durable.entry(id), status, moment);
+  // A classic group's record has its own time, and without a tag keeps the version of Kafka's.
+  if (status.type == GroupType::kClassic && next.unsubscribed.empty() &&
+      (moment.may_expire || !status.is_empty())) {
+    return {};
+  }
+  return tags_with(next);
+}
+
+wire::UnknownTags idle_times_of_new_group(const Moment& moment) {
+  if (moment.may_expire) return {};
+  return tags_with({.written_at = kUnconfirmedTime, .unsubscribed = {}});
 }
 
 bool complete_idle_times(const Shard& shard, Step& step, const base::GroupId& id) {
   const GroupStatus status = status_of(shard, id);
   const GroupEntry& entry = *shard.durable.entry(id);
   const IdleTimes before = stored_idle_times(shard, id);
-  if (status.is_empty() &&
+  if (status.is_empty() && before.written_at != kUnconfirmedTime &&
       (status.type == GroupType::kClassic || before.written_at != base::kNoTimestamp)) {
     return false;
   }
-  const IdleTimes next = advanced(before, entry, status, step.moment.wall);
+  const IdleTimes next = advanced(before, entry, status, step.moment);
   if (!status.is_empty() && next.unsubscribed == before.unsubscribed) return false;
   const auto with_times = [&](auto value) {
-    value.unknown_tags = tags_with(next, status.type);
+    value.unknown_tags = tags_with(next);
     return to_stored(std::move(value));
   };
   if (status.streams != nullptr) {

@@ -15,6 +15,7 @@
 
 namespace moldau::coord {
 
+struct Moment;
 struct Shard;
 struct Step;
 
@@ -22,6 +23,10 @@ struct Step;
 inline constexpr std::uint32_t kIdleTimesTag = 19'940;
 // In one record. Further topics get their time when the offsets of these have expired.
 inline constexpr std::size_t kUnsubscribedTopicsMax = 1'024;
+// In place of `written_at` while the coordinator's clock is not confirmed, and so may be behind.
+inline constexpr base::Timestamp kUnconfirmedTime{-2};
+// Frozen, and without content. In an OffsetCommitValue whose timestamp is of such a clock.
+inline constexpr std::uint32_t kUnconfirmedCommitTag = 19'994;
 
 struct IdleTimes {
   // Of a group without members: when the last one left, or later. -1: the record has no times.
@@ -39,9 +44,12 @@ void keep_idle_times_only(wire::UnknownTags& tags);
 [[nodiscard]] IdleTimes stored_idle_times(const Shard& shard, const base::GroupId& id);
 // The tagged fields for the group's next record, by the members that it has now.
 [[nodiscard]] wire::UnknownTags next_idle_times(const Shard& shard, const base::GroupId& id,
-                                                base::Timestamp now);
-// Writes the group's record again if it lacks a time, as when Kafka has written it, or when an
-// offset was committed for a topic that no member subscribes to. Returns whether it did.
+                                                const Moment& moment);
+// The same for a classic group that has no members.
+[[nodiscard]] wire::UnknownTags idle_times_of_new_group(const Moment& moment);
+// Writes the group's record again if it lacks a time: when Kafka has written it, when the clock was
+// not confirmed, or when an offset was committed for a topic that no member subscribes to. Returns
+// whether it did.
 bool complete_idle_times(const Shard& shard, Step& step, const base::GroupId& id);
 
 }  // namespace moldau::coord

@@ -131,6 +131,43 @@ TEST_P(IdleGroups, CountFromACommitThatCameLater) {
   expect_gone_after_ten_minutes();
 }
 
+// Guards: wrong-clock
+TEST_P(IdleGroups, CountFromTheFirstCheckWhenAClockThatWasBehindSawTheLastMemberLeave) {
+  arrive();
+  stay(minutes(11));
+  clock_is_behind_ = true;
+  depart();
+  clock_is_behind_ = false;
+  expect_gone_after_ten_minutes();
+}
+
+// Guards: wrong-clock
+TEST_P(IdleGroups, KeepATopicThatWasGivenUpByAClockThatWasBehind) {
+  clock_is_behind_ = true;
+  advance(minutes(11));
+  arrive();
+  clock_is_behind_ = false;
+  stay(minutes(9));
+  EXPECT_EQ(offset("old"), 6);
+  stay(minutes(2));
+  EXPECT_EQ(offset("old"), -1);
+}
+
+// Guards: wrong-clock
+TEST_P(IdleGroups, KeepACommitOfAClockThatWasBehind) {
+  for (const bool fails_over : {false, true}) {
+    advance(minutes(9));
+    clock_is_behind_ = true;
+    commit_offset("", -1, 7);
+    clock_is_behind_ = false;
+    if (fails_over) fail_over();
+    advance(minutes(9));
+    EXPECT_EQ(offset(), 7);
+    advance(minutes(2));
+    EXPECT_EQ(offset(), -1);
+  }
+}
+
 TEST_P(IdleGroups, LoseATopicThatNobodyReadsHoweverOftenTheyRestart) {
   advance(minutes(9));
   for (int restart = 0; restart < 3; ++restart) {

@@ -6,6 +6,7 @@
 #include "coord/group_coordinator.h"
 #include "coord/group_partition.h"
 #include "coord/internal/groups.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/offsets.h"
 #include "coord/internal/shard.h"
 
@@ -21,6 +22,7 @@ void adopt_moved(Shard& shard, Step& step, const MovedOffsets& moved) {
     empty.protocol.reset();
     empty.leader.reset();
     empty.current_state_timestamp = step.moment.wall;
+    empty.unknown_tags = idle_times_of_new_group(step.moment);
     step.records.emplace_back(
         GroupRecord{.group = moved.group, .value = to_stored(std::move(empty))});
   }

@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "coord/internal/consumer_step.h"
 #include "coord/internal/groups.h"
+#include "coord/internal/idle_times.h"
 #include "coord/internal/memory.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/shard.h"
@@ -186,6 +187,18 @@ ErrorCode check_commit_size(const Shard& shard, const Caller& caller, const Requ
   return fits ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 
+wire::UnknownTags commit_tags(Upkeep& upkeep, const Moment& moment, bool copied,
+                              base::Timestamp expires) {
+  // The only version of the record that has such a time has no tagged fields.
+  if (expires != base::kNoTimestamp) return {};
+  wire::UnknownTags tags = wire::copied_offset_tags(copied);
+  if (!moment.may_expire) {
+    tags.push_back({.tag = kUnconfirmedCommitTag, .bytes = {}});
+    upkeep.confirmed_since.reset();
+  }
+  return tags;
+}
+
 // Whether the commit was taken. `expires`: kNoTimestamp for the broker's retention.
 template <class Request>
 bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& request,
@@ -205,6 +218,7 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
   decltype(refusal(request, caller.version, error)) response;
   const auto metadata_max = static_cast<std::size_t>(shard.settings.offset_metadata_max);
   const bool copied = is_copy(request);
+  const wire::UnknownTags tags = commit_tags(shard.upkeep, step.moment, copied, expires);
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
@@ -232,7 +246,7 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
                                            .commit_timestamp = step.moment.wall,
                                            .expire_timestamp = expires,
                                            .topic_id = topic.topic_id,
-                                           .unknown_tags = wire::copied_offset_tags(copied)}});
+                                           .unknown_tags = tags}});
     }
   }
   shard.totals.offset_commits += step.records.size();

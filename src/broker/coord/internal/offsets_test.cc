@@ -153,6 +153,10 @@ TEST_F(Offsets, RecordsHaveTheVersionsOfKafka) {
   std::tie(version, value) = logged(1);
   EXPECT_EQ(version, 1);
   EXPECT_EQ(value.expire_timestamp, moment().wall + 500);
+  // That version has no room for the tag of an unconfirmed clock.
+  clock_is_behind_ = true;
+  send(commit, 4);
+  EXPECT_EQ(logged(2).first, 1);
 }
 
 TEST_F(Offsets, AFetchSeesWhatIsCommitted) {

@@ -56,7 +56,7 @@ template <class AssignmentOf>
 GroupMetadata metadata_of(const Shard& shard, const Step& step, const ClassicGroup& group,
                           AssignmentOf assignment_of) {
   auto value = std::make_shared<wire::GroupMetadataValue>();
-  value->unknown_tags = next_idle_times(shard, group.id(), step.moment.wall);
+  value->unknown_tags = next_idle_times(shard, group.id(), step.moment);
   value->protocol_type = group.protocol_type().value_or("");
   value->generation = group.generation();
   value->protocol = group.protocol();

@@ -149,7 +149,7 @@ void StreamsStep::update_epoch(const StreamsLayout& layout, std::string reason) 
 
 void StreamsStep::raise_epoch(StreamsEpoch next, std::string_view reason) {
   next.epoch = std::min(next.epoch, std::numeric_limits<std::int32_t>::max() - 1) + 1;
-  next.unknown_tags = next_idle_times(*shard_, *id_, step_->moment.wall);
+  next.unknown_tags = next_idle_times(*shard_, *id_, step_->moment);
   const wire::LastRebalance& last = live().last_rebalance.emplace(step_->moment.wall, reason);
   step_->notes.push_back("streams group " + id_->value() + " (epoch " + std::to_string(next.epoch) +
                          ", " + std::to_string(group().members().size()) +

@@ -34,7 +34,8 @@ std::optional<base::Timestamp> unread_since(const GroupStatus& status, const Idl
   if (!status.is_empty()) {
     return status.is_subscribed_to(topic) ? std::nullopt : times.unsubscribed_since(topic);
   }
-  if (status.type == GroupType::kClassic) return status.state_since;
+  if (times.written_at == kUnconfirmedTime) return std::nullopt;
+  if (status.type == GroupType::kClassic) return std::max(status.state_since, times.written_at);
   return times.written_at == base::kNoTimestamp ? std::nullopt : std::optional(times.written_at);
 }
 
@@ -90,7 +91,10 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
   const std::size_t before = step.records.size();
   const auto wants = [&](const base::TopicName& topic, const PartitionOffsets& offsets) {
     if (!expires || !offsets.committed || !offsets.transactional.empty()) return false;
-    const std::optional<base::Timestamp> unread = unread_since(status, times, topic);
+    std::optional<base::Timestamp> unread = unread_since(status, times, topic);
+    if (unread && offsets.committed->unconfirmed) {
+      unread = std::max(*unread, *shard.upkeep.confirmed_since);
+    }
     return unread && has_expired(*offsets.committed, *unread, step.moment.wall,
                                  shard.settings.offsets_retention);
   };
@@ -157,6 +161,7 @@ void run_pass(Shard& shard, Step& step) {
       upkeep.expiring.emplace();
     }
     if (step.moment.may_expire) {
+      if (!upkeep.confirmed_since) upkeep.confirmed_since = step.moment.wall;
       run_slice(shard, step, upkeep.expiring, expire_group);
     } else {
       upkeep.expiring.reset();

@@ -33,6 +33,8 @@ struct Upkeep {
   // do not pile up while the log stands still.
   bool waiting = false;
   base::Instant resume_at;
+  // The first check after the last commit by an unconfirmed clock. Such commits count from it.
+  std::optional<base::Timestamp> confirmed_since;
 
   [[nodiscard]] base::Instant wake_at() const {
     if (waiting) return base::kNever;

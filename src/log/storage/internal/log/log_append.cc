@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/result.h"
-#include "logstate/producer_snapshot.h"
 #include "record/placeholder.h"
+#include "storage/encode_producers.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/segment_scan.h"
@@ -192,8 +192,7 @@ void roll_to(LogState& log, base::Offset base) {
     producers.set_end_offset(base);
     log.rolled.push_back({.segment = old,
                           .next_base = base,
-                          .producer_snapshot = logstate::encode_producer_snapshot(
-                              producers, log.store->loop->wall_now())});
+                          .producer_snapshot = encode_producers(producers, *log.store->loop)});
     log.bytes_since_checkpoint = 0;
     log.store->loop->mark("segment rolled");
   }

@@ -6,9 +6,9 @@
 
 #include "base/planted.h"
 #include "base/result.h"
-#include "logstate/producer_snapshot.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "storage/encode_producers.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/forked_log.h"
@@ -660,9 +660,7 @@ rt::Task<Result<void>> close_files(LogState& log) {
   if (log.unsynced_snapshot == log.end ||
       !std::ranges::binary_search(log.producer_snapshots, log.end)) {
     CO_TRY(co_await write_producer_snapshot(
-        log, log.end,
-        logstate::encode_producer_snapshot(log.producer_state(), log.store->loop->wall_now()),
-        to_sync));
+        log, log.end, encode_producers(log.producer_state(), *log.store->loop), to_sync));
   }
   co_await remove_checkpoint_snapshots(log, log.end);
   // In whatever order it becomes durable: until the directory has its marker, the next start trusts

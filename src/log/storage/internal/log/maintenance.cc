@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "logstate/producer_snapshot.h"
+#include "storage/encode_producers.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/space_ahead.h"
@@ -57,8 +57,7 @@ rt::Task<Result<void>> finish_one(LogState& log) {
 rt::Task<Result<void>> write_checkpoint(LogState& log) {
   note_checkpoint(log);
   const base::Offset offset = log.end;
-  const base::SharedBytes snapshot =
-      logstate::encode_producer_snapshot(log.producer_state(), log.store->loop->wall_now());
+  const base::SharedBytes snapshot = encode_producers(log.producer_state(), *log.store->loop);
   const std::uint64_t truncations = log.truncations;
   while (log.durable_end < offset && !log.failed()) co_await log.changed.wait();
   if (log.failed() || truncations != log.truncations) co_return Result<void>();

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/result.h"
-#include "logstate/producer_snapshot.h"
 #include "record/placeholder.h"
+#include "storage/encode_producers.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
@@ -92,7 +92,7 @@ rt::Task<Result<void>> rebuild_producers(LogState* log) {
     CO_TRY(co_await rebuild_txn_index(log, segments[i], &producers));
     std::vector<rt::FileRef> to_sync;
     CO_TRY(co_await write_producer_snapshot(*log, segments[i + 1]->base_offset,
-                                            logstate::encode_producer_snapshot(*producers),
+                                            encode_producers(*producers, *log->store->loop),
                                             to_sync));
     CO_TRY(co_await sync_files(*log, std::move(to_sync)));
   }

@@ -245,7 +245,8 @@ rt::Task<Result<bool>> LogLoader::load_snapshot(base::Offset offset) {
     LOG_WARN(logger_of(log), "storage", "dropping {path}: {error}", path, entries.error());
     co_return false;
   }
-  // Kafka and older releases store no idle times. No producer has written later than the file.
+  // Kafka and older releases store no idle times. No producer has written later than the file,
+  // unless this machine's clock was behind. They went by the records' timestamps.
   const auto lacks_time = [](const logstate::ProducerEntry& entry) {
     return entry.idle_since == base::kNoTimestamp;
   };
@@ -253,7 +254,7 @@ rt::Task<Result<bool>> LogLoader::load_snapshot(base::Offset offset) {
     const auto info = co_await disk_of(log).info(path);
     if (!info) co_return io_error("read", path, info.error());
     for (logstate::ProducerEntry& entry : *entries) {
-      if (lacks_time(entry)) entry.idle_since = info->modified;
+      if (lacks_time(entry)) entry.idle_since = std::max(info->modified, entry.last_timestamp);
     }
   }
   log.producers->load(*entries, offset);

@@ -1,0 +1,21 @@
+// The producer snapshot that a node writes to its own disk.
+#pragma once
+
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "base/time.h"
+#include "logstate/producer_snapshot.h"
+#include "rt/loop.h"
+
+namespace moldau::storage {
+
+// A clock that is not confirmed may be behind, and producers would then expire early. They get a
+// time in the future, which the first check replaces.
+[[nodiscard]] inline base::SharedBytes encode_producers(const logstate::ProducerState& producers,
+                                                        const rt::Loop& loop) {
+  return logstate::encode_producer_snapshot(
+      producers, loop.may_expire() ? loop.wall_now() : base::Timestamp(INT64_MAX));
+}
+
+}  // namespace moldau::storage
