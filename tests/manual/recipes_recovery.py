@@ -2,6 +2,7 @@
 
 import shutil
 import signal
+import subprocess
 
 from harness import expect
 from hosts import eventually, expect_equal
@@ -38,6 +39,21 @@ def back_up(host):
 
 def restore(host):
     host.run(f"rm -r {DATA}; mv /backup/whole {DATA}")
+    host.run(block_with(RECOVERY, "moldau.restored"))
+
+
+def wait_for_line(host, words):
+    host.node.wait_until(lambda: words in host.node.err.read_text())
+
+
+def accept_the_loss(host, other):
+    """Both voters wait for the third one, until the command runs on one of them."""
+    for each in host, other:
+        wait_for_line(each, f"moldau storage accept-loss --data-dir {DATA}")
+        expect("leader in epoch" not in each.node.err.read_text(), each.node.describe())
+    host.run(block_with(RECOVERY, "accept-loss"))
+    for each in host, other:
+        each.wait_until_started()
 
 
 def elect_the_newest_logs(host):
@@ -70,12 +86,45 @@ def recipe_damaged_files_of_one_node(site):
     expect_whole(hosts, lost=a)
 
 
+def create_orders_on_1_and_2(host, options=""):
+    host.run(f"moldau topic create orders --partitions 1 --replication-factor 2 {options}")
+    host.run("moldau cluster drain 3 --execute")
+    eventually(lambda: sorted(replicas(host, "orders")[0]), [1, 2])
+
+
+def recipe_read_dropped_records(site):
+    dump, remove = section(DAMAGE, "Records that a replica drops")[0].lines()
+    a, b, c = hosts = start_three_machines(site)
+    create_orders_on_1_and_2(a, "--config min.insync.replicas=1")
+    a.run("seq 50 | moldau produce orders")
+    b.node.stop()
+    a.run("seq 51 100 | moldau produce orders")
+    a.node.stop()
+    start_together(b)
+    eventually(lambda: c.query("topic describe orders")[0]["partitions"][0]["leader"] < 0)
+    c.run("moldau cluster elect --without 1 --execute")
+    start_together(a)
+
+    def is_reported():
+        return "records-dropped" in c.run("moldau check --json || true")
+
+    eventually(is_reported)
+    (file,) = a.path(DATA).glob("orders-0.50-99.*.dropped")
+    dump, remove = (line._replace(text=line.text.replace("1c2d3e4f", file.name.split(".")[2]))
+                    for line in (dump, remove))
+    printed = a.run(dump)
+    expect(all(f": {number}\n" in printed for number in range(51, 101)), printed)
+    a.run("seq 51 60 | moldau produce orders")
+    a.run(remove)
+    eventually(is_reported, False)
+    c.run("moldau cluster replicate --execute")
+    expect_whole(hosts, lost=b)
+
+
 def give_up_damaged_records(site, command):
     """Broker 1 has damage in its first record, and broker 2 with the other replica is down."""
     a, b, c = hosts = start_three_machines(site)
-    a.run("moldau topic create orders --partitions 1 --replication-factor 2")
-    a.run("moldau cluster drain 3 --execute")
-    eventually(lambda: sorted(replicas(a, "orders")[0]), [1, 2])
+    create_orders_on_1_and_2(a)
     a.run("echo damaged | moldau produce orders; seq 60 | moldau produce orders")
     b.node.stop()
     a.node.stop()
@@ -107,7 +156,8 @@ def recipe_let_a_damaged_replica_lead(site):
     give_up_damaged_records(site, line_with(DAMAGE, "unclean.leader.election.enable=true"))
 
 
-def recipe_rebuild_the_quorum(site):
+def empty_all_voters_but_the_last(site):
+    """Afterwards the intact voter runs."""
     a, b, c = hosts = start_three_machines(site)
     write_orders(a)
     cluster_id = a.query("cluster")["cluster_id"]
@@ -117,27 +167,63 @@ def recipe_rebuild_the_quorum(site):
     for host in a, b:
         shutil.rmtree(host.path(DATA))
         host.run(block_with(RECOVERY, "--initial-controllers"), id=cluster_id, voters=voters)
-    start_together(c, a)
+    wait_for_line(c.launch(), "the voters are")
+    return hosts
+
+
+def recipe_rebuild_the_quorum(site):
+    a, b, c = hosts = empty_all_voters_but_the_last(site)
+    start_together(a, b)
+    elect_the_newest_logs(c)
+    expect_whole(hosts, lost=c)
+
+
+def recipe_rebuild_the_quorum_without_one_voter(site):
+    a, b, c = hosts = empty_all_voters_but_the_last(site)
+    accept_the_loss(c, a.launch())
     start_together(b)
     elect_the_newest_logs(c)
     expect_whole(hosts, lost=c)
 
 
-def recipe_restore_a_whole_cluster(site):
-    a, b, c = hosts = start_three_machines(site)
-    write_orders(a)
+def back_up_one_by_one(hosts):
     for host in hosts:
         host.node.stop()
         back_up(host)
         host.launch().wait_until_started().wait_until_safe()
+
+
+def recipe_restore_a_whole_cluster(site):
+    a, b, c = hosts = start_three_machines(site)
+    write_orders(a)
+    back_up_one_by_one(hosts)
     a.run("moldau topic create newer")
     stop_all(hosts)
     for host in hosts:
         restore(host)
-    start_together(c, b)
-    start_together(a)
-    elect_the_newest_logs(a)
+    # The two older backups alone elect nobody.
+    a.launch()
+    wait_for_line(b.launch(), "the metadata quorum elects no leader")
+    start_together(c)
+    elect_the_newest_logs(c)
+    eventually(lambda: [host.name for host in hosts
+                        if list(host.path(DATA).glob("*/moldau.restored"))], [])
     expect_whole(hosts, lost=c)
+
+
+def recipe_start_at_other_addresses(site):
+    old_hosts = start_three_machines(site)
+    write_orders(old_hosts[0])
+    stop_all(old_hosts)
+    hosts = [site.host(name) for name in "xyz"]
+    for node_id, (old, new) in enumerate(zip(old_hosts, hosts, strict=True), start=1):
+        subprocess.run(["cp", "-a", old.path(DATA), new.path(DATA)], check=True)
+        new.configure(section(CLUSTER, "On three machines")[0], node_id=node_id)
+        new.configure("controller.quorum.bootstrap.servers=x:9093,y:9093,z:9093")
+    start_together(*hosts)
+    eventually(lambda: sorted(node["address"] for node in hosts[0].query("quorum")["nodes"]),
+               ["x:9093", "y:9093", "z:9093"])
+    expect_whole(hosts, lost=hosts[0])
 
 
 def recipe_give_up_newer_metadata(site):
@@ -153,7 +239,7 @@ def recipe_give_up_newer_metadata(site):
     stop_all((a, b))
     restore(a)
     restore(b)
-    start_together(a, b)
+    accept_the_loss(a.launch(), b.launch())
     c.expect_refusal("committed metadata")
     c.run(block_with(RECOVERY, "mv __cluster_metadata-0"))
     start_together(c)
