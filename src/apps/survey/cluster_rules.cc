@@ -18,6 +18,8 @@ namespace {
 
 constexpr double kDiskAlmostFull = 0.05;
 constexpr double kDiskFilling = 0.15;
+// In the single view of a routed listener, this id stands for all brokers.
+constexpr base::BrokerId kSingleViewBroker{1'000'000'000};
 constexpr std::string_view kFreeSpaceFix =
     "add disk space, or delete records for good: `moldau config set topic NAME retention.ms=1d` "
     "deletes that topic's records older than a day, and spares the other topics";
@@ -364,7 +366,9 @@ void quorum_health(const CheckFacts& facts, Findings& found) {
 // An observer that is no broker is a controller. Beside one voter, a combined node is meant to vote
 // only if it names several controllers.
 bool should_vote(const CheckFacts& facts, base::BrokerId id) {
-  if (std::ranges::count(facts.cluster.brokers, id, &BrokerFacts::id) == 0) return true;
+  if (std::ranges::count(facts.cluster.brokers, id, &BrokerFacts::id) == 0) {
+    return std::ranges::count(facts.cluster.brokers, kSingleViewBroker, &BrokerFacts::id) == 0;
+  }
   const auto broker = facts.brokers.find(id);
   if (broker == facts.brokers.end()) return false;
   const config::Properties& chosen = broker->second.chosen;

@@ -222,6 +222,14 @@ Rules against_health(const CheckFacts& facts) {
   return rules;
 }
 
+TEST(ClusterHealth, TakesNoBrokerBehindTheSingleViewForAController) {
+  CheckFacts facts;
+  facts.cluster.brokers = {{.id = BrokerId(1'000'000'000)}};
+  facts.voters = {{.id = BrokerId(1), .behind = base::Duration(0)}};
+  facts.observers = {BrokerId(2), BrokerId(3)};
+  EXPECT_EQ(against_health(facts), Rules{});
+}
+
 TEST(ClusterHealth, FollowsTheQuorum) {
   using Fetches = std::vector<std::pair<int, int>>;  // node, milliseconds since its last fetch
   const Fetches three{{1, 0}, {2, 400}, {3, 400}};
