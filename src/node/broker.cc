@@ -201,15 +201,17 @@ rt::Task<StartResult<void>> Broker::load_security() {
 }
 
 rt::Task<StartResult<void>> Broker::open_storage() {
-  if (auto problem = metadata_log_problem(co_await read_directory_signs(&loop0(), &config_))) {
-    co_return std::unexpected(std::move(*problem));
-  }
+  const std::vector<DirectorySigns> signs = co_await read_directory_signs(&loop0(), &config_);
+  if (auto problem = metadata_log_problem(signs)) co_return std::unexpected(std::move(*problem));
   storage::StorageOptions options = storage_options(config_, store_options_, loops_.size());
   auto opened = co_await storage::Storage::open(loops_, std::move(options));
   if (!opened) co_return sentence(opened.error());
   storage_ = std::move(*opened);
   storage_->set_cordoned(config_.log.cordoned_dirs);
   cluster_id_ = storage_->cluster_id();
+  if (config_.is_controller && gave_up_metadata_log(signs)) {
+    CO_TRY(co_await mark_new_metadata_log(&loop0(), config_.metadata_log.dir));
+  }
   co_return {};
 }
 

@@ -181,20 +181,6 @@ std::optional<std::string> log_problem(std::span<const DirectorySigns> signs,
   return std::nullopt;
 }
 
-// With an empty first segment, a start finds a log.
-rt::Task<std::expected<void, std::string>> begin_metadata_log(rt::Loop& loop,
-                                                              std::string directory) {
-  const std::string log = directory + "/" + std::string(storage::kMetadataLogName);
-  auto done = co_await loop.disk().make_directories(log);
-  if (done) {
-    done = co_await rt::write_file_atomically(loop.disk(), log + "/00000000000000000000.log",
-                                              base::SharedBytes());
-  }
-  if (done) done = co_await loop.disk().sync_directory(directory);
-  if (!done) co_return std::unexpected("cannot create " + log + ": " + done.error().to_string());
-  co_return {};
-}
-
 using Locks = std::expected<std::vector<std::unique_ptr<rt::FileLock>>, std::string>;
 
 // Makes the directories and keeps others out of them, as a node that runs does.
@@ -328,7 +314,9 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
   for (const std::string& directory : outcome.formatted) {
     CO_TRY(co_await format_one(loop, config, request, directory, bootstrap, voters));
   }
-  if (request.new_metadata_log) CO_TRY(co_await begin_metadata_log(loop, config.metadata_log.dir));
+  if (request.new_metadata_log) {
+    CO_TRY(co_await mark_new_metadata_log(&loop, config.metadata_log.dir));
+  }
   co_return outcome;
 }
 

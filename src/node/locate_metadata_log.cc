@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "quorum/operator_files.h"
 #include "storage/data_directory.h"
 #include "storage/format.h"
 #include "storage/snapshot_files.h"
@@ -98,6 +99,25 @@ std::optional<std::string> metadata_log_problem(std::span<const DirectorySigns> 
          ". If the log is lost and the other voters have a leader, run moldau storage format "
          "--new-metadata-log as \"Replace the disk of the metadata log\" in the manual says. A "
          "single node needs its backup";
+}
+
+bool gave_up_metadata_log(std::span<const DirectorySigns> directories) {
+  const DirectorySigns& expected = directories.front();
+  return !expected.has_log && !expected.names_log &&
+         (expected.has_files || std::ranges::any_of(directories, &DirectorySigns::has_run));
+}
+
+rt::Task<std::expected<void, std::string>> mark_new_metadata_log(rt::Loop* loop,
+                                                                 std::string directory) {
+  const std::string log = directory + "/" + std::string(storage::kMetadataLogName);
+  auto done = co_await loop->disk().make_directories(log);
+  if (done) {
+    done = co_await rt::write_file_atomically(
+        loop->disk(), log + "/" + std::string(kRestoredVoterFile), base::SharedBytes());
+  }
+  if (done) done = co_await loop->disk().sync_directory(directory);
+  if (!done) co_return std::unexpected("cannot create " + log + ": " + done.error().to_string());
+  co_return {};
 }
 
 }  // namespace moldau::broker

@@ -4,6 +4,7 @@
 // hold for directories that Kafka or an older release wrote. One loop.
 #pragma once
 
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -38,5 +39,12 @@ struct DirectorySigns {
 // That, or the node has run and no directory has the log.
 [[nodiscard]] std::optional<std::string> metadata_log_problem(
     std::span<const DirectorySigns> directories);
+// The node may start, and does so with a new log although it has run.
+[[nodiscard]] bool gave_up_metadata_log(std::span<const DirectorySigns> directories);
+
+// Makes the log's folder in that metadata directory, with the mark of a restored voter. Two voters
+// with new logs have no witness in each other, and would found the cluster again.
+[[nodiscard]] rt::Task<std::expected<void, std::string>> mark_new_metadata_log(
+    rt::Loop* loop, std::string directory);
 
 }  // namespace moldau::broker

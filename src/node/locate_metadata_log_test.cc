@@ -8,6 +8,7 @@ namespace moldau::broker {
 namespace {
 
 constexpr const char* kMissing = "its metadata log is not in ";
+constexpr const char* kCountsAsRestored = "has less than this node once had";
 
 class MetadataLogPlace : public NodeTest, public ::testing::WithParamInterface<bool> {
  protected:
@@ -49,6 +50,7 @@ TEST_P(MetadataLogPlace, AnotherOrderNeedsTheSetting) {
   EXPECT_TRUE(format_error({.new_metadata_log = true}).contains("has a metadata log"));
   EXPECT_EQ(format_error(), "");
   EXPECT_EQ(start(), "");
+  EXPECT_FALSE(log_.contains(kCountsAsRestored));
 }
 
 // Guards: lost-metadata-log
@@ -59,6 +61,7 @@ TEST_P(MetadataLogPlace, WithoutTheFirstDiskOnlyTheOperatorBeginsANewLog) {
   expect_refused(kMissing);
   EXPECT_EQ(format_error({.new_metadata_log = true}), "");
   EXPECT_EQ(start(), "");
+  EXPECT_TRUE(log_.contains(kCountsAsRestored));
 }
 
 TEST_P(MetadataLogPlace, AnEmptyFirstDiskIsNotFormattedUnasked) {
@@ -79,6 +82,7 @@ TEST_P(MetadataLogPlace, TheLogCanBeGivenUpInPlace) {
   change("/a,/b", {"/a/__cluster_metadata-0"});
   static_cast<void>(run(node_.disk().remove("/a/replication-offset-checkpoint")));
   EXPECT_EQ(start(), "");
+  EXPECT_TRUE(log_.contains(kCountsAsRestored));
 }
 
 INSTANTIATE_TEST_SUITE_P(StoppedCleanly, MetadataLogPlace, ::testing::Bool());

@@ -117,6 +117,8 @@ void LoopRaftDriver::start() {
   ASSERT(!started_);
   started_ = true;
   start_level_checks();
+  // A sole voter leads with its first step, and would keep the operator's mark.
+  if (options_.raft.can_become_voter && core_.is_restored()) note_restores();
   take(core_.start(now()));
   scope_.spawn(run());
   scope_.spawn(feed_.run(scope_.token()));

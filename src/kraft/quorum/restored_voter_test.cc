@@ -63,5 +63,18 @@ TEST_F(RestoredVoter, OneThatHasLostItsVoteKnowsByItself) {
   EXPECT_FALSE(elects());
 }
 
+// The mark would stall an election after the node has grown into a cluster.
+TEST(RestoredSoleVoter, RemovesTheOperatorsMark) {
+  TestQuorum quorum({.seed = 1, .voters = 1, .kraft_version = raft::kKRaftVersion0});
+  quorum.start_all();
+  quorum.world.run_for(3s);
+  quorum.crash(sim::CrashKind::kPower);
+  const std::string mark(kRestoredVoterFile);
+  quorum.write_file(1, mark, "");
+  ASSERT_TRUE(quorum.start(1));
+  quorum.world.run_for(3s);
+  EXPECT_FALSE(quorum.files(1).contains(mark));
+}
+
 }  // namespace
 }  // namespace moldau::broker::testing
