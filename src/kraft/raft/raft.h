@@ -306,6 +306,8 @@ class Raft {
   // restored_voters.cc
   void hear_testimony(const Lineage& peer);
   void check_own_progress();
+  // Whether that progress belongs to a history that the quorum has given up.
+  [[nodiscard]] bool is_abandoned(OffsetAndEpoch reached) const;
   void forget_abandoned_progress();
   void update_witnessed();
   [[nodiscard]] bool loss_is_accepted() const;
@@ -426,6 +428,11 @@ class Raft {
   std::set<ReplicaKey> logged_foreign_;      // at most kVotersMax
   std::set<base::BrokerId> foreign_voters_;  // since this replica last had a leader
   Witnessed witnessed_;
+  // The last leader that this replica was in touch with, and when it would have missed it.
+  struct {
+    base::LeaderEpoch epoch{0};
+    base::Instant holds_until{};
+  } last_leader_;
   // These three end when this replica has a leader.
   std::map<base::BrokerId, Testimony> testimonies_;  // the latest of each other voter
   bool accepts_loss_ = false;

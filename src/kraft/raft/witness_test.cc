@@ -1,6 +1,8 @@
 // Quorums in which voters come back with less than they had, or at other addresses.
 #include "raft/witness.h"
 
+#include <array>
+
 #include "raft/internal/test_quorum.h"
 
 namespace moldau::raft {
@@ -13,11 +15,12 @@ constexpr std::uint64_t kWitnessSeeds = 12;
 // Three voters, and node 4 as an observer.
 class Comeback : public testing::TestQuorum {
  public:
-  explicit Comeback(std::uint64_t seed, KRaftVersion version = kKRaftVersion1)
+  explicit Comeback(std::uint64_t seed, KRaftVersion version = kKRaftVersion1, bool may_end = false)
       : TestQuorum({.seed = seed,
                     .observers = 1,
                     .kraft_version = version,
-                    .ports_refuse = seed % 2 == 0}) {
+                    .ports_refuse = seed % 2 == 0,
+                    .may_end = may_end}) {
     start_all();
     EXPECT_TRUE(commits("first", {1, 2, 3, 4}));
   }
@@ -107,6 +110,25 @@ TEST(Witness, AWitnessOutsideOfTheMajorityIsHeard) {
   }
 }
 
+// Voter 2 has run all the time. It stands as soon as voter 3 is back, and the observer is slower.
+TEST(Witness, AVoterThatWasCutOffBelievesAnObserver) {
+  for (std::uint64_t seed = 1; seed <= kWitnessSeeds; ++seed) {
+    SCOPED_TRACE(seed);
+    Comeback quorum(seed);
+    quorum.isolate(2);
+    ASSERT_TRUE(quorum.commits("missed", {1, 3, 4}));
+    const testing::TestDisk backup = quorum.at(3).disk.copy();
+    ASSERT_TRUE(quorum.commits("late", {1, 3, 4}));
+    quorum.crash_each({1, 3});
+    quorum.restore(3, backup);
+    quorum.heal();
+    quorum.cut(3, 4);
+    quorum.run_for(20s);
+    quorum.start(3);
+    ASSERT_TRUE(quorum.stays_without_leader()) << quorum.describe();
+  }
+}
+
 TEST(Witness, AVoterRemembersThatItWasRestored) {
   Comeback quorum(1);
   quorum.lose_late_record_on_3(quorum.at(3).disk.copy());
@@ -193,6 +215,51 @@ TEST(Witness, AnObserverWithAbandonedMetadataStallsNoElection) {
   const int old = quorum.leader().value_or(1);
   quorum.crash(old);
   EXPECT_FALSE(quorum.stays_without_leader()) << quorum.describe();
+}
+
+// Its higher epoch deposes the leader, so the others hear its testimony between two leaders.
+TEST(Witness, AVoterWithAbandonedMetadataStallsNoElection) {
+  std::uint64_t ended = 0;
+  for (std::uint64_t seed = 1; seed <= 2 * kWitnessSeeds; ++seed) {
+    SCOPED_TRACE(seed);
+    Comeback quorum(seed, kKRaftVersion1, true);
+    const std::array backups{quorum.at(1).disk.copy(), quorum.at(2).disk.copy()};
+    for (int i = 0; i < 5; ++i) {
+      quorum.crash_each({1, 2, 3, 4});
+      quorum.start_each({1, 2, 3});
+      ASSERT_TRUE(quorum.commits("given up " + std::to_string(i), {1, 2, 3}));
+    }
+    quorum.crash_each({1, 2, 3});
+    for (const int id : {1, 2}) {
+      quorum.restore(id, backups.at(static_cast<std::size_t>(id - 1)));
+      quorum.at(id).foreign = true;
+    }
+    quorum.start_each({1, 2});
+    ASSERT_FALSE(quorum.stays_without_leader());
+    quorum.run_for(5s);
+    quorum.start(3);
+    quorum.run_for(10s);
+    // If their logs share no epoch that shows the difference, the others elect voter 3 and end.
+    if (quorum.at(3).fatal.empty()) continue;
+    ended += 1;
+    EXPECT_TRUE(quorum.leader().has_value()) << quorum.describe();
+  }
+  EXPECT_GT(ended, kWitnessSeeds);
+}
+
+TEST(Witness, ProgressThatContradictsTheCommittedLogIsIgnored) {
+  Comeback quorum(1);
+  quorum.crash_each({1, 2, 3, 4});
+  quorum.start_each({1, 2});
+  Lineage sender{.replica = quorum.at(3).key, .testimony = Testimony{}};
+  const OffsetAndEpoch given_up{quorum.at(1).disk.committed.end.offset, base::LeaderEpoch(9)};
+  for (const int id : {1, 2, 3}) sender.testimony->witnessed.raise(base::BrokerId(id), given_up);
+  quorum.ask(1, VoteRequest{.candidate = sender.replica,
+                            .epoch = given_up.epoch,
+                            .last = {base::Offset(1), given_up.epoch},
+                            .pre_vote = true,
+                            .sender = sender});
+  EXPECT_FALSE(quorum.stays_without_leader()) << quorum.why(1);
 }
 
 // Guards: moved-cluster

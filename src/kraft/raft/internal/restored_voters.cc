@@ -19,9 +19,11 @@ void Raft::hear_testimony(const Lineage& peer) {
   if (!peer.testimony) return;
   const bool from_voter = voters().is_voter(peer.replica);
   const bool from_leader = peer.replica.id == leader_id();
-  // An observer may have metadata that the quorum has given up. That must not stall later
-  // elections.
-  if (met_leader_ && !from_voter && !from_leader) return;
+  // A peer may have metadata that the quorum has given up. That must not stall later elections.
+  if (!from_leader && is_abandoned(peer.testimony->witnessed.furthest())) return;
+  // An observer with such metadata ends when it meets a leader, so one that has met one is heard.
+  const bool doubtful = peer.testimony->just_started || in_touch(now_.instant);
+  if (met_leader_ && !from_voter && !from_leader && doubtful) return;
   if (from_voter) testimonies_.insert_or_assign(peer.replica.id, *peer.testimony);
   for (const auto& [voter, reached] : peer.testimony->witnessed.progress) {
     if (voter == options_.self.id || voters().find(voter) != nullptr)
@@ -36,6 +38,13 @@ void Raft::check_own_progress() {
                         (witnessed_.restored || log_.end() < witnessed_.of(options_.self.id));
 }
 
+bool Raft::is_abandoned(OffsetAndEpoch reached) const {
+  // A peer with a later epoch deposes the leader, and then speaks to replicas that have none.
+  if (now_.instant < last_leader_.holds_until && reached.epoch > last_leader_.epoch) return true;
+  // This log has committed an earlier epoch at that offset.
+  return reached.epoch > log_.end().epoch && reached.offset <= log_.committed().end.offset;
+}
+
 // What lies beyond the commits of an elected leader was given up with a restore.
 void Raft::forget_abandoned_progress() {
   if (!in_touch(now_.instant)) return;
@@ -48,7 +57,11 @@ void Raft::forget_abandoned_progress() {
 }
 
 void Raft::update_witnessed() {
+  const auto* follower = std::get_if<Follower>(&state_);
   if (in_touch(now_.instant)) {
+    last_leader_ = {.epoch = epoch_,
+                    .holds_until = follower != nullptr ? follower->fetch_deadline
+                                                       : now_.instant + options_.timeouts.fetch};
     forget_abandoned_progress();
     std::erase_if(witnessed_.progress,
                   [this](const auto& voter) { return voters().find(voter.first) == nullptr; });
@@ -65,8 +78,7 @@ void Raft::update_witnessed() {
           std::min(*voter.progress.end_offset, log_.committed().end.offset);
       witnessed_.raise(id, {.offset = reached, .epoch = log_.epoch_before(reached)});
     }
-  } else if (const auto* follower = std::get_if<Follower>(&state_);
-             follower != nullptr && follower->leader_committed &&
+  } else if (follower != nullptr && follower->leader_committed &&
              durable_end_ >= *follower->leader_committed) {
     // The witnesses may not know of all that this voter had, but the leader's commits cover it.
     witnessed_.restored = false;
