@@ -202,7 +202,10 @@ rt::Task<StartResult<void>> Broker::load_security() {
 
 rt::Task<StartResult<void>> Broker::open_storage() {
   const std::vector<DirectorySigns> signs = co_await read_directory_signs(&loop0(), &config_);
-  if (auto problem = metadata_log_problem(signs)) co_return std::unexpected(std::move(*problem));
+  // A broker has no votes to forget, and tells the controller that it lacks the log.
+  if (auto problem = metadata_log_problem(signs); problem && config_.is_controller) {
+    co_return std::unexpected(std::move(*problem));
+  }
   storage::StorageOptions options = storage_options(config_, store_options_, loops_.size());
   auto opened = co_await storage::Storage::open(loops_, std::move(options));
   if (!opened) co_return sentence(opened.error());

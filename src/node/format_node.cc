@@ -287,7 +287,9 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
                                                                 const config::BrokerConfig& config,
                                                                 FormatRequest request) {
   const std::vector<DirectorySigns> signs = co_await read_directory_signs(&loop, &config);
-  if (const auto problem = log_problem(signs, request)) co_return std::unexpected(*problem);
+  if (config.is_controller || request.new_metadata_log) {
+    if (const auto problem = log_problem(signs, request)) co_return std::unexpected(*problem);
+  }
   const bool is_new_node = !signs.front().formatted && !request.new_metadata_log;
   if (const auto problem = quorum_problem(config, request, is_new_node)) {
     co_return std::unexpected(*problem);

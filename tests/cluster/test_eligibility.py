@@ -3,7 +3,6 @@
 import shutil
 
 from harness import Cluster, expect, guards
-from test_lost_disks import expect_end
 
 
 def expect_no_loss(folder, harm, disk=0, end="kill", dies_once=False):
@@ -36,10 +35,6 @@ def expect_no_loss(folder, harm, disk=0, end="kill", dies_once=False):
                          lambda: not (directory / ".kafka_cleanshutdown").exists())
             last.kill()
             cluster.start(cluster[1])
-        if not (last.data / "0/__cluster_metadata-0").exists():
-            last.launch()
-            expect_end(last, "its metadata log is not in")
-            last.format("--new-metadata-log")
         cluster.start(last)
         cluster.start(other)
         cluster.wait_for_full_isr(*topics)
