@@ -1,6 +1,7 @@
 """ShareFetch and ShareAcknowledge on the wire: locks, sessions, crashes, one address, letters."""
 
 import concurrent.futures
+import shutil
 import sys
 
 from harness import ROOT, Cluster, expect, guards
@@ -358,6 +359,45 @@ def test_an_unclean_leader_delivers_the_offsets_that_it_gives_again(folder):
         cluster.start(second)
         queue.produce(20)
         same(fetch_until_records(cluster, bob), {0: [(5, 24, 1)]})
+
+
+@guards("older-copy")
+def test_a_leader_on_an_older_copy_takes_back_no_acknowledgement(folder):
+    roles = ["broker,controller"] * 3 + ["broker"] * 2
+    with Cluster(folder, roles, FAST, start=False) as cluster:
+        first, second = cluster[4], cluster[5]
+        data, backup = first.data / "data", folder / "backup"
+        first.settings |= {"log.dirs": data, "metadata.log.dir": first.data / "meta"}
+        cluster.format()
+        cluster.start(cluster[1], cluster[2], cluster[3])
+        Queue(cluster, "other")  # so that the coordinators' topics lie elsewhere
+        cluster.start()
+        ask(first, "CreateTopics", 7, name="work", num_partitions=-1, replication_factor=-1,
+            assignments=[{"broker_ids": [4, 5]}],
+            configs=[{"name": "min.insync.replicas", "value": "2"}])
+        cluster.wait_for_full_isr("work")
+        queue = Queue(cluster, "work", is_new=False)
+        queue.produce(5)
+        first.pause()
+        shutil.copytree(data, backup)
+        first.resume()
+        cluster.wait_for_full_isr("work")
+        queue.produce(5)
+        ann = Member(queue, port_of(cluster.leader("work")), "ann")
+        same(fetch_until_records(cluster, ann), {0: [(0, 9, 1)]})
+        same(ann.acknowledge([(0, 9, ACCEPT)]), 0)
+        second.stop()
+        first.kill()
+        shutil.rmtree(data)
+        backup.rename(data)
+        cluster.start(first)
+        same(cluster.leader("work"), first)
+        same(Member(queue, port_of(first), "bob").fetch_all(wait=2000), {})
+        cluster.start(second)
+        cluster.wait_for_full_isr("work")
+        queue.produce(1)
+        carl = Member(queue, port_of(cluster.leader("work")), "carl")
+        same(fetch_until_records(cluster, carl), {0: [(10, 10, 1)]})
 
 
 @guards("queue")

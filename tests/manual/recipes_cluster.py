@@ -41,7 +41,7 @@ def start_three_machines(site):
     return a, b, c
 
 
-def expect_whole(hosts, lost, given_up=frozenset()):
+def expect_whole(hosts, lost, more=()):
     """The cluster is healthy, and has all records and takes more without the host `lost`."""
     first, second = (host for host in hosts if host is not lost)
     first.wait_until_safe()
@@ -49,8 +49,7 @@ def expect_whole(hosts, lost, given_up=frozenset()):
     lost.node.stop(signal.SIGKILL)
     first.run("moldau topic create later --replication-factor 2")
     first.run("echo last | moldau produce orders")
-    eventually(lambda: [value for value in second.values("orders") if value not in given_up],
-               [*ORDERS, "last"])
+    eventually(lambda: second.values("orders"), sorted([*ORDERS, *more, "last"]))
 
 
 def recipe_local_cluster(site):

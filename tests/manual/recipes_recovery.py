@@ -92,7 +92,10 @@ def give_up_damaged_records(site, command):
     b.launch().wait_until_started()
     eventually(lambda: c.health()["healthy"])
     c.run("moldau cluster replicate --execute")
-    expect_whole(hosts, lost=a, given_up={"damaged"})
+    # Broker 2 has brought the damaged record back.
+    eventually(lambda: len({host.path(f"{DATA}/orders-0/{FIRST_SEGMENT}").read_bytes()
+                            for host in hosts}), 1)
+    expect_whole(hosts, lost=a, more=["damaged"])
 
 
 def line_with(page, words):

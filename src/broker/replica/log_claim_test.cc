@@ -182,5 +182,26 @@ TEST(RestartedLeader, IsTrustedOnceItHasFollowedInSync) {
   EXPECT_TRUE(follower.replica.trusted());
 }
 
+TEST(RestartedLeader, TakesNobodyIntoTheIsrWhileItWaits) {
+  Restarted leader;
+  EXPECT_FALSE(leader.fetched(2, 10).alter_partition);
+  static_cast<void>(leader.replica.step(Tick{}, at(0) + kWaitForLogs));
+  EXPECT_TRUE(leader.fetched(2, 10, 3500).alter_partition);
+}
+
+TEST(RestartedLeader, IsNoLongerTrustedOnceItMayHaveMissedACommit) {
+  for (const bool eligible : {true, false}) {
+    Start start = three({1, 2});
+    start.leader = 2;
+    Fixture follower(start);
+    static_cast<void>(follower.replica.step(LeaderHighWatermark{Offset(0)}, at(0)));
+    Registration outside = registration_of(start);
+    outside.isr = ids({2});
+    outside.eligible = eligible;
+    static_cast<void>(follower.replica.step(outside, at(0)));
+    EXPECT_EQ(follower.replica.trusted(), eligible);
+  }
+}
+
 }  // namespace claims
 }  // namespace moldau::replica

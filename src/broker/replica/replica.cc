@@ -117,6 +117,8 @@ void Replica::become_follower(const Registration& registration, Output& out) {
   if (out.role_changed) leader_high_watermark_ = base::kNoOffset;
   if (leader_ != base::kNoBroker) own_from_ = base::kNoOffset;
   follows_in_sync_ = contains(registration.isr, options_.self);
+  // The others commit without it.
+  if (!follows_in_sync_ && !registration.eligible) trusted_ = false;
   follow_high_watermark(out);
   waits_until_ = base::kNever;
   isr_.clear();
@@ -253,12 +255,12 @@ Output Replica::step(const FollowerFetched& input, base::Instant now) {
   peer->last_fetch_leader_end = std::max(peer->last_fetch_leader_end, input.leader_end);
   peer->last_fetch = now;
   peer->fetch_epoch = input.broker_epoch;
-  expand_isr(*peer, out);
   const auto has_fetched = [](const Peer& one) { return one.log_end != base::kNoOffset; };
   if (waits_until_ != base::kNever && std::ranges::all_of(peers_, has_fetched)) {
     waits_until_ = base::kNever;
     go_on(now, out);
   }
+  expand_isr(*peer, out);
   advance_high_watermark(now, out);
   return out;
 }
@@ -283,7 +285,7 @@ Output Replica::step(const YieldTo& input, base::Instant now) {
   Output out;
   // A successor that has just started is still fenced.
   if (input.committed) waits_until_ = now + options_.wait_for_logs;
-  const Peer* peer = find_peer(input.successor.id);
+  const Peer* peer = input.successor ? find_peer(input.successor->id) : nullptr;
   if (!pending_ && peer != nullptr && peer->status && peer->status->alive) {
     propose_isr(isr_, isr_, out, input.successor);
   }
@@ -427,6 +429,10 @@ bool Replica::may_yield() const {
   return waits_until_ != base::kNever || (pending_ && pending_->successor);
 }
 
+bool Replica::may_lack_records() const {
+  return may_yield() || (!trusted_ && !overrules_ && under_min_isr());
+}
+
 // After may_yield() may have ended.
 void Replica::go_on(base::Instant now, Output& out) {
   advance_high_watermark(now, out);
@@ -504,6 +510,8 @@ void Replica::expire_parked(base::Instant now, Output& out) {
 
 void Replica::expand_isr(const Peer& peer, Output& out) {
   if (pending_ || contains(isr_, peer.id) || !eligible(peer)) return;
+  // A larger ISR ends the ELR, and may complete a move that removes the replica with more records.
+  if (may_yield()) return;
   if (peer.log_end < high_watermark_ || peer.log_end < epoch_start_) return;
   std::vector<base::BrokerId> isr = isr_;
   isr.push_back(peer.id);
@@ -604,6 +612,12 @@ FetchDecision Replica::check_fetch(const FetchPosition& position,
   if (decision.error != ErrorCode::kNone) return decision;
 
   const bool in_range = position.fetch_offset >= log_start_;
+  // A consumer that is told that its records are gone resets its position.
+  const bool withholds_end = !follower && may_lack_records();
+  if (withholds_end && position.fetch_offset > log_end_) {
+    decision.error = ErrorCode::kOffsetNotAvailable;
+    return decision;
+  }
   if (position.last_fetched_epoch != base::kNoLeaderEpoch) {
     const auto end = epochs.end_offset_for(position.last_fetched_epoch, log_end_);
     if (end.end_offset == base::kNoOffset || end.epoch == base::kNoLeaderEpoch || !in_range) {
@@ -612,6 +626,10 @@ FetchDecision Replica::check_fetch(const FetchPosition& position,
     }
     const bool diverges =
         end.epoch < position.last_fetched_epoch || end.end_offset < position.fetch_offset;
+    if (diverges && withholds_end) {
+      decision.error = ErrorCode::kOffsetNotAvailable;
+      return decision;
+    }
     if (diverges && !base::planted(base::PlantedBug::kDivergenceIgnored)) {
       decision.diverging = end;
       return decision;
@@ -661,7 +679,9 @@ base::Offset Replica::low_watermark() const {
   return lowest;
 }
 
-bool Replica::high_watermark_lags() const { return is_leader() && epoch_start_ > high_watermark_; }
+bool Replica::high_watermark_lags() const {
+  return is_leader() && (epoch_start_ > high_watermark_ || may_yield());
+}
 
 base::Offset Replica::fetchable_end(Isolation isolation,
                                     std::optional<base::Offset> first_unstable) const {

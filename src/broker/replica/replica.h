@@ -62,6 +62,7 @@ struct Registration {
   std::int32_t uncounted_replicas = 0;
   // This replica leads by an unclean election that an operator or the topic's setting asked for.
   bool elected_on_request = false;
+  bool eligible = false;  // this replica is in the ELR
 };
 
 struct IsrMember {
@@ -132,7 +133,7 @@ struct FollowersSilent {
 };
 // A follower's claim is upheld (log_claim.h). It is repeated until the controller has decided.
 struct YieldTo {
-  IsrMember successor;
+  std::optional<IsrMember> successor;  // nothing: the leader gives up its role in another way
   bool committed = false;  // the follower knows that this leader lacks committed records
 };
 // The controller's answer to an AlterPartition.
@@ -254,7 +255,7 @@ class Replica {
   [[nodiscard]] logstate::EpochEndOffset end_offset_for(
       base::LeaderEpoch requested, const logstate::LeaderEpochCache& epochs) const;
   // ListOffsets for the latest offset must wait: this leader's high watermark still lags behind the
-  // start of its epoch (answer kOffsetNotAvailable).
+  // start of its epoch, or it may_yield() (answer kOffsetNotAvailable).
   [[nodiscard]] bool high_watermark_lags() const;
   // Where readers of this isolation end.
   [[nodiscard]] base::Offset fetchable_end(Isolation isolation,
@@ -284,6 +285,11 @@ class Replica {
   [[nodiscard]] std::vector<base::BrokerId> followers() const;
   // Whether this process has seen that its log is complete, and so that its disk is no older copy.
   [[nodiscard]] bool trusted() const { return trusted_; }
+  // Another replica may be about to lead, without what this one appends.
+  [[nodiscard]] bool may_yield() const;
+  // This leader may be an older copy, and commits nothing at present. So a reader that is ahead of
+  // it loses nothing by waiting.
+  [[nodiscard]] bool may_lack_records() const;
   // While leading: its followers truncate whatever they have.
   [[nodiscard]] bool overrules() const { return overrules_; }
   // While leading: this process has appended all records from here on, as the only leader since.
@@ -329,8 +335,6 @@ class Replica {
   [[nodiscard]] std::int32_t effective_min_isr() const;
   [[nodiscard]] bool caught_up(const Peer& peer, base::Instant now) const;
   [[nodiscard]] static bool eligible(const Peer& peer);
-  // Another replica may be about to lead, without what this one appends.
-  [[nodiscard]] bool may_yield() const;
   void go_on(base::Instant now, Output& out);
   void advance_high_watermark(base::Instant now, Output& out);
   void release_reached(Output& out);

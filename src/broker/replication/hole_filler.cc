@@ -105,6 +105,13 @@ rt::Task<bool> HoleFiller::ask_for(storage::Hole hole) {
     from = plan.next;
     if (plan.verdict == HoleVerdict::kAskOn) continue;
     if (plan.verdict == HoleVerdict::kDone) co_return true;
+    // This log has committed records that the leader lacks, so it has a claim to make first.
+    const base::Offset shared_upto = response->epoch_end.end_offset;
+    if (mode_ == Mode::kFromLeader && plan.verdict == HoleVerdict::kUncovered &&
+        shared_upto != base::kNoOffset &&
+        shared_upto < std::min(hole.upto, log_->high_watermark())) {
+      co_return false;
+    }
     // After a purge the leader's log can only be copied as a whole.
     const bool purged = plan.verdict == HoleVerdict::kPurged;
     outcome_.has_more = outcome_.has_more || purged;

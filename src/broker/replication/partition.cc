@@ -192,13 +192,15 @@ void Partition::set_registration(const metadata::Partition& registration) {
   }
   if (looks_at_store_first(registration)) return;
   const bool led = is_leader();
+  const bool eligible = registration.eligible_leader_replicas.contains(replicas_->node_id());
   apply(replica_->step(replica::Registration{.leader = registration.leader,
                                              .leader_epoch = registration.leader_epoch,
                                              .partition_epoch = registration.partition_epoch,
                                              .replicas = ids_of(registration.replicas),
                                              .isr = ids_of(registration.isr),
                                              .uncounted_replicas = uncounted_replicas(registration),
-                                             .elected_on_request = on_request},
+                                             .elected_on_request = on_request,
+                                             .eligible = eligible},
                        now()));
   if (!led && is_leader() &&
       registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering) {

@@ -1,8 +1,11 @@
 // What a leader does about a follower that has more than itself (replica/log_claim.h).
+#include <algorithm>
+
 #include "config/lineage_settings.h"
 #include "metadata/moldau_version.h"
 #include "metadata/replica_status.h"
 #include "replica/log_claim.h"
+#include "replication/kafka_controllers.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
 
@@ -17,6 +20,18 @@ bool may_have_rewound(const metadata::Image& image, const Partition& partition) 
          image.feature_level(metadata::kMoldauVersionFeature) < metadata::kLineageLevel;
 }
 
+bool is_lost(const metadata::Image& image, const metadata::Partition& registration,
+             base::BrokerId replica) {
+  return metadata::status_of(image, registration, replica).records == metadata::Records::kLost;
+}
+
+// A controller of Apache Kafka would elect a lost replica again as soon as it names its directory.
+bool can_wait_for_eligible(const metadata::Image& image, const metadata::Partition& registration) {
+  return !has_controller_of_kafka(image) &&
+         std::ranges::any_of(registration.eligible_leader_replicas,
+                             [&](auto replica) { return !is_lost(image, registration, replica); });
+}
+
 }  // namespace
 
 // The metadata also calls it unclean when the last leader returns without being eligible, and
@@ -24,8 +39,10 @@ bool may_have_rewound(const metadata::Image& image, const Partition& partition) 
 bool Partition::is_elected_on_request(const metadata::Partition& registration) {
   const base::BrokerId self = replicas_->node_id();
   if (registration.leader != self) {
-    const bool leads_again =
-        registration.last_known_elr.contains(self) && !replicas_->is_offline(registration);
+    // An operator's election puts a withdrawn replica into the ISR.
+    const bool leads_again = registration.last_known_elr.contains(self) &&
+                             !registration.isr.contains(self) &&
+                             !is_lost(*replicas_->image(), registration, self);
     needs_operator_ = !registration.has_leader() && !leads_again;
     return false;
   }
@@ -59,10 +76,23 @@ bool Partition::yields_to(const replica::FetchPosition& position, const replica:
       .follower_offline = metadata::is_offline(*broker, *registration),
       .cut_on_purpose = may_have_rewound(*image, *this)};
   if (!replica::upholds_claim(facts)) return false;
-  const replica::Output output =
-      core().step(replica::YieldTo{.successor = {.id = follower, .epoch = broker->epoch},
-                                   .committed = facts.follower_committed},
-                  now());
+  // This log is an older copy, and the follower may lack committed records too. So the partition
+  // goes on as if the controller had noticed the restore.
+  if (facts.follower_committed && !facts.follower_eligible &&
+      can_wait_for_eligible(*image, *registration)) {
+    LOG_WARN(replicas_->loop().log(), "replication",
+             "broker {follower} has committed offsets of {topic}-{partition} from {offset} on, "
+             "which this leader lacks. It gives up its role, and an eligible replica leads; if "
+             "none returns, run `moldau cluster elect`",
+             follower, topic_, id_.partition, common);
+    replicas_->loop().mark("leader learns that it is an older copy");
+    apply(core().step(replica::YieldTo{.committed = true}, now()));
+    replicas_->tell_directory(id_, base::kDirectoryLost);
+    return true;
+  }
+  const replica::IsrMember successor{.id = follower, .epoch = broker->epoch};
+  const replica::Output output = core().step(
+      replica::YieldTo{.successor = successor, .committed = facts.follower_committed}, now());
   if (output.alter_partition) {
     LOG_WARN(replicas_->loop().log(), "replication",
              "broker {follower} has the offsets from {offset} to {last} of {topic}-{partition}, "

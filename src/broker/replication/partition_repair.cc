@@ -10,10 +10,10 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "metadata/node_kind.h"
 #include "metadata/withdrawn_directory.h"
 #include "replica/repair.h"
 #include "replication/hole_filler.h"
+#include "replication/kafka_controllers.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
 
@@ -65,13 +65,6 @@ rt::Task<> wait_before_next_look(rt::Loop* loop, Partition* partition) {
   FetchWatch stopping(look);
   partition->watch(stopping);
   co_await look.wait();
-}
-
-bool has_controller_of_kafka(const metadata::Image& image) {
-  for (const auto& [id, controller] : image.controllers()) {
-    if (metadata::runs_kafka(controller.features)) return true;
-  }
-  return false;
 }
 
 // A controller of Apache Kafka elects by the directories from before a report. So it records the

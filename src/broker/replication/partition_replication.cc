@@ -167,8 +167,13 @@ storage::Keep Partition::keep_for(const Truncation& truncation) const {
   // A link has saved these records in a side topic, or they are copies.
   const config::LinkState link = config_->link.state;
   const bool is_links = config::is_copying(link) || link == config::LinkState::kRewinding;
+  // This replica's high watermark may be stale, and only a clean leader proves that it was not.
+  const ImagePtr image = replicas_->image();
+  const metadata::Partition* registration = image->partition(id_);
+  const bool unclean = registration != nullptr && registration->leader_recovery_state ==
+                                                      metadata::LeaderRecoveryState::kRecovering;
   const bool committed =
-      std::max(truncation.end, log_->log_start_offset()) < log_->high_watermark();
+      unclean || std::max(truncation.end, log_->log_start_offset()) < log_->high_watermark();
   return committed && !is_links ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed;
 }
 

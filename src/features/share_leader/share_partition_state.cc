@@ -171,6 +171,11 @@ rt::Task<bool> SharePartition::is_untruncated(const ShareState* state, base::Off
   const std::optional<share::Stored> kept =
       share::without_truncated(stored_of(*state), epoch_end, led_partition()->replica()->log_end());
   if (!kept) co_return true;
+  // The cut would outlast this leader, and the group would get finished jobs again.
+  if (led_partition()->replica()->may_lack_records()) {
+    fail_load({wire::ErrorCode::kNotLeaderOrFollower});
+    co_return false;
+  }
   const std::uint64_t load = load_;
   shares_->loop().mark("share state cut to a truncated log");
   LOG_WARN(shares_->loop().log(), "share",

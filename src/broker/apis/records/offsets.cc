@@ -152,6 +152,11 @@ rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, 
     }
     co_return end;
   }
+  // The request does not say whether the consumer is ahead, so it cannot wait for longer.
+  if ((*ready)->replica()->may_yield()) {
+    end.error_code = wire::ErrorCode::kOffsetNotAvailable;
+    co_return end;
+  }
   const auto found =
       (*ready)->replica()->end_offset_for(terms.requested, (*ready)->log()->epochs());
   end.leader_epoch = found.epoch;

@@ -96,7 +96,11 @@ std::optional<wire::PartitionChangeRecord> elect_successor(const View& view,
       view.image().broker(id)->epoch != successor.epoch) {
     return std::nullopt;
   }
-  PartitionChange change = change_of(view, topic, index, partition);
+  // The end of a move would remove replicas that may have more than the successor.
+  Partition unmoved = partition;
+  unmoved.adding_replicas = {};
+  unmoved.removing_replicas = {};
+  PartitionChange change = change_of(view, topic, index, unmoved);
   // The broker reports the directory again.
   if (metadata::is_offline(*view.image().broker(id), partition)) {
     change.directory(id, base::kDirectoryUnassigned);

@@ -47,6 +47,17 @@ TEST_F(Successors, OnlyTheProcessThatHasShownItsLogIsElected) {
   EXPECT_EQ(leaders(), "leader 1 isr 1 elr 2");
 }
 
+TEST_F(Successors, TheElectionCompletesNoMove) {
+  wire::AlterPartitionReassignmentsRequest move;
+  auto& topic = move.topics.emplace_back();
+  topic.name = base::TopicName("t");
+  topic.partitions.emplace_back().replicas = {BrokerId(1), BrokerId(3), BrokerId(4)};
+  static_cast<void>(serve(move));
+  ASSERT_TRUE(partition("t", 0).adding_replicas.contains(BrokerId(4)));
+  EXPECT_EQ(send(naming(4)), ErrorCode::kNewLeaderElected);
+  EXPECT_EQ(leaders(), "leader 4 isr 4 elr 2");
+}
+
 TEST_F(Successors, ARefusalIsFinal) {
   const auto request = naming(2);
   EXPECT_EQ(send(request), ErrorCode::kIneligibleReplica);

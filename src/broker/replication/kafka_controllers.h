@@ -1,0 +1,16 @@
+// A controller of Apache Kafka keeps other rules for offline replicas than ours. Pure; any loop.
+#pragma once
+
+#include "metadata/image.h"
+#include "metadata/node_kind.h"
+
+namespace moldau::broker {
+
+[[nodiscard]] inline bool has_controller_of_kafka(const metadata::Image& image) {
+  for (const auto& [id, controller] : image.controllers()) {
+    if (metadata::runs_kafka(controller.features)) return true;
+  }
+  return false;
+}
+
+}  // namespace moldau::broker
