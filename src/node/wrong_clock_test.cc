@@ -139,6 +139,21 @@ TEST_F(WrongClock, AcrossARestartDeletesNothingEvenWhileOnlyTwoDisagree) {
   EXPECT_EQ(trouble(2), "");
 }
 
+TEST_F(WrongClock, ThatNobodyHasCheckedFailsNoSendForGood) {
+  cluster_.create("t", {1});
+  for (const int id : {1, 2, 3}) cluster_.crash(id);
+  shift(1, -kTenDays);
+  cluster_.restart(1);
+  cluster_.restart(2);
+  ASSERT_TRUE(cluster_.eventually([&] { return cluster_.leads(1, "t"); }));
+  EXPECT_TRUE(wire::is_retriable(cluster_.produce(1, "t", {.timestamp = true_time()})));
+  cluster_.restart(3);
+  pass(10s);
+  produce(1);
+  EXPECT_EQ(cluster_.produce(1, "t", {.timestamp = true_time() + 86'400'000}),
+            wire::ErrorCode::kInvalidTimestamp);
+}
+
 TEST_F(WrongClock, ThatIsBehindMakesNoRecordLookOld) {
   cluster_.create("t", {1, 2, 3}, {{"message.timestamp.type", "LogAppendTime"}});
   shift(1, -kTenDays);

@@ -580,6 +580,14 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     outcome.record_errors = std::move(refusal.record_errors);
     // Kafka tells it only with errors of single records.
     if (!outcome.record_errors.empty()) outcome.log_start_offset = log_->log_start_offset();
+    // Nobody has checked this node's clock yet, so the producer's may be the right one.
+    const rt::Loop& loop = replicas_->loop();
+    if (outcome.error == wire::ErrorCode::kInvalidTimestamp && !loop.may_expire() &&
+        !loop.cluster_time().is_agreed()) {
+      outcome.error = wire::ErrorCode::kNotEnoughReplicas;
+      outcome.message += "; this broker's clock may be wrong: most nodes have not agreed on a time";
+      outcome.record_errors.clear();
+    }
     return;
   }
   if (!may_append(terms, outcome)) return;
