@@ -455,11 +455,22 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
 rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   const base::Timestamp now = garbage_time(tier_->loop());
   const auto is_due = [now](const tier::Garbage& garbage) { return garbage.due <= now; };
+  // A leader whose clock was ahead has set such a time, before anybody could tell it.
+  const base::Timestamp latest = garbage_due(*visit);
+  const auto is_late = [&](const tier::Garbage& garbage) {
+    return now != base::kNoTimestamp && garbage.due > latest + 2 * rt::kClockErrorMax.count();
+  };
   const base::Instant began = tier_->loop().now();
   const bool sweeps = began >= leading_.sweep_at;
-  if (!sweeps && std::ranges::none_of(manifest().garbage, is_due)) co_return Done();
+  if (!sweeps && std::ranges::none_of(manifest().garbage, is_due) &&
+      std::ranges::none_of(manifest().garbage, is_late)) {
+    co_return Done();
+  }
   if (visit->facts.tiered) CO_TRY(co_await claim(visit));
   tier::Manifest next = manifest();
+  for (tier::Garbage& garbage : next.garbage) {
+    if (is_late(garbage)) garbage.due = latest;
+  }
   std::vector<tier::Garbage> going;
   std::erase_if(next.garbage, [&](const tier::Garbage& garbage) {
     if (!is_due(garbage) || going.size() == kGarbageAtOnce) return false;
