@@ -64,13 +64,17 @@ TEST_F(OlderCopy, ACopyOfAnEarlierEpochWithATailThatWasCut) {
   expect_all_to_have(whole);
 }
 
+// After its second start the copy could not tell these from committed records of a later epoch.
 TEST_F(OlderCopy, WritesWithAcksOneDoNotOutweighCommittedRecords) {
   cluster_.create("t", {1, 2});
   const sim::Backup backup(cluster_.machine(1), "/data");
   write(1, 5);
   const std::string whole = cluster_.bytes(1, "t");
   return_on(backup);
-  for (int i = 0; i < 9; ++i) ASSERT_EQ(cluster_.produce(1, "t", {}, 1), ErrorCode::kNone);
+  EXPECT_EQ(cluster_.produce(1, "t", {}, 1), ErrorCode::kNotEnoughReplicas);
+  cluster_.stop(1);
+  cluster_.restart(1);
+  ASSERT_TRUE(cluster_.eventually([&] { return cluster_.leads(1, "t"); }));
   expect_all_to_have(whole);
 }
 

@@ -155,6 +155,12 @@ TEST(RestartedLeader, WaitsLongerOnlyForRecordsThatAreKnownToBeCommitted) {
   }
 }
 
+TEST(RestartedLeader, TellsTheControllerWhetherItLacksCommittedRecords) {
+  for (const bool committed : {false, true}) {
+    EXPECT_EQ(Restarted().yield(committed, 0).alter_partition.value().lacks_committed, committed);
+  }
+}
+
 TEST(RestartedLeader, CommitsNothingUntilTheControllerHasDecided) {
   for (const ErrorCode error : {ErrorCode::kNewLeaderElected, ErrorCode::kNetworkException,
                                 ErrorCode::kIneligibleReplica, ErrorCode::kNone}) {

@@ -285,7 +285,7 @@ Output Replica::step(const YieldTo& input, base::Instant now) {
   if (input.committed) waits_until_ = now + options_.wait_for_logs;
   const Peer* peer = find_peer(input.successor.id);
   if (!pending_ && peer != nullptr && peer->status && peer->status->alive) {
-    propose_isr(isr_, isr_, out, input.successor);
+    propose_isr(isr_, isr_, out, input.successor, input.committed);
   }
   return out;
 }
@@ -525,10 +525,12 @@ void Replica::shrink_isr(base::Instant now, Output& out) {
 
 void Replica::propose_isr(const std::vector<base::BrokerId>& isr,
                           std::vector<base::BrokerId> maximal, Output& out,
-                          std::optional<IsrMember> successor) {
+                          std::optional<IsrMember> successor, bool lacks_committed) {
   ASSERT(!pending_);
-  pending_ = PendingIsr{
-      .change_id = next_change_id_++, .maximal = std::move(maximal), .successor = successor};
+  pending_ = PendingIsr{.change_id = next_change_id_++,
+                        .maximal = std::move(maximal),
+                        .successor = successor,
+                        .lacks_committed = lacks_committed};
   for (const base::BrokerId id : isr) pending_->isr.push_back(member_of(id));
   out.alter_partition = alter_request();
 }
@@ -546,7 +548,8 @@ AlterPartition Replica::alter_request() const {
           .leader_epoch = leader_epoch_,
           .partition_epoch = partition_epoch_,
           .new_isr = pending_->isr,
-          .successor = pending_->successor};
+          .successor = pending_->successor,
+          .lacks_committed = pending_->lacks_committed};
 }
 
 void Replica::schedule_isr_check(base::Instant now) {
@@ -558,7 +561,9 @@ void Replica::schedule_isr_check(base::Instant now) {
 
 ErrorCode Replica::check_append(std::int16_t acks) const {
   if (!is_leader()) return ErrorCode::kNotLeaderOrFollower;
-  if (acks == kAcksAll && under_min_isr()) return ErrorCode::kNotEnoughReplicas;
+  // A record of a later epoch would make an older copy look newer than the replicas that have all.
+  const bool may_be_older = !trusted_ && !overrules_ && options_.wait_for_logs.count() > 0;
+  if ((acks == kAcksAll || may_be_older) && under_min_isr()) return ErrorCode::kNotEnoughReplicas;
   if (parked() >= kParkedProducesMax) return ErrorCode::kRequestTimedOut;
   return ErrorCode::kNone;
 }

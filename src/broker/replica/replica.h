@@ -166,6 +166,7 @@ struct AlterPartition {
   base::PartitionEpoch partition_epoch{-1};
   std::vector<IsrMember> new_isr;
   std::optional<IsrMember> successor;
+  bool lacks_committed = false;  // with a successor: as YieldTo::committed
 
   friend bool operator==(const AlterPartition&, const AlterPartition&) = default;
 };
@@ -316,6 +317,7 @@ class Replica {
     std::vector<base::BrokerId> maximal;  // counts for the high watermark
     std::optional<base::Instant> retry_at;
     std::optional<IsrMember> successor;
+    bool lacks_committed = false;
   };
 
   void become_leader(const Registration& registration, base::Instant now, Output& out);
@@ -341,7 +343,8 @@ class Replica {
   void expand_isr(const Peer& peer, Output& out);
   void shrink_isr(base::Instant now, Output& out);
   void propose_isr(const std::vector<base::BrokerId>& isr, std::vector<base::BrokerId> maximal,
-                   Output& out, std::optional<IsrMember> successor = {});
+                   Output& out, std::optional<IsrMember> successor = {},
+                   bool lacks_committed = false);
   [[nodiscard]] IsrMember member_of(base::BrokerId id) const;
   [[nodiscard]] AlterPartition alter_request() const;
   void schedule_isr_check(base::Instant now);

@@ -47,8 +47,9 @@ void add_change(wire::AlterPartitionRequest& request, const base::TopicIdPartiti
     broker.broker_epoch = member.epoch;
   }
   if (change.successor) {
-    asked.unknown_tags = {
-        wire::successor_tag({.broker = change.successor->id, .epoch = change.successor->epoch})};
+    asked.unknown_tags = {wire::successor_tag({.broker = change.successor->id,
+                                               .epoch = change.successor->epoch,
+                                               .committed = change.lacks_committed})};
   }
 }
 

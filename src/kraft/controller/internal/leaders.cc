@@ -85,7 +85,9 @@ wire::PartitionChangeRecord empty_change(const metadata::Topic& topic, base::Par
 }
 
 // The leader has found that it lacks records of the successor, and has stopped committing. The
-// members of its ISR have no more than it has, so none of them stays eligible.
+// members of its ISR have no more than it has, so none of them stays eligible if those records are
+// committed. Otherwise they do: mostly the records are the tail of a crash, and the successor alone
+// could still lose its disk or find it damaged.
 std::optional<wire::PartitionChangeRecord> elect_successor(const View& view,
                                                            const metadata::Topic& topic,
                                                            base::PartitionIndex index,
@@ -101,7 +103,8 @@ std::optional<wire::PartitionChangeRecord> elect_successor(const View& view,
   if (metadata::is_offline(*view.image().broker(id), partition)) {
     change.directory(id, base::kDirectoryUnassigned);
   }
-  return change.isr({id}).unclean_shutdown(partition.isr.to_vector()).build();
+  if (successor.committed) change.unclean_shutdown(partition.isr.to_vector());
+  return change.isr({id}).build();
 }
 
 wire::AlterPartitionResponse::PartitionData alter_one(const View& view, BrokerId sender,

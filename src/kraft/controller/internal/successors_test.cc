@@ -14,7 +14,7 @@ class Successors : public ReplicatedTest {
     for (const int id : {1, 3}) restart(id, {});
     ASSERT_EQ(leaders(), "leader 1 isr 1 elr 2");
   }
-  wire::AlterPartitionRequest naming(int id) {
+  wire::AlterPartitionRequest naming(int id, bool committed = true) {
     const auto& now = partition("t", 0);
     wire::AlterPartitionRequest request;
     request.broker_id = now.leader;
@@ -25,7 +25,8 @@ class Successors : public ReplicatedTest {
     data.leader_epoch = now.leader_epoch;
     data.partition_epoch = now.partition_epoch;
     data.new_isr = now.isr.to_vector();
-    data.unknown_tags = {wire::successor_tag({.broker = BrokerId(id), .epoch = epochs_[id]})};
+    data.unknown_tags = {wire::successor_tag(
+        {.broker = BrokerId(id), .epoch = epochs_[id], .committed = committed})};
     return request;
   }
   ErrorCode send(const wire::AlterPartitionRequest& request) {
@@ -37,6 +38,11 @@ TEST_F(Successors, TheSuccessorLeadsAndTheShorterLogIsNotEligible) {
   EXPECT_EQ(send(naming(3)), ErrorCode::kNewLeaderElected);
   EXPECT_EQ(leaders(), "leader 3 isr 3 elr 2");
   EXPECT_EQ(partition("t", 0).leader_recovery_state, metadata::LeaderRecoveryState::kRecovered);
+}
+
+TEST_F(Successors, TheShorterLogStaysEligibleIfTheRecordsMayBeUncommitted) {
+  EXPECT_EQ(send(naming(3, false)), ErrorCode::kNewLeaderElected);
+  EXPECT_EQ(leaders(), "leader 3 isr 3 elr 12");
 }
 
 TEST_F(Successors, OnlyTheProcessThatHasShownItsLogIsElected) {
