@@ -36,6 +36,12 @@ rt::Task<bool> BrokerProcess::format() {
   rt::Loop& loop = node_->loop(0);
   const auto formatted = co_await (format_ ? broker::format_node(loop, config_, *format_)
                                            : broker::format_first_start(loop, config_));
+  // An operator asks for a new log once. A crash may have hidden that it was made.
+  if (format_ && format_->new_metadata_log &&
+      (formatted || formatted.error().contains("has a metadata log"))) {
+    format_->new_metadata_log = false;
+    co_return co_await format();
+  }
   if (!formatted) failure_ = formatted.error();
   co_return formatted.has_value();
 }

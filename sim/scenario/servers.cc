@@ -8,8 +8,10 @@
 
 #include "base/assert.h"
 #include "base/trace.h"
+#include "quorum/operator_files.h"
 #include "replication/partition.h"
 #include "rt/sleep.h"
+#include "sim/runtime/file_system.h"
 #include "sim/scenario/scenario.h"
 
 namespace moldau::sim {
@@ -129,9 +131,10 @@ void Servers::log_setup() const {
   }
 }
 
-void Servers::format_as_member(std::size_t server, bool founds) {
+void Servers::format_as_member(std::size_t server, bool founds, bool new_metadata_log) {
   process(server).format_as({.cluster_id = cluster_id_,
                              .ignore_formatted = true,
+                             .new_metadata_log = new_metadata_log,
                              .standalone = setup_.dynamic_quorum && founds,
                              .no_initial_controllers = setup_.dynamic_quorum && !founds});
 }
@@ -162,6 +165,12 @@ void Servers::empty_disk(std::size_t server) {
   format_as_member(server, false);
 }
 
+void Servers::empty_metadata_disk(std::size_t server) {
+  machine(server).wipe(setup_.servers[server].disks.front());
+  ++disks_lost_[server];
+  format_as_member(server, false, true);
+}
+
 std::vector<Backup> Servers::back_up(std::size_t server) const {
   std::vector<Backup> backups;
   for (const std::string& disk : setup_.servers[server].disks) {
@@ -173,6 +182,17 @@ std::vector<Backup> Servers::back_up(std::size_t server) const {
 void Servers::restore(std::size_t server, const std::vector<Backup>& backups) {
   for (const Backup& backup : backups) backup.restore(machine(server));
   ++disks_lost_[server];
+}
+
+void Servers::mark_restored(std::size_t server) {
+  if (!setup_.is_voter(server)) return;
+  FileSystem& files = machine(server).file_system();
+  const auto at =
+      files.place(fmt::format("{}/__cluster_metadata-0/{}", setup_.servers[server].disks.front(),
+                              broker::kRestoredVoterFile));
+  ASSERT(at.has_value());
+  static_cast<void>(files.open(*at, rt::OpenMode::kCreate, machine(server).wall_now()));
+  files.sync_directory(*at->directory, files.version());
 }
 
 void Servers::found_anew(std::string cluster_id) {

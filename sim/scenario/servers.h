@@ -59,10 +59,14 @@ class Servers {
   void stop(std::size_t server);
   // Of one that does not run: it gets new disks.
   void empty_disk(std::size_t server);
+  // The same for the first of several, which has the metadata log.
+  void empty_metadata_disk(std::size_t server);
   // Of each of its disks; the server may run.
   [[nodiscard]] std::vector<Backup> back_up(std::size_t server) const;
   // Of one that does not run: its disks go back to that moment.
   void restore(std::size_t server, const std::vector<Backup>& backups);
+  // What the manual tells an operator to do then, if it is a voter.
+  void mark_restored(std::size_t server);
   // How often the disk with its metadata log was emptied, restored, or replaced with its machine.
   [[nodiscard]] int disks_lost(std::size_t server) const { return disks_lost_[server]; }
   // While none runs: all get new disks, and will found a cluster with this id.
@@ -95,9 +99,12 @@ class Servers {
   // committed by now: then no response is older than this call.
   [[nodiscard]] rt::Task<> await_metadata(rt::Loop* loop) const;
 
+  // Until a follower objects, such a leader tells consumers an old end offset.
+  bool older_copy_may_lead = false;
+
  private:
   void log_setup() const;
-  void format_as_member(std::size_t server, bool founds);
+  void format_as_member(std::size_t server, bool founds, bool new_metadata_log = false);
   [[nodiscard]] bool is_voter_everywhere(std::size_t server) const;
   [[nodiscard]] base::Offset committed() const;
   [[nodiscard]] bool all_have(base::Offset end) const;

@@ -14,6 +14,7 @@
 #include "sim/scenario/operations.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/silent_connections.h"
+#include "sim/scenario/swarm_copies.h"
 #include "sim/scenario/swarm_faults.h"
 #include "sim/scenario/swarm_feature.h"
 #include "sim/scenario/swarm_pairs.h"
@@ -25,6 +26,7 @@ using namespace std::chrono_literals;
 
 constexpr std::uint64_t kSwarmStream = 0x737761726D000000ULL;
 constexpr std::uint64_t kFeatureStream = 0x6665617475726500ULL;
+constexpr std::uint64_t kLastingStream = 0x6C617374696E6700ULL;
 constexpr int kFaultsOfRound = 10;
 // All of a world's skips stay below producer.id.expiration.ms, a day.
 constexpr int kSkipsOfRoundMax = 5;
@@ -33,6 +35,12 @@ constexpr base::Duration kVictimLookEvery = 40ms;
 constexpr base::Duration kReplacedEndsWithin = 1min;
 
 using Features = std::vector<std::unique_ptr<SwarmFeature>>;
+
+// What outlasts a round.
+struct LastingFaults {
+  OlderCopies copies;
+  WrongClock clock;
+};
 
 // Begins with a whole cluster, and leaves one.
 class SwarmRound {
@@ -51,8 +59,11 @@ class SwarmRound {
   }
 
   // Leaves no fault of its own behind, but connections that are silent already.
-  [[nodiscard]] bool run() {
+  [[nodiscard]] bool run(LastingFaults& lasting, std::vector<FaultEnd> open) {
+    open_ = std::move(open);
     for (int i = 0; i < kFaultsOfRound; ++i) {
+      lasting.copies.maybe_back_up();
+      lasting.clock.maybe_change();
       strike();
       victim_joins_ = false;
       if (!(rng().chance(2, 3) ? follow_victim() : wait())) return false;
@@ -161,26 +172,34 @@ bool end_replaced_processes(ClusterWorld& world) {
                                  "a process whose id another has taken does not end");
 }
 
-bool run_swarm_round(ClusterWorld& world, const Features& features, std::size_t victim,
-                     bool with_fault_plan) {
+bool run_swarm_round(ClusterWorld& world, const Features& features, LastingFaults& lasting,
+                     std::size_t victim, bool with_fault_plan) {
   Trial& trial = world.trial();
   // A starting broker gives up on a controller that it does not reach, or that has its id in use.
   trial.excuse_ends({"initial.broker.registration.timeout.ms", "is taken"});
   const int rate = one_of(world.rng(), {0, 0, 8'000, 25'000});
   if (rate > 0 && !throttle_replication(world, rate)) return false;
+  std::vector<FaultEnd> open;
+  if (!lasting.copies.maybe_return(victim, open)) return false;
+  const auto disks_lost = [&] {
+    return trial.marked("disk emptied") + trial.marked("two processes with one id");
+  };
+  const std::uint64_t lost_before = disks_lost();
   if (with_fault_plan) {
     // A failed disk on another server than the victim would be a second loss.
     std::vector<Fault> spared = all_faults();
     std::erase_if(spared, [](Fault fault) { return !hurts(fault); });
     trial.begin_faults(spared);
   }
-  if (!SwarmRound(world, features, victim).run()) return false;
+  if (!SwarmRound(world, features, victim).run(lasting, std::move(open))) return false;
+  if (disks_lost() > lost_before) lasting.copies.forget(victim);
   trial.cease_faults();
   trial.start();
   if (!end_replaced_processes(world)) return false;
   if (rate > 0 && !throttle_replication(world, std::nullopt)) return false;
   if (!world.heal()) return false;
   trial.excuse_ends({});
+  world.servers().older_copy_may_lead = false;
   return true;
 }
 
@@ -188,7 +207,7 @@ bool each_feature(const Features& features, bool (SwarmFeature::*step)()) {
   return std::ranges::all_of(features, [step](const auto& one) { return (*one.*step)(); });
 }
 
-bool swarm_script(ClusterWorld& world, const Features& features) {
+bool swarm_script(ClusterWorld& world, const Features& features, LastingFaults& lasting) {
   for (const auto& feature : features) {
     if (!feature->begin(world)) return false;
   }
@@ -199,11 +218,14 @@ bool swarm_script(ClusterWorld& world, const Features& features) {
     if (world.trial().marked("file damaged") == 0) {
       victim = rng.chance(1, 4) ? world.any_leader() : rng.below(world.servers().brokers());
     }
-    if (!run_swarm_round(world, features, victim, round == 0 && rng.chance(1, 3))) return false;
+    const bool with_fault_plan = round == 0 && rng.chance(1, 3);
+    if (!run_swarm_round(world, features, lasting, victim, with_fault_plan)) return false;
     for (const auto& feature : features) {
       if (!feature->episode(round) || !world.heal()) return false;
     }
   }
+  if (!lasting.copies.maybe_return_most_voters()) return false;
+  lasting.clock.set_right();
   return each_feature(features, &SwarmFeature::finish);
 }
 
@@ -222,7 +244,10 @@ WorldReport run_swarm_with(const WorldOptions& options, std::optional<FeaturePai
     static_cast<void>(each_feature(features, &SwarmFeature::verify) &&
                       each_feature(features, &SwarmFeature::epilogue));
   };
-  return world->run_then([&] { return swarm_script(*world, features); }, epilogue);
+  base::Rng rng(options.seed ^ kLastingStream);
+  LastingFaults lasting{.copies = OlderCopies(*world, rng.fork()),
+                        .clock = WrongClock(*world, rng.fork())};
+  return world->run_then([&] { return swarm_script(*world, features, lasting); }, epilogue);
 }
 
 }  // namespace

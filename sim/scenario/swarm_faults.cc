@@ -33,12 +33,6 @@ void end_somehow(ClusterWorld& world, std::size_t server) {
   }
 }
 
-void start_if_down(ClusterWorld& world, std::size_t server) {
-  if (world.servers().process(server).running()) return;
-  world.note(world.servers().machine(server).name() + " is started");
-  world.servers().start(server);
-}
-
 FaultEnd take_down(ClusterWorld& world, std::size_t server) {
   end_somehow(world, server);
   return [&world, server] { start_if_down(world, server); };
@@ -171,6 +165,10 @@ FaultEnd empty_disks(ClusterWorld& world, std::size_t server) {
   if (may_lose_all && (disks.size() == 1 || world.rng().chance(1, 2))) {
     world.note(machine.name() + " gets empty disks");
     servers.empty_disk(server);
+  } else if (may_lose_all && world.rng().chance(1, 3)) {
+    world.note(machine.name() + " gets an empty disk for its metadata log");
+    world.trial().mark("metadata disk emptied");
+    servers.empty_metadata_disk(server);
   } else {
     world.note(machine.name() + " gets an empty " + disks.back());
     machine.wipe(disks.back());
@@ -236,6 +234,43 @@ constexpr std::array kLosses = {empty_disks, empty_disks, damage_segments, damag
                                 replace_running_machine};
 
 }  // namespace
+
+void start_if_down(ClusterWorld& world, std::size_t server) {
+  if (world.servers().process(server).running()) return;
+  world.note(world.servers().machine(server).name() + " is started");
+  world.servers().start(server);
+}
+
+WrongClock::WrongClock(ClusterWorld& world, base::Rng rng)
+    : world_(&world), rng_(rng), is_drawn_(rng_.chance(1, 2)) {}
+
+void WrongClock::maybe_change() {
+  if (!is_drawn_) return;
+  if (error_ != 0s) {
+    if (rng_.chance(1, 10)) set_right();
+    return;
+  }
+  if (!rng_.chance(1, 4)) return;
+  // Always the same one: the controller counts a clock for some seconds after it was set right.
+  server_ = server_.value_or(rng_.below(world_->servers().size()));
+  // Producers expire after one day, and records after seven.
+  const int days = one_of(rng_, {2, 8, 400, -2, -8});
+  error_ = days * 24h;
+  Node& machine = world_->servers().machine(*server_);
+  incarnation_ = machine.incarnation();
+  machine.shift_wall_clock(error_);
+  world_->note("the clock of " + machine.name() + " leaps by " + std::to_string(days) + " days");
+  world_->trial().mark(days > 0 ? "clock days ahead" : "clock days behind");
+}
+
+// A machine that has replaced the server's has taken its clock.
+void WrongClock::set_right() {
+  if (error_ == 0s) return;
+  Node& machine = world_->servers().machine(*server_);
+  if (machine.incarnation() > incarnation_) world_->trial().mark("start with a wrong clock");
+  machine.shift_wall_clock(-std::exchange(error_, 0s));
+  world_->note("the clock of " + machine.name() + " is set right");
+}
 
 std::span<const SwarmFault> outages() { return kOutages; }
 

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 
 #include "sim/scenario/cluster_world.h"
@@ -13,6 +15,25 @@ namespace moldau::sim {
 // Empty for a fault that ends by itself.
 using FaultEnd = std::function<void()>;
 using SwarmFault = FaultEnd (*)(ClusterWorld& world, std::size_t server);
+
+void start_if_down(ClusterWorld& world, std::size_t server);
+
+// One server's clock is wrong by days, from one drawn strike to another. It outlasts rounds.
+class WrongClock {
+ public:
+  WrongClock(ClusterWorld& world, base::Rng rng);
+
+  void maybe_change();
+  void set_right();
+
+ private:
+  ClusterWorld* world_;
+  base::Rng rng_;
+  bool is_drawn_;
+  std::optional<std::size_t> server_;
+  std::uint64_t incarnation_ = 0;  // of the server's process when the clock leapt
+  base::Duration error_{0};
+};
 
 // They destroy nothing that was synced, so any number of them may strike any servers at once.
 [[nodiscard]] std::span<const SwarmFault> outages();

@@ -14,9 +14,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The controller takes a younger snapshot for a crash (docs/operating/cluster.md, "Who may lead").
-constexpr base::Duration kSnapshotAgeMin = 5s;
-
 class TierFeature final : public SwarmFeature {
  public:
   TierFeature(FeaturePair& pair, base::Rng rng) : pair_(&pair), rng_(rng) {}
@@ -75,11 +72,12 @@ class TierFeature final : public SwarmFeature {
     for (const auto& [id, copies] : trial.watch().all_copies()) {
       if (copies.contains(server)) ends[id] = copies.at(server)->log()->end_offset();
     }
-    if (!trial.run_for(kSnapshotAgeMin) || !world_->run_up_to(5s)) return false;
+    if (!world_->run_up_to(one_of<base::Duration>(rng_, {1s, 10s, 10s}))) return false;
     world_->crash(server, power_or_process(rng_));
     if (!world_->await_absence(server)) return false;
     world_->note(servers.machine(server).name() + " goes back to older disks");
     servers.restore(server, backups);
+    servers.mark_restored(server);
     const bool behind = std::ranges::any_of(
         ends, [this](const auto& end) { return end.second < tier_->watch().copied(end.first); });
     // Then it is the only broker that could lead.

@@ -264,7 +264,8 @@ void Workload::check_follows(const base::TopicPartition& partition,
   for (const PartitionLedger::Read& read : reads) {
     const auto [at, first] = next.emplace(partition, read.offset);
     const bool jumps = passing(partition.topic) != nullptr && read.offset > at->second;
-    if (read.offset != at->second && !jumps) {
+    const bool repeats = servers_->older_copy_may_lead && read.offset < at->second;
+    if (read.offset != at->second && !jumps && !repeats) {
       problems_->add(partition.to_string() + ": a reader got offset " +
                      std::to_string(read.offset.value()) + " where " +
                      std::to_string(at->second.value()) + " was expected");
@@ -303,6 +304,7 @@ rt::Task<> Workload::watch_ends_of(client::Cluster& cluster, const WorkloadTopic
   co_await servers_->await_metadata(&cluster.loop());
   client::Admin admin(cluster);
   const auto ends = co_await admin.offsets(*info);
+  if (servers_->older_copy_may_lead) co_return;
   for (std::size_t i = 0; i < ends.size() && i < durable.size(); ++i) {
     if (!ends[i]) continue;  // The broker is away; asked again later.
     ledger(topic.name, base::PartitionIndex(static_cast<std::int32_t>(i)))
