@@ -113,10 +113,14 @@ INSTANTIATE_TEST_SUITE_P(
 // time.
 INSTANTIATE_TEST_SUITE_P(
     OfTheSwarm, PlantedBugs,
-    ::testing::Values(Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none"},
-                      Plant{PlantedBug::kReplacedBrokerGoesOn, "swarm", "two processes lead",
-                            "none"},
-                      Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none"}));
+    ::testing::Values(
+        Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none"},
+        Plant{PlantedBug::kReplacedBrokerGoesOn, "swarm", "two processes lead", "none"},
+        Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none"},
+        Plant{PlantedBug::kClaimNeverUpheld, "swarm", "kept-", "none"},
+        Plant{PlantedBug::kFollowerExpiresByOwnClock, "swarm", "kept-", "none"},
+        Plant{PlantedBug::kRestoredVoterCounts, "swarm", {}, "none"},
+        Plant{PlantedBug::kUnsentDeliveryCounts, "swarm", "counted unseen in an outage", "queue"}));
 
 INSTANTIATE_TEST_SUITE_P(OfLinks, PlantedBugs,
                          ::testing::Values(Plant{PlantedBug::kMirrorSkipsBatch, "mirror"},

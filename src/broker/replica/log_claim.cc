@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/planted.h"
 #include "wire/tag_content.h"
 
 namespace moldau::replica {
@@ -68,6 +69,7 @@ base::Offset common_end(const LogClaim& claim, const logstate::LeaderEpochCache&
 }
 
 bool upholds_claim(const ClaimFacts& facts) {
+  if (base::planted(base::PlantedBug::kClaimNeverUpheld)) return false;
   if (facts.leader_overrules || facts.leader_committed) return false;
   if (facts.cut_on_purpose && !facts.follower_eligible) return false;
   if (facts.follower_committed) {

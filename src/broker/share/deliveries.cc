@@ -226,7 +226,8 @@ bool Deliveries::deliver(const Holder& holder, std::span<const Acquired> ranges,
 
 void Deliveries::give_back(const Holder& holder) {
   for (Range& range : ranges_) {
-    if (range.is_reserved_for(holder)) range.give_back();
+    if (!range.is_reserved_for(holder)) continue;
+    base::planted(base::PlantedBug::kUnsentDeliveryCounts) ? unlock(range) : range.give_back();
   }
   tidy();
 }

@@ -1,2 +1,2 @@
 add_module(raft DEPS base wire record)
-plant_for_sim(raft snapshot.cc)
+plant_for_sim(raft internal/restored_voters.cc snapshot.cc)

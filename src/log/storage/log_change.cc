@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/result.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
@@ -126,14 +127,23 @@ bool is_mostly_below_start(const internal::LogState& log) {
   return below > 0 && below >= log.end - log.log_start;
 }
 
+bool expires_as_follower(const internal::LogState& log) {
+  return base::planted(base::PlantedBug::kFollowerExpiresByOwnClock) && log.options->follows;
+}
+
+bool copies_log_start(const internal::LogState& log) {
+  return log.options->follows && !expires_as_follower(log);
+}
+
 }  // namespace
 
 // Where the first segment begins that retention keeps, by time, size and log start; the log start
 // when that is the oldest one.
 rt::Task<Result<base::Offset>> Log::find_expired() {
   internal::LogState& log = *state_;
-  const bool by_age = log.store->loop->may_expire();
-  const base::Timestamp now = log.store->loop->wall_now();
+  const rt::Loop& loop = *log.store->loop;
+  const bool by_age = loop.may_expire() || expires_as_follower(log);
+  const base::Timestamp now = expires_as_follower(log) ? loop.read_clocks().wall : loop.wall_now();
   const std::shared_ptr<const LogOptions> options = log.options;
   const KeptOnDisk kept(log);
   std::int64_t excess =
@@ -176,7 +186,7 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   }
   if (!log.options->cleanup_delete || log.is_metadata) co_return std::size_t{0};
   if (log.failed() || log.closing() || internal::is_offloaded(log)) co_return std::size_t{0};
-  if (log.options->follows) {
+  if (copies_log_start(log)) {
     // A log that takes no appends now is rolled another time.
     if (is_mostly_below_start(log)) static_cast<void>(roll());
     co_return std::size_t{0};
@@ -188,7 +198,7 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   if (log.segments.empty()) co_return std::size_t{0};
   const base::Offset expired = CO_TRY(co_await find_expired());
   if (log.closing() || log.changing_past() || log.failed()) co_return std::size_t{0};
-  if (internal::is_offloaded(log) || log.options->follows) co_return std::size_t{0};
+  if (internal::is_offloaded(log) || copies_log_start(log)) co_return std::size_t{0};
   if (expired <= log.log_start) {
     if (loaded_here) let_go();
     co_return std::size_t{0};

@@ -40,6 +40,7 @@ enum class PlantedBug : std::uint8_t {
   kLockedTwice,        // a record that was delivered stays available
   kReleaseAccepts,     // a released record counts as accepted
   kAcceptNotStored,    // accepted records behind the start offset are left out of the stored state
+  kUnsentDeliveryCounts,  // records count as delivered although no response has carried them
   // Of transactions.
   kEveryProduceVerified,       // a batch that comes after its transaction's end opens another
   kEndTxnOfAnyEpoch,           // a delayed EndTxn ends the producer's next transaction
@@ -60,16 +61,19 @@ enum class PlantedBug : std::uint8_t {
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small
-  kFollowerForgetsProducers,  // it does not track the sequences of what it copies
-  kDivergenceIgnored,         // a follower is not told that its log has another history
-  kMoveEndsEarly,             // the new replicas of a reassignment count as in sync at once
-  kMoveIsUnknownError,        // a leader that steps down fails waiting requests for good
-  kFollowerFetchesUnsynced,   // what a follower has written counts as durable
-  kDamagedReplicaStays,       // it serves what is left, although others have all
-  kSnapshotNotChecked,        // a metadata snapshot is loaded whatever its checksums say
-  kRetryTakesNewEpochs,       // a repeated AlterPartition admits a follower that has restarted
-  kReplacedBrokerGoesOn,      // a process whose id another has taken acts in its name
-  kDamagedReplicaOutwaits,    // it leads after a minute, although an eligible replica is down
+  kFollowerForgetsProducers,   // it does not track the sequences of what it copies
+  kDivergenceIgnored,          // a follower is not told that its log has another history
+  kMoveEndsEarly,              // the new replicas of a reassignment count as in sync at once
+  kMoveIsUnknownError,         // a leader that steps down fails waiting requests for good
+  kFollowerFetchesUnsynced,    // what a follower has written counts as durable
+  kDamagedReplicaStays,        // it serves what is left, although others have all
+  kSnapshotNotChecked,         // a metadata snapshot is loaded whatever its checksums say
+  kRetryTakesNewEpochs,        // a repeated AlterPartition admits a follower that has restarted
+  kReplacedBrokerGoesOn,       // a process whose id another has taken acts in its name
+  kDamagedReplicaOutwaits,     // it leads after a minute, although an eligible replica is down
+  kClaimNeverUpheld,           // a follower truncates whatever its leader lacks
+  kFollowerExpiresByOwnClock,  // it applies retention itself, by a clock that nobody has checked
+  kRestoredVoterCounts,        // any majority elects
   // Of links between clusters.
   kMirrorSkipsBatch,     // a new leader of a mirror goes on one batch too far
   kFenceIgnored,         // the source of a switchover goes on taking records

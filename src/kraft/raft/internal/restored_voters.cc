@@ -6,6 +6,7 @@
 // theirs. Then no voter has a better log, and none leads or has stood in that epoch.
 #include <algorithm>
 
+#include "base/planted.h"
 #include "raft/raft.h"
 
 namespace moldau::raft {
@@ -82,6 +83,7 @@ bool Raft::loss_is_accepted() const {
 
 bool Raft::elects(const Votes& votes) const {
   if (!votes.won()) return false;
+  if (base::planted(base::PlantedBug::kRestoredVoterCounts)) return true;
   if (votes.unanimous() || loss_is_accepted()) return true;
   return !witnessed_.restored && log_.end() >= witnessed_.furthest() &&
          votes.won_without_restored();
