@@ -226,7 +226,7 @@ rt::Task<broker::Answer> EdgeSession::relay_fetch(broker::Request* request) {
 rt::Task<broker::Answer> EdgeSession::relay(broker::Request* asked, std::size_t turn) {
   broker::Request& request = *asked;
   const broker::RequestContext& context = request.context;
-  base::ByteChain frame = within_memory(request, *edge_);
+  const base::ByteChain frame = within_memory(request, *edge_);
   broker::AnswerBudget::Hold hold(edge_->answer_budget());
   if (turn > 0) co_await edge_->answer_budget().wait_for_batch(&hold, turn, context.peer_gone);
   if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
@@ -236,7 +236,7 @@ rt::Task<broker::Answer> EdgeSession::relay(broker::Request* asked, std::size_t 
   const rt::OnStop guard(context.peer_gone, [edge = edge_, &unread = *stream] {
     if (!edge->stopping()) unread.close();
   });
-  stream->send_frame(std::move(frame));
+  stream->send_frame(frame);
   if (!has_response(request)) {
     // The client may leave at once. A broker that then cannot respond to the introduction would
     // close the stream, and drop the requests behind it.

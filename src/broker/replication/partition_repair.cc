@@ -104,6 +104,9 @@ struct Partition::Repair {
   base::Instant asks_from;
   base::Instant fills_from;
 
+  // After look_for_holes() has yielded true.
+  [[nodiscard]] const storage::Holes& found() const { return holes.value(); }
+
   // A filling that failed because it met more damage is repeated at once.
   [[nodiscard]] bool is_put_off(const storage::Log& log, base::Instant now) const {
     return now < fills_from && losses == log.loss_count();
@@ -264,7 +267,7 @@ rt::Task<> Partition::fill_from_others(Repair* repair) {
     }
     HoleFiller filler(*replicas_, *this, other, HoleFiller::Mode::kFill);
     const std::uint64_t past = log_->past_changes();
-    const FillOutcome outcome = co_await filler.run(repair->holes->all);
+    const FillOutcome outcome = co_await filler.run(repair->found().all);
     repair->asked[other] = outcome;
     if (past != log_->past_changes()) repair->holes.reset();
     if (outcome.found && past == log_->past_changes()) repair->fills_from = now() + kFillAgainAfter;
@@ -274,7 +277,7 @@ rt::Task<> Partition::fill_from_others(Repair* repair) {
 
 rt::Task<> Partition::repair_from_leader(base::BrokerId leader, Repair* repair) {
   if (repair->is_put_off(*log_, now()) || !co_await look_for_holes(repair)) co_return;
-  storage::Holes holes = *repair->holes;
+  storage::Holes holes = repair->found();
   const base::Offset unplaced = holes.unplaced.value_or(base::Offset(INT64_MAX));
   std::erase_if(holes.all, [&](const storage::Hole& hole) { return hole.from >= unplaced; });
   const std::uint64_t past = log_->past_changes();
@@ -304,7 +307,7 @@ rt::Task<> Partition::repair_from_leader(base::BrokerId leader, Repair* repair) 
     // What the leader lacks too, a third replica may have.
     if (!co_await look_for_holes(repair)) co_return;
     const std::size_t losses = repair->losses;
-    if (!repair->holes->all.empty()) co_await fill_from_others(repair);
+    if (!repair->found().all.empty()) co_await fill_from_others(repair);
     if (losses != log_->loss_count() || !repair->holes) co_return;
   }
   // After a failure the next look finds the loss again.

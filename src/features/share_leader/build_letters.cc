@@ -45,7 +45,7 @@ class SourceRecords {
   }
 
  private:
-  [[nodiscard]] bool is_magic2() const { return batch_->magic() == record::kMagic2; }
+  [[nodiscard]] bool is_magic2() const { return batch_ && batch_->magic() == record::kMagic2; }
 
   bool open_next_batch(base::Offset wanted) {
     reader_.reset();
