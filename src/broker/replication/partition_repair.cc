@@ -105,7 +105,10 @@ struct Partition::Repair {
   base::Instant fills_from;
 
   // After look_for_holes() has yielded true.
-  [[nodiscard]] const storage::Holes& found() const { return holes.value(); }
+  [[nodiscard]] const storage::Holes& found() const {
+    ASSERT(holes.has_value());
+    return *holes;
+  }
 
   // A filling that failed because it met more damage is repeated at once.
   [[nodiscard]] bool is_put_off(const storage::Log& log, base::Instant now) const {
