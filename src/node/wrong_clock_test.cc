@@ -145,8 +145,9 @@ TEST_F(WrongClock, ThatNobodyHasCheckedFailsNoSendForGood) {
   shift(1, -kTenDays);
   cluster_.restart(1);
   cluster_.restart(2);
-  ASSERT_TRUE(cluster_.eventually([&] { return cluster_.leads(1, "t"); }));
-  EXPECT_TRUE(wire::is_retriable(cluster_.produce(1, "t", {.timestamp = true_time()})));
+  ASSERT_TRUE(cluster_.eventually([&] { return cluster_.serves(1); }));
+  EXPECT_EQ(cluster_.produce(1, "t", {.timestamp = true_time()}),
+            wire::ErrorCode::kNotEnoughReplicas);
   cluster_.restart(3);
   pass(10s);
   produce(1);

@@ -38,16 +38,18 @@ bool can_wait_for_eligible(const metadata::Image& image, const metadata::Partiti
 // nobody has asked for that.
 bool Partition::is_elected_on_request(const metadata::Partition& registration) {
   const base::BrokerId self = replicas_->node_id();
+  const bool unclean =
+      registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering;
   if (registration.leader != self) {
     // An operator's election puts a withdrawn replica into the ISR.
     const bool leads_again = registration.last_known_elr.contains(self) &&
                              !registration.isr.contains(self) &&
                              !is_lost(*replicas_->image(), registration, self);
-    needs_operator_ = !registration.has_leader() && !leads_again;
+    // A damaged replica withdraws once more after an operator has elected it.
+    needs_operator_ = !registration.has_leader() && (!leads_again || (needs_operator_ && unclean));
     return false;
   }
-  return registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering &&
-         (needs_operator_ || config_->unclean_leader_election);
+  return unclean && (needs_operator_ || config_->unclean_leader_election);
 }
 
 bool Partition::yields_to(const replica::FetchPosition& position, const replica::LogClaim& claim) {
