@@ -191,7 +191,8 @@ void Servers::mark_restored(std::size_t server) {
       files.place(fmt::format("{}/__cluster_metadata-0/{}", setup_.servers[server].disks.front(),
                               broker::kRestoredVoterFile));
   ASSERT(at.has_value());
-  static_cast<void>(files.open(*at, rt::OpenMode::kCreate, machine(server).wall_now()));
+  const auto created = files.open(*at, rt::OpenMode::kCreate, machine(server).wall_now());
+  ASSERT(created.has_value());
   files.sync_directory(*at->directory, files.version());
 }
 

@@ -265,7 +265,7 @@ void WrongClock::maybe_change() {
 
 // A machine that has replaced the server's has taken its clock.
 void WrongClock::set_right() {
-  if (error_ == 0s) return;
+  if (error_ == 0s || !server_) return;
   Node& machine = world_->servers().machine(*server_);
   if (machine.incarnation() > incarnation_) world_->trial().mark("start with a wrong clock");
   machine.shift_wall_clock(-std::exchange(error_, 0s));

@@ -80,7 +80,8 @@ TEST_P(MetadataLogPlace, AnEmptyFirstDiskIsNotFormattedUnasked) {
 
 TEST_P(MetadataLogPlace, TheLogCanBeGivenUpInPlace) {
   change("/a,/b", {"/a/__cluster_metadata-0"});
-  static_cast<void>(run(node_.disk().remove("/a/replication-offset-checkpoint")));
+  const auto removed = run(node_.disk().remove("/a/replication-offset-checkpoint"));
+  ASSERT_TRUE(removed || removed.error().code == rt::IoErrorCode::kNotFound);
   EXPECT_EQ(start(), "");
   EXPECT_TRUE(log_.contains(kCountsAsRestored));
 }

@@ -23,8 +23,8 @@ struct AcceptLossOptions {
   bool json = false;
 };
 
-rt::Task<int> accept_loss_task(rt::Loop& loop, const config::BrokerConfig& config, bool as_json) {
-  const std::string& directory = config.metadata_log.dir;
+rt::Task<int> tell_voter(rt::Loop* on, std::string directory, bool as_json) {
+  rt::Loop& loop = *on;
   const std::string file = directory + "/" + std::string(storage::kMetadataLogName) + "/" +
                            std::string(broker::kAcceptLossFile);
   if (const auto made = co_await loop.disk().open(file, rt::OpenMode::kCreate); !made) {
@@ -49,6 +49,12 @@ rt::Task<int> accept_loss_task(rt::Loop& loop, const config::BrokerConfig& confi
     std::cout << "The voter has taken the decision. A majority can now elect its newest log.\n";
   }
   co_return kExitDone;
+}
+
+[[clang::coro_wrapper]] rt::Task<int> accept_loss_task(rt::Loop& loop,
+                                                       const config::BrokerConfig& config,
+                                                       bool as_json) {
+  return tell_voter(&loop, config.metadata_log.dir, as_json);
 }
 
 int accept_loss(const AcceptLossOptions& options) {

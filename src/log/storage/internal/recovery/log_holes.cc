@@ -90,6 +90,7 @@ rt::Task<Result<void>> rebuild_producers(LogState* log) {
   for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
     if (segments[i]->base_offset < first->base_offset) continue;
     CO_TRY(co_await rebuild_txn_index(log, segments[i], &producers));
+    ASSERT(producers.has_value());
     std::vector<rt::FileRef> to_sync;
     CO_TRY(co_await write_producer_snapshot(*log, segments[i + 1]->base_offset,
                                             encode_producers(*producers, *log->store->loop),

@@ -77,9 +77,9 @@ class Patcher {
     const record::BatchHeader& header = old.header();
     record::LostOffsets lost{
         .from = from, .upto = upto, .leader_epoch = header.partition_leader_epoch};
-    const auto marker = record::read_end_txn(header, old.body());
-    if (from == header.base_offset && header.attributes.transactional() && marker && *marker) {
-      lost.ended = {.producer_id = header.producer_id, .committed = (*marker)->committed};
+    const auto marker = record::read_end_txn(header, old.body()).value_or(std::nullopt);
+    if (from == header.base_offset && header.attributes.transactional() && marker) {
+      lost.ended = {.producer_id = header.producer_id, .committed = marker->committed};
     }
     const base::SharedBytes bytes = record::placeholder_batch(lost, record::kPlaceholderBytes);
     put(record::parse_header(bytes.span()).value(), bytes);
