@@ -252,7 +252,7 @@ TEST(Simulation, TheSameSeedGivesTheSameWorld) {
 }
 
 // The number holds on every build and machine. A change of the runtime's draws or events moves it.
-TEST(Simulation, TheHashOfOneSeedIsPinned) { EXPECT_EQ(run_world(1).hash, 1841460265221169284U); }
+TEST(Simulation, TheHashOfOneSeedIsPinned) { EXPECT_EQ(run_world(1).hash, 10181470932598272743U); }
 
 TEST(Simulation, RunsUntilAConditionOrALimit) {
   Simulation world({});

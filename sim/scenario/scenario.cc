@@ -210,7 +210,6 @@ constexpr std::array<Scenario, 43> kScenarios = {{
     // Guards: crash, empty-disk
     of_cluster("cluster", run_cluster, kClusterMarks, 50),
     // Guards: crash, empty-disk, replaced-process, damaged-replica, queue, tier, links, schema-ids
-    // Guards: older-copy, restored-disk, restored-voter, wrong-clock
     of_cluster("swarm", run_swarm, kSwarmMarks, 40, 400),
     // Guards: crash, deposed-coordinator
     of_cluster("swarm-transfers", run_swarm_transfers, kLeaderMarks, 5),
