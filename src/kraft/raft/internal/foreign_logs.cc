@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "raft/internal/told_address.h"
 #include "raft/raft.h"
 
 namespace moldau::raft {
@@ -45,7 +46,8 @@ Lineage Raft::lineage(base::LeaderEpoch marked) const {
       .replica = options_.self, .founded = log_.committed().founded, .mark = log_.mark_of(marked)};
   if (const auto offset = log_.voters_offset(); offset && is_voter()) {
     own.voters_offset = std::max(*offset, base::Offset(0));
-    own.address = address_of(options_.listeners, options_.default_listener);
+    const std::string& listener = options_.default_listener;
+    own.address = internal::told_address(address_of(options_.listeners, listener), listener);
   }
   own.testimony = {
       .witnessed = witnessed_, .just_started = !met_leader_, .accepts_loss = accepts_loss_};

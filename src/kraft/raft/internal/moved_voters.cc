@@ -3,6 +3,7 @@
 // reaches no majority asks the bootstrap servers. What it learns is kept in memory only.
 #include <utility>
 
+#include "raft/internal/told_address.h"
 #include "raft/raft.h"
 
 namespace moldau::raft {
@@ -17,13 +18,14 @@ std::optional<HostPort> Raft::address_of_voter(const VoterNode& voter) const {
 }
 
 void Raft::hear_address(const Lineage& peer) {
-  if (!peer.address) return;
-  if (peer.replica.id == leader_id()) relocate_leader({{options_.default_listener, *peer.address}});
+  const auto address = internal::heard_address(peer.address, options_.default_listener);
+  if (!address) return;
+  if (peer.replica.id == leader_id()) relocate_leader({{options_.default_listener, *address}});
   const VoterNode* voter = voters().find(peer.replica.id);
-  if (voter == nullptr || voter->key != peer.replica || address_of_voter(*voter) == peer.address) {
+  if (voter == nullptr || voter->key != peer.replica || address_of_voter(*voter) == address) {
     return;
   }
-  moved_.insert_or_assign(voter->key, *peer.address);
+  moved_.insert_or_assign(voter->key, *address);
   // A request to the old address need not be waited for. The leader's may have been right, though.
   if (role() != Role::kFollower) peers_.reset(voter->key.id);
 }
