@@ -8,6 +8,7 @@
 #include "record/control.h"
 #include "rt/sleep.h"
 #include "storage/encode_producers.h"
+#include "tiering/lost_objects.h"
 #include "tiering/precious_objects.h"
 #include "tiering/same_batches.h"
 #include "tiering/tiered_log.h"
@@ -226,26 +227,16 @@ rt::Task<TieredLog::Done> TieredLog::keep_what_is_lost(Visit* visit, tier::Manif
   co_return covered || is_lasting(covered.error()) ? Done() : covered;
 }
 
-// At the end of the first segment that reaches `least`: only there are the producers known.
 rt::Task<Result<storage::Seed>> TieredLog::seed_at(Visit* visit, tier::Manifest stored,
                                                    base::Offset least) {
-  const auto page = std::ranges::lower_bound(stored.pages, least, {}, &tier::PageRef::end);
-  if (page != stored.pages.end()) {
-    stored.segments = CO_TRY(co_await visit->store().read_page(*page)).segments;
-  }
-  const auto last = std::ranges::lower_bound(stored.segments, least, {}, &tier::Segment::end);
-  base::Offset offset = stored.end;
-  if (last != stored.segments.end()) {
-    offset = last->end();
-    stored.segments.erase(last + 1, stored.segments.end());
-  }
-  const logstate::ProducerState producers = CO_TRY(co_await visit->store().last_producers(&stored));
+  const Border border =
+      CO_TRY(co_await border_from(&visit->store(), &stored, least, log_->options().fork_epoch));
   // A log start that this replica has acknowledged holds, although the manifest may not have it
   // yet.
   co_return storage::Seed{.log_start = std::max(stored.start, log_->log_start_offset()),
-                          .offset = offset,
+                          .offset = border.offset,
                           .epochs = std::move(stored.epochs),
-                          .producers = storage::encode_producers(producers, tier_->loop())};
+                          .producers = storage::encode_producers(border.producers, tier_->loop())};
 }
 
 rt::Task<Result<storage::Seed>> TieredLog::seed_of_leader(Visit* visit, base::Offset least) {
@@ -275,8 +266,24 @@ rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest store
   CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(stored.start)));
   for (base::Offset from = stored.start; from < stored.end;) {
     if (visit->stop->stop_requested()) co_return stopped();
-    const storage::ReadResult part = CO_TRY(of_log(co_await view_->read(
-        {.from = from, .upto = stored.end, .bytes_max = kDownloadReadBytes}, stored.end, false)));
+    auto read = co_await view_->read(
+        {.from = from, .upto = stored.end, .bytes_max = kDownloadReadBytes}, stored.end, false);
+    std::optional<base::Offset> lost;
+    if (!read) lost = CO_TRY(co_await end_of_loss(&visit->store(), &stored, from));
+    if (lost) {
+      // Readers would pass over a gap in the local log without an error.
+      storage::Seed seed = CO_TRY(co_await seed_at(visit, stored, *lost));
+      from = seed.offset;
+      LOG_ERROR(tier_->loop().log(), "tier",
+                "{topic}-{partition} lacks an object, so its records below offset {offset} stay in "
+                "the store, and it is not compacted while it has them; `moldau tier check "
+                "--read-all` names the object",
+                visit->facts.topic, id_.partition, from);
+      CO_TRY(of_log(co_await access_.begin_at(std::move(seed))));
+      CO_TRY(of_log(co_await log_->prepare()));
+      continue;
+    }
+    const storage::ReadResult part = CO_TRY(of_log(std::move(read)));
     if (part.batches.empty()) break;
     std::vector<record::StoredBatch> batches = CO_TRY(stored_batches(part.batches));
     // The log start lies inside the first batch.
