@@ -60,13 +60,8 @@ std::expected<void, std::string> check_tier_limits(const TierLimits& limits, boo
   return {};
 }
 
-std::expected<void, std::string> check_compacted(const TopicConfig& topic, const TopicConfig& was,
+std::expected<void, std::string> check_compacted(const TopicConfig& topic,
                                                  const Values& overrides) {
-  if (was.remote_storage && !was.cleanup_compact) {
-    return std::unexpected(
-        "A tiered topic cannot become compacted: its older records are only in the store, where "
-        "nothing compacts them. Copy it into a new compacted topic.");
-  }
   if ((overrides.contains("local.retention.ms") &&
        topic.local_retention_time.count() != kAsWholeLog) ||
       (overrides.contains("local.retention.bytes") && topic.local_retention_bytes != kAsWholeLog)) {
@@ -131,8 +126,8 @@ base::Milliseconds64 copy_lag_time_of(const TopicConfig& topic) {
       lag_limit(topic.remote_copy_lag_time.count(), local_time_of(topic).count()));
 }
 
-std::expected<void, std::string> check_tiering(const Layers& broker, const Values& overrides,
-                                               const Values& before) {
+std::expected<void, std::string> check_tier_change(const Layers& broker, const Values& overrides,
+                                                   const Values& before) {
   const TopicConfig topic = resolve_topic(broker, overrides);
   const TopicConfig was = resolve_topic(broker, before);
   if (!topic.remote_storage) {
@@ -147,7 +142,20 @@ std::expected<void, std::string> check_tiering(const Layers& broker, const Value
         "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with "
         "remote log storage.");
   }
-  if (topic.cleanup_compact) return check_compacted(topic, was, overrides);
+  if (topic.cleanup_compact && was.remote_storage && !was.cleanup_compact) {
+    return std::unexpected(
+        "A tiered topic cannot become compacted: its older records are only in the store, where "
+        "nothing compacts them. Copy it into a new compacted topic.");
+  }
+  return {};
+}
+
+std::expected<void, std::string> check_tiering(const Layers& broker, const Values& overrides,
+                                               const Values& before) {
+  TRY(check_tier_change(broker, overrides, before));
+  const TopicConfig topic = resolve_topic(broker, overrides);
+  if (!topic.remote_storage) return {};
+  if (topic.cleanup_compact) return check_compacted(topic, overrides);
   TRY(check_tier_limits(
       {"bytes", topic.retention_bytes, topic.local_retention_bytes, topic.remote_copy_lag_bytes},
       topic.remote_copy_disabled));

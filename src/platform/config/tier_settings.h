@@ -42,7 +42,11 @@ struct TierSettings {
 [[nodiscard]] std::int64_t copy_lag_bytes_of(const TopicConfig& topic);
 [[nodiscard]] base::Milliseconds64 copy_lag_time_of(const TopicConfig& topic);
 
-// The part of check_topic() that is about tiers.
+// Refuses a change that would give up records in the store, or needs a tier that is off.
+[[nodiscard]] std::expected<void, std::string> check_tier_change(const Layers& broker,
+                                                                 const Values& overrides,
+                                                                 const Values& before);
+// The part of check_topic() that is about tiers: that, and limits that contradict each other.
 [[nodiscard]] std::expected<void, std::string> check_tiering(const Layers& broker,
                                                              const Values& overrides,
                                                              const Values& before);
