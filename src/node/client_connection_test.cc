@@ -234,9 +234,12 @@ TEST_F(ClientConnectionTest, ASlowConsumerMayStayWhenOnlyFramesAreShort) {
 // Regression: each connection got one request through, and each fetch one batch.
 TEST_F(ClientConnectionTest, ALargeFetchWaitsWhileOthersHoldTheMemoryAndAProduceDoesNot) {
   std::deque<AnswerBudget::Hold> others;
+  std::deque<Recipient> on_trial;
   for (const std::size_t loop : {0U, 1U}) {
     AnswerBudget& budget = node.broker->shard(loop).answer_budget();
-    others.emplace_back(budget).set(budget.bytes_max());
+    const std::size_t reserve = budget.bytes_max() / 4;
+    ASSERT_TRUE(budget.try_reserves(reserve, &on_trial.emplace_back()));
+    others.emplace_back(budget).set(budget.bytes_max() + reserve);
   }
   node.produce("t", 0, batch_of({.value_bytes = 900'000}));
   send_all({produce(1), poll(2, 0)});

@@ -42,8 +42,10 @@ struct Carried {
 rt::Task<> read_responses(EdgeProcessor* edge, Uplinks* uplinks, std::shared_ptr<Carried> carried) {
   for (;;) {
     broker::AnswerBudget::Hold hold(edge->answer_budget());
-    auto frame = co_await carried->stream->next_frame(
-        [&](std::size_t bytes) { return edge->take_relayed(hold, bytes); });
+    auto frame = co_await carried->stream->next_frame([&](std::size_t bytes) {
+      broker::ClientConnection* client = carried->connection;
+      return edge->take_relayed(hold, bytes, client == nullptr ? nullptr : &client->recipient());
+    });
     if (!frame || carried->waiters.empty()) break;
     if (Carried::Waiter* waiter = carried->waiters.front()) {
       *waiter = {.response = std::move(frame), .done = true};
@@ -203,23 +205,28 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
 }
 
 // Responses that overfill the budget brake the link for all clients. So a client whose last fetch
-// was large waits here for memory. The size of its first fetch is unknown: if there is no room for
-// that response, the edge drops it and asks again in its turn. A ShareFetch cannot be repeated.
+// was large waits here for memory. If any other gets a large response for which there is no room,
+// the edge drops that and asks again in its turn. Within a fetch session the broker refuses the
+// repeat, and the client begins a new session. A ShareFetch cannot be repeated.
 rt::Task<broker::Answer> EdgeSession::relay_fetch(broker::Request* request) {
   using Budget = broker::AnswerBudget;
-  const auto turn_for = [](std::size_t bytes) {
-    return bytes > Budget::kSmallBytes ? std::min(bytes, Budget::kBatchBytesUsual) : 0;
+  Budget& budget = edge_->answer_budget();
+  const auto turn_for = [&budget](std::size_t bytes) -> std::size_t {
+    if (bytes <= Budget::kSmallBytes) return 0;
+    return budget.is_ample() ? std::min(bytes, Budget::kBatchBytesUsual) : bytes;
   };
   const auto size_of = [](const broker::Answer& of) { return of.frame ? of.frame->size() : 0; };
-  broker::Answer answer = co_await relay(request, turn_for(last_fetch_bytes_.value_or(0)));
-  const bool may_repeat = !last_fetch_bytes_ && request->context.api_key == wire::ApiKey::kFetch &&
+  const std::size_t guess = turn_for(last_fetch_bytes_.value_or(0));
+  broker::Answer answer = co_await relay(request, guess);
+  const std::size_t bytes = size_of(answer);
+  const bool may_repeat = guess == 0 && request->context.api_key == wire::ApiKey::kFetch &&
                           !request->context.peer_gone.stop_requested();
-  if (const std::size_t turn = turn_for(size_of(answer));
-      may_repeat && turn > 0 && edge_->answer_budget().full()) {
+  if (may_repeat && turn_for(bytes) > 0 && budget.full() &&
+      !budget.try_reserves(bytes, request->recipient)) {
     answer = {};
-    answer = co_await relay(request, turn);
+    answer = co_await relay(request, turn_for(bytes));
   }
-  last_fetch_bytes_ = size_of(answer);
+  last_fetch_bytes_ = bytes;
   co_return answer;
 }
 
@@ -228,7 +235,10 @@ rt::Task<broker::Answer> EdgeSession::relay(broker::Request* asked, std::size_t 
   const broker::RequestContext& context = request.context;
   const base::ByteChain frame = within_memory(request, *edge_);
   broker::AnswerBudget::Hold hold(edge_->answer_budget());
-  if (turn > 0) co_await edge_->answer_budget().wait_for_batch(&hold, turn, context.peer_gone);
+  if (turn > 0) {
+    co_await edge_->answer_budget().wait_for_batch(&hold, turn, context.peer_gone,
+                                                   request.recipient);
+  }
   if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
     co_return hang_up();
   tunnel::Stream* stream = carried_->stream.get();
@@ -256,10 +266,7 @@ EdgeProcessor::EdgeProcessor(rt::Loop& loop, const broker::SharedNetwork& networ
     : Processor(loop, network), uplinks_(&uplinks), readers_(loop) {
   uplinks.on_new_tunnel([this](tunnel::Tunnel& tunnel) {
     // The brokers then keep what they have, and read no more than their own memory takes.
-    tunnel.set_brake([this] {
-      const broker::AnswerBudget& budget = answer_budget();
-      return budget.used() > budget.bytes_max() + budget.bytes_max() / 4;
-    });
+    tunnel.set_brake([this] { return answer_budget().overfull(); });
     if (limits().in_container) {
       tunnel.share_unread_limit(unread_in_tunnels(), limits().tunnel_bytes_max);
     }

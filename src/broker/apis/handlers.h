@@ -117,7 +117,8 @@ rt::Task<Answer> serve_produce(ApiContext& shard, Request request);
 rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext context,
                                            wire::FetchRequest request,
                                            base::Duration* waited = nullptr,
-                                           Allowance::Charge* overdrawn = nullptr);
+                                           Allowance::Charge* overdrawn = nullptr,
+                                           Recipient* recipient = nullptr);
 rt::Task<Answer> serve_fetch(ApiContext& shard, Request request);
 rt::Task<wire::ListOffsetsResponse> handle_list_offsets(ApiContext& shard, RequestContext context,
                                                         wire::ListOffsetsRequest request);

@@ -116,7 +116,7 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
                                std::uint64_t load);
   // Others have the memory, and the caller's unit of `turn`, while it waits for a download.
   rt::Task<ReadOutcome> read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold,
-                                         rt::Semaphore* turn = nullptr);
+                                         Recipient* recipient, rt::Semaphore* turn = nullptr);
 
   // share_partition_state.cc
   rt::Task<> load();
@@ -156,6 +156,8 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
 
   ReadAhead ahead_;
   AnswerBudget::Hold hold_;  // of ahead_, or of the read that is under way
+  // Also of that read. It is prompt, since no client can make it keep the memory.
+  Recipient reader_{.pace = Recipient::Pace::kPrompt};
   base::Instant ahead_used_at_;
   std::size_t bytes_per_offset_ = 1024;
   bool reading_ = false;

@@ -116,7 +116,7 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::read_originals(
        .bytes_max = std::min(static_cast<std::size_t>(span) * bytes_per_offset_, kLetterBatchBytes),
        .at_least_one_batch = true,
        .first_bytes_max = AnswerBudget::kBatchBytesUsual},
-      hold, &shares_->letter_writes());
+      hold, nullptr, &shares_->letter_writes());
   if (read.error == wire::ErrorCode::kCorruptMessage) {
     keep_letters_below(order->letters, from + 1);
     co_return {};

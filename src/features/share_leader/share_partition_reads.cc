@@ -118,11 +118,13 @@ std::optional<Problem> SharePartition::keep_read(const ReadTerms& terms, ReadOut
 
 void SharePartition::drop_read() {
   ahead_ = {};
-  if (!reading_) hold_.set(0);
+  if (reading_) return;
+  hold_.set(0);
+  reader_.pass = {};
 }
 
 rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold,
-                                                       rt::Semaphore* turn) {
+                                                       Recipient* recipient, rt::Semaphore* turn) {
   AnswerBudget& budget = shares_->shard().answer_budget();
   const rt::StopToken token = shares_->scope().token();
   // Memory that waited for a slow object store would be missing for the fetches of other
@@ -137,12 +139,14 @@ rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBu
     terms.first_bytes_max = bytes;
   }
   for (;;) {
-    const bool has_memory = hold->bytes() > 0 || co_await budget.wait_for_batch(hold, bytes, token);
+    const bool has_memory =
+        hold->bytes() > 0 || co_await budget.wait_for_batch(hold, bytes, token, recipient);
     Partition* partition = has_memory ? led_partition() : nullptr;
     if (partition == nullptr) co_return ReadOutcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
     ReadOutcome outcome = co_await partition->read(terms);
     if (outcome.withheld_bytes == 0 && !outcome.awaits_tier) co_return outcome;
     hold->set(0);
+    if (recipient != nullptr) recipient->pass = {};
     if (outcome.awaits_tier) {
       if (turn != nullptr) turn->release(1);
       const bool slept = co_await rt::sleep_for(shares_->loop(), download.next(), token);
@@ -157,7 +161,7 @@ rt::Task<ReadOutcome> SharePartition::read_with_memory(ReadTerms terms, AnswerBu
 
 rt::Task<> SharePartition::read_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
                                       std::uint64_t load) {
-  ReadOutcome outcome = co_await self->read_with_memory(terms, &self->hold_);
+  ReadOutcome outcome = co_await self->read_with_memory(terms, &self->hold_, &self->reader_);
   self->hold_.set(0);
   const bool committed = terms.position.isolation == replica::Isolation::kCommitted;
   if (load == self->load_ && committed == self->settings_->own.read_committed) {
@@ -170,6 +174,7 @@ rt::Task<> SharePartition::read_later(std::shared_ptr<SharePartition> self, Read
     }
   }
   self->reading_ = false;
+  if (self->ahead_.size() == 0) self->drop_read();
   self->wake_waiters();
 }
 

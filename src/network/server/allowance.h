@@ -26,6 +26,7 @@ class Allowance {
       if (from_ != nullptr) from_->used_.fetch_sub(bytes_, std::memory_order_relaxed);
     }
     explicit operator bool() const { return from_ != nullptr; }
+    [[nodiscard]] std::size_t bytes() const { return from_ == nullptr ? 0 : bytes_; }
     void shrink_to(std::size_t bytes) {
       if (from_ == nullptr || bytes >= bytes_) return;
       from_->used_.fetch_sub(std::exchange(bytes_, bytes) - bytes, std::memory_order_relaxed);

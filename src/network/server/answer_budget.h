@@ -5,18 +5,22 @@
 // and those who take little do not starve them either. When the answers fill all of it, clients'
 // requests do not start until there is room again, and a connection that holds answers which do not
 // move is closed (Server). Small answers and reads have a reserve of a quarter more, and a line of
-// their own: they wait only for each other, and a socket soon takes them. In a container, responses
-// that are large for one loop also share the node's Overdraft, from before they are built until
-// they are sent. One loop, but for what says otherwise.
+// their own: they wait only for each other, and a socket soon takes them. Two more quarters let
+// large reads pass the line: one for recipients that are prompt, and one to try unknown ones. What
+// they hold does not count against those in line. In a container, responses that are large for one
+// loop also share the node's Overdraft, from before they are built until they are sent. One loop,
+// but for what says otherwise.
 #pragma once
 
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
+#include <list>
 
 #include "rt/sync.h"
 #include "rt/task.h"
 #include "server/allowance.h"
+#include "server/recipient.h"
 
 namespace moldau::broker {
 
@@ -36,18 +40,18 @@ class AnswerBudget {
         bytes_max_(bytes_max),
         overdraft_(overdraft),
         overdraft_bytes_(overdraft_bytes),
-        line_(loop, 1),
         small_line_(loop, 1),
         overdraft_line_(loop, 1),
         returned_(loop),
-        room_(loop),
         small_room_(loop) {}
 
   // Any loop, down to fetch_bytes_max().
   [[nodiscard]] std::size_t used() const { return used_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t taken() const { return used() + held_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
-  [[nodiscard]] bool full() const { return used() > bytes_max_; }
+  [[nodiscard]] bool full() const { return used() > bytes_max_ + passed(); }
+  // Responses whose size nobody knew have gone a quarter beyond that.
+  [[nodiscard]] bool overfull() const { return used() > bytes_max_ + reserve_bytes() + passed(); }
   // Small answers do not fill their reserve, however full the rest is.
   [[nodiscard]] bool has_reserve() const {
     return small_used_.load(std::memory_order_relaxed) < reserve_bytes();
@@ -87,8 +91,7 @@ class AnswerBudget {
     Hold& operator=(const Hold&) = delete;
     ~Hold() {
       set(0);
-      budget_->room_.notify_one();
-      budget_->small_room_.notify_one();
+      budget_->wake_lines();
     }
     // Any loop, one at a time.
     void set(std::size_t bytes) {
@@ -109,8 +112,15 @@ class AnswerBudget {
   };
 
   // Waits in line until there is room, and sets the hold to a batch of that size. One of at most
-  // kSmallRecordBytes passes the larger ones. False when the token stopped the wait.
-  rt::Task<bool> wait_for_batch(Hold* hold, std::size_t bytes, rt::StopToken token);
+  // kSmallRecordBytes passes the larger ones, and so does a recipient that gets a pass. False when
+  // the token stopped the wait.
+  rt::Task<bool> wait_for_batch(Hold* hold, std::size_t bytes, rt::StopToken token,
+                                Recipient* recipient = nullptr);
+  // Whether a response of that size may come although there is no room: from the reserve for small
+  // ones, or by a pass, which the recipient then has.
+  [[nodiscard]] bool try_reserves(std::size_t bytes, Recipient* recipient);
+  // The recipient has needed that time to take so many bytes.
+  void note_sent(Recipient& recipient, std::size_t bytes, base::Duration time);
   // Replaces `charge` by what a response of that size needs of the overdraft. It comes before any
   // wait for this loop's room. False when the token stopped the wait.
   rt::Task<bool> overdraw(std::size_t bytes, Allowance::Charge* charge, rt::StopToken token);
@@ -124,6 +134,13 @@ class AnswerBudget {
   static constexpr std::size_t kFetchPart = 4;
   static constexpr std::size_t kFarFetchesFrom = std::size_t{16} << 20;
 
+  struct Waiter;
+
+  rt::Task<bool> wait_for_small(Hold* hold, std::size_t bytes, rt::StopToken token);
+  void admit_waiters();
+  void wake_lines();
+  [[nodiscard]] bool try_pass(Recipient* recipient, std::size_t bytes, base::Instant came);
+  [[nodiscard]] std::size_t passed() const { return prompt_.used() + on_trial_.used(); }
   [[nodiscard]] bool has_line() const {
     return full() || waiting_.load(std::memory_order_relaxed) > 0;
   }
@@ -143,12 +160,14 @@ class AnswerBudget {
   std::atomic<std::size_t> small_used_ = 0;  // of used_
   std::atomic<std::size_t> small_held_ = 0;  // of held_
   std::atomic<std::size_t> waiting_ = 0;
-  rt::Semaphore line_;
+  Allowance prompt_;
+  Allowance on_trial_;
+  base::Instant next_trial_;
+  std::list<Waiter*> line_;  // of large reads
   rt::Semaphore small_line_;
   rt::Semaphore overdraft_line_;
   rt::Signal returned_;
-  rt::Signal room_;  // for the first in line
-  rt::Signal small_room_;
+  rt::Signal small_room_;  // for the first in its line
 };
 
 }  // namespace moldau::broker

@@ -107,6 +107,45 @@ TEST(AnswerBudget, SmallReadsPassTheLineAndStayWithinTheirReserve) {
   EXPECT_EQ(served.back(), kBatch);
 }
 
+TEST(AnswerBudget, PromptAndNewRecipientsPassSlowOnesWithoutStarvingThem) {
+  using namespace std::chrono_literals;
+  constexpr std::size_t kBatch = AnswerBudget::kBatchBytesUsual;
+  sim::Simulation world({.seed = 1});
+  rt::Loop& loop = world.add_node({}).loop(0);
+  AnswerBudget budget(loop, 8 * kBatch);
+  std::vector<Recipient> recipients(9);
+  std::vector<std::size_t> served;
+  const auto fetch = [&](std::size_t name, rt::StopToken token) -> rt::Task<> {
+    AnswerBudget::Hold hold(budget);
+    if (!co_await budget.wait_for_batch(&hold, kBatch, token, &recipients[name])) co_return;
+    served.push_back(name);
+    budget.add(kBatch);
+  };
+  const auto whole = [&]() -> rt::Task<> {
+    rt::Scope scope(loop);
+    budget.add(8 * kBatch);
+    budget.note_sent(recipients[0], kBatch, 5s);
+    for (const std::size_t name : {4U, 5U, 6U}) budget.note_sent(recipients[name], kBatch, 5ms);
+    for (std::size_t name = 0; name < 7; ++name) scope.spawn(fetch(name, scope.token()));
+    co_await rt::sleep_for(loop, 3s);
+    EXPECT_EQ(served, (std::vector<std::size_t>{1, 4, 5})) << "one of a crowd, and two prompt ones";
+    served.clear();
+    for (const std::size_t name : {7U, 8U}) {
+      scope.spawn(fetch(name, scope.token()));
+      co_await rt::sleep_for(loop, 3s);
+    }
+    budget.give_back(kBatch);
+    co_await rt::sleep_for(loop, 1s);
+    recipients[4].pass = {};
+    budget.give_back(kBatch);
+    co_await rt::sleep_for(loop, 1s);
+    co_await scope.stop_and_join();
+  };
+  sim::run_task(world, loop, whole());
+  EXPECT_EQ(served, (std::vector<std::size_t>{7, 0, 6}));
+  EXPECT_EQ(budget.taken(), 12 * kBatch);
+}
+
 TEST(AnswerBudget, LargeResponsesOfAllLoopsGoOneAtATime) {
   constexpr std::size_t kMiB = std::size_t{1} << 20;
   sim::Simulation world({.seed = 1});

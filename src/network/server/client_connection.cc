@@ -37,6 +37,10 @@ std::size_t piece_bytes(const AnswerBudget& budget) {
   return budget.is_ample() ? kSendPieceBytes : kProgressBytesMin;
 }
 
+bool fetches_records(wire::ApiKey key) {
+  return key == wire::ApiKey::kFetch || key == wire::ApiKey::kShareFetch;
+}
+
 bool only_nodes_send_controllers(wire::ApiKey key, std::int16_t version) {
   using enum wire::ApiKey;
   // The responses to the oldest fetches cannot even tell of a refusal.
@@ -199,6 +203,13 @@ bool ClientConnection::is_full() const {
   return !of_cluster_ && (processor_->answer_budget().full() || frames_full);
 }
 
+// An edge overlaps fetches. Their responses would all come at once, and wait here for the client.
+bool ClientConnection::holds_back_next_fetch() const {
+  if (last_fetch_bytes_ && processor_->answer_budget().is_ample()) return false;
+  return std::ranges::any_of(
+      slots_, [](const Slot& slot) { return fetches_records(slot.request.api_key); });
+}
+
 // Only the handler of a fetch can tell a follower from a consumer, and lets the consumer wait.
 bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot) const {
   const AnswerBudget& budget = processor_->answer_budget();
@@ -207,13 +218,14 @@ bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot)
   if (of_cluster_ && slot.estimate.bytes == 0) return false;
   if (api.key == wire::ApiKey::kFetch && session_ == nullptr) return false;
   // Consumers on slow links keep the budget full. Others still have to find leaders and groups.
-  const bool overfull = budget.used() > budget.bytes_max() + budget.bytes_max() / 4;
+  const bool overfull = budget.overfull();
   // The size of another node's response is unknown, and a container has no room for a wrong guess.
   const bool may_guess = session_ == nullptr || !processor_->limits().in_container;
-  if (api.key != wire::ApiKey::kFetch && api.key != wire::ApiKey::kShareFetch) {
+  if (!fetches_records(api.key)) {
     const bool small = may_guess && slot.estimate.bytes <= AnswerBudget::kSmallBytes;
     return overfull && !(small && budget.has_reserve());
   }
+  if (recipient_.pass) return false;
   // Another node or loop reads these records, and the client's last fetch is the best guess.
   if (!last_fetch_bytes_) return !budget.has_reserve() || (overfull && !may_guess);
   return !budget.has_reserve() || *last_fetch_bytes_ > AnswerBudget::kSmallBytes;
@@ -234,6 +246,19 @@ ResponseEstimate ClientConnection::estimate_response(const Request& request) con
   return estimate;
 }
 
+rt::Task<> ClientConnection::wait_for_answer_room(wire::ApiKey key, rt::StopToken token) {
+  AnswerBudget& budget = processor_->answer_budget();
+  const bool may_be_large =
+      last_fetch_bytes_ ? *last_fetch_bytes_ > AnswerBudget::kSmallBytes : budget.has_reserve();
+  if (!fetches_records(key) || !may_be_large) {
+    co_await budget.returned(token);
+    co_return;
+  }
+  // It does not keep the room: the read that it waits for may need the same.
+  AnswerBudget::Hold turn(budget);
+  co_await budget.wait_for_batch(&turn, AnswerBudget::kBatchBytesUsual, token, &recipient_);
+}
+
 rt::Task<bool> ClientConnection::wait_for_memory(ServedApi api, Slot* slot,
                                                  ResponseRoom::Share* building) {
   const auto in_order = co_await gate_.lock();
@@ -250,7 +275,7 @@ rt::Task<bool> ClientConnection::wait_for_memory(ServedApi api, Slot* slot,
   }
   while (!closing_) {
     if (lacks_answer_room(api, *slot)) {
-      co_await processor_->answer_budget().returned(token);
+      co_await wait_for_answer_room(api.key, token);
     } else if (lacks_frame_room(*slot)) {
       co_await frames_.budget().returned(token);
     } else {
@@ -415,6 +440,8 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
       close_for_lost_account();
       co_return false;
     }
+  } else if (fetches_records(api->key)) {
+    while (holds_back_next_fetch() && !closing_) co_await changed_.wait();
   }
   if (handed_back_) co_return false;
   Slot& slot = slots_.emplace_back(std::move(frame.share));
@@ -429,6 +456,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   slot.brief = slots_.size() == 1 && (slot.logs_in || is_brief(api->key, request.frame.size()));
   request.share = &slot.share;
   request.overdrawn = &slot.overdrawn;
+  request.recipient = &recipient_;
   if (stream_ != nullptr) speak_for_client(request.context, !api->pipelined);
   ++running_;
   processor_->request_began(may_wait_for_others(api->key));
@@ -494,7 +522,7 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   }
   // The user may have been deleted meanwhile. A fetch would bring it later records, and the
   // deletion has not revoked a token that came after it.
-  const bool fetches = api.key == wire::ApiKey::kFetch || api.key == wire::ApiKey::kShareFetch;
+  const bool fetches = fetches_records(api.key);
   if ((fetches || api.key == wire::ApiKey::kCreateDelegationToken) && has_lost_account()) {
     close_for_lost_account();
     slot.answer = {.frame = std::nullopt, .close = true};
@@ -530,9 +558,9 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
     processor_->stats().of(api.key).count_throttled(slot.answer.throttle);
     muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);
   }
-  if (api.key == wire::ApiKey::kFetch || api.key == wire::ApiKey::kShareFetch) {
-    last_fetch_bytes_ = slot.answer_bytes();
-  }
+  if (fetches_records(api.key)) last_fetch_bytes_ = slot.answer_bytes();
+  if (fetches_records(api.key) || running_ == 0) slot.pass = std::exchange(recipient_.pass, {});
+  slot.pass.shrink_to(slot.answer_bytes());
   slot.overdrawn.shrink_to(slot.answer_bytes());
   unsent_bytes_ += slot.answer_bytes();
   processor_->answer_budget().add(slot.answer_bytes());
@@ -589,6 +617,7 @@ rt::Task<bool> ClientConnection::send_ready() {
   }
   sending_ = false;
   const base::Instant sent = processor_->loop().now();
+  processor_->answer_budget().note_sent(recipient_, total, sent - sending);
   if (hang_up && slots_[count - 1].logs_in) {
     co_await rt::sleep_for(processor_->loop(), kRefusalReadTime, scope_.token());
   }

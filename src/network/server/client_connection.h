@@ -73,6 +73,7 @@ class ClientConnection {
   void expect_nodes(bool only);
 
   [[nodiscard]] const Account& account() const { return account_.account(); }
+  [[nodiscard]] Recipient& recipient() { return recipient_; }
   // For a connection that has become a link, which cannot log in again: false once its login would
   // have ended any other connection. `of_node`: another node has opened it.
   [[nodiscard]] bool may_keep_link(bool of_node);
@@ -95,6 +96,7 @@ class ClientConnection {
     FrameBudget::Share share;
     ResponseEstimate estimate;
     Allowance::Charge overdrawn;
+    Allowance::Charge pass;  // of recipient_, for this answer
     bool ready = false;
     bool logs_in = false;
     bool brief = false;  // request_gate.h, and the only one of its connection
@@ -131,9 +133,12 @@ class ClientConnection {
   // By another node.
   [[nodiscard]] bool is_relayed() const;
   [[nodiscard]] bool is_full() const;
+  [[nodiscard]] bool holds_back_next_fetch() const;
   [[nodiscard]] bool lacks_answer_room(const ServedApi& api, const Slot& slot) const;
   [[nodiscard]] bool lacks_frame_room(const Slot& slot) const;
   [[nodiscard]] ResponseEstimate estimate_response(const Request& request) const;
+  // Look at lacks_answer_room() again after it.
+  rt::Task<> wait_for_answer_room(wire::ApiKey key, rt::StopToken token);
   // False when the connection closed before there was room.
   rt::Task<bool> wait_for_memory(ServedApi api, Slot* slot, ResponseRoom::Share* building);
   void finish(const ServedApi& api, Slot& slot);
@@ -170,6 +175,7 @@ class ClientConnection {
   bool of_node_ = false;              // a controller has served it what only nodes send
   bool only_for_nodes_ = false;
   std::optional<std::size_t> last_fetch_bytes_;  // of the response to its last Fetch or ShareFetch
+  Recipient recipient_;
   rt::StopSource closed_;
   rt::Mutex gate_;  // keeps the order of requests that wait for memory
   bool drops_unlisted_brokers_ = false;

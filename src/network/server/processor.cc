@@ -100,10 +100,11 @@ std::string Processor::stream_refusal(const tunnel::Hello&, const tunnel::Openin
   return "this is not a broker";
 }
 
-bool Processor::take_relayed(AnswerBudget::Hold& hold, std::size_t bytes) const {
+bool Processor::take_relayed(AnswerBudget::Hold& hold, std::size_t bytes, Recipient* recipient) {
   const std::size_t most =
       limits_.answer_bytes_max + limits_.tunnel_bytes_max / shared_.loops.size();
-  if (limits_.in_container && bytes > kRelayedBytesMin && answer_budget_.taken() >= most) {
+  if (limits_.in_container && bytes > kRelayedBytesMin && answer_budget_.taken() >= most &&
+      !answer_budget_.try_reserves(bytes, recipient)) {
     return false;
   }
   hold.set(hold.bytes() + bytes);

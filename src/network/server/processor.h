@@ -112,7 +112,8 @@ class Processor {
   }
   [[nodiscard]] AnswerBudget& answer_budget() { return answer_budget_; }
   // Whether a response of that size may be read from a tunnel. If so, `hold` grows by it.
-  [[nodiscard]] bool take_relayed(AnswerBudget::Hold& hold, std::size_t bytes) const;
+  [[nodiscard]] bool take_relayed(AnswerBudget::Hold& hold, std::size_t bytes,
+                                  Recipient* recipient);
   [[nodiscard]] std::atomic<std::size_t>& unread_in_tunnels() const {
     return shared_.memory->unread_in_tunnels;
   }

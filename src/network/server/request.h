@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/time.h"
 #include "server/frame_budget.h"
+#include "server/recipient.h"
 #include "server/request_context.h"
 #include "wire/api_key.h"
 #include "wire/error_counts.h"
@@ -44,6 +45,7 @@ struct Request {
   FrameBudget::Share* share = nullptr;
   // What the response holds of the node's overdraft, until it is sent; null in some tests.
   Allowance::Charge* overdrawn = nullptr;
+  Recipient* recipient = nullptr;  // null in some tests
 };
 
 // What building the response to a request may take, beyond what is charged with the request.

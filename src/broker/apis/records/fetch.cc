@@ -389,7 +389,8 @@ std::size_t response_bytes(ApiContext& shard, const RequestContext& context,
 
 // A fetch first tries the reserve, and waits behind the large ones only if its batch is large.
 rt::Task<bool> wait_for_turn(AnswerBudget* budget, BatchWanted* wanted, AnswerBudget::Hold* turn,
-                             Allowance::Charge* overdrawn, rt::StopToken token) {
+                             Allowance::Charge* overdrawn, Recipient* recipient,
+                             rt::StopToken token) {
   std::size_t& bytes = wanted->bytes;
   if (bytes == 0 && !budget->has_room()) {
     bytes = budget->small_fetch_bytes();
@@ -397,7 +398,7 @@ rt::Task<bool> wait_for_turn(AnswerBudget* budget, BatchWanted* wanted, AnswerBu
     bytes = std::max(bytes, AnswerBudget::kBatchBytesUsual);
   }
   if (overdrawn != nullptr && !co_await budget->overdraw(bytes, overdrawn, token)) co_return false;
-  co_return co_await budget->wait_for_batch(turn, bytes, token);
+  co_return co_await budget->wait_for_batch(turn, bytes, token, recipient);
 }
 
 // Whether the response without its records is a small one. Records get memory when they are read.
@@ -414,7 +415,7 @@ bool may_use_reserve(const wire::FetchRequest& request) {
 
 rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext context,
                                            wire::FetchRequest request, base::Duration* waited,
-                                           Allowance::Charge* overdrawn) {
+                                           Allowance::Charge* overdrawn, Recipient* recipient) {
   wire::FetchResponse response;
   auto plan = shard.fetch_sessions().plan(request, context.api_version, shard.loop().now());
   Quotas& quotas = shard.quotas();
@@ -433,7 +434,7 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
     std::optional<BatchWanted> wanted = last ? last->wanted() : std::nullopt;
     last.reset();  // Nobody may hold memory while waiting for more.
     if (wanted && !co_await wait_for_turn(&shard.answer_budget(), &*wanted, &turn, overdrawn,
-                                          context.peer_gone)) {
+                                          recipient, context.peer_gone)) {
       wanted.reset();
     }
     co_await last.emplace(shard, context, request, std::move(*next), began).run(wanted);
@@ -472,7 +473,7 @@ rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
     response = co_await handle_follower_fetch(&shard, request.context, std::move(message), &waited);
   } else {
     response = co_await handle_fetch(shard, request.context, std::move(message), &waited,
-                                     request.overdrawn);
+                                     request.overdrawn, request.recipient);
   }
   Answer answered = throttled_answer(shard, request.context, response, response.throttle_time_ms);
   answered.waiting = waited;

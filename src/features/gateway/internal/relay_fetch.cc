@@ -148,7 +148,7 @@ class RelayedFetch {
       RequestContext context = request_->context;
       context.peer_gone = enough;
       response = co_await handle_fetch(*shard_, context, std::move(leg->request), nullptr,
-                                       request_->overdrawn);
+                                       request_->overdrawn, request_->recipient);
     }
     take(*leg, *response);
     first_.set();

@@ -96,8 +96,10 @@ rt::Task<Reply> Targets::receive(Sent sent, Impatience impatience, rt::StopToken
     co_await target->changed.wait();
   }
   AnswerBudget::Hold hold(processor_->answer_budget());
-  std::optional<base::SharedBytes> frame = co_await target->stream->next_frame(
-      [&](std::size_t bytes) { return processor_->take_relayed(hold, bytes); });
+  std::optional<base::SharedBytes> frame =
+      co_await target->stream->next_frame([&](std::size_t bytes) {
+        return processor_->take_relayed(hold, bytes, &connection_->recipient());
+      });
   ++target->responded;
   target->changed.notify_all();
   if (!frame) co_return failed(sent);
