@@ -93,6 +93,9 @@ void check_node_health(Broker& broker, const DiskProbe& disks, Health& health) {
                    std::to_string(records.last.value()) + " of " + records.partition + " in " +
                    path);
   }
+  for (const auto& [path, cause] : broker.storage().owed_deletions()) {
+    health.add(HealthKind::kDeletionOwed, path, cause);
+  }
   const config::Layers& layers = broker.publisher().layers();
   for (const config::Values* stored : {&layers.dynamic_broker, &layers.dynamic_default}) {
     for (const auto& [name, text] : *stored) {

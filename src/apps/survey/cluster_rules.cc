@@ -151,6 +151,10 @@ constexpr HealthRule kHealthRules[] = {
      "After an unclean election or a restore they may have got one.",
      "nothing: the broker removes the files after 7 days. If records are missing, copy the files "
      "and read them with `moldau log dump FILE --records`"},
+    {broker::HealthKind::kDeletionOwed, Gravity::kNote,
+     "No consumer gets these records, but whoever reads the disk or the store does.",
+     "remove a -stray directory once nobody needs its records. The broker deletes the others when "
+     "it can use the disk and the store; `moldau tier check` lists what the store owes"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
      "with a readable value the broker deletes old records again; retention.ms=-1 on the topic "

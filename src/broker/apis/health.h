@@ -39,6 +39,7 @@ enum class HealthKind : std::uint8_t {
   kCertificateExpiring,
   kCertificateNotReloaded,
   kRecordsUnconfirmed,
+  kDeletionOwed,
 };
 
 struct HealthKindInfo {
@@ -49,7 +50,7 @@ struct HealthKindInfo {
   bool is_problem = true;  // otherwise only `moldau check` tells of it
 };
 
-inline constexpr std::array<HealthKindInfo, 26> kHealthKinds = {{
+inline constexpr std::array<HealthKindInfo, 27> kHealthKinds = {{
     {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
      "metadata quorums have no leader"},
     {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
@@ -108,6 +109,8 @@ inline constexpr std::array<HealthKindInfo, 26> kHealthKinds = {{
     {HealthKind::kRecordsUnconfirmed, "records-unconfirmed",
      "file holds records that a replica has dropped for a new leader",
      "files hold records that replicas have dropped for new leaders", false},
+    {HealthKind::kDeletionOwed, "deletion-owed", "place may still hold deleted records",
+     "places may still hold deleted records", false},
 }};
 
 inline constexpr std::size_t kHealthExamplesMax = 3;

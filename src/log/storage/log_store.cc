@@ -309,6 +309,7 @@ rt::Task<Result<void>> set_files_aside(StoreState& store, const DataDirectory& d
   LOG_WARN(store.loop->log(), "storage",
            "{path} is not known to the cluster: renamed to {new_path}",
            directory.partition_path(partition), target);
+  ++*store.files_dropped;
   store.loop->mark("directory set aside");
   co_return Result<void>();
 }

@@ -53,6 +53,21 @@ std::vector<DroppedFile> Storage::dropped_files() const {
   }
   return all;
 }
+std::vector<OwedDeletion> Storage::owed_deletions() const {
+  std::vector<OwedDeletion> all;
+  for (std::size_t i = 0; i < state_->directories.size(); ++i) {
+    const std::string folder = state_->directories[i]->path() + "/";
+    if (state_->states[i]->journal.wipe_is_late(state_->loop().now())) {
+      all.push_back({.path = folder + std::string(internal::kJournalName),
+                     .cause = "the journal is not wiped yet, because its disk is slow or fails"});
+    }
+    for (const std::string& name : state_->states[i]->strays) {
+      all.push_back({.path = folder + name,
+                     .cause = "the directory was set aside, and no broker deletes it"});
+    }
+  }
+  return all;
+}
 DataDirectory& Storage::metadata_directory() const {
   return *state_->directories[state_->metadata_index];
 }

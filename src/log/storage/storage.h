@@ -68,6 +68,12 @@ struct JournalOutcome {
   std::uint64_t bytes_replayed = 0;
 };
 
+// A file or directory that keeps deleted records for longer than it should.
+struct OwedDeletion {
+  std::string path;
+  std::string_view cause;
+};
+
 // What is known of a replica whose log is about to be opened.
 struct ReplicaOrigin {
   // It came to this node since the start: files of the name are not its own.
@@ -95,6 +101,7 @@ class Storage {
   [[nodiscard]] std::vector<DirectorySpace> space() const;
   // As the data directories had them a moment ago.
   [[nodiscard]] std::vector<DroppedFile> dropped_files() const;
+  [[nodiscard]] std::vector<OwedDeletion> owed_deletions() const;
   [[nodiscard]] DataDirectory& metadata_directory() const;
   [[nodiscard]] const std::string& cluster_id() const;
   // The directory that holds the log's files; when there are none the one that was assigned, else

@@ -32,6 +32,7 @@ inline constexpr std::string_view kNotTiered = "not-tiered";
 inline constexpr std::string_view kMissing = "missing";
 inline constexpr std::string_view kDamaged = "damaged";
 inline constexpr std::string_view kOrphaned = "orphaned";
+inline constexpr std::string_view kOwed = "owed";
 inline constexpr std::string_view kNotRead = "not-read";
 inline constexpr std::string_view kNotRestored = "not-restored";
 inline constexpr std::string_view kChanged = "changed";

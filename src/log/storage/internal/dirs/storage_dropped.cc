@@ -1,4 +1,5 @@
-// Knows which files of dropped records the data directories have, and removes those that expire.
+// Knows which strays and files of dropped records the data directories have, and removes the files
+// that expire.
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -44,6 +45,14 @@ rt::Task<bool> StorageState::list_dropped(std::size_t index, bool at_start) {
     found.emplace(file.name, std::move(watched));
   }
   states[index]->dropped = std::move(found);
+  const auto entries = co_await loop().disk().list(directory);
+  if (!entries) co_return false;
+  states[index]->strays.clear();
+  for (const rt::DirectoryEntry& entry : *entries) {
+    if (entry.is_directory && entry.name.ends_with("-stray")) {
+      states[index]->strays.push_back(entry.name);
+    }
+  }
   co_return true;
 }
 
@@ -56,7 +65,12 @@ rt::Task<> StorageState::watch_dropped(std::size_t index) {
   do {
     bool changed = listed != files_dropped;
     // Failovers of many partitions leave many unconfirmed files, and nobody waits for their end.
-    const bool looks_at_all = looks++ % kLooksForUnconfirmed == 0 || known.size() <= kFewDropped;
+    const std::vector<std::string>& strays = states[index]->strays;
+    const bool looks_at_all =
+        looks++ % kLooksForUnconfirmed == 0 || known.size() + strays.size() <= kFewDropped;
+    for (std::size_t i = 0; looks_at_all && !changed && i < strays.size(); ++i) {
+      changed = !co_await loop().disk().info(directory + "/" + strays[i]);
+    }
     for (auto& [name, file] : known) {
       if (!looks_at_all && file.records.keep == Keep::kUnconfirmed) continue;
       const std::string path = directory + "/" + name;

@@ -61,6 +61,7 @@ struct DirectoryState {
   std::uint64_t writes_done = 0;
   std::map<std::string, std::string> written;  // what each file has, to leave it alone
   std::map<std::string, WatchedFile> dropped;  // by name
+  std::vector<std::string> strays;             // the names of "-stray" directories
 };
 
 // An entry of log.dirs that the disk did not let open.

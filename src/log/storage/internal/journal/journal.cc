@@ -146,6 +146,7 @@ void Journal::become_writer(const JournalEvidence& evidence) {
   submission_bytes_max_.store(
       std::min(kRoundBytesMax, (header_.region_bytes - kRegionHeaderBytes) / 2),
       std::memory_order_release);
+  inherit_slots();
   scope_.spawn(run());
   freeing_->spawn(recycle());
 }
@@ -212,6 +213,7 @@ rt::Task<Result<void>> Journal::write_next_copy() {
 
 void Journal::start(bool writing) {
   writing_ = writing;
+  if (freeing_) freeing_->spawn(keep_wiping());
   if (writing) {
     scope_.spawn(prepare());
     if (!live_.empty()) scope_.spawn(wait_for_logs());
@@ -263,6 +265,7 @@ rt::Task<Result<void>> Journal::prepare_slot() {
     done += size;
   }
   ++slot_count_;
+  written_.emplace_back();
   free_slots_.push_back(slot);
   co_return Result<void>();
 }
@@ -349,7 +352,9 @@ rt::Task<std::size_t> Journal::write_rounds() {
     take_round();
     if (round_.empty()) continue;
     const base::Instant began = loop_->now();
+    ++rounds_begun_;
     const auto written = co_await write_round();
+    ++rounds_ended_;
     round_took_ = loop_->now() - began;
     if (!written) fail(io_error("write or sync", path(), written.error()).error());
     for (Waiting* waiting : round_) finish(*waiting, written.has_value());
@@ -434,11 +439,21 @@ void Journal::add_to_round(Waiting& waiting) {
   }
   region_used_ += bytes;
   round_bytes_ += bytes;
+  Written& written = written_[live_.back().slot];
+  written.region = live_.back().number;
+  written.used = region_used_;
+  written.zeros_from = std::max(written.zeros_from, region_used_);
   waiting.receipt.region = live_.back().number;
   round_.push_back(&waiting);
 }
 
-rt::Task<Result<void>> Journal::note(EntryHeader header, std::string name) {
+rt::Task<Result<void>> Journal::note(EntryHeader header, std::string name,
+                                     base::Milliseconds64 delete_delay) {
+  // A truncation deletes nothing: other replicas or a file that is set aside have its records.
+  if (header.kind != EntryKind::kTruncate) {
+    has_deleted_ = true;
+    owe_wipe(delete_delay);
+  }
   base::ByteBuffer buffer(entry_bytes(name.size(), 0));
   const auto to = buffer.extend(entry_bytes(name.size(), 0));
   std::ranges::fill(to, std::byte{0});
@@ -670,6 +685,8 @@ rt::Task<> Journal::retire() {
   }
   if (!done) co_return;
   gone_ = true;
+  written_.assign(written_.size(), {});
+  wipe_late_at_ = base::kNever;
   has_content_ = false;
   region_open_ = false;
   live_.clear();
@@ -700,6 +717,7 @@ rt::Task<Result<void>> Journal::seal(bool clean) {
   }
   co_await scope_.stop_and_join();
   co_await freeing_->stop_and_join();
+  if (clean && outcome && !failed_ && has_deleted_) co_await wipe_sealed();
   touched_ = {};
   file_.reset();
   co_return outcome;

@@ -9,7 +9,7 @@
 // before it happens, so that a replay cannot bring it back. A journal that finds no space is given
 // up: the logs are synced in their own files, and the file is removed. When the directory goes
 // offline it stays as it is, for the next start. Limits: journal_bytes_max; submissions are bounded
-// by the loops' rounds.
+// by the loops' rounds. After a deletion, journal_wipe.cc overwrites all that was written before.
 #pragma once
 
 #include <array>
@@ -136,8 +136,12 @@ class Journal {
   }
   [[nodiscard]] rt::Task<JournalReceipt> commit(JournalSubmission submission);
   // Durable when it returns without error; free when the journal holds nothing. Fails when the
-  // journal stays full for long, is about to be closed, or the directory is offline.
-  [[nodiscard]] rt::Task<Result<void>> note(EntryHeader header, std::string name);
+  // journal stays full for long, is about to be closed, or the directory is offline. What the note
+  // deletes may stay readable in the file for `delete_delay`.
+  [[nodiscard]] rt::Task<Result<void>> note(EntryHeader header, std::string name,
+                                            base::Milliseconds64 delete_delay = {});
+  // Any loop.
+  [[nodiscard]] bool wipe_is_late(base::Instant now) const { return now > wipe_late_at_.load(); }
   // Notes that wait for room give up from now on: what waits for them would keep seal() from
   // coming.
   // Before participants go without a stop, as in a simulated crash: ends what uses them.
@@ -161,6 +165,19 @@ class Journal {
   struct Region {
     std::uint64_t number = 0;
     std::size_t slot = 0;
+  };
+
+  // What a slot holds, whether it is live or free.
+  struct Written {
+    std::uint64_t region = 0;  // the last one that this process has put there
+    std::size_t used = 0;      // by that region; behind it lies what earlier ones have left
+    std::size_t zeros_from = 0;
+    bool inherited = false;  // from an earlier process, so it may have zeros anywhere
+  };
+  // All that the regions below `upto` have left is to be overwritten.
+  struct Wipe {
+    std::uint64_t upto = 0;
+    base::Instant due;
   };
 
   [[nodiscard]] std::string path() const;
@@ -200,6 +217,16 @@ class Journal {
   void fail(Error cause);
   [[nodiscard]] rt::Task<> retire();
 
+  // journal_wipe.cc
+  void inherit_slots();
+  void owe_wipe(base::Milliseconds64 delete_delay);
+  [[nodiscard]] rt::Task<> keep_wiping();
+  [[nodiscard]] rt::Task<bool> wipe(std::uint64_t upto);
+  [[nodiscard]] rt::Task<bool> free_all_regions();
+  [[nodiscard]] rt::Task<Result<void>> wipe_slot(rt::FileRef file, std::size_t slot,
+                                                 std::size_t from);
+  [[nodiscard]] rt::Task<> wipe_sealed();
+
   [[nodiscard]] std::size_t closed_regions() const {
     return live_.size() - (region_open_ ? 1U : 0U);
   }
@@ -223,6 +250,12 @@ class Journal {
   std::uint64_t adopted_upto_ = 0;  // regions below hold adopted entries
   TouchedFiles touched_;
 
+  std::vector<Written> written_;  // by slot
+  std::optional<Wipe> next_wipe_;
+  bool has_deleted_ = false;  // this process has noted a deletion that is not wiped yet
+  std::atomic<base::Instant> wipe_late_at_{base::kNever};
+  rt::Signal wipe_owed_{*loop_};
+
   bool has_content_ = false;  // entries that a replay would look at may be in the file
   bool writing_ = false;
   bool prepared_ = false;
@@ -244,6 +277,8 @@ class Journal {
   std::uint64_t round_position_ = 0;
   std::uint64_t round_first_entry_ = 0;
   std::size_t round_bytes_ = 0;
+  std::uint64_t rounds_begun_ = 0;
+  std::uint64_t rounds_ended_ = 0;
   base::Duration round_took_{0};
   std::size_t expected_ = 0;     // submissions: as many as came between the last two pauses
   rt::Signal all_came_{*loop_};  // while they are waited for
@@ -254,7 +289,7 @@ class Journal {
   rt::Signal finished_;
   rt::Signal space_changed_;
   rt::Scope scope_;
-  std::optional<rt::Scope> freeing_;  // recycle() and retire(), which use the participants
+  std::optional<rt::Scope> freeing_;  // the tasks that use the participants
 };
 
 }  // namespace moldau::storage::internal

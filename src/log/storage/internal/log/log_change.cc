@@ -359,7 +359,8 @@ rt::Task<Result<void>> note(LogState& log, EntryHeader header) {
   if (log.is_metadata) co_return Result<void>();
   Journal& journal = log.committer->journal();
   header.log = log.key();
-  co_return co_await rt::call(*log.store->loop, journal.loop(), journal.note(header, log.topic()));
+  co_return co_await rt::call(*log.store->loop, journal.loop(),
+                              journal.note(header, log.topic(), log.options->file_delete_delay));
 }
 
 }  // namespace
