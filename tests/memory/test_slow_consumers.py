@@ -1,4 +1,4 @@
-"""A consumer of small records does not wait behind slow consumers of large ones."""
+"""A consumer that reads promptly does not wait behind slow ones."""
 
 import contextlib
 import select
@@ -10,10 +10,11 @@ from harness import expect
 from test_doors import all_doors
 
 
-def small_fetch():
-    partitions = array(struct.pack(">iqqi", each, 0, -1, loads.MIB) for each in range(3))
+def news_fetch(topic):
+    """Each node leads one of the partitions."""
+    partitions = array(struct.pack(">iqqi", each, 0, -1, loads.MIB) for each in range(2))
     return frame(loads.FETCH, 5, struct.pack(">iiiib", -1, 10_000, 1, 50 * loads.MIB, 0)
-                 + array([string("logs") + partitions]))
+                 + array([string(topic) + partitions]))
 
 
 def is_served_among(consumers, client):
@@ -27,16 +28,34 @@ def is_served_among(consumers, client):
     return False
 
 
-def test_a_small_fetch_passes_them_at_a_routed_listener(folder):
-    with all_doors(folder, {"moldau.cores": 1}) as (cluster, doors):
-        cluster.run("produce", "logs", text="the news\n")
-        with contextlib.closing(doors["routed"].connect()) as client:
-            client.socket.sendall(small_fetch())
-            client.response()
-            with loads.crowd(doors["routed"], 80, loads.fetch() * 20) as consumers:
-                for consumer in consumers:
-                    consumer.socket.setblocking(False)
-                for _ in range(20):
-                    client.socket.sendall(small_fetch())
-                    expect(is_served_among(consumers, client), "the fetch waits")
-                    expect(b"the news" in client.response(), "the response has no record")
+def check_passing(folder, kind):
+    news = {"small": "the news", "large": "news" * 150_000}
+    with contextlib.ExitStack() as stack:
+        cluster, doors = stack.enter_context(all_doors(folder, {"moldau.cores": 1}))
+        clients = {}
+        for topic, text in news.items():
+            cluster.create_topic(topic, 2)
+            for partition in range(2):
+                cluster.run("produce", topic, "--partition", partition, text=text + "\n")
+            clients[topic] = stack.enter_context(contextlib.closing(doors[kind].connect()))
+            clients[topic].socket.sendall(news_fetch(topic))
+            clients[topic].response()
+        consumers = stack.enter_context(loads.crowd(doors[kind], 80, loads.fetch() * 20))
+        for consumer in consumers:
+            consumer.socket.setblocking(False)
+        for topic, text in list(news.items()) * 10:
+            clients[topic].socket.sendall(news_fetch(topic))
+            expect(is_served_among(consumers, clients[topic]), f"the {topic} fetch waits")
+            expect(text.encode() in clients[topic].response(), f"the {topic} record is missing")
+
+
+def test_fetches_pass_them_at_a_node(folder):
+    check_passing(folder, "plain")
+
+
+def test_fetches_pass_them_at_a_routed_listener(folder):
+    check_passing(folder, "routed")
+
+
+def test_fetches_pass_them_at_an_edge(folder):
+    check_passing(folder, "edge")
