@@ -370,7 +370,8 @@ rt::Task<std::optional<links::Mark>> Puller::find_divergence(PullRef pull,
   while (const std::optional<base::Offset> at = search.next()) {
     if (scope_.stop_requested() || writable(*pull) != partition) co_return std::nullopt;
     const auto read = co_await own_batch_in(log, *at, search.upto(), origin);
-    if (!read) co_return std::nullopt;
+    // A placeholder for damage that the read has met would look like another history.
+    if (!read || writable(*pull) != partition) co_return std::nullopt;
     const std::optional<record::BatchHeader>& own = *read;
     links::Mark mark{.end = shown.end + 1};
     if (own) mark = origin ? links::Mark::of_import(*own) : links::Mark::of(*own);

@@ -204,6 +204,11 @@ rt::Task<bool> SharePartition::choose_start(ShareState* state) {
     const auto found = co_await partition.log()->offset_for_timestamp(
         wall - std::min(reset.duration.count(), wall.value()), start);
     if (load != load_) co_return false;
+    // The search may have met damage, and passed records that the next leader has.
+    if (led_partition() == nullptr) {
+      unload({wire::ErrorCode::kNotLeaderOrFollower});
+      co_return false;
+    }
     if (!found) {
       fail_load({wire::ErrorCode::kKafkaStorageError, found.error().message});
       co_return false;

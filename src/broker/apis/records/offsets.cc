@@ -101,11 +101,15 @@ rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& li
                  .leader_epoch = log.epoch_for_offset(offset).value_or(base::kNoLeaderEpoch)});
     co_return;
   }
+  const base::LeaderEpoch epoch = partition.replica()->leader_epoch();
   const auto found = terms.timestamp == kMaxTimestamp
                          ? co_await log.offset_for_max_timestamp()
                          : co_await log.offset_for_timestamp(terms.timestamp, end);
   if (!found) {
     listed.error_code = error_of(found.error());
+  } else if (partition.check_read(epoch, false) != wire::ErrorCode::kNone) {
+    // The search may have met damage, and passed records that the next leader has.
+    listed.error_code = wire::ErrorCode::kNotLeaderOrFollower;
   } else if (*found && (*found)->offset < end) {
     set(listed, **found);
   } else {
