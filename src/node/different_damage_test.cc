@@ -14,11 +14,13 @@ class DifferentDamage : public ::testing::Test {
  protected:
   static constexpr std::int64_t kBatches = 20;
 
-  void begin(const Ids& replicas, const TestCluster::Settings& configs = {}) {
+  void begin(const Ids& replicas, const TestCluster::Settings& configs = {},
+             std::size_t value_bytes = 10) {
     replicas_ = replicas;
     cluster_.create("t", replicas, configs);
     for (std::int32_t i = 0; i < kBatches; ++i) {
-      ASSERT_EQ(cluster_.produce(replicas[0], "t", {.producer_id = 7, .sequence = i}),
+      ASSERT_EQ(cluster_.produce(replicas[0], "t",
+                                 {.value_bytes = value_bytes, .producer_id = 7, .sequence = i}),
                 wire::ErrorCode::kNone);
     }
     cluster_.world.run_for(1s);
@@ -144,8 +146,9 @@ TEST_F(DifferentDamage, AReplicaThatReturnsFillsTheHolesOfThoseThatWentOn) {
   expect_all_whole();
 }
 
+// Guards: different-damage
 TEST_F(DifferentDamage, AFollowerThatCopiedAPlaceholderGetsTheRecordToo) {
-  begin({1, 2, 3}, {{"min.insync.replicas", "1"}});
+  begin({1, 2, 3}, {{"min.insync.replicas", "1"}}, 1);  // too small for a placeholder's record
   cluster_.stop(3);
   spoil(1, {8});
   cluster_.stop(2);

@@ -125,8 +125,7 @@ def give_up_damaged_records(site, command):
     """Broker 1 has damage in its first record, and broker 2 with the other replica is down."""
     a, b, c = hosts = start_three_machines(site)
     create_orders_on_1_and_2(a)
-    damaged = "damaged-and-long-enough-for-a-placeholder"
-    a.run(f"echo {damaged} | moldau produce orders; seq 60 | moldau produce orders")
+    a.run("echo damaged | moldau produce orders; seq 60 | moldau produce orders")
     b.node.stop()
     a.node.stop()
     damage(a, "orders-0", BATCH_HEADER_BYTES + 8)
@@ -145,7 +144,7 @@ def give_up_damaged_records(site, command):
     # Broker 2 has brought the damaged record back. Zeros follow the batches of a last segment.
     eventually(lambda: len({host.path(f"{DATA}/orders-0/{FIRST_SEGMENT}").read_bytes().rstrip(b"\0")
                             for host in hosts}), 1)
-    expect_whole(hosts, lost=a, more=[damaged])
+    expect_whole(hosts, lost=a, more=["damaged"])
 
 
 def line_with(page, words):

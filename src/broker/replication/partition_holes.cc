@@ -41,7 +41,7 @@ void Partition::want_lost_records(const std::vector<record::StoredBatch>& batche
 }
 
 void Partition::seek_wanted() {
-  if (seeking_ || log_->wanted().empty() || !state_.live() || !may_withdraw()) return;
+  if (seeking_ || log_->wanted().empty() || !state_.live()) return;
   seeking_ = true;
   replicas_->spawn(seek_wanted_of(replicas_, id_));
 }
@@ -51,7 +51,7 @@ rt::Task<> Partition::seek_wanted_of(ReplicaManager* replicas, base::TopicIdPart
   if (partition == nullptr || !partition->seeking_) co_return;
   const Use use(*partition);
   Seeking seeking{.pause = kSeekPause};
-  while (partition->live() && !partition->log_->wanted().empty() && partition->may_withdraw()) {
+  while (partition->live() && !partition->log_->wanted().empty()) {
     co_await partition->seek_once(&seeking);
     co_await partition->pause_for(kSeekPause);
   }
@@ -59,7 +59,13 @@ rt::Task<> Partition::seek_wanted_of(ReplicaManager* replicas, base::TopicIdPart
 }
 
 rt::Task<> Partition::seek_once(Seeking* seeking) {
-  if (state_.held() || log_->lost_from() || now() < seeking->not_before) co_return;
+  if (state_.held()) co_return;
+  if (!may_withdraw()) {
+    // It cannot get the records, so compaction, forks and the tier shall not wait for them.
+    static_cast<void>(co_await log_->forget_wanted(log_->wanted()));
+    co_return;
+  }
+  if (log_->lost_from() || now() < seeking->not_before) co_return;
   if (seeking->notes != log_->wanted() || seeking->past != log_->past_changes()) {
     seeking->past = log_->past_changes();
     seeking->notes = log_->wanted();
@@ -71,6 +77,8 @@ rt::Task<> Partition::seek_once(Seeking* seeking) {
     }
     seeking->holes = std::move(holes->all);
   }
+  std::erase_if(seeking->holes,
+                [&](const storage::Hole& hole) { return hole.upto <= log_->log_start_offset(); });
   bool all_lack = true;
   for (const base::BrokerId other : other_replicas()) {
     if (seeking->holes.empty() || seeking->lacking.contains(other)) continue;
@@ -92,7 +100,8 @@ rt::Task<> Partition::seek_once(Seeking* seeking) {
     }
   }
   // New notes may share their segment with the old ones. The next look has both.
-  if (all_lack && seeking->notes == log_->wanted() && seeking->past == log_->past_changes()) {
+  if (all_lack && !log_->lost_from() && seeking->notes == log_->wanted() &&
+      seeking->past == log_->past_changes()) {
     static_cast<void>(co_await log_->forget_wanted(seeking->notes));
   }
 }

@@ -170,6 +170,7 @@ void Partition::records_lost(storage::Log& log) {
   const std::optional<base::Offset> from = log.lost_from();
   if (from && may_withdraw()) withdraw(loss_text(*from));
   if (from && tier_ != nullptr) visit_tier();
+  seek_wanted();
 }
 
 bool Partition::withdraws_for_loss(const metadata::Partition& registration) {

@@ -131,6 +131,12 @@ Result<void> ForkStaging::check() const {
                                                    " does not have all records below offset " +
                                                    std::to_string(terms_.end.value()));
   }
+  if (!log.wanted_notes.empty() && std::ranges::min(log.wanted_notes) < terms_.end) {
+    return error(
+        ErrorCode::kOffsetOutOfRange,
+        "this replica of " + name +
+            " has lost records that another one may have; try again when all replicas run");
+  }
   if (!terms_.forced && terms_.end < source_->compacted_upto()) {
     return error(ErrorCode::kInvalidRequest, "compaction of " + name + " has passed that time");
   }

@@ -227,6 +227,13 @@ TEST_F(Forked, RefusesWhatIsNotCommittedOrWasCompacted) {
   EXPECT_EQ(world_.read_all(*open_fork()), source_below(46));
 }
 
+TEST_F(Forked, RefusesWhileAnotherReplicaMayHaveALostRecord) {
+  begin(3);
+  source_->want(Offset(5));
+  ASSERT_FALSE(stage(15));
+  EXPECT_TRUE(stage(5));
+}
+
 // Its records may have replaced older ones, and the fork would abort it and have neither.
 TEST_F(Forked, RefusesToAbortATransactionThatCompactionHasPassed) {
   begin(1);

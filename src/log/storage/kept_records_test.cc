@@ -9,6 +9,7 @@
 #include "record/control.h"
 #include "record/placeholder.h"
 #include "storage/internal/world_test.h"
+#include "storage/table_test.h"
 
 namespace moldau::storage {
 namespace kept_records {
@@ -182,6 +183,67 @@ TEST(Holes, AGapFromACompactedLogIsNoDamageAfterACrash) {
   EXPECT_EQ(world.read_all(*log).at(Offset(4)), "4");
   EXPECT_FALSE(log->lost_from());
   EXPECT_EQ(log->compaction_marks().compacted_upto, Offset(20));
+}
+
+// The second of three batches is damaged, and smaller than a placeholder with its record.
+Log* open_with_small_damage(World& world, const LogOptions& options) {
+  const BatchSpec small{.text = "x"};
+  world.start();
+  Log* log = world.open("t", 0, options);
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(world.append(*log, small));
+  EXPECT_TRUE(world.durable(*log));
+  EXPECT_TRUE(world.stop());
+  EXPECT_LT(make_batch(small).size(), record::kPlaceholderBytes);
+  turn_bits(world, "t-0/00000000000000000000.log", 2 * make_batch(small).size() - 2);
+  world.start();
+  return world.open("t", 0, options);
+}
+
+bool yields_placeholder(World& world, Log& log, Offset offset) {
+  const auto read = world.run(0, log.read({.from = offset, .upto = log.end_offset()})).value();
+  const auto batch = record::BatchView::parse(read.batches.flatten()).value();
+  return batch.check_crc() && record::is_placeholder(batch.header()) &&
+         batch.header().base_offset == offset && batch.header().record_count == 1;
+}
+
+// Guards: different-damage
+TEST(Holes, ReadersLearnOfTheSmallestLoss) {
+  World world(1);
+  Log* log = open_with_small_damage(world, {});
+  EXPECT_TRUE(yields_placeholder(world, *log, Offset(1)));
+  EXPECT_EQ(world.read_all(*log).at(Offset(2)), "x");
+}
+
+// Guards: different-damage
+TEST(Holes, CompactionKeepsPlaceholderAndTombstonesWhileTheRecordsAreWanted) {
+  World world(1);
+  world.options().cleaner = CleanerOptions{.dedupe_bytes = 10'000, .backoff = 200ms};
+  Log* log = open_with_small_damage(world, {.segment_bytes = 400,
+                                            .cleanup_delete = false,
+                                            .cleanup_compact = true,
+                                            .min_dirty_ratio = 0.01,
+                                            .delete_retention = 100ms});
+  const auto compact = [&] {
+    for (int i = 0; i < 30; ++i) {
+      ASSERT_TRUE(
+          log->append_as_leader(table_write(std::to_string(i), std::nullopt, base::Timestamp(1)),
+                                LeaderEpoch(0), logstate::AppendOrigin::kClient));
+      ASSERT_TRUE(world.durable(*log));
+      log->set_high_watermark(log->end_offset());
+      world.simulation.run_for(300ms);
+    }
+  };
+  ASSERT_TRUE(yields_placeholder(world, *log, Offset(1)));
+  ASSERT_TRUE(world.run(0, log->holes()));
+  ASSERT_TRUE(world.run(0, log->settle_loss()));
+  compact();
+  EXPECT_GT(log->cleaned_upto(), Offset(10));
+  EXPECT_TRUE(yields_placeholder(world, *log, Offset(1)));
+  EXPECT_EQ(log->compaction_marks().purged_upto, Offset(0));
+  ASSERT_TRUE(world.run(0, log->forget_wanted(log->wanted())));
+  compact();
+  EXPECT_FALSE(yields_placeholder(world, *log, Offset(1)));
+  EXPECT_GT(log->compaction_marks().purged_upto, Offset(10));
 }
 
 }  // namespace kept_records

@@ -110,6 +110,9 @@ rt::Task<Result<void>> Log::load_files() {
   const FoundPartition found = internal::found_as_left(log);
   log.drop_segments();
   auto loaded = co_await internal::load_mended(log, found, true);
+  // An earlier run may have left them. Whoever made the log load is about to read it.
+  const bool has_holes = !log.losses.empty() || !log.wanted_notes.empty();
+  if (loaded && has_holes && log.listener != nullptr) log.listener->records_lost(*this);
   if (loaded) co_return loaded;
   log.prepared = false;
   log.end = promised;
@@ -125,6 +128,7 @@ rt::Task<Result<void>> Log::load_files() {
 void Log::let_go() {
   internal::LogState& log = *state_;
   if (!log.prepared || log.wanted || log.failed() || log.reads > 1 || log.maintaining) return;
+  if (!log.losses.empty()) return;  // The replica would take itself for repaired.
   ASSERT(!log.has_unwritten());
   log.bytes_on_disk = log.size_bytes();
   log.unload();

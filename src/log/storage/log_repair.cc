@@ -53,7 +53,6 @@ void Log::want(base::Offset offset) {
 rt::Task<Result<void>> Log::forget_wanted(std::vector<base::Offset> notes) {
   internal::LogState& log = *state_;
   const internal::UseOfLog use(log);
-  if (!log.losses.empty()) co_return Result<void>();
   co_return log.outage().checked(co_await internal::forget_wanted(&log, std::move(notes)));
 }
 

@@ -3,9 +3,9 @@
 // lies behind keeps its place in the file. Every client passes over control batches; Apache Kafka
 // keeps them, until compaction takes them. Its one record is a commit marker with a long value,
 // because some clients read records up to a batch's end whatever its count says. Where there is no
-// room for it the batch is empty, and better not sent. When the end of a transaction was lost the
-// placeholder ends it again: then it is that producer's, without its epoch, and the marker counts.
-// Value types; any loop.
+// room for it the batch is empty, and a read yields one with the record. When the end of a
+// transaction was lost the placeholder ends it again: then it is that producer's, without its
+// epoch, and the marker counts. Value types; any loop.
 #pragma once
 
 #include <cstddef>

@@ -8,6 +8,7 @@
 #include "record/filter.h"
 #include "record/linked.h"
 #include "record/outline_reader.h"
+#include "record/placeholder.h"
 
 namespace moldau::storage::internal {
 
@@ -143,7 +144,8 @@ Result<void> Compaction::clean_batch(const record::BatchView& batch, CleanedBatc
   const bool spent = control ? txns_.is_spent_marker(batch) : txns_.is_aborted(header);
   const bool no_records = spent && (!control || purges(header, header.base_offset));
   const bool keep_empty = may_come_again(header) || header.next_offset() == rules_.high_watermark ||
-                          record::is_producer_reset(header);
+                          record::is_producer_reset(header) ||
+                          (record::is_placeholder(header) && header.base_offset >= purge_limit_);
   if (no_records && !keep_empty) {
     cleaned.records_read += static_cast<std::uint64_t>(header.record_count);
     return {};

@@ -60,6 +60,8 @@ std::vector<LastOfProducer> last_of_producers(const logstate::ProducerState& sta
 
 base::Offset purge_limit(const LogState& log, base::Offset first_dirty) {
   if (!log.store->loop->may_expire()) return base::Offset(0);
+  // Lost records may still come back. They need their placeholders, and their keys' tombstones.
+  if (!log.wanted_notes.empty()) return base::Offset(0);
   const base::Offset allowed =
       log.options->follows ? std::min(first_dirty, log.compaction_limits.purged_upto) : first_dirty;
   return log.purge.limit(allowed, log.store->loop->now());

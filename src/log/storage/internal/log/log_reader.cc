@@ -73,9 +73,10 @@ struct Slice {
   std::size_t wanted = 0;  // size of the first batch, when it is not whole in what was read
   std::optional<record::BatchHeader> unread;  // of that batch, if its header is whole
   std::size_t withheld = 0;
-  bool reached_end = false;        // every batch that was read lies before the wanted offset
-  bool after_gap = false;          // the first batch begins above the wanted offset
-  std::vector<CheckedSpan> spans;  // of `batches`
+  bool reached_end = false;  // every batch that was read lies before the wanted offset
+  bool after_gap = false;    // the first batch begins above the wanted offset
+  std::optional<record::LostOffsets> lost;  // `batches` is one placeholder without its record
+  std::vector<CheckedSpan> spans;           // of `batches`
 };
 
 struct SliceFault {
@@ -136,15 +137,16 @@ class SliceCut {
       return "offset " + std::to_string(header.base_offset.value()) + " has no place there";
     }
     const bool is_empty = record::is_placeholder(header) && header.record_count == 0;
-    if (header.last_offset() < request_.from || (is_empty && !found_)) {
+    if (header.last_offset() < request_.from) {
       slice_.passed = header.next_offset();
       slice_.next_position = start_.position + batches_.position();
       return {};
     }
-    const std::size_t size = batches_.position() - (found_ ? from_ : at);
+    const std::size_t size =
+        is_empty ? record::kPlaceholderBytes : batches_.position() - (found_ ? from_ : at);
     const bool first = !found_ && request_.at_least_one_batch;
-    done_ =
-        header.last_offset() >= request_.upto || (size > request_.bytes_max && !first) || is_empty;
+    done_ = header.last_offset() >= request_.upto || (size > request_.bytes_max && !first) ||
+            (is_empty && found_);
     if (done_) return {};
     if (const auto whole = batch.check_crc(); !whole) {
       done_ = found_;
@@ -160,6 +162,12 @@ class SliceCut {
     slice_.next_offset = header.next_offset();
     slice_.passed = slice_.next_offset;
     slice_.next_position = start_.position + upto_;
+    if (is_empty) {
+      slice_.lost = {.from = header.base_offset,
+                     .upto = header.next_offset(),
+                     .leader_epoch = header.partition_leader_epoch};
+      done_ = true;
+    }
     return {};
   }
 
@@ -339,7 +347,7 @@ rt::Task<> check_ahead(LogState* log, AheadPlan plan) {
     if (!bytes || bytes->size() < size || !log->is_open() || segment->deleted) break;
     if (plan.truncations != log->truncations || plan.checked_as != segment->checked_as) break;
     const auto slice = SliceCut(*bytes, start, limit_of(*log, segment), piece, span_bytes).run();
-    if (!slice || (slice->batches.empty() && piece.bytes_max > 0)) break;
+    if (!slice || slice->lost || (slice->batches.empty() && piece.bytes_max > 0)) break;
     if (!find_doubted_epochs(*log, slice->batches).empty()) break;
     store.stats.bytes_checked += slice->batches.size();
     store.checked_spans.add(*segment, slice->spans, store.loop->now());
@@ -449,6 +457,13 @@ ReadResult result_of(LogState& log, const SegmentRef& segment, const Slice& slic
   }
   return {.batches = base::ByteChain(batches.empty() ? slice.batches : batches),
           .next_offset = slice.next_offset};
+}
+
+// The file has no room for the record of a small placeholder, which some clients need. To pass over
+// it would hide the loss from followers, and they would never ask for the records.
+base::SharedBytes batches_to_send(const Slice& slice) {
+  return slice.lost ? record::placeholder_batch(*slice.lost, record::kPlaceholderBytes)
+                    : slice.batches;
 }
 
 using FoundHeader = std::optional<record::BatchHeader>;
@@ -581,10 +596,11 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
                          .segment_base = segment->base_offset,
                          .position = slice->next_position,
                          .passed = slice->passed});
-    std::vector<DoubtedBatch> doubted = find_doubted_epochs(log, slice->batches);
-    if (doubted.empty()) co_return result_of(log, segment, *slice, request);
+    const base::SharedBytes batches = batches_to_send(*slice);
+    std::vector<DoubtedBatch> doubted = find_doubted_epochs(log, batches);
+    if (doubted.empty() && !slice->lost) co_return result_of(log, segment, *slice, request);
     // Never as a mapping or a checked span: those show the file as it is.
-    base::SharedBytes corrected = co_await correct_epochs(&log, slice->batches, std::move(doubted));
+    base::SharedBytes corrected = co_await correct_epochs(&log, batches, std::move(doubted));
     if (truncations != log.truncations || request.from < log.log_start) continue;
     co_return ReadResult{.batches = base::ByteChain(std::move(corrected)),
                          .next_offset = slice->next_offset};
