@@ -340,9 +340,13 @@ void add_tier(CLI::App& app, Action& action) {
       "Exits with 1 when an object is missing or damaged, or could not be checked.\n\n"
       "Example:\n  moldau tier check orders --read-all");
 
+  const auto sync = tier_options(TierCommand::kSync);
   command = add_tier_command(*tier, "sync",
                              "Wait until records, metadata and groups' offsets are in the store",
-                             tier_options(TierCommand::kSync), action);
+                             sync, action);
+  command->add_flag(
+      "--take-over", sync->take_over,
+      "This copy of the disks replaces the original, which can then only read the store");
   command->footer(
       "Exits with 1, and names what is behind, when nothing has moved for --timeout seconds.\n\n"
       "Example:\n  moldau tier sync --timeout 60");

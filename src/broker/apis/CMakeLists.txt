@@ -1,5 +1,6 @@
 add_module(apis
   PARTS records groups share transactions admin security
   DEPS base config pattern rt wire record security logstate metadata raft controller replica coord txn
-       storage client tunnel peers server quorum tiering replication coordinator membership controller_server)
+       storage client tunnel peers server quorum objects tier tiering
+       replication coordinator membership controller_server)
 plant_for_sim(apis security/residency_gate.cc)

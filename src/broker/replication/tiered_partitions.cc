@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/memory_budget.h"
+#include "metadata/era_of.h"
 #include "objects/stores.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
@@ -30,6 +31,7 @@ rt::Task<bool> is_behind_manifest(ReplicaManager* replicas, base::TopicIdPartiti
   };
   const tiering::Tier* tier = replicas->tier();
   if (tier == nullptr || !tier->read_trouble().empty() || !is_current()) co_return false;
+  if (tier->tenure().is_parting) co_return false;  // The new era raises all epochs at once.
   const tiering::Archive archive = tier->archive(id, {.timeout = std::chrono::seconds(1)});
   const auto stored = co_await archive.load();
   if (!stored) co_return false;
@@ -64,6 +66,7 @@ tiering::Facts TieredPartition::facts(base::LeaderEpoch epoch) const {
                        .config = partition_->config_,
                        .topic = partition_->topic()};
   const ImagePtr image = all_->replicas().image();
+  facts.era_epoch = metadata::era_epoch_of(*image);
   // Of a topic that is gone, the image may have the settings of its successor.
   const metadata::Topic* topic = image->topic(partition_->id().topic_id);
   facts.leads = facts.leads && topic != nullptr;
@@ -228,10 +231,13 @@ void Partition::attach_tier() {
 
 // True when the replica does not take the leadership yet.
 bool Partition::looks_at_store_first(const metadata::Partition& registration) {
-  if (tier() == nullptr || registration.leader != replicas_->node_id() || is_leader() ||
+  if (tier() == nullptr || registration.leader != replicas_->node_id() ||
       tier_->looked_for == registration.leader_epoch) {
     return false;
   }
+  const bool new_era = config::begins_between(metadata::era_epoch_of(*replicas_->image()),
+                                              core().leader_epoch(), registration.leader_epoch);
+  if (is_leader() && !new_era) return false;
   const bool forked = config_->fork_epoch > 0;
   const tiering::Look look = tier_->log().look_for(
       {.first = !forked && registration.leader_epoch == base::LeaderEpoch(0) &&
@@ -239,7 +245,7 @@ bool Partition::looks_at_store_first(const metadata::Partition& registration) {
        .unclean = leads_with_loss_ ||
                   registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering,
        .forked = forked});
-  if (look == tiering::Look::kNone) return false;
+  if (look == tiering::Look::kNone && !new_era) return false;
   apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
   state_.step(Event::kTruncate);
   tier_->log().interrupt();

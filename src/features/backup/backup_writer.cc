@@ -5,6 +5,7 @@
 #include <ranges>
 #include <utility>
 
+#include "apis/era_chain.h"
 #include "apis/forward.h"
 #include "apis/metadata_barrier.h"
 #include "backup/backup_file.h"
@@ -12,6 +13,7 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "base/trace.h"
+#include "metadata/era_of.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "rt/work.h"
@@ -37,10 +39,32 @@ bool is_first_broker(const metadata::Image& image, base::BrokerId own) {
   return false;
 }
 
+// Each backup brings a step of the era, which must not call for the next backup.
+bool same_settings(const metadata::Image& a, const metadata::Image& b) {
+  if (a.configs().same_as(b.configs())) return true;
+  if (a.configs().size() != b.configs().size()) return false;
+  auto other = b.configs().begin();
+  for (const auto& [resource, values] : a.configs()) {
+    if (resource != (*other).key) return false;
+    if (resource.type != metadata::kEraResource && !(values == (*other).value)) return false;
+    ++other;
+  }
+  return metadata::era_epoch_of(a) == metadata::era_epoch_of(b);
+}
+
+// After it, disks that lack something of this image are behind the store.
+rt::Task<Outcome<void>> step_beyond(broker::BrokerServices* node, broker::ImagePtr image,
+                                    objects::Limit limit) {
+  if (!metadata::takes_era_steps(*image)) co_return Outcome<void>();
+  const broker::EraChain eras(*node, limit);
+  co_return outcome_of(
+      co_await eras.step_beyond(metadata::era_of(*image).value_or(config::Era()).step));
+}
+
 bool restores_alike(const metadata::Image& a, const metadata::Image& b) {
   return a.topic_names().same_as(b.topic_names()) && a.partition_count() == b.partition_count() &&
-         a.configs().same_as(b.configs()) && a.acls().same_as(b.acls()) &&
-         a.scram().same_as(b.scram()) && a.quotas().same_as(b.quotas());
+         same_settings(a, b) && a.acls().same_as(b.acls()) && a.scram().same_as(b.scram()) &&
+         a.quotas().same_as(b.quotas());
 }
 
 // Yields the partitions that did not respond.
@@ -104,7 +128,10 @@ void BackupWriter::image_applied() {
   if (!tier_is_on(*node_)) return;
   const broker::ImagePtr image = node_->image();
   const bool alike = seen_ != nullptr && restores_alike(*seen_, *image);
-  if (alike && seen_->brokers().same_as(image->brokers())) return;
+  if (alike && seen_->brokers().same_as(image->brokers())) {
+    seen_ = image;  // The next comparison is then cheap.
+    return;
+  }
   if (seen_ != nullptr) {
     for (const base::TopicId& id : deleted_between(*seen_, *image, node_->publisher().layers())) {
       deleted_.push_front(id);
@@ -162,6 +189,8 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   }
   const broker::ImagePtr image = node_->image();
   const base::Offset offset = node_->image_offset();
+  if (last.backup && !continues(*last.backup, *image, offset)) co_return std::nullopt;
+  CO_TRY(co_await step_beyond(node_, image, limit));
   const std::int32_t life = last.life;
   wire::TierBackup backup = co_await rt::run_work(
       node_->loop0(), [image, layers = node_->publisher().layers(), last = std::move(last)] {

@@ -49,7 +49,7 @@ class BackupWriter {
 
   broker::BrokerServices* node_;
   rt::Signal changed_;
-  broker::ImagePtr seen_;  // as of the last change that a restore would notice
+  broker::ImagePtr seen_;
   // Newest first. A topic may come and go between two backups, and its objects go only later.
   std::deque<base::TopicId> deleted_;
   bool outdated_ = false;

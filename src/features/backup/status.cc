@@ -9,6 +9,7 @@
 #include "backup/backup_file.h"
 #include "backup/copies.h"
 #include "backup/job.h"
+#include "backup/take_over.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "replication/topic_lookup.h"
@@ -169,6 +170,7 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
 
 rt::Task<Outcome<void>> tell_status(Job* job) {
   job->begin_phase("asking the leaders");
+  if (tell_tenure(*job)) co_return Outcome<void>();
   if (auto told = co_await tell_backup(job); !told) {
     job->alarm(word::kStore, "backup", told.error());
   } else {
@@ -205,6 +207,8 @@ rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer) {
   if (!co_await broker::catch_up(job->node())) {
     job->alarm(word::kUnknown, "metadata", "this broker may not know the newest topics");
   }
+  if (job->request().take_over) CO_TRY(co_await take_over_store(job));
+  if (tell_tenure(*job)) co_return Outcome<void>();
   co_await await_offsets_in_transactions(job);
   co_await sync_backup(job, writer);
   Goals first = tiered_partitions(*job);

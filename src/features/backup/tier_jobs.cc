@@ -75,12 +75,15 @@ std::optional<Refusal> check_job(const ApiContext& shard, const RequestContext& 
   if (command < TierCommand::kStatus || command >= TierCommand::kFork) {
     return Refusal(wire::ErrorCode::kInvalidRequest, "this broker does not know the command");
   }
-  if (command == TierCommand::kRestore) {
+  if (command == TierCommand::kRestore || request.take_over) {
     if (!shard.authorizer().authorize(context, Operation::kAlterConfigs,
                                       broker::ResourceType::kCluster, broker::kClusterResource)) {
-      return Refusal(wire::ErrorCode::kClusterAuthorizationFailed,
-                     "a restore also needs the permission AlterConfigs on the cluster");
+      return Refusal(
+          wire::ErrorCode::kClusterAuthorizationFailed,
+          "a take-over or a restore also needs the permission AlterConfigs on the cluster");
     }
+  }
+  if (command == TierCommand::kRestore) {
     if (!request.from.empty() && request.from.size() <= kClusterIdBytesMax) return std::nullopt;
     return Refusal(wire::ErrorCode::kInvalidRequest, "--from is not the id of a cluster");
   }

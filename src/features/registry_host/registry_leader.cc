@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "metadata/era_of.h"
 #include "metadata/schemas_topic.h"
 #include "record/builder.h"
 #include "replication/replica_manager.h"
@@ -36,6 +37,18 @@ class RegistryLeaders final : public PartitionFeature {
   ReplicaManager* replicas_;
   std::shared_ptr<RegistryStatus> status_;
 };
+
+// The record of the skip is the first of the new epoch, so each restore and each era skips once.
+bool ends_in_earlier_era(const Partition& partition, const metadata::Image& image) {
+  const storage::Log& log = *partition.log();
+  const base::LeaderEpoch era = metadata::era_epoch_of(image);
+  const base::LeaderEpoch fork(partition.config().fork_epoch);
+  // The history that was lost may have had another topic of this name.
+  if (log.end_offset() == base::Offset(0)) return std::max(era, fork) > base::LeaderEpoch(0);
+  const base::LeaderEpoch now = partition.replica()->leader_epoch();
+  const base::LeaderEpoch last = log.epoch_for_offset(log.end_offset() - 1).value_or(now);
+  return config::begins_between(era, last, now) || config::begins_between(fork, last, now);
+}
 
 }  // namespace
 
@@ -247,6 +260,8 @@ std::string_view RegistryLeader::reason_to_skip() const {
   if (seen_.doubt == IdsSeen::Doubt::kCopied) {
     return "is led by a broker whose files look restored or copied";
   }
+  if (ends_in_earlier_era(*partition_, *replicas_->image()))
+    return "was restored, or has gone back";
   if (seen_.highest > state_->ids().highest) return "ends below an id that this broker has seen";
   return {};
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "apis/forward.h"
 #include "base/backoff.h"
 #include "metadata/kafka_tier.h"
 #include "objects/stores.h"
@@ -14,6 +15,7 @@
 #include "rt/sleep.h"
 #include "storage/storage.h"
 #include "tier/names.h"
+#include "tier_host/era_keeper.h"
 #include "tier_host/pending_deletions.h"
 #include "tier_host/store_proof.h"
 #include "tier_host/tier_report.h"
@@ -55,6 +57,7 @@ class TierHost final : public Feature {
       : broker_(&broker),
         settings_(config::resolve_tier(broker.config().layers)),
         proof_(broker),
+        eras_(broker),
         changed_(broker.loop0()),
         topics_changed_(broker.loop0()),
         scope_(broker.loop0()) {}
@@ -66,7 +69,7 @@ class TierHost final : public Feature {
       co_await rt::call(loop(), shard.loop(), begin_on_loop(&shard.replicas()));
     }
     const tiering::Tier& tier = *broker_->shard(0).replicas().tier();
-    told_ = {.reading = tier.read_trouble(), .writing = tier.trouble()};
+    told_ = {.reading = tier.read_trouble(), .writing = tier.trouble(), .tenure = tier.tenure()};
     runs_ = true;
     co_return {};
   }
@@ -95,7 +98,7 @@ class TierHost final : public Feature {
     // Apart from prove(), which a store that stalls holds up.
     if (config::resolve_tier(broker_->publisher().layers()) != settings_)
       scope_.spawn(tell_loops());
-    if (proof_.wanted_id() != proven_id_) {
+    if (proof_.wanted_id() != proven_id_ || eras_.is_outdated()) {
       outdated_ = true;
       changed_.notify_all();
     }
@@ -170,6 +173,8 @@ class TierHost final : public Feature {
     if ((trouble.writing != trouble_.writing || !trouble_.judged) && !scope_.stop_requested()) {
       if (trouble.writing.empty()) {
         LOG_INFO(loop().log(), "tier", "tiered storage uses {url}", store().url());
+      } else if (trouble.tenure.is_copy && trouble.reading.empty()) {
+        LOG_ERROR(loop().log(), "tier", "tiered storage is read-only: {error}", trouble.writing);
       } else if (trouble_.writing.empty()) {
         LOG_WARN(loop().log(), "tier",
                  "tiered storage cannot be used: {error}; local records stay until it can",
@@ -192,23 +197,45 @@ class TierHost final : public Feature {
     }
   }
 
+  // Partitions and readers need not wait for the rest of the first look.
+  rt::Task<> tell_early() {
+    if (trouble_.judged) co_return;
+    told_ = {
+        .writing = "this broker is probing the store", .judged = true, .tenure = eras_.tenure()};
+    co_await tell_loops();
+  }
+
+  // Why this broker cannot write to a store that has the cluster's marker; empty when it can.
+  rt::Task<std::string> check_writing() {
+    bool may_own = co_await eras_.compare(scope_.token());
+    co_await tell_early();
+    if (eras_.tenure().is_parting && co_await eras_.part(scope_.token())) {
+      may_own = co_await eras_.compare(scope_.token());
+    }
+    if (!may_own) co_return eras_.tenure().barred;
+    if (std::string unfit = co_await proof_.check_conditions(scope_.token()); !unfit.empty()) {
+      if (proof_.found_full()) eras_.allow_without_step();
+      co_return unfit;
+    }
+    co_await eras_.step(scope_.token());
+    co_return eras_.tenure().barred;
+  }
+
   rt::Task<> prove() {
     base::Backoff backoff(kProofPauseMin, kProofPauseMax);
     while (!scope_.stop_requested()) {
       outdated_ = false;
       proven_id_ = proof_.wanted_id();
       const std::string reading = co_await proof_.check_marker(scope_.token());
-      // Readers need not wait for the probe.
-      if (reading.empty() && !trouble_.judged) {
-        told_ = {.writing = "this broker is probing the store", .judged = true};
-        co_await tell_loops();
-      }
-      const std::string writing =
-          reading.empty() ? co_await proof_.check_conditions(scope_.token()) : reading;
+      // A new store has raised moldau.version.
+      if (reading.empty() && proven_id_.empty()) co_await catch_up(broker_);
+      const std::string writing = reading.empty() ? co_await check_writing() : reading;
       if (scope_.stop_requested()) co_return;
-      co_await publish({.reading = reading, .writing = writing, .judged = true});
+      co_await publish(
+          {.reading = reading, .writing = writing, .judged = true, .tenure = eras_.tenure()});
       if (writing.empty()) backoff = base::Backoff(kProofPauseMin, kProofPauseMax);
-      const base::Duration pause = writing.empty() ? look_interval() : backoff.next();
+      const base::Duration pause =
+          writing.empty() ? std::min(look_interval(), kEraStepTime) : backoff.next();
       if (!outdated_) co_await changed_.wait(loop().now() + pause, scope_.token());
     }
   }
@@ -268,8 +295,9 @@ class TierHost final : public Feature {
   BrokerServices* broker_;
   config::TierSettings settings_;
   bool runs_ = false;
-  bool outdated_ = false;  // the id has changed since prove() has read it
+  bool outdated_ = false;  // the id or the era has changed since prove() has read it
   StoreProof proof_;
+  EraKeeper eras_;
   std::string proven_id_;
   tiering::Trouble trouble_;
   tiering::Trouble told_;  // to the loops

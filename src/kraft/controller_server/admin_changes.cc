@@ -5,6 +5,7 @@
 
 #include "base/secret.h"
 #include "base/trace.h"
+#include "config/era.h"
 #include "config/lineage_settings.h"
 #include "config/residency.h"
 #include "server/config_keys.h"
@@ -102,6 +103,8 @@ class ChangeReader {
   void read(const wire::TopicRecord& record) { add(created(*after_->topic(record.topic_id))); }
   void read(const wire::PartitionRecord& record) {
     if (before_->topic(record.topic_id) == nullptr) return;  // told with the topic
+    // A record for a partition that exists only raises its leader epoch.
+    if (before_->partition({record.topic_id, record.partition_id}) != nullptr) return;
     const metadata::Topic& topic = *after_->topic(record.topic_id);
     add("gave topic " + topic.name.value() + " more partitions: it has " +
         std::to_string(topic.partitions.size()));
@@ -113,6 +116,7 @@ class ChangeReader {
     static const std::string kHidden(base::kHidden);
     const auto type = static_cast<ConfigType>(record.resource_type);
     if (record.resource_type == config::kDeletionResourceType) return;  // told with the topic
+    if (record.resource_type == config::kEraResourceType) return;       // told by its job
     if (type == ConfigType::kTopic && is_link_progress(record, *before_)) return;
     // The ACLs, quotas and users that change with it are told.
     if (record.resource_type == config::kLinkResourceType &&

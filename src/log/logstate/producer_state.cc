@@ -234,7 +234,10 @@ std::optional<CompletedTxn> ProducerState::replay_control(
   end_offset_ = header.next_offset();
   if (record::is_producer_reset(header)) {
     // No transaction is open. Those that have just ended go on holding readers back.
-    producers_.clear();
+    const bool all = header.producer_epoch != record::kResetOfTransactions;
+    std::erase_if(producers_, [all](const auto& one) {
+      return all || one.second.coordinator_epoch >= 0 || one.second.current_txn_first_offset;
+    });
     ongoing_.clear();
     return std::nullopt;
   }

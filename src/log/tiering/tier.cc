@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "tier/names.h"
+#include "tiering/era_gate.h"
 
 namespace moldau::tiering {
 namespace {
@@ -40,11 +41,13 @@ Tier::Tier(rt::Loop& loop, Parts parts)
                            "true and the moldau.tier.* settings of the other brokers"
                          : "this broker has not reached the store yet";
   trouble_.writing = trouble_.reading;
+  trouble_.tenure.barred = trouble_.reading;
+  if (parts_.store != nullptr) gate_ = std::make_unique<EraGate>(*this, *parts_.store);
 }
 
 objects::Store& Tier::store() const {
-  ASSERT(parts_.store != nullptr);
-  return *parts_.store;
+  ASSERT(gate_ != nullptr);
+  return *gate_;
 }
 
 Archive Tier::archive(const base::TopicIdPartition& id, objects::Limit limit) const {

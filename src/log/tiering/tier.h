@@ -2,13 +2,16 @@
 // the limits that its partitions share. One loop.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "base/ids.h"
+#include "config/era.h"
 #include "config/tier_settings.h"
 #include "objects/store.h"
 #include "rt/loop.h"
@@ -35,12 +38,26 @@ struct Counters {
   std::map<objects::Error::Kind, std::uint64_t> failures;  // of visits
 };
 
+// A write begins only so long after the store has shown that nobody has taken it over.
+inline constexpr base::Duration kEraLease = std::chrono::seconds(2);
+
+// Whether this cluster may change the store.
+struct Tenure {
+  std::optional<config::Era> era;
+  std::string barred;       // why not, as a clause; empty when it may
+  bool is_parting = false;  // the store is ahead of the metadata, and a new era has not begun yet
+  bool is_copy = false;     // the store belongs to another cluster
+
+  friend bool operator==(const Tenure&, const Tenure&) = default;
+};
+
 // What keeps this broker from using the store, as clauses. Empty: nothing.
 struct Trouble {
   std::string reading;
   std::string writing;      // not empty either, if `reading` is not
   bool judged = false;      // the broker has tried
   std::string marker = {};  // the key of the object by which it has
+  Tenure tenure = {};
 
   friend bool operator==(const Trouble&, const Trouble&) = default;
 };
@@ -61,13 +78,14 @@ class Tier {
   [[nodiscard]] const config::TierSettings& settings() const { return parts_.settings; }
   [[nodiscard]] const std::string& cluster_id() const { return parts_.cluster_id; }
   [[nodiscard]] const Memory& memory() const { return parts_.memory; }
-  // These two only when the tier is on.
+  // These two only when the tier is on. Their writes and deletions fail while the tenure is barred.
   [[nodiscard]] objects::Store& store() const;
   [[nodiscard]] Archive archive(const base::TopicIdPartition& id, objects::Limit limit) const;
 
   // Empty once the store is known to be the cluster's and to keep its conditions.
   [[nodiscard]] const std::string& trouble() const { return trouble_.writing; }
   [[nodiscard]] const std::string& read_trouble() const { return trouble_.reading; }
+  [[nodiscard]] const Tenure& tenure() const { return trouble_.tenure; }
   // Returns when the broker has judged the store for the first time, at the latest at the deadline.
   [[nodiscard]] rt::Task<> wait_judged(base::Instant deadline, rt::StopToken token);
   void update(config::TierSettings settings, Trouble trouble);
@@ -82,6 +100,7 @@ class Tier {
   rt::Loop* loop_;
   Parts parts_;
   Trouble trouble_;
+  std::unique_ptr<objects::Store> gate_;
   rt::Signal judged_;
   rt::Semaphore visits_;
   rt::Semaphore copies_;

@@ -38,6 +38,7 @@ struct Facts {
   bool last_hope = false;  // no other replica can have records that it has lost
   bool caught_up = false;  // as a follower: with the leader's high watermark
   base::LeaderEpoch epoch{-1};
+  base::LeaderEpoch era_epoch{0};  // the first of the cluster's era
   std::shared_ptr<const config::TopicConfig> config;
   base::TopicName topic;
   std::int32_t partitions = 0;
@@ -173,7 +174,6 @@ class TieredLog {
   rt::Task<Result<storage::Seed>> seed_of_leader(Visit* visit, base::Offset least);
   rt::Task<Done> cut_and_begin(Visit* visit, base::Offset end);
   rt::Task<Done> download(Visit* visit, tier::Manifest stored);
-  rt::Task<Done> abort_inherited(Visit* visit);
 
   Tier* tier_;
   base::TopicIdPartition id_;

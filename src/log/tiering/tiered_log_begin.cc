@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/result.h"
-#include "record/control.h"
 #include "rt/sleep.h"
 #include "storage/encode_producers.h"
+#include "tiering/inherited_producers.h"
 #include "tiering/lost_objects.h"
 #include "tiering/precious_objects.h"
 #include "tiering/same_batches.h"
@@ -38,7 +38,7 @@ Result<std::vector<record::StoredBatch>> stored_batches(const base::ByteChain& b
 // At a start the store may be read before it is known to be fit for writing.
 rt::Task<> wait_for_probe(const Tier* tier, rt::StopToken token) {
   const base::Instant deadline = tier->loop().now() + kProbeWaitMax;
-  while (!tier->trouble().empty() && tier->loop().now() < deadline &&
+  while (!tier->trouble().empty() && !tier->tenure().is_copy && tier->loop().now() < deadline &&
          co_await rt::sleep_for(tier->loop(), kProbeLook, token)) {
   }
 }
@@ -107,6 +107,10 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const base::Instant deadline = tier_->loop().now() + kTryFor;
   co_await tier_->wait_judged(deadline, visit->token());
   CO_TRY(open_archive(*visit, false));
+  if (tier_->tenure().is_parting) {
+    *look = Look::kMust;
+    co_return refusal(tier_->trouble());
+  }
   const base::Duration left =
       std::max<base::Duration>(deadline - tier_->loop().now(), kTryFor / 10);
   objects::Limit limit{.token = visit->token()};
@@ -140,7 +144,8 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   if (usable && !went_on) {
     has_less = CO_TRY(co_await lacks_records_of({log_, &visit->store(), &found}, acknowledged));
   }
-  if (usable && (partial || has_less)) {
+  const bool begins = usable && (partial || has_less);
+  if (begins) {
     *look = Look::kMust;
     CO_TRY(co_await begin_from(visit, found));
   } else if (partial) {
@@ -149,12 +154,17 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
     CO_TRY(co_await keep_what_is_lost(visit, found));
   }
   // The manifest may be of another history, whose start says nothing about this log's records.
-  const bool waits_for_claim = acknowledged || log_->end_offset() < found.end;
+  const bool waits_for_claim =
+      acknowledged || log_->end_offset() < found.end || tier_->tenure().is_copy;
   const base::Offset bound =
       waits_for_claim ? log_->local_log_start_offset() : log_->high_watermark();
   if (usable) CO_TRY(of_log(co_await access_.raise_start(std::min(found.start, bound))));
   if (access_.standing() == storage::Standing::kKnown) co_return Done();
-  CO_TRY(co_await abort_inherited(visit));
+  const Inheritance inheritance{.all_in_store = usable && log_->end_offset() <= found.end,
+                                .just_begun = begins,
+                                .unnoticed = clean};
+  CO_TRY(
+      co_await settle_producers(&tier_->loop(), log_, &visit->facts, inheritance, visit->token()));
   co_return of_log(co_await access_.save(storage::Standing::kKnown));
 }
 
@@ -195,6 +205,8 @@ rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest sto
     // What the disk cannot mend must not leave the partition without a leader.
     const Done checked = co_await check_objects(visit, &stored, local, true);
     if (!checked && !is_lasting(checked.error())) co_return checked;
+    // The disk may have the last good copy, and can mend the object only after a take-over.
+    if (!checked && !tier_->tenure().barred.empty()) co_return refusal(tier_->tenure().barred);
     if (!checked) {
       LOG_ERROR(tier_->loop().log(), "tier",
                 "{topic}-{partition} goes on from objects of which some are missing or damaged; "
@@ -245,11 +257,14 @@ rt::Task<Result<storage::Seed>> TieredLog::seed_of_leader(Visit* visit, base::Of
   // Only the manifest of the present leader is known to agree with its log.
   const bool agrees = stored.manifest.leader_epoch == visit->facts.epoch ||
                       stored.manifest.state == tier::State::kTakenOver;
-  if (!stored.version || !agrees || stored.manifest.end < least) {
+  if (!stored.version || (!agrees && !tier_->tenure().is_copy) || stored.manifest.end < least) {
     co_return refusal("the store has no manifest of the present leader yet");
   }
   view_->publish(std::make_shared<const tier::Manifest>(stored.manifest));
-  co_return co_await seed_at(visit, std::move(stored.manifest), least);
+  storage::Seed seed = CO_TRY(co_await seed_at(visit, std::move(stored.manifest), least));
+  // The leader of a copy claims no manifest, and may have other batches from its local start on.
+  if (!agrees && seed.offset != least) co_return refusal(tier_->trouble());
+  co_return seed;
 }
 
 rt::Task<Result<storage::Seed>> TieredLog::seed_from(base::Offset leader_local_start,
@@ -298,31 +313,6 @@ rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest store
   }
   log_->set_high_watermark(log_->end_offset());
   co_return Done();
-}
-
-// Their coordinator is in another cluster, or knows another topic. Every replica that gets here
-// writes the same bytes, in the last epoch of the source.
-rt::Task<TieredLog::Done> TieredLog::abort_inherited(Visit* visit) {
-  const base::LeaderEpoch first_own(visit->config().fork_epoch);
-  if (first_own <= base::LeaderEpoch(0)) co_return Done();
-  CO_TRY(of_log(co_await log_->prepare()));
-  const std::optional<base::LeaderEpoch> last = log_->epoch_for_offset(log_->end_offset() - 1);
-  if (!last || *last >= first_own) co_return Done();
-  std::vector<record::StoredBatch> markers;
-  for (const auto& [first, id] : log_->producers().open_transactions()) {
-    const logstate::ProducerEntry* producer = log_->producers().find(id);
-    markers.push_back(
-        record::end_txn_batch({.committed = false,
-                               .coordinator_epoch = std::max(producer->coordinator_epoch, 0),
-                               .producer_id = id,
-                               .producer_epoch = producer->epoch,
-                               .timestamp = producer->last_timestamp}));
-    markers.back().assign(log_->end_offset() + (std::ssize(markers) - 1), *last);
-  }
-  if (markers.empty()) co_return Done();
-  tier_->loop().mark("inherited transaction aborted");
-  CO_TRY(of_log(log_->append_as_follower(std::move(markers))));
-  co_return of_log(co_await log_->wait_durable(log_->end_offset(), visit->token()));
 }
 
 rt::Task<bool> TieredLog::cut_back(Facts facts, base::Offset end) {

@@ -132,6 +132,8 @@ rt::Task<TieredLog::Done> TieredLog::check_objects(Visit* visit, const tier::Man
 }
 
 rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bool whole_segments) {
+  // The store's owner deletes objects without regard to a copy.
+  if (whole_segments && !tier_->tenure().barred.empty()) co_return Done();
   const std::uint64_t past = log_->past_changes();
   CO_TRY(
       co_await check_has_marker(&tier_->store(), tier_->cluster_id(), {.token = visit->token()}));

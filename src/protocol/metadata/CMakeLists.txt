@@ -1,1 +1,1 @@
-add_module(metadata DEPS base wire record)
+add_module(metadata DEPS base config wire record)

@@ -18,5 +18,8 @@ inline constexpr std::int16_t kSchemaChecksLevel = 4;
 // From this level on, tiered topics are in Moldau's tier; below it, in Apache Kafka's. Release
 // 0.5.0 serves up to 4.
 inline constexpr std::int16_t kTiersLevel = 5;
+// From this level on, only the cluster with the newest era changes the store. Release 0.7.0 serves
+// up to 5.
+inline constexpr std::int16_t kErasLevel = 6;
 
 }  // namespace moldau::metadata

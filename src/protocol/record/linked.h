@@ -17,6 +17,8 @@ inline constexpr std::int64_t kOriginMask = (std::int64_t{1} << 48) - 1;
 // Its commit marker ends what the log knows of all producers before it. Two clusters hand out the
 // same producer ids, and a new batch must not be taken for the repetition of a copied one.
 inline constexpr base::ProducerId kResetProducerId{kReservedProducerBase};
+// With this epoch the marker concerns only the producers of transactions (frozen).
+inline constexpr base::ProducerEpoch kResetOfTransactions{1};
 
 [[nodiscard]] constexpr bool is_reserved(base::ProducerId id) {
   return (id.value() & ~kOriginMask) == kReservedProducerBase;

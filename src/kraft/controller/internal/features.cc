@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "controller/internal/decisions.h"
+#include "controller/internal/eras.h"
 #include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
 #include "metadata/moldau_version.h"
@@ -155,6 +156,7 @@ ApiError update_one(const View& view, const Update& update,
     if (level > 0 && level < metadata::kSchemaChecksLevel) {
       if (ApiError error = check_no_schema_keys(view); error.failed()) return error;
     }
+    if (ApiError error = fit_era_to_level(view, level, records); error.failed()) return error;
     if (level > 0) {
       clear_upgrade_marks(view, records);
       if (level < metadata::kLineageLevel) drop_lineage_state(view, records);

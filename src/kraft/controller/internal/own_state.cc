@@ -347,7 +347,8 @@ void add_own_level(const View& view, std::vector<metadata::Record>& records) {
   if (std::ranges::any_of(records, begins_tier) && !why_no_tier(view)) {
     wire::FeatureLevelRecord level;
     level.name = kMoldauVersionFeature;
-    level.feature_level = metadata::kTiersLevel;
+    const bool eras = !reason_not_supported(view, kMoldauVersionFeature, metadata::kErasLevel);
+    level.feature_level = eras ? metadata::kErasLevel : metadata::kTiersLevel;
     records.insert(records.begin(), view.record(std::move(level)));
     return;
   }

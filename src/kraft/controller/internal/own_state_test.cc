@@ -1,6 +1,7 @@
 #include "config/lineage_settings.h"
 #include "controller/internal/controller_fixture.h"
 #include "controller/internal/lineage_state.h"
+#include "metadata/era_of.h"
 #include "metadata/moldau_version.h"
 
 namespace moldau::controller {
@@ -177,7 +178,7 @@ class OwnTier : public OwnState {
 TEST_F(OwnTier, KeepsOutTheReleasesThatWouldLoseIt) {
   start_broker(1);
   ASSERT_EQ(create_tiered("a"), "");
-  EXPECT_EQ(own_level(), 5);
+  EXPECT_EQ(own_level(), 6);
   EXPECT_FALSE(broker_joins(2, Runs::kFourthRelease));
   EXPECT_TRUE(update(0, 3).contains("The topic a is tiered"));
   ASSERT_EQ(set_store("one"), "");
@@ -189,6 +190,37 @@ TEST_F(OwnTier, KeepsOutTheReleasesThatWouldLoseIt) {
   ASSERT_TRUE(broker_joins(2, Runs::kFourthRelease));
   EXPECT_TRUE(create_tiered("a").contains("needs moldau.version 5"));
   EXPECT_TRUE(set_store("one").contains("needs moldau.version 5"));
+}
+
+// Guards: tier
+TEST_F(OwnTier, StoresAnEraOnlyForABrokerThatHasSeenTheLast) {
+  start_broker(1);
+  ASSERT_EQ(create_tiered("a"), "");
+  const auto change = [this](const std::string& expected, const config::Era& next) {
+    wire::AllocateProducerIdsRequest request;
+    request.broker_id = BrokerId(1);
+    request.broker_epoch = controller_.image().broker(BrokerId(1))->epoch;
+    request.unknown_tags.push_back(
+        {.tag = config::kEraChangeTag,
+         .bytes = base::SharedBytes::copy_of(expected + "\n" + next.to_string())});
+    return serve(request).error_code;
+  };
+  const config::Era first{.step = 1};
+  const config::Era copy{.first_epoch = base::LeaderEpoch(500), .step = 2, .is_copy = true};
+  ASSERT_EQ(change("", first), ErrorCode::kNone);
+  EXPECT_EQ(change("", copy), ErrorCode::kInvalidUpdateVersion);
+  ASSERT_EQ(update(5, 2), "");
+  EXPECT_EQ(change(first.to_string(), {.step = 2}), ErrorCode::kUnsupportedVersion);
+  EXPECT_EQ(metadata::era_of(controller_.image()), first);
+
+  ASSERT_EQ(change(first.to_string(), copy), ErrorCode::kNone);
+  EXPECT_EQ(own_level(), 6);
+  EXPECT_EQ(controller_.image().topic("a")->partitions.find(base::PartitionIndex(0))->leader_epoch,
+            copy.first_epoch);
+  EXPECT_TRUE(update(5, 2).contains("--take-over"));
+  delete_named("a");
+  ASSERT_EQ(update(0, 3), "");
+  EXPECT_FALSE(metadata::era_of(controller_.image()));
 }
 
 TEST_F(OwnTier, NeverAdoptsATopicOfKafkasTier) {

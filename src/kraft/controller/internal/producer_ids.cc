@@ -2,7 +2,9 @@
 #include <limits>
 #include <utility>
 
+#include "config/era.h"
 #include "controller/internal/decisions.h"
+#include "controller/internal/eras.h"
 #include "wire/tier_commands.h"
 
 namespace moldau::controller {
@@ -15,6 +17,12 @@ Decision<wire::AllocateProducerIdsResponse> allocate_producer_ids(
   const ApiError stale = view.check_broker_epoch(request.broker_id, request.broker_epoch);
   if (stale.failed()) {
     decision.response.error_code = stale.code;
+    return decision;
+  }
+  const auto era =
+      std::ranges::find(request.unknown_tags, config::kEraChangeTag, &wire::UnknownTag::tag);
+  if (era != request.unknown_tags.end()) {
+    decision.response.error_code = change_era(view, era->bytes.text(), decision.records);
     return decision;
   }
   const std::int64_t first = std::max<std::int64_t>(

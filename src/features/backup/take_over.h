@@ -1,0 +1,13 @@
+// What the commands of `moldau tier` say and do about the cluster's era. Loop 0.
+#pragma once
+
+#include "backup/job.h"
+
+namespace moldau::backup {
+
+// Makes a copy of the disks the cluster that may change the store. It leaves any other as it is.
+rt::Task<Outcome<void>> take_over_store(Job* job);
+// Adds a finding for a copy, and for a cluster that could not tell one. True for a copy.
+bool tell_tenure(Job& job);
+
+}  // namespace moldau::backup

@@ -1,0 +1,52 @@
+// EraKeeper decides whether this broker may change the store. It may once the store has a step that
+// the cluster took after the broker's start, and until the store has one of another cluster. Loop
+// 0.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "apis/era_chain.h"
+#include "tier_host/home.h"
+
+namespace moldau::broker {
+
+// A snapshot of the disks is behind the store after so long.
+inline constexpr base::Duration kEraStepTime = std::chrono::seconds(5);
+
+class EraKeeper {
+ public:
+  explicit EraKeeper(BrokerServices& broker);
+
+  [[nodiscard]] const tiering::Tenure& tenure() const { return tenure_; }
+  // The metadata has another era or level than at the last compare().
+  [[nodiscard]] bool is_outdated() const;
+
+  // Each look begins so, and writes nothing. True when step() is to follow.
+  [[nodiscard]] rt::Task<bool> compare(rt::StopToken token);
+  // While the tenure is parting: begins an era as a copy. False when that has failed.
+  [[nodiscard]] rt::Task<bool> part(rt::StopToken token);
+  // Takes a step if one is due.
+  rt::Task<> step(rt::StopToken token);
+  // In place of step(): a full store takes none, and only deletions make room.
+  void allow_without_step() { tenure_.barred.clear(); }
+
+ private:
+  [[nodiscard]] EraChain chain(rt::StopToken token) const;
+  void bar_as_copy(std::string_view evidence);
+
+  BrokerServices* broker_;
+  TierHome home_;
+  TierHome::Move move_ = TierHome::Move::kNone;
+  std::optional<base::Instant> started_;
+  std::int64_t step_at_start_ = 0;
+  std::int64_t last_step_ = 0;
+  base::Instant step_due_;
+  bool takes_steps_ = false;
+  bool proven_ = false;
+  EraChain::Sides sides_;
+  tiering::Tenure tenure_;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,20 @@
+// The controller's part in the chain of eras: it stores what a broker proposes, if that broker has
+// seen the newest era. Pure; any loop.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "controller/internal/decisions.h"
+
+namespace moldau::controller {
+
+// `change` is the content of config::kEraChangeTag.
+[[nodiscard]] wire::ErrorCode change_era(const View& view, std::string_view change,
+                                         std::vector<metadata::Record>& records);
+// What becomes of the era when moldau.version goes to this level.
+[[nodiscard]] ApiError fit_era_to_level(const View& view, std::int16_t level,
+                                        std::vector<metadata::Record>& records);
+
+}  // namespace moldau::controller

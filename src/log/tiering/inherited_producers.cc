@@ -1,0 +1,79 @@
+#include "tiering/inherited_producers.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "record/control.h"
+#include "record/linked.h"
+
+namespace moldau::tiering {
+namespace {
+
+std::vector<record::StoredBatch> aborts_of(const logstate::ProducerState& producers) {
+  std::vector<record::StoredBatch> markers;
+  for (const auto& [first, id] : producers.open_transactions()) {
+    const logstate::ProducerEntry* producer = producers.find(id);
+    markers.push_back(
+        record::end_txn_batch({.committed = false,
+                               .coordinator_epoch = std::max(producer->coordinator_epoch, 0),
+                               .producer_id = id,
+                               .producer_epoch = producer->epoch,
+                               .timestamp = producer->last_timestamp}));
+  }
+  return markers;
+}
+
+bool has_had_transactions(const logstate::ProducerState& producers) {
+  return std::ranges::any_of(producers.producers(), [](const auto& one) {
+    return one.second.coordinator_epoch >= 0 || one.second.current_txn_first_offset.has_value();
+  });
+}
+
+bool has_merged_origins(const logstate::ProducerState& producers) {
+  return std::ranges::any_of(producers.producers(),
+                             [](const auto& one) { return record::is_reserved(one.first); });
+}
+
+}  // namespace
+
+rt::Task<Result<void>> settle_producers(rt::Loop* loop, storage::Log* log, const Facts* facts,
+                                        Inheritance inheritance, rt::StopToken token) {
+  const base::LeaderEpoch fork_epoch(facts->config->fork_epoch);
+  if (fork_epoch <= base::LeaderEpoch(0) && !inheritance.all_in_store) co_return Result<void>();
+  CO_TRY(of_log(co_await log->prepare()));
+  const std::optional<base::LeaderEpoch> last = log->epoch_for_offset(log->end_offset() - 1);
+  if (!last) co_return Result<void>();
+  const bool forked = *last < fork_epoch;
+  const bool new_era = config::begins_between(facts->era_epoch, *last, facts->epoch);
+  // A mirror gets the markers from its source.
+  const bool lost_markers = inheritance.all_in_store && (inheritance.just_begun || new_era) &&
+                            facts->config->link.state == config::LinkState::kOpen;
+  if (!forked && !lost_markers) co_return Result<void>();
+
+  std::vector<record::StoredBatch> markers = aborts_of(log->producers());
+  if (!markers.empty()) loop->mark("inherited transaction aborted");
+  // Without an era a replica may run release 0.7.0, which would forget the origins too.
+  const bool went_back = new_era || (inheritance.just_begun && inheritance.unnoticed &&
+                                     !has_merged_origins(log->producers()));
+  // A fork forgets all producers with its first own batch.
+  if (!forked && went_back && has_had_transactions(log->producers())) {
+    markers.push_back(record::end_txn_batch({.committed = true,
+                                             .producer_id = record::kResetProducerId,
+                                             .producer_epoch = record::kResetOfTransactions,
+                                             .timestamp = loop->wall_now()}));
+  }
+  if (markers.empty()) co_return Result<void>();
+  // Each replica of a fork writes the same bytes. Elsewhere another replica may have other batches
+  // of the last epoch at these offsets.
+  base::Offset offset = log->end_offset();
+  for (record::StoredBatch& marker : markers) {
+    marker.assign(offset, forked ? *last : facts->epoch);
+    offset += 1;
+  }
+  CO_TRY(of_log(log->append_as_follower(std::move(markers))));
+  co_return of_log(co_await log->wait_durable(log->end_offset(), token));
+}
+
+}  // namespace moldau::tiering
