@@ -1,5 +1,5 @@
 // Which epoch wrote which committed offsets. A replica keeps this beyond the start of its log, so
-// that a snapshot can be checked against the log that it would replace. Each span is true by
+// that it can check a snapshot or a peer's log against its own. Each span is true by
 // itself, so a history may have gaps. Value types; any loop.
 #pragma once
 

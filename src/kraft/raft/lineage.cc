@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <string_view>
 
 #include "base/bytes.h"
 #include "base/endian.h"
@@ -20,20 +21,40 @@ constexpr std::size_t kLineageEpoch = 36;
 constexpr std::size_t kLineageBegan = 40;
 constexpr std::size_t kLineageBytes = 48;
 
-// The port, and then the host.
-base::SharedBytes encode_voter_address(const HostPort& address) {
-  std::vector<std::byte> bytes(sizeof address.port);
-  base::store_be(bytes.data(), address.port);
-  const base::Bytes host = base::as_bytes(address.host);
-  bytes.insert(bytes.end(), host.begin(), host.end());
+constexpr std::string_view kUsualListener = "CONTROLLER";
+
+// The port, the listener's name and a slash unless the name is the usual one, and the host.
+base::SharedBytes encode_voter_address(const ToldAddress& address) {
+  std::vector<std::byte> bytes(sizeof address.at.port);
+  base::store_be(bytes.data(), address.at.port);
+  const std::string text = address.listener == kUsualListener
+                               ? address.at.host
+                               : address.listener + "/" + address.at.host;
+  const base::Bytes rest = base::as_bytes(text);
+  bytes.insert(bytes.end(), rest.begin(), rest.end());
   return base::SharedBytes::copy_of(base::Bytes(bytes));
 }
 
-std::optional<HostPort> decode_voter_address(base::Bytes bytes) {
-  constexpr std::size_t kHostAt = sizeof(std::uint16_t);
-  if (bytes.size() <= kHostAt || bytes.size() > kHostAt + kEndpointTextMax) return std::nullopt;
-  return HostPort{.host = std::string(base::as_text(bytes.subspan(kHostAt))),
-                  .port = base::load_be<std::uint16_t>(bytes.data())};
+std::optional<ToldAddress> decode_voter_address(base::Bytes bytes) {
+  constexpr std::size_t kTextAt = sizeof(std::uint16_t);
+  if (bytes.size() < kTextAt || bytes.size() > kTextAt + kEndpointTextMax) return std::nullopt;
+  std::string_view host = base::as_text(bytes.subspan(kTextAt));
+  std::string_view listener = kUsualListener;
+  if (const std::size_t slash = host.rfind('/'); slash != std::string_view::npos) {
+    listener = host.substr(0, slash);
+    host.remove_prefix(slash + 1);
+  }
+  if (host.empty()) return std::nullopt;
+  return ToldAddress{
+      .listener = std::string(listener),
+      .at = {.host = std::string(host), .port = base::load_be<std::uint16_t>(bytes.data())}};
+}
+
+void add_history_tag(wire::UnknownTags& tags, std::uint32_t tag, const EpochHistory& history) {
+  if (history.empty()) return;
+  std::vector<std::byte> spans;
+  append_history(spans, history);
+  tags.push_back({.tag = tag, .bytes = base::SharedBytes::copy_of(base::Bytes(spans))});
 }
 
 }  // namespace
@@ -53,12 +74,7 @@ wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage) {
   base::store_be(out + kLineageBegan, mark.began.value());
   wire::UnknownTags tags;
   tags.push_back({.tag = kLineageTag, .bytes = base::SharedBytes::copy_of(bytes)});
-  if (!lineage->history.empty()) {
-    std::vector<std::byte> spans;
-    append_history(spans, lineage->history);
-    tags.push_back(
-        {.tag = kEpochHistoryTag, .bytes = base::SharedBytes::copy_of(base::Bytes(spans))});
-  }
+  add_history_tag(tags, kEpochHistoryTag, lineage->history);
   if (lineage->testimony) {
     const std::vector<std::byte> told = encode_testimony(*lineage->testimony);
     tags.push_back({.tag = kTestimonyTag, .bytes = base::SharedBytes::copy_of(base::Bytes(told))});
@@ -66,6 +82,7 @@ wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage) {
   if (lineage->address) {
     tags.push_back({.tag = kVoterAddressTag, .bytes = encode_voter_address(*lineage->address)});
   }
+  add_history_tag(tags, kUncommittedEpochsTag, lineage->uncommitted);
   return tags;
 }
 
@@ -94,6 +111,8 @@ std::optional<Lineage> lineage_in(const wire::UnknownTags& tags) {
   lineage.testimony = decode_testimony(told.span());
   const base::SharedBytes address = wire::tag_content(tags, kVoterAddressTag);
   lineage.address = decode_voter_address(address.span());
+  const base::SharedBytes uncommitted = wire::tag_content(tags, kUncommittedEpochsTag);
+  lineage.uncommitted = decode_history(uncommitted.span());
   return lineage;
 }
 

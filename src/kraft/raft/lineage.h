@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "base/time.h"
 #include "raft/epoch_history.h"
@@ -24,15 +25,24 @@ struct EpochMark {
   friend bool operator==(const EpochMark&, const EpochMark&) = default;
 };
 
+// While the voters change their listeners a peer may use another one, with another security
+// protocol, and must not dial this address.
+struct ToldAddress {
+  std::string listener;  // the sender's first controller listener
+  HostPort at;
+  friend bool operator==(const ToldAddress&, const ToldAddress&) = default;
+};
+
 struct Lineage {
   ReplicaKey replica;
   std::optional<base::Timestamp> founded;  // see Committed
   // Where the sender's log has the voters, if the sender is one of them.
   std::optional<base::Offset> voters_offset;
   std::optional<EpochMark> mark;
-  EpochHistory history;                // only in a fetch response that names a snapshot
+  EpochHistory history;      // of what is committed; left out of the fetches of a working quorum
+  EpochHistory uncommitted;  // the rest of the log; only in a vote request
   std::optional<Testimony> testimony;  // releases up to 0.6.2 send none
-  std::optional<HostPort> address;     // where a voter of a dynamic quorum listens now
+  std::optional<ToldAddress> address;  // where a voter of a dynamic quorum listens now
   friend bool operator==(const Lineage&, const Lineage&) = default;
 };
 
@@ -52,6 +62,7 @@ inline constexpr std::uint32_t kLineageTag = 19'800;
 inline constexpr std::uint32_t kEpochHistoryTag = 19'834;
 inline constexpr std::uint32_t kTestimonyTag = 19'852;
 inline constexpr std::uint32_t kVoterAddressTag = 19'853;
+inline constexpr std::uint32_t kUncommittedEpochsTag = 19'854;
 
 [[nodiscard]] wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage);
 [[nodiscard]] std::optional<Lineage> lineage_in(const wire::UnknownTags& tags);

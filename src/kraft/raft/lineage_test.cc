@@ -2,6 +2,7 @@
 #include "raft/lineage.h"
 
 #include "raft/internal/test_quorum.h"
+#include "wire/tag_content.h"
 
 namespace moldau::raft {
 namespace {
@@ -79,11 +80,24 @@ TEST(Lineage, SurvivesItsTag) {
                       .began = base::Timestamp(4)}};
   lineage.testimony = {.just_started = true};
   lineage.testimony->witnessed.raise(base::BrokerId(2), {base::Offset(8), base::LeaderEpoch(3)});
-  lineage.address = {.host = "node7", .port = 9093};
+  lineage.address = {.listener = "QUORUM", .at = {.host = "node7", .port = 9093}};
+  lineage.uncommitted = lineage.history;
   auto tags = lineage_tags(lineage);
   EXPECT_EQ(lineage_in(tags), lineage);
   tags.front().bytes = tags.front().bytes.slice(1);
   EXPECT_EQ(lineage_in(tags), std::nullopt);
+}
+
+TEST(Lineage, NamesOnlyAnUnusualListenerOnTheWire) {
+  for (const auto& [listener, bytes] :
+       {std::pair("CONTROLLER", "ABhost"), std::pair("TLS", "ABTLS/host")}) {
+    const Lineage lineage{
+        .address = ToldAddress{.listener = listener, .at = {.host = "host", .port = 0x4142}}};
+    const wire::UnknownTags tags = lineage_tags(lineage);
+    const base::SharedBytes content = wire::tag_content(tags, kVoterAddressTag);
+    EXPECT_EQ(content.text(), bytes);
+    EXPECT_EQ(lineage_in(tags), lineage);
+  }
 }
 
 // With one epoch, the impostor's log has the epoch and the offsets of the real one.

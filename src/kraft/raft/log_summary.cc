@@ -122,13 +122,23 @@ void LogSummary::restore(const Committed& noted) {
   committed_.witnessed = noted.witnessed;
 }
 
+void LogSummary::add_spans(EpochHistory& spans, base::Offset from, base::Offset upto) const {
+  for (auto at = epochs_.begin(); at != epochs_.end(); ++at) {
+    const base::Offset start = std::max(from, at->start_offset);
+    const base::Offset end = std::next(at) == epochs_.end() ? end_ : std::next(at)->start_offset;
+    add_span(spans, {.epoch = at->epoch, .start = start, .end = end, .began = at->began}, upto);
+  }
+}
+
+EpochHistory LogSummary::uncommitted_history() const {
+  EpochHistory spans;
+  add_spans(spans, committed_.end.offset, end_);
+  return spans;
+}
+
 EpochHistory LogSummary::history() const {
   EpochHistory spans = committed_.trimmed;
-  for (auto at = epochs_.begin(); at != epochs_.end(); ++at) {
-    const base::Offset end = std::next(at) == epochs_.end() ? end_ : std::next(at)->start_offset;
-    add_span(spans, {.epoch = at->epoch, .start = at->start_offset, .end = end, .began = at->began},
-             committed_.end.offset);
-  }
+  add_spans(spans, base::Offset(0), committed_.end.offset);
   // The id of a snapshot proves nothing: releases up to 0.2.0 could name the epoch that follows it.
   return spans;
 }

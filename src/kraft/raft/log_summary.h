@@ -118,6 +118,7 @@ class LogSummary {
   void restore(const Committed& noted);
   // Of the committed offsets, also those below the start of the log.
   [[nodiscard]] EpochHistory history() const;
+  [[nodiscard]] EpochHistory uncommitted_history() const;
   // Keeps the part that lies below the start of the log.
   void learn_history(const EpochHistory& history);
   // No effect when the time is known, or when the log's first batch will tell it.
@@ -135,6 +136,7 @@ class LogSummary {
   [[nodiscard]] std::vector<SnapshotId> start_at(SnapshotId id);
 
  private:
+  void add_spans(EpochHistory& spans, base::Offset from, base::Offset upto) const;
   std::vector<SnapshotId> forget_snapshots_before(SnapshotId id);
 
   base::Offset start_{0};

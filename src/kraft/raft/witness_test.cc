@@ -217,34 +217,57 @@ TEST(Witness, AnObserverWithAbandonedMetadataStallsNoElection) {
   EXPECT_FALSE(quorum.stays_without_leader()) << quorum.describe();
 }
 
-// Its higher epoch deposes the leader, so the others hear its testimony between two leaders.
-TEST(Witness, AVoterWithAbandonedMetadataStallsNoElection) {
-  std::uint64_t ended = 0;
-  for (std::uint64_t seed = 1; seed <= 2 * kWitnessSeeds; ++seed) {
+// Voter 3 is down, and has records of later epochs. The others have gone on from a backup, in an
+// epoch of which voter 3 has no record.
+void abandon_the_metadata_of_3(Comeback& quorum) {
+  const std::array backups{quorum.at(1).disk.copy(), quorum.at(2).disk.copy()};
+  for (int i = 0; i < 5; ++i) {
+    quorum.crash_each({1, 2, 3, 4});
+    for (const int id : {1, 2, 3}) {
+      quorum.at(id).disk.election = {.epoch = base::LeaderEpoch(20 * (i + 1))};
+    }
+    quorum.start_each({1, 2, 3});
+    ASSERT_TRUE(quorum.commits("given up " + std::to_string(i), {1, 2, 3}));
+  }
+  quorum.crash_each({1, 2, 3});
+  for (const int id : {1, 2}) quorum.restore(id, backups.at(static_cast<std::size_t>(id - 1)));
+  for (const int id : {1, 2, 3}) quorum.at(id).foreign = true;
+  quorum.start_each({1, 2});
+  ASSERT_FALSE(quorum.stays_without_leader());
+  quorum.run_for(5s);
+}
+
+// Guards: given-up-metadata
+TEST(Witness, AVoterWithAbandonedMetadataEndsAlone) {
+  for (std::uint64_t seed = 1; seed <= 4 * kWitnessSeeds; ++seed) {
     SCOPED_TRACE(seed);
     Comeback quorum(seed, kKRaftVersion1, true);
-    const std::array backups{quorum.at(1).disk.copy(), quorum.at(2).disk.copy()};
-    for (int i = 0; i < 5; ++i) {
-      quorum.crash_each({1, 2, 3, 4});
-      quorum.start_each({1, 2, 3});
-      ASSERT_TRUE(quorum.commits("given up " + std::to_string(i), {1, 2, 3}));
+    abandon_the_metadata_of_3(quorum);
+    if (seed % 3 == 0) {
+      quorum.crash_each({1, 2});
+      quorum.start_each({1, 2});
     }
-    quorum.crash_each({1, 2, 3});
-    for (const int id : {1, 2}) {
-      quorum.restore(id, backups.at(static_cast<std::size_t>(id - 1)));
-      quorum.at(id).foreign = true;
-    }
-    quorum.start_each({1, 2});
-    ASSERT_FALSE(quorum.stays_without_leader());
-    quorum.run_for(5s);
     quorum.start(3);
-    quorum.run_for(10s);
-    // If their logs share no epoch that shows the difference, the others elect voter 3 and end.
-    if (quorum.at(3).fatal.empty()) continue;
-    ended += 1;
+    quorum.run_for(20s);
+    ASSERT_EQ(quorum.at(1).fatal + quorum.at(2).fatal, "");
+    EXPECT_TRUE(quorum.at(3).fatal.contains("keeps its committed metadata")) << quorum.describe();
     EXPECT_TRUE(quorum.leader().has_value()) << quorum.describe();
   }
-  EXPECT_GT(ended, kWitnessSeeds);
+}
+
+// Guards: given-up-metadata
+TEST(Witness, AbandonedMetadataThatIsNotKnownAsCommittedWinsNoElection) {
+  for (std::uint64_t seed = 1; seed <= 4 * kWitnessSeeds; ++seed) {
+    SCOPED_TRACE(seed);
+    Comeback quorum(seed, kKRaftVersion1, true);
+    const Committed known = quorum.at(3).disk.committed;
+    abandon_the_metadata_of_3(quorum);
+    quorum.at(3).disk.committed = known;
+    quorum.start(3);
+    quorum.run_for(20s);
+    ASSERT_EQ(quorum.at(1).fatal + quorum.at(2).fatal, "");
+    EXPECT_NE(quorum.leader().value_or(3), 3) << quorum.describe();
+  }
 }
 
 TEST(Witness, ProgressThatContradictsTheCommittedLogIsIgnored) {
@@ -260,6 +283,22 @@ TEST(Witness, ProgressThatContradictsTheCommittedLogIsIgnored) {
                             .pre_vote = true,
                             .sender = sender});
   EXPECT_FALSE(quorum.stays_without_leader()) << quorum.why(1);
+}
+
+TEST(MovedVoters, AreDialledOnlyAtAnAddressOfTheSameListener) {
+  for (const std::string listener : {"CONTROLLER", "TLS"}) {
+    Comeback quorum(1);
+    const int leader = quorum.leader().value_or(1);
+    const int follower = leader % 3 + 1;
+    quorum.crash_each({1, 2, 3, 4});
+    quorum.start(follower);
+    const ToldAddress told{.listener = listener, .at = {.host = "elsewhere", .port = 1}};
+    const ReplicaKey sender = quorum.at(leader).key;
+    quorum.ask(follower, VoteRequest{.candidate = sender,
+                                     .sender = Lineage{.replica = sender, .address = told}});
+    EXPECT_EQ(quorum.at(follower).raft->view().endpoints.at("CONTROLLER") == told.at,
+              listener == "CONTROLLER");
+  }
 }
 
 // Guards: moved-cluster

@@ -78,6 +78,8 @@ void Raft::give_way() {
 bool Raft::can_grant(const VoteRequest& request) const {
   if (request.candidate.id == options_.self.id) return false;  // a second node with our id
   if (abstains_ || withholds_vote(request)) return false;
+  // After a restore, a log can end in a later epoch and still lack what is committed here.
+  if (request.sender && find_conflict(log_.history(), request.sender->uncommitted)) return false;
   const bool up_to_date =
       request.last >= log_.end() && request.last.offset >= log_.committed().end.offset;
   if (request.pre_vote) {

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "raft/internal/told_address.h"
 #include "raft/raft.h"
 
 namespace moldau::raft {
@@ -47,22 +46,38 @@ Lineage Raft::lineage(base::LeaderEpoch marked) const {
   if (const auto offset = log_.voters_offset(); offset && is_voter()) {
     own.voters_offset = std::max(*offset, base::Offset(0));
     const std::string& listener = options_.default_listener;
-    own.address = internal::told_address(address_of(options_.listeners, listener), listener);
+    if (const auto address = address_of(options_.listeners, listener)) {
+      own.address = {.listener = listener, .at = *address};
+    }
   }
   own.testimony = {
       .witnessed = witnessed_, .just_started = !met_leader_, .accepts_loss = accepts_loss_};
   return own;
 }
 
+// Two logs that have parted need not share an epoch whose mark shows it. So the history goes with
+// every message that can change whom its receiver follows.
 void Raft::sign_output() {
   if (out_.send.empty() && out_.answer.empty()) return;
   const Lineage own = lineage(log_.last_epoch());
-  for (Send& send : out_.send) sign(send.request, own);
+  const auto with_history = [&] {
+    Lineage whole = own;
+    whole.history = log_.history();
+    return whole;
+  };
+  for (Send& send : out_.send) {
+    const bool routine =
+        std::holds_alternative<FetchRequest>(send.request) && in_touch(now_.instant);
+    sign(send.request, routine ? own : with_history());
+    if (auto* vote = std::get_if<VoteRequest>(&send.request); vote != nullptr && vote->sender) {
+      vote->sender->uncommitted = log_.uncommitted_history();
+    }
+  }
   for (Answer& answer : out_.answer) {
-    sign(answer.response, own);
-    auto* fetch = std::get_if<FetchResponse>(&answer.response);
-    if (fetch != nullptr && fetch->snapshot && fetch->sender)
-      fetch->sender->history = log_.history();
+    const auto* fetch = std::get_if<FetchResponse>(&answer.response);
+    const bool routine =
+        fetch != nullptr && fetch->error == wire::ErrorCode::kNone && !fetch->snapshot;
+    sign(answer.response, routine ? own : with_history());
   }
 }
 
@@ -80,6 +95,12 @@ std::optional<std::string> Raft::why_foreign(const Lineage& peer) const {
     // A log that has had no other voter from its first record on cannot have made the peer one.
     if (peer.voters_offset && committed.founded && log_.has_had_only_voter(options_.self)) {
       return "it acts as a voter, and this node has always been the only one";
+    }
+  }
+  if (!peer.history.empty()) {
+    if (const auto offset = find_conflict(log_.history(), peer.history)) {
+      return "it is without the committed metadata at offsets from " +
+             std::to_string(offset->value()) + " on, and has committed other records there";
     }
   }
   if (!peer.mark) return std::nullopt;
@@ -100,7 +121,8 @@ bool Raft::note_if_foreign(const Lineage& peer) {
   if (logged_foreign_.insert(peer.replica).second) {
     fault(finding +
           ", and is ignored. If one of the two nodes was formatted again, empty that node and "
-          "start it with --cluster-id alone");
+          "start it with --cluster-id alone. After a restore of the voters, give up the newer "
+          "metadata as docs/operating/quorum-recovery.md says");
   }
   if (peer.replica.id == options_.self.id || !voters().is_voter(peer.replica)) return true;
   foreign_voters_.insert(peer.replica.id);
@@ -125,8 +147,10 @@ bool Raft::reject_foreign(const input::PeerRequest& input) {
                  "--cluster-id alone. Never format a new disk with --standalone";
   }
   Response response = rejection_of(input.request);
-  // With our mark of the same epoch the sender comes to the same finding.
-  sign(response, lineage(sender->mark.value_or(EpochMark{}).epoch));
+  // With our history and our mark of the same epoch the sender comes to the same finding.
+  Lineage own = lineage(sender->mark.value_or(EpochMark{}).epoch);
+  own.history = log_.history();
+  sign(response, own);
   out_.answer.push_back({.id = input.id, .response = std::move(response), .attach = {}});
   return true;
 }
@@ -136,6 +160,12 @@ bool Raft::reject_foreign(base::BrokerId from, const Response& response) {
   if (sender == nullptr || !note_if_foreign(*sender)) return false;
   if (auto* follower = std::get_if<internal::Follower>(&state_);
       follower != nullptr && follower->leader == from) {
+    // Releases up to 0.7.0 tell their history only with a snapshot, so no other voter would.
+    if (const auto* fetch = std::get_if<FetchResponse>(&response);
+        fetch != nullptr && fetch->snapshot) {
+      const auto conflict = find_conflict(log_.history(), sender->history);
+      if (conflict && !keeps_committed(*conflict)) return true;
+    }
     leader_does_not_listen(*follower);
   }
   return true;

@@ -3,7 +3,6 @@
 // reaches no majority asks the bootstrap servers. What it learns is kept in memory only.
 #include <utility>
 
-#include "raft/internal/told_address.h"
 #include "raft/raft.h"
 
 namespace moldau::raft {
@@ -18,14 +17,14 @@ std::optional<HostPort> Raft::address_of_voter(const VoterNode& voter) const {
 }
 
 void Raft::hear_address(const Lineage& peer) {
-  const auto address = internal::heard_address(peer.address, options_.default_listener);
-  if (!address) return;
-  if (peer.replica.id == leader_id()) relocate_leader({{options_.default_listener, *address}});
+  if (!peer.address || peer.address->listener != options_.default_listener) return;
+  const HostPort& address = peer.address->at;
+  if (peer.replica.id == leader_id()) relocate_leader({{options_.default_listener, address}});
   const VoterNode* voter = voters().find(peer.replica.id);
   if (voter == nullptr || voter->key != peer.replica || address_of_voter(*voter) == address) {
     return;
   }
-  moved_.insert_or_assign(voter->key, *address);
+  moved_.insert_or_assign(voter->key, address);
   // A request to the old address need not be waited for. The leader's may have been right, though.
   if (role() != Role::kFollower) peers_.reset(voter->key.id);
 }

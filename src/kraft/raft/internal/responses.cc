@@ -133,8 +133,6 @@ bool Raft::on_response(base::BrokerId, const FetchResponse& response) {
         std::min(response.snapshot->offset, log_.end_of_epoch(response.snapshot->epoch).offset);
     if (!keeps_committed(shared_max)) return false;
     snapshot_history_ = response.sender ? response.sender->history : EpochHistory();
-    const auto conflict = find_conflict(log_.history(), snapshot_history_);
-    if (conflict && !keeps_committed(*conflict)) return false;
     start_download(*response.snapshot);
   } else {
     if (!append_fetched(response)) return false;
