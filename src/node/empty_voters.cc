@@ -86,8 +86,7 @@ class EmptyVoter {
 
   [[nodiscard]] std::optional<MetVoters> outcome() const {
     if (meeting_.is_founder) {
-      const bool is_majority = 2 * (founders_.size() + 1) > meeting_.others.size() + 1;
-      if (!is_majority && formatted_.empty()) return std::nullopt;
+      if (founders_.size() < meeting_.others.size() && formatted_.empty()) return std::nullopt;
       return MetVoters::kFormatted;
     }
     if (empty_.size() == meeting_.others.size()) return MetVoters::kAllEmpty;
@@ -101,7 +100,7 @@ class EmptyVoter {
   [[nodiscard]] std::string waiting_for() const {
     std::string text =
         meeting_.is_founder
-            ? "this node is formatted for a new cluster, and waits until most voters are"
+            ? "this node is formatted for a new cluster, and waits until all voters are"
             : "the data directories are empty, and are formatted for a new cluster only when all "
               "voters "
               "run and are empty";

@@ -4,9 +4,10 @@
 // greets whoever connects. A node that runs, of Moldau or Kafka, never speaks first.
 //
 // A voter that has formatted itself for a new cluster is a founder. It goes on greeting, also after
-// a restart, until a majority are founders, and only then opens its metadata log. So a founder that
-// greets has never voted and counts as empty, and a node that runs proves that a majority can form
-// without the empty ones. One loop.
+// a restart, until all are founders, and only then opens its metadata log. So a founder that greets
+// has never voted and counts as empty, and a node that runs proves that an empty one has lost its
+// disk. A majority of founders would not do: if one of them lost its disk, the rest could elect
+// nobody, and the voters that were late could no longer tell that the cluster is new. One loop.
 #pragma once
 
 #include <cstdint>

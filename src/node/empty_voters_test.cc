@@ -148,6 +148,21 @@ TEST_P(Founding, SucceedsInAnyOrderOfStartsAndRestarts) {
   }
 }
 
+TEST_P(Founding, SurvivesAFounderThatIsWipedWhileTheLastVotersAreAway) {
+  const auto [count, is_static] = GetParam();
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    Containers cluster(seed, count, is_static);
+    for (std::size_t i = 0; i < count; ++i) cluster.start(i);
+    ASSERT_TRUE(cluster.world.run_until([&] { return cluster.voting() > 0; }, 30s));
+    // As if they had died before their format.
+    for (std::size_t i = count / 2 + 1; i < count; ++i) cluster.wipe(i);
+    cluster.world.run_for(5s);
+    cluster.wipe(1);
+    ASSERT_TRUE(cluster.all_come_to_run()) << "seed " << seed;
+    ASSERT_GT(2 * cluster.voting(), count) << "seed " << seed;
+  }
+}
+
 // Guards: emptied-containers
 TEST_P(Founding, IsNotRepeatedWhileOneVoterHasItsDisk) {
   const auto [count, is_static] = GetParam();
