@@ -14,6 +14,7 @@
 #include "security/scram.h"
 #include "storage/data_directory.h"
 #include "storage/format.h"
+#include "storage/metadata_checkpoint.h"
 #include "storage/snapshot_files.h"
 
 namespace moldau::broker {
@@ -170,10 +171,6 @@ std::optional<std::string> log_problem(std::span<const DirectorySigns> signs,
   if (!request.new_metadata_log) return own.formatted ? std::nullopt : metadata_log_problem(signs);
   if (auto misplaced = misplaced_metadata_log(signs)) return misplaced;
   if (own.has_log) return own.path + " has a metadata log: format without --new-metadata-log";
-  if (own.names_log) {
-    return "the metadata log was removed from " + own.path +
-           ": put it back, or give it up by moving replication-offset-checkpoint away too";
-  }
   if (own.formatted && (request.standalone || request.initial_controllers)) {
     return own.path + " is formatted, and cannot become a first voter's directory: set " +
            "metadata.log.dir to an empty directory";
@@ -317,6 +314,10 @@ rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
     CO_TRY(co_await format_one(loop, config, request, directory, bootstrap, voters));
   }
   if (request.new_metadata_log) {
+    if (signs.front().names_log) {
+      CO_TRY(
+          co_await storage::forget_metadata_high_watermark(&loop.disk(), config.metadata_log.dir));
+    }
     CO_TRY(co_await mark_new_metadata_log(&loop, config.metadata_log.dir));
   }
   co_return outcome;

@@ -229,7 +229,7 @@ def test_a_damaged_log_counts_up_to_its_damage_in_an_election(folder):
 
 @guards("restored-controllers", short=True)
 def test_controllers_from_a_backup_give_no_producer_id_or_epoch_again(folder):
-    """The steps of "Give up a node's newer metadata" in docs/operating/quorum-recovery.md."""
+    """The brokers give up their metadata together with their high watermarks."""
     with Cluster(folder, ROLES, settings={"min.insync.replicas": 1}) as cluster:
         controller, brokers = cluster[1], (cluster[2], cluster[3])
         cluster.create_topic("a", 1)
@@ -258,3 +258,34 @@ def test_controllers_from_a_backup_give_no_producer_id_or_epoch_again(folder):
         read = cluster.run("consume", "a", "--from", "beginning", "--exit").stdout.split()
         expect(read == values, f"the topic holds {read}")
         cluster.wait_for_equal_replicas("a")
+
+
+@guards("given-up-metadata")
+def test_the_leader_of_a_backup_gives_way_to_later_commits(folder):
+    settings = {"min.insync.replicas": 2, "broker.heartbeat.interval.ms": 200}
+    with Cluster(folder, [*ROLES, "broker"], settings=settings) as cluster:
+        controller, *brokers = cluster
+        cluster.create_topic("a", 1)
+        cluster.run("produce", "a", text="first\n")
+        stale = cluster.leader("a")
+        others = [node for node in brokers if node is not stale]
+        controller.stop()
+        shutil.copytree(controller.data, folder / "backup")
+        for node in others:
+            node.kill()
+        cluster.run("produce", "a", "--acks", 1, text="never committed\n", via=stale)
+        stale.kill()
+        cluster.start(controller, *others)
+        cluster.wait("another leader", lambda: cluster.leader("a") in others)
+        cluster.run("produce", "a", text="second\n")
+        for node in (*others, controller):
+            node.stop()
+        restore(controller.data, folder / "backup")
+        shutil.rmtree(folder / "backup")
+        for node in brokers:
+            shutil.rmtree(node.data / "__cluster_metadata-0")
+            node.format("--new-metadata-log")
+        # Each leaves the backup's ISR as it registers, so the last one is elected.
+        cluster.start(controller, *others)
+        cluster.start(stale)
+        expect_both_records(cluster)
