@@ -96,7 +96,8 @@ namespace {
 base::Timestamp newest_of(const internal::LogState& log, const internal::Segment& segment) {
   const bool last = &segment == log.segments.back().get();
   const base::Timestamp newest = last ? segment.index.max_timestamp() : segment.largest_timestamp;
-  return newest < base::Timestamp(0) ? segment.modified : newest;
+  if (newest >= base::Timestamp(0)) return newest;
+  return log.store->file_times->corrected(segment.modified, log.store->loop->wall_now());
 }
 
 // What the disk shall keep; -1 for no limit.
@@ -165,7 +166,9 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     expired = std::max(expired, upper);
   }
   if (options != log.options) co_return log.log_start;  // It went by limits that hold no more.
-  if (expired <= log.log_start && !log.segments.empty()) log.retention_due = due_time(log);
+  if (expired <= log.log_start && !log.segments.empty() && log.store->file_times->is_settled()) {
+    log.retention_due = due_time(log);
+  }
   co_return expired;
 }
 

@@ -20,6 +20,7 @@ rt::Task<Result<std::unique_ptr<Storage>>> Storage::open(rt::Loops loops, Storag
   auto state = std::make_unique<StorageState>(loops, std::move(options));
   CO_TRY(co_await state->open_directories());
   CO_TRY(state->check_identities());
+  co_await state->file_times.load(state->directories[state->metadata_index]->path());
   co_await state->make_stores();
   co_return std::unique_ptr<Storage>(new Storage(std::move(state)));
 }
@@ -102,6 +103,11 @@ rt::Task<Result<Log*>> Storage::open_metadata_log(LogOptions options, LogListene
 }
 
 rt::Task<Result<std::vector<JournalOutcome>>> Storage::recover(JournalEvidence evidence) {
+  // A recovery writes to segments before any other node has seen this machine's clock.
+  const bool writes = std::ranges::any_of(state_->directories, [](const auto& one) {
+    return !one->clean_shutdown() && !one->partitions().empty();
+  });
+  if (writes) co_await state_->file_times.update();
   std::vector<JournalOutcome> outcomes;
   for (std::size_t i = 0; i < state_->directories.size(); ++i) {
     auto outcome =
@@ -126,6 +132,7 @@ void Storage::start() {
     state.scope.spawn(state.watch_space(i));
     state.scope.spawn(state.watch_dropped(i));
   }
+  state.scope.spawn(state.file_times.watch(state.scope.token()));
   const StorageOptions& options = state.options;
   state.scope.spawn(
       state.checkpoint_every(options.recovery_point_interval, {.recovery_points = true}));

@@ -20,6 +20,7 @@
 #include "rt/scope.h"
 #include "rt/stop.h"
 #include "rt/sync.h"
+#include "storage/internal/dirs/file_times.h"
 #include "storage/internal/log/checked_spans.h"
 #include "storage/internal/log/checks_ahead.h"
 #include "storage/internal/log/committer.h"
@@ -132,6 +133,7 @@ struct StoreState {
   std::size_t loaded_index_bytes = 0;
   CheckpointWriter* checkpoints = nullptr;
   const std::atomic<double>* move_bytes_per_second = nullptr;
+  const FileTimes* file_times = nullptr;
   std::atomic<std::uint64_t>* files_dropped = nullptr;  // by all loops
   std::size_t pending_bytes = 0;
   bool told_producers_full = false;  // since the last look for expired records

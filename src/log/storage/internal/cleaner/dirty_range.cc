@@ -33,8 +33,9 @@ rt::Task<Result<base::Timestamp>> first_timestamp_of(LogState& log, SegmentRef s
 }
 
 // Records without a timestamp are as young as their segment's file.
-base::Timestamp time_or_files(base::Timestamp time, const Segment& segment) {
-  return time < base::Timestamp(0) && segment.size > 0 ? segment.modified : time;
+base::Timestamp time_or_files(const LogState& log, base::Timestamp time, const Segment& segment) {
+  if (time >= base::Timestamp(0) || segment.size == 0) return time;
+  return log.store->file_times->corrected(segment.modified, log.store->loop->wall_now());
 }
 
 base::Timestamp later_by(base::Timestamp time, std::int64_t ms) {
@@ -76,13 +77,13 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
     if (end > stable || !is_cleanable(log, segment)) break;
     if (end > range.from) {
       CO_TRY(co_await learn_largest(log, segment));
-      const base::Timestamp newest = time_or_files(segment->largest_timestamp, *segment);
+      const base::Timestamp newest = time_or_files(log, segment->largest_timestamp, *segment);
       if (lag > 0 && (!may_expire || newest > now - lag)) {
         range.changes_at = later_by(newest, lag);
         break;
       }
       const base::Timestamp first =
-          time_or_files(CO_TRY(co_await first_timestamp_of(log, segment)), *segment);
+          time_or_files(log, CO_TRY(co_await first_timestamp_of(log, segment)), *segment);
       if (first > base::Timestamp(0) && (range.oldest < base::Timestamp(0) || first < range.oldest))
         range.oldest = first;
       range.dirty_bytes += segment->size;

@@ -205,6 +205,7 @@ rt::Task<Result<void>> StorageState::close(base::BrokerEpoch broker_epoch) {
     co_await rt::call(loop(), store->loop(), store->stop_removed_logs());
   }
   co_await scope.stop_and_join();
+  if (started) co_await file_times.update();
   rt::CallAll<std::vector<const DataDirectory*>> closing(loop());
   for (const auto& store : stores) closing.add(store->loop(), close_store(*store));
   std::vector<const DataDirectory*> failed;

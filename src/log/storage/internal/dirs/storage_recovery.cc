@@ -103,6 +103,7 @@ rt::Task<> StorageState::make_stores() {
     std::unique_ptr<LogStore> store(new LogStore(*on, options.store));
     store->state_->checkpoints = this;
     store->state_->move_bytes_per_second = &move_bytes_per_second;
+    store->state_->file_times = &file_times;
     store->state_->files_dropped = &files_dropped;
     for (std::size_t i = 0; i < directories.size(); ++i) {
       store->state_->committers.push_back(std::make_unique<Committer>(

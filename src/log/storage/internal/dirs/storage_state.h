@@ -15,6 +15,7 @@
 #include "rt/sync.h"
 #include "storage/data_directory.h"
 #include "storage/internal/dirs/checkpoint_file.h"
+#include "storage/internal/dirs/file_times.h"
 #include "storage/internal/dirs/space_budget.h"
 #include "storage/internal/journal/journal.h"
 #include "storage/internal/journal/journal_replay.h"
@@ -173,6 +174,7 @@ struct StorageState final : CheckpointWriter {
   // Of each store.
   std::atomic<double> move_bytes_per_second = 0;
   std::atomic<std::uint64_t> files_dropped = 0;
+  FileTimes file_times{*loops.front()};
   bool started = false;
   rt::Scope scope;
 };
