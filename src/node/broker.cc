@@ -468,6 +468,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   if (auto error = metadata::tiered_replica_error(*image(), config_.node_id)) {
     co_return std::unexpected(std::move(*error));
   }
+  co_await clock_.wait_for_stamp_time(scope_.token());
   storage_->start();
   co_await shards_.front()->replicas().clear_strays(publisher_->deleted_topics());
   for (const auto& feature : features_) feature->caught_up();

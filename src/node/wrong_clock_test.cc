@@ -47,6 +47,42 @@ class WrongClock : public ::testing::Test {
     ASSERT_EQ(response.responses.at(0).error_code, wire::ErrorCode::kNone);
   }
 
+  // Node 3 stays down, so no majority agrees on the time.
+  void start_two_with_clock_of_1(base::Duration ahead) {
+    for (const int id : {1, 2, 3}) cluster_.crash(id);
+    shift(1, ahead);
+    cluster_.restart(1);
+    cluster_.restart(2);
+    ASSERT_TRUE(cluster_.eventually([&] { return cluster_.serves(1) && cluster_.serves(2); }));
+  }
+  void commit_and_init(base::Milliseconds64 retention, std::int16_t version) {
+    wire::OffsetCommitRequest commit;
+    commit.group_id = base::GroupId("g");
+    commit.retention_time_ms = retention;
+    commit.topics.emplace_back().name = base::TopicName("t");
+    commit.topics[0].partitions.emplace_back().committed_offset = base::Offset(5);
+    wire::InitProducerIdRequest init;
+    init.transactional_id = base::TransactionalId("id");
+    init.transaction_timeout_ms = 10s;
+    ASSERT_TRUE(cluster_.eventually([&] {
+      return cluster_.ask<wire::InitProducerIdResponse>(1, init).error_code ==
+             wire::ErrorCode::kNone;
+    }));
+    cluster_.ask<wire::OffsetCommitResponse>(1, commit, version);
+  }
+  // The offset and the transactional id, a while later.
+  std::pair<bool, bool> kept() {
+    pass(4s);
+    wire::OffsetFetchRequest fetch;
+    fetch.groups.emplace_back().group_id = base::GroupId("g");
+    fetch.groups[0].topics.reset();
+    wire::DescribeTransactionsRequest describe;
+    describe.transactional_ids.emplace_back("id");
+    const auto states = cluster_.ask<wire::DescribeTransactionsResponse>(1, describe);
+    return {!cluster_.ask<wire::OffsetFetchResponse>(1, fetch, 9).groups.at(0).topics.empty(),
+            states.transaction_states.at(0).error_code == wire::ErrorCode::kNone};
+  }
+
   // Node 1 leads it.
   void create_table() {
     cluster_.create("t", {1, 2, 3},
@@ -124,11 +160,7 @@ TEST_F(WrongClock, AcrossARestartDeletesNothingEvenWhileOnlyTwoDisagree) {
   cluster_.create("t", {1});
   pass(1s);
   produce(1);
-  for (const int id : {1, 2, 3}) cluster_.crash(id);
-  shift(1, kTenDays);
-  cluster_.restart(1);
-  cluster_.restart(2);
-  ASSERT_TRUE(cluster_.eventually([&] { return cluster_.serves(1) && cluster_.serves(2); }));
+  start_two_with_clock_of_1(kTenDays);
   pass(20s);
   EXPECT_EQ(start(1), 0);
   EXPECT_TRUE(trouble(2).contains("no majority")) << trouble(2);
@@ -141,18 +173,54 @@ TEST_F(WrongClock, AcrossARestartDeletesNothingEvenWhileOnlyTwoDisagree) {
 
 TEST_F(WrongClock, ThatNobodyHasCheckedFailsNoSendForGood) {
   cluster_.create("t", {1});
-  for (const int id : {1, 2, 3}) cluster_.crash(id);
-  shift(1, -kTenDays);
-  cluster_.restart(1);
-  cluster_.restart(2);
-  ASSERT_TRUE(cluster_.eventually([&] { return cluster_.serves(1); }));
-  EXPECT_EQ(cluster_.produce(1, "t", {.timestamp = true_time()}),
+  start_two_with_clock_of_1(-kTenDays);
+  produce(1);
+  EXPECT_EQ(cluster_.produce(1, "t", {.timestamp = true_time() + 86'400'000}),
             wire::ErrorCode::kNotEnoughReplicas);
   cluster_.restart(3);
   pass(10s);
   produce(1);
   EXPECT_EQ(cluster_.produce(1, "t", {.timestamp = true_time() + 86'400'000}),
             wire::ErrorCode::kInvalidTimestamp);
+}
+
+TEST_F(WrongClock, ThatIsAheadMakesNoOtherNodeRefuseARecord) {
+  cluster_.create("t", {2}, {{"message.timestamp.before.max.ms", "60000"}});
+  start_two_with_clock_of_1(kTenDays);
+  produce(2);
+}
+
+// Guards: wrong-clock
+TEST_F(WrongClock, ThatIsBehindBeforeAMajorityAgreesMakesNothingExpireEarly) {
+  cluster_.create("t", {1}, {{"message.timestamp.type", "LogAppendTime"}});
+  for (const char* name : {"__consumer_offsets", "__transaction_state"}) {
+    cluster_.create(name, {1}, {{"cleanup.policy", "compact"}});
+  }
+  start_two_with_clock_of_1(-kTenDays);
+  produce(1);
+  commit_and_init(1h, 4);
+  shift(1, kTenDays);
+  EXPECT_EQ(kept(), std::pair(true, true));
+  EXPECT_EQ(start(1), 0);
+  for (const int id : {1, 2}) shift(id, kTenDays);
+  EXPECT_EQ(kept(), std::pair(false, false));
+  EXPECT_EQ(start(1), 1);
+}
+
+// Guards: wrong-clock
+TEST_F(WrongClock, ThatStampedAFileMakesNoRecordWithoutATimestampLookOld) {
+  cluster_.create("t", {1}, {{"retention.ms", "60000"}});
+  pass(1s);
+  shift(1, -kTenDays);
+  ASSERT_EQ(cluster_.produce(1, "t", {.timestamp = base::kNoTimestamp}), wire::ErrorCode::kNone);
+  cluster_.stop(1);
+  shift(1, kTenDays);
+  for (const int expired : {0, 0, 1}) {
+    cluster_.restart(1);
+    pass(25s);
+    EXPECT_EQ(start(1), expired);
+    cluster_.stop(1);
+  }
 }
 
 TEST_F(WrongClock, ThatIsBehindMakesNoRecordLookOld) {
@@ -183,29 +251,7 @@ TEST_F(WrongClock, OfACoordinatorExpiresNoOffsetAndNoTransactionalId) {
   }
   pass(2s);
   shift(1, -kTenDays);
-  wire::OffsetCommitRequest commit;
-  commit.group_id = base::GroupId("g");
-  commit.topics.emplace_back().name = base::TopicName("t");
-  commit.topics[0].partitions.emplace_back().committed_offset = base::Offset(5);
-  cluster_.ask<wire::OffsetCommitResponse>(1, commit, 9);
-  wire::InitProducerIdRequest init;
-  init.transactional_id = base::TransactionalId("id");
-  init.transaction_timeout_ms = 10s;
-  ASSERT_TRUE(cluster_.eventually([&] {
-    return cluster_.ask<wire::InitProducerIdResponse>(1, init).error_code == wire::ErrorCode::kNone;
-  }));
-  const auto kept = [&] {
-    pass(4s);
-    wire::OffsetFetchRequest fetch;
-    fetch.groups.emplace_back().group_id = commit.group_id;
-    fetch.groups[0].topics.reset();
-    wire::DescribeTransactionsRequest describe;
-    describe.transactional_ids.emplace_back("id");
-    const auto states = cluster_.ask<wire::DescribeTransactionsResponse>(1, describe);
-    return std::pair(
-        !cluster_.ask<wire::OffsetFetchResponse>(1, fetch, 9).groups.at(0).topics.empty(),
-        states.transaction_states.at(0).error_code == wire::ErrorCode::kNone);
-  };
+  commit_and_init(-1ms, 9);
   for (int step = 0; step < 2; ++step) {
     shift(1, kTenDays);
     EXPECT_EQ(kept(), std::pair(true, true));

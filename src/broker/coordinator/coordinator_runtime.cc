@@ -74,7 +74,11 @@ wire::ErrorCode CoordinatorRuntime::refusal_error() const {
 }
 
 coord::Moment CoordinatorRuntime::moment() const {
-  return {.now = loop().now(), .wall = loop().wall_now(), .may_expire = loop().may_expire()};
+  // Another loop publishes the time, and a stamp from just before a verdict must expire nothing.
+  const bool may_expire = loop().may_expire();
+  return {.now = loop().now(),
+          .wall = may_expire ? loop().wall_now() : replicas_->node().stamp_time(loop()),
+          .may_expire = may_expire};
 }
 
 void CoordinatorRuntime::partition_changed() {

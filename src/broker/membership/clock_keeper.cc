@@ -36,6 +36,13 @@ void ClockKeeper::controller_changed() {
   pause_.notify_all();
 }
 
+rt::Task<> ClockKeeper::wait_for_stamp_time(rt::StopToken token) {
+  const base::Instant until = loop().now() + kClockVerdictPatience;
+  while (!standing_.stamp_time() && loop().now() < until && !token.stop_requested()) {
+    co_await published_.wait(until, token);
+  }
+}
+
 rt::Task<> ClockKeeper::run(Parts parts, rt::StopToken token) {
   while (!token.stop_requested()) {
     const bool settled = co_await ask(parts, token);
@@ -65,11 +72,16 @@ rt::Task<bool> ClockKeeper::ask(Parts parts, rt::StopToken token) {
   }
   standing_.received(verdict, sent.monotonic, loop().read_clocks().monotonic);
   wrong_controllers_ = verdict ? verdict->wrong_controllers : std::vector<base::BrokerId>();
-  co_return !verdict || verdict->kind != wire::ClockVerdict::Kind::kNone;
+  using Kind = wire::ClockVerdict::Kind;
+  // The first leader of a new cluster is alone only until the other voters have registered.
+  co_return !verdict || verdict->kind == Kind::kAgreed ||
+      (verdict->kind == Kind::kAlone && parts.raft->voters().size() == 1);
 }
 
 void ClockKeeper::publish() {
   for (rt::Loop* one : loops_) one->set_cluster_time(standing_.time());
+  stamp_time_.store(standing_.stamp_time().value_or(standing_.time()), std::memory_order_relaxed);
+  published_.notify_all();
   const std::string cause = trouble();
   if (logged_trouble_ == !cause.empty()) return;
   logged_trouble_ = !cause.empty();

@@ -3,6 +3,7 @@
 // verdict the node expires nothing. Brokers and controllers have one. Lives on loop 0.
 #pragma once
 
+#include <atomic>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,6 +34,13 @@ class ClockKeeper {
   rt::Task<> run(Parts parts, rt::StopToken token);
   // There may be a new active controller, which has not heard of this node yet.
   void controller_changed();
+  // Until a verdict has told what to stamp by. An older controller may never, so the wait ends
+  // after kClockVerdictPatience.
+  rt::Task<> wait_for_stamp_time(rt::StopToken token);
+  // See ClockStanding::stamp_time(). From any loop, which passes itself.
+  [[nodiscard]] base::Timestamp stamp_time(const rt::Loop& on) const {
+    return stamp_time_.load(std::memory_order_relaxed).time_at(on.read_clocks());
+  }
 
   [[nodiscard]] std::string trouble() const { return standing_.trouble(loop().read_clocks()); }
   // See wire::ClockVerdict.
@@ -49,6 +57,7 @@ class ClockKeeper {
   rt::Loops loops_;
   base::BrokerId self_;
   ClockStanding standing_;
+  std::atomic<rt::ClusterTime> stamp_time_{rt::ClusterTime::unknown()};
   std::vector<base::BrokerId> wrong_controllers_;
   // That of a controller that does not judge clocks. It is asked only once, because it may log a
   // refusal each time.
@@ -56,6 +65,7 @@ class ClockKeeper {
   base::Instant hurries_until_;
   bool logged_trouble_ = false;
   rt::Signal pause_{loop()};
+  rt::Signal published_{loop()};
 };
 
 }  // namespace moldau::broker

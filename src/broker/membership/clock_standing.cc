@@ -20,15 +20,22 @@ void ClockStanding::received(const std::optional<wire::ClockVerdict>& verdict, b
                              base::Instant now) {
   using Kind = wire::ClockVerdict::Kind;
   if (verdict) ticket_ = verdict->ticket;
+  const bool fresh = now - sent <= controller::kClockReportLife;
   if (!verdict || verdict->kind == Kind::kAlone) {
-    time_ = rt::ClusterTime::own();
+    stamp_time_ = time_ = rt::ClusterTime::own();
     unknown_since_.reset();
-  } else if (verdict->kind == Kind::kAgreed && now - sent <= controller::kClockReportLife) {
-    time_ = rt::ClusterTime::agreed(verdict->time, now);
+  } else if (verdict->kind == Kind::kAgreed && fresh) {
+    stamp_time_ = time_ = rt::ClusterTime::agreed(verdict->time, now);
     unknown_since_.reset();
-  } else if (!time_.is_agreed() && !unknown_since_) {
-    time_ = rt::ClusterTime::unknown();
-    unknown_since_ = now;
+  } else if (!time_.is_agreed()) {
+    if (!unknown_since_) {
+      time_ = rt::ClusterTime::unknown();
+      stamp_time_.reset();
+      unknown_since_ = now;
+    }
+    if (fresh && verdict->time > base::Timestamp(0)) {
+      stamp_time_ = rt::ClusterTime::agreed(verdict->time, now);
+    }
   }
 }
 

@@ -23,6 +23,9 @@ inline constexpr base::Duration kClockVerdictPatience = std::chrono::seconds(5);
 class ClockStanding {
  public:
   [[nodiscard]] rt::ClusterTime time() const { return time_; }
+  // For what expires later. Until a majority agrees, it is the latest clock of the nodes that run,
+  // because a stamp that is late loses nothing. Nothing before a verdict has told either.
+  [[nodiscard]] std::optional<rt::ClusterTime> stamp_time() const { return stamp_time_; }
   [[nodiscard]] wire::ClockReport report(base::BrokerId self, rt::Clocks clocks) const;
   // The response to a report of the time `sent`. Nothing: the controller does not judge clocks.
   void received(const std::optional<wire::ClockVerdict>& verdict, base::Instant sent,
@@ -33,6 +36,7 @@ class ClockStanding {
 
  private:
   rt::ClusterTime time_ = rt::ClusterTime::unknown();
+  std::optional<rt::ClusterTime> stamp_time_;
   std::optional<base::Instant> unknown_since_;  // the first of the verdicts without a time
   std::int64_t ticket_ = -1;
 };

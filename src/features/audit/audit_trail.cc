@@ -200,10 +200,14 @@ AuditBatch AuditTrail::next_batch(base::Offset stored) {
     }
   }
   if (waiting_.empty()) return {.records = {}, .end = first_};
+  // The entries have this node's time, and must not expire early if that is behind.
+  const base::Timestamp stamp = broker_->stamp_time(*loop_);
+  const std::int64_t behind_ms = std::max<std::int64_t>(stamp - loop_->wall_now(), 0);
   record::BatchBuilder builder({});
   for (const AuditEntry& entry : waiting_) {
     if (builder.size() >= kAuditBatchBytes) break;
-    const auto added = builder.add({.timestamp = entry.time, .value = base::as_bytes(entry.json)});
+    const auto added =
+        builder.add({.timestamp = entry.time + behind_ms, .value = base::as_bytes(entry.json)});
     ASSERT(added.has_value());
   }
   const base::Offset end = first_ + builder.count();

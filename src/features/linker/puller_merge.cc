@@ -113,7 +113,7 @@ links::ImportTerms Puller::terms_for(const Pull& pull, const broker::Partition& 
           .peer_origin = links::origin_id(pull.target.peer_cluster_id, pull.target.source_id),
           .from = pull.cursor,
           .offset = partition.log()->end_offset(),
-          .delete_horizon = loop_->wall_now() + kept,
+          .delete_horizon = replicas_->node().stamp_time(*loop_) + kept,
           .keeps_losers = link_.is_on(wire::link_setting::kConflicts),
           .peer_cluster_id = pull.target.peer_cluster_id};
 }

@@ -75,7 +75,7 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(
     AnswerBudget::Hold hold(shard->answer_budget());
     CO_TRY(co_await read_originals(&order, &hold));
     order.copies = settings->own.dead_letter_copies_record;
-    order.now = shares_->loop().wall_now();
+    order.now = shard->broker().stamp_time(shares_->loop());
     order.bytes_max = kLetterBatchBytes;
     auto batch = co_await rt::run_work(shares_->loop(), [&order] { return build_letters(order); });
     if (!batch) co_return std::unexpected(LetterFailure{batch.error()});

@@ -54,9 +54,12 @@ wire::ClockVerdict ClockJudge::judge(const wire::ClockReport& report, const meta
   const std::size_t nodes = heard_.size() + count_silent(image, voters);
   if (nodes == 1) {
     verdict.kind = wire::ClockVerdict::Kind::kAlone;
-  } else if (const auto time = time_of_majority(std::move(times), nodes)) {
+  } else if (const auto time = time_of_majority(times, nodes)) {
     verdict.kind = wire::ClockVerdict::Kind::kAgreed;
     verdict.time = *time;
+  } else if (has_heard_most(voters, image)) {
+    times.push_back(report.time);
+    verdict.time = std::ranges::max(times);
   }
   return verdict;
 }
@@ -91,6 +94,19 @@ std::size_t ClockJudge::count_silent(const metadata::Image& image,
     if (!broker.fenced || has_replica_[id]) silent.insert(id);
   }
   return silent.size();
+}
+
+// Most voters run, or there would be no active controller. Those that never report are not awaited.
+bool ClockJudge::has_heard_most(std::span<const base::BrokerId> voters,
+                                const metadata::Image& image) const {
+  std::set<base::BrokerId> awaited(voters.begin(), voters.end());
+  for (const auto& [node, heard] : heard_) {
+    if (heard.offset_ms) awaited.erase(node);
+  }
+  for (const auto& [id, controller] : image.controllers()) {
+    if (!controller.features.contains(metadata::kExpiryFeature)) awaited.erase(id);
+  }
+  return 2 * awaited.size() < voters.size();
 }
 
 // Only the first broker that serves gets them, so that each is named once.

@@ -4,6 +4,7 @@
 // A say have all nodes that report, and those that have registered with metadata::kExpiryFeature
 // as a voter, an unfenced broker, or a broker with a replica. Those that are silent count against a
 // majority, or the first node to start would be right whatever its clock says.
+// Without a majority the verdict has the latest clock, which is not behind if any clock is right.
 // Soft state; pure.
 #pragma once
 
@@ -49,6 +50,8 @@ class ClockJudge {
   void hear(const wire::ClockReport& report, base::Instant now);
   [[nodiscard]] std::size_t count_silent(const metadata::Image& image,
                                          std::span<const base::BrokerId> voters);
+  [[nodiscard]] bool has_heard_most(std::span<const base::BrokerId> voters,
+                                    const metadata::Image& image) const;
   [[nodiscard]] std::vector<base::BrokerId> wrong_controllers(base::BrokerId asking,
                                                               const metadata::Image& image) const;
 

@@ -54,7 +54,7 @@ class JudgedClocks : public ControllerTest {
     ASSERT_FALSE(beat(id).is_fenced);
   }
   wire::ClockVerdict send(const wire::ClockReport& report) {
-    return judge_.judge(report, controller_.image(), {}, now_);
+    return judge_.judge(report, controller_.image(), voters_, now_);
   }
   // The first report only gets a ticket.
   wire::ClockVerdict report(int id, std::int64_t ahead_seconds = 0, bool wrong = false) {
@@ -68,6 +68,7 @@ class JudgedClocks : public ControllerTest {
   }
 
   ClockJudge judge_;
+  std::vector<BrokerId> voters_;
 };
 
 TEST_F(JudgedClocks, DoNotWaitForBrokersThatNeverReport) {
@@ -107,6 +108,18 @@ TEST_F(JudgedClocks, DoNotCountWhenTheirReportsHaveWaitedForAPausedController) {
   send(late);
   late.node = BrokerId(3);
   EXPECT_EQ(send(late).kind, Kind::kNone);
+}
+
+TEST_F(JudgedClocks, ThatDisagreeGiveTheLatestOnceMostVotersHaveReported) {
+  for (const int id : {1, 2, 3}) {
+    join(id);
+    voters_.emplace_back(id);
+  }
+  EXPECT_EQ(report(1, -kWeekSeconds).time, base::Timestamp(0));
+  report(2);
+  const wire::ClockVerdict verdict = report(1, -kWeekSeconds);
+  EXPECT_EQ(verdict.kind, Kind::kNone);
+  EXPECT_EQ(verdict.time, true_time());
 }
 
 TEST_F(JudgedClocks, OfControllersAreNamedToOneBroker) {

@@ -34,6 +34,7 @@ struct ClockVerdict {
   };
 
   Kind kind = Kind::kNone;
+  // With kNone, the clock that is furthest ahead, or 0 until most voters have reported.
   base::Timestamp time{0};
   std::int64_t ticket = -1;
   // Clients do not reach these nodes, so the broker that gets this verdict speaks for them.

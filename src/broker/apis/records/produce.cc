@@ -83,7 +83,7 @@ class LoopProduce {
         parked_(items.size()),
         places_(items.size()),
         aside_(shard.loop()) {
-    terms_.arrived = shard.loop().wall_now();
+    terms_.arrived = shard.broker().stamp_time(shard.loop());
   }
 
   // All that needs not wait.
@@ -140,7 +140,7 @@ class LoopProduce {
     const TxnAdmission admission = co_await admit_to_transaction(&shard_, claim);
     if (admission.error == wire::ErrorCode::kNone) {
       ProduceTerms terms = terms_;
-      terms.arrived = shard_.loop().wall_now();
+      terms.arrived = shard_.broker().stamp_time(shard_.loop());
       terms.guard = admission.guard;
       co_await partition->produce(partition->take_append_ticket(),
                                   {.records = std::move(item.records)}, terms, parked_[i]);
