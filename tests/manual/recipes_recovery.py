@@ -231,6 +231,7 @@ def recipe_start_at_other_addresses(site):
 
 def recipe_give_up_newer_metadata(site):
     a, b, c = hosts = start_three_machines(site)
+    cluster_id = a.query("cluster")["cluster_id"]
     write_orders(a)
     stop_all(hosts)
     back_up(a)
@@ -244,7 +245,7 @@ def recipe_give_up_newer_metadata(site):
     restore(b)
     accept_the_loss(a.launch(), b.launch())
     c.expect_refusal("committed metadata")
-    c.run(block_with(RECOVERY, "mv __cluster_metadata-0"))
+    c.run(block_with(RECOVERY, "mv __cluster_metadata-0"), id=cluster_id)
     start_together(c)
     elect_the_newest_logs(a)
     eventually(lambda: len(list(c.path(DATA).glob("newer-0.*-stray"))), 1)
