@@ -53,6 +53,9 @@ class Site(Cluster):
         expect(status in (None, done.returncode), f"tier {arguments}: {done.stdout}{done.stderr}")
         return json.loads(done.stdout or "null")
 
+    def take_over(self):
+        return self.tier("sync", "--take-over", "--timeout", WAIT_SECONDS_MAX)
+
     def restore(self, old, *options, status=0):
         return self.tier("restore", "--from", old.id, *options, status=status)
 

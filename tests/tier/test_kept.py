@@ -56,7 +56,7 @@ def test_replicas_from_copies_of_their_disks_go_on_where_the_store_ends(folder):
         site.start()
         site.write("t", ["last"])
         expect(site.read("t") == ["first", *later, "last"], site.read("t"))
-        site.tier("sync")
+        site.take_over()
         site.wait_for_full_isr("t")
         expect(not found(site.tier("status"), "note", ".rescued"), "records were set aside")
 
@@ -69,6 +69,7 @@ def test_a_cluster_that_has_gone_on_without_its_store_keeps_both_histories(folde
             site.start()
             site.wait_for_full_isr("t")
             site.write("t", ["other"])
+        site.take_over()
         site.wait("it copies again", lambda: copied(site, "t") == 2)
         expect(site.read("t") == ["first", "other"], site.read("t"))
         expect(found(site.tier("status", status=None), "note", ".rescued"), "the note")

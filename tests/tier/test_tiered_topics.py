@@ -399,6 +399,8 @@ def test_a_node_that_goes_back_to_a_copy_of_its_disk_keeps_both_the_store_and_ne
         for run in range(5):
             values.append(f"run{run}")
             cluster.run("produce", "t", text=values[-1])
+            if run == 4:
+                cluster.run("tier", "sync", "--take-over")
             cluster.wait("the store has all",
                          lambda: offset(cluster, "t", EARLIEST_PENDING) == len(values))
             node.stop()
@@ -444,6 +446,7 @@ def test_a_cluster_that_goes_back_to_copies_of_its_disks_serves_and_copies_again
             shutil.copytree(folder / f"old-{node.id}", node.data)
         cluster.start()
         cluster.run("cluster", "elect", "--execute", status=None)
+        cluster.run("tier", "sync", "--take-over")
         write("last")
         read = cluster.run("consume", "t", "--from", "beginning", "--exit").stdout.split()
         expect(read == values, read)

@@ -6,7 +6,7 @@ import sys
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tier"))
 
 from harness import MOLDAU, expect, guards
-from releases import RELEASED, since
+from releases import RELEASED, before, since
 from sites import Site
 
 
@@ -47,3 +47,24 @@ def test_nodes_of_two_releases_share_a_store(folder):
         for topic in ("orders", "plans"):
             expect(sorted(new.read(topic)) == written, f"the restored {topic}")
         expect(new.read("orders", "--group", "g") == [], "the group's offsets")
+
+
+@since(0, 6)
+@before(0, 8)
+@guards("upgrade")
+def test_a_cluster_with_an_era_rolls_back_and_stays_the_owner(folder):
+    with Site(folder, "site", start=False) as site:
+        start_released(site)
+        site.tiered("orders")
+        site.tier("sync")
+        for binary in (MOLDAU, RELEASED, MOLDAU):
+            site[1].stop()
+            site[1].command[0] = binary
+            site.start()
+            if binary == MOLDAU:
+                site.run("cluster", "features", "upgrade", "moldau.version=6")
+            site.write("orders", ["order"])
+            site.tier("sync")
+            site.run("cluster", "features", "downgrade", "moldau.version=5")
+        expect(len(site.objects("eras/[!.]*")) == 1, "the cluster has one chain")
+        expect(not site.objects("0002-*"), "the cluster has begun a second life")

@@ -148,6 +148,7 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   if (begins) {
     *look = Look::kMust;
     CO_TRY(co_await begin_from(visit, found));
+    opened_end_ = log_->end_offset();
   } else if (partial) {
     CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(log_->log_start_offset())));
   } else if (usable && found.state == tier::State::kLive) {
