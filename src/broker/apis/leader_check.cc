@@ -39,7 +39,7 @@ struct LeaderCheck::Round {
 };
 
 rt::Task<bool> LeaderCheck::confirm(Partition* partition) {
-  if (!partition->is_leader() || partition->replica()->may_yield()) co_return false;
+  if (!partition->is_leader() || partition->replica()->may_lack_records()) co_return false;
   if (partition->replica()->is_sole()) co_return true;
   const base::LeaderEpoch epoch = partition->replica()->leader_epoch();
   const auto leads = [&] { return partition->check_read(epoch) == wire::ErrorCode::kNone; };

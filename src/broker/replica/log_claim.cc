@@ -22,6 +22,13 @@ std::optional<LogClaim> claim_of(const logstate::LeaderEpochCache& epochs,
   return LogClaim{.high_watermark = high_watermark, .end = end, .epochs = {last - count, last}};
 }
 
+// The first epoch outweighs no record of a later one.
+LogClaim claim_of_emptied(std::optional<base::LeaderEpoch> epoch, base::Offset end) {
+  return {.high_watermark = end,
+          .end = end,
+          .epochs = {{.epoch = epoch.value_or(base::LeaderEpoch(0)), .start_offset = end}}};
+}
+
 wire::UnknownTag claim_tag(const LogClaim& claim) {
   wire::Writer out;
   out.i64(claim.high_watermark.value());
@@ -31,6 +38,7 @@ wire::UnknownTag claim_tag(const LogClaim& claim) {
     out.i32(entry.epoch.value());
     out.i64(entry.start_offset.value());
   }
+  if (claim.deleted_below > base::Offset(0)) out.i64(claim.deleted_below.value());
   return wire::finish_tag(kLogClaimTag, out);
 }
 
@@ -52,7 +60,11 @@ std::optional<LogClaim> claim_in(const wire::UnknownTags& tags) {
     }
     before = claim.epochs.emplace_back(entry);
   }
-  if (before.start_offset >= claim.end || claim.high_watermark > claim.end) return std::nullopt;
+  if (in.remaining() >= sizeof(std::int64_t)) claim.deleted_below = base::Offset(in.i64());
+  if (before.start_offset > claim.end || claim.high_watermark > claim.end ||
+      claim.deleted_below > claim.high_watermark) {
+    return std::nullopt;
+  }
   return claim;
 }
 

@@ -23,7 +23,9 @@ inline constexpr std::size_t kClaimedEpochsMax = 256;
 struct LogClaim {
   base::Offset high_watermark;
   base::Offset end;
-  std::vector<logstate::EpochEntry> epochs;  // the last ones that have records; never empty
+  // The last ones that have records; never empty. Without records: one that starts at the end.
+  std::vector<logstate::EpochEntry> epochs;
+  base::Offset deleted_below{0};  // by retention or DeleteRecords
 
   friend bool operator==(const LogClaim&, const LogClaim&) = default;
 };
@@ -31,6 +33,8 @@ struct LogClaim {
 // Nothing when no record of the log has an epoch.
 [[nodiscard]] std::optional<LogClaim> claim_of(const logstate::LeaderEpochCache& epochs,
                                                base::Offset high_watermark, base::Offset end);
+// Of a log that starts at its end. `epoch`: one in which it had come that far, if it knows any.
+[[nodiscard]] LogClaim claim_of_emptied(std::optional<base::LeaderEpoch> epoch, base::Offset end);
 [[nodiscard]] wire::UnknownTag claim_tag(const LogClaim& claim);
 // Nothing when the field is absent or malformed.
 [[nodiscard]] std::optional<LogClaim> claim_in(const wire::UnknownTags& tags);

@@ -61,6 +61,7 @@ void Replica::become_leader(const Registration& registration, base::Instant now,
   if (!was_leader) begin_leading(registration, now);
   out.role_changed = !was_leader || new_epoch;
   if (out.role_changed) {
+    owes_epoch_ = false;
     // The epoch is announced even before its first record, so that a follower which holds records
     // of a later lost epoch finds where to cut.
     epoch_start_ = log_end_;
@@ -256,7 +257,8 @@ Output Replica::step(const FollowerFetched& input, base::Instant now) {
   peer->last_fetch = now;
   peer->fetch_epoch = input.broker_epoch;
   const auto has_fetched = [](const Peer& one) { return one.log_end != base::kNoOffset; };
-  if (waits_until_ != base::kNever && std::ranges::all_of(peers_, has_fetched)) {
+  if ((waits_until_ != base::kNever || !trusted_) && std::ranges::all_of(peers_, has_fetched)) {
+    trusted_ = true;
     waits_until_ = base::kNever;
     go_on(now, out);
   }
@@ -296,6 +298,8 @@ Output Replica::step(const AlterPartitionAnswer& input, base::Instant now) {
   Output out;
   // An answer to an earlier change says nothing about the present one.
   if (!is_leader() || !pending_ || pending_->change_id != input.change_id) return out;
+  // An older controller does not grant it, and the partition has to go on.
+  const bool asks_for_epoch = pending_->successor && pending_->successor->id == options_.self;
   switch (input.error) {
     case ErrorCode::kNone:
       if (input.leader_epoch != leader_epoch_ || input.partition_epoch < partition_epoch_) break;
@@ -303,6 +307,7 @@ Output Replica::step(const AlterPartitionAnswer& input, base::Instant now) {
       partition_epoch_ = input.partition_epoch;
       // A controller that knows of no successors has passed over it.
       if (pending_->successor) overrules_ = true;
+      if (asks_for_epoch) owes_epoch_ = false;
       pending_.reset();
       go_on(now, out);
       break;
@@ -310,7 +315,8 @@ Output Replica::step(const AlterPartitionAnswer& input, base::Instant now) {
     case ErrorCode::kIneligibleReplica:
       // The controller has not applied it. Where a delayed copy of the request could still
       // succeed, the controller has raised the partition epoch.
-      if (std::exchange(pending_, std::nullopt)->successor) go_on(now, out);
+      if (asks_for_epoch) owes_epoch_ = false;
+      if (std::exchange(pending_, std::nullopt)->successor || owes_epoch_) go_on(now, out);
       break;
     case ErrorCode::kUnknownTopicOrPartition:
     case ErrorCode::kUnknownTopicId:
@@ -344,6 +350,19 @@ Output Replica::step(const MinIsrChanged& input, base::Instant now) {
   options_.min_insync_replicas = input.min_insync_replicas;
   advance_high_watermark(now, out);
   return out;
+}
+
+Output Replica::step(const Unshared& input, base::Instant now) {
+  Output out;
+  unshared_from_ = input.from;
+  advance_high_watermark(now, out);
+  return out;
+}
+
+Output Replica::step(EndLeftOpen, base::Instant) {
+  ASSERT(may_lack_records());
+  owes_epoch_ = true;
+  return {};
 }
 
 Output Replica::step(Tick, base::Instant now) {
@@ -430,7 +449,25 @@ bool Replica::may_yield() const {
 }
 
 bool Replica::may_lack_records() const {
+  if (is_leader() && owes_epoch_ && !under_min_isr()) return true;
   return may_yield() || (!trusted_ && !overrules_ && under_min_isr());
+}
+
+bool Replica::leaves_end_open(base::Offset epoch_end) const {
+  return may_lack_records() && epoch_end >= high_watermark_;
+}
+
+bool Replica::appends_unshared() const {
+  return !trusted_ && !overrules_ && isr_.size() == 1 && under_min_isr();
+}
+
+bool Replica::must_share() const {
+  return unshared_from_ && is_leader() && !may_yield() && (isr_.size() > 1 || !under_min_isr());
+}
+
+bool Replica::starts_later(base::BrokerId follower) const {
+  const Peer* peer = find_peer(follower);
+  return peer != nullptr && peer->log_start > log_start_;
 }
 
 // After may_yield() may have ended.
@@ -441,7 +478,11 @@ void Replica::go_on(base::Instant now, Output& out) {
 
 void Replica::advance_high_watermark(base::Instant now, Output& out) {
   if (!is_leader() || under_min_isr() || may_yield()) return;
-  base::Offset reached = durable_end_;
+  if (owes_epoch_) {
+    if (!pending_) propose_isr(isr_, isr_, out, IsrMember{.id = options_.self});
+    return;
+  }
+  base::Offset reached = std::min(durable_end_, unshared_from_.value_or(durable_end_));
   for (const Peer& peer : peers_) {
     if (peer.log_end >= reached) continue;
     if (base::planted(base::PlantedBug::kLaggardsIgnored) && !caught_up(peer, now)) continue;
@@ -512,7 +553,8 @@ void Replica::expand_isr(const Peer& peer, Output& out) {
   if (pending_ || contains(isr_, peer.id) || !eligible(peer)) return;
   // A larger ISR ends the ELR, and may complete a move that removes the replica with more records.
   if (may_yield()) return;
-  if (peer.log_end < high_watermark_ || peer.log_end < epoch_start_) return;
+  const base::Offset may_be_committed = std::min(epoch_start_, unshared_from_.value_or(epoch_start_));
+  if (peer.log_end < high_watermark_ || peer.log_end < may_be_committed) return;
   std::vector<base::BrokerId> isr = isr_;
   isr.push_back(peer.id);
   // It counts from now on; if the change fails, we have only been stricter than needed.
@@ -569,9 +611,7 @@ void Replica::schedule_isr_check(base::Instant now) {
 
 ErrorCode Replica::check_append(std::int16_t acks) const {
   if (!is_leader()) return ErrorCode::kNotLeaderOrFollower;
-  // A record of a later epoch would make an older copy look newer than the replicas that have all.
-  const bool may_be_older = !trusted_ && !overrules_ && options_.wait_for_logs.count() > 0;
-  if ((acks == kAcksAll || may_be_older) && under_min_isr()) return ErrorCode::kNotEnoughReplicas;
+  if (acks == kAcksAll && under_min_isr()) return ErrorCode::kNotEnoughReplicas;
   if (parked() >= kParkedProducesMax) return ErrorCode::kRequestTimedOut;
   return ErrorCode::kNone;
 }
@@ -653,6 +693,7 @@ FetchDecision Replica::check_fetch(const FetchPosition& position,
     return decision;
   }
   decision.upto = fetchable_end(follower ? Isolation::kLogEnd : position.isolation, first_unstable);
+  if (follower && unshared_from_) decision.upto = std::min(decision.upto, *unshared_from_);
   return decision;
 }
 

@@ -150,6 +150,13 @@ struct LogStartAdvanced {
 struct MinIsrChanged {
   std::int32_t min_insync_replicas = 1;
 };
+// From this offset on the log says that no other replica has its records. To keep that true, a
+// leader neither sends nor commits them.
+struct Unshared {
+  std::optional<base::Offset> from;
+};
+// A consumer was told that its epoch has no end yet (leaves_end_open()).
+struct EndLeftOpen {};
 struct Tick {};
 
 // --- Output ------------------------------------------------------------------------------------
@@ -166,7 +173,7 @@ struct AlterPartition {
   base::LeaderEpoch leader_epoch{-1};
   base::PartitionEpoch partition_epoch{-1};
   std::vector<IsrMember> new_isr;
-  std::optional<IsrMember> successor;
+  std::optional<IsrMember> successor;  // the leader itself: it asks for a new leader epoch
   bool lacks_committed = false;  // with a successor: as YieldTo::committed
 
   friend bool operator==(const AlterPartition&, const AlterPartition&) = default;
@@ -233,6 +240,8 @@ class Replica {
   Output step(const AlterPartitionAnswer& input, base::Instant now);
   Output step(const LogStartAdvanced& input, base::Instant now);
   Output step(const MinIsrChanged& input, base::Instant now);
+  Output step(const Unshared& input, base::Instant now);
+  Output step(EndLeftOpen input, base::Instant now);
   Output step(Tick input, base::Instant now);
   // The replica ends (deleted, moved away, its disk failed): everything parked gets `error`.
   Output stop(wire::ErrorCode error);
@@ -255,6 +264,9 @@ class Replica {
   // The answer for one partition of OffsetForLeaderEpoch, after check_read().
   [[nodiscard]] logstate::EpochEndOffset end_offset_for(
       base::LeaderEpoch requested, const logstate::LeaderEpochCache& epochs) const;
+  // Another replica may have more of the epoch that ends here, so a consumer must not go back to it.
+  // This leader then commits nothing before its next epoch, in which the consumer asks again.
+  [[nodiscard]] bool leaves_end_open(base::Offset epoch_end) const;
   // ListOffsets for the latest offset must wait: this leader's high watermark still lags behind the
   // start of its epoch, or it may_yield() (answer kOffsetNotAvailable).
   [[nodiscard]] bool high_watermark_lags() const;
@@ -291,6 +303,14 @@ class Replica {
   // This leader may be an older copy, and commits nothing at present. So a reader that is ahead of
   // it loses nothing by waiting.
   [[nodiscard]] bool may_lack_records() const;
+  // Records of its epoch would make this leader look newer than a replica that has all committed
+  // ones. So the log has to remember, also after a restart, that they count for nothing yet.
+  [[nodiscard]] bool appends_unshared() const;
+  [[nodiscard]] std::optional<base::Offset> unshared_from() const { return unshared_from_; }
+  // The unshared records are due to be sent or committed.
+  [[nodiscard]] bool must_share() const;
+  // While leading: that follower lacks the first records of this log.
+  [[nodiscard]] bool starts_later(base::BrokerId follower) const;
   // While leading: its followers truncate whatever they have.
   [[nodiscard]] bool overrules() const { return overrules_; }
   // While leading: this process has appended all records from here on, as the only leader since.
@@ -366,6 +386,8 @@ class Replica {
   base::Offset leader_high_watermark_{-1};  // while following
   base::Offset epoch_start_{-1};            // of the leader's epoch, while leading
   base::Offset own_from_{-1};
+  std::optional<base::Offset> unshared_from_;
+  bool owes_epoch_ = false;  // see leaves_end_open()
   bool follows_in_sync_ = false;
   bool trusted_ = false;
   bool overrules_ = false;

@@ -22,10 +22,10 @@ storage::CompactionMarks marks_of(const Partition* partition) {
   return marks;
 }
 
-// Followers delete what lies below. A log whose first files are missing still has their epochs.
-base::Offset start_for_followers(const storage::Log& log, base::Offset log_start) {
-  const auto earliest = log.epochs().earliest();
-  return earliest ? std::min(log_start, earliest->start_offset) : log_start;
+void add_missing_start(const Partition* partition, wire::UnknownTags& tags) {
+  if (partition == nullptr || partition->log() == nullptr || partition->tier() != nullptr) return;
+  const replica::MissingStart missing = partition->missing_start();
+  if (!missing.empty()) tags.push_back(replica::missing_start_tag(missing));
 }
 
 bool is_replica_offline(const metadata::Image& image, const base::TopicIdPartition& id,
@@ -215,9 +215,8 @@ std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
   ReadOutcome outcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
   if (partition != nullptr) outcome = partition->check_follower_fetch(entry.position);
   if (const auto claim = claims_.find(entry.id);
-      outcome.decision.diverging && claim != claims_.end() &&
-      partition->yields_to(entry.position, claim->second)) {
-    outcome = {.error = wire::ErrorCode::kLeaderNotAvailable};
+      partition != nullptr && claim != claims_.end()) {
+    partition->weigh_claim(entry.position, claim->second, outcome);
   }
   if (outcome.error == wire::ErrorCode::kNone && !outcome.decision.diverging) {
     partition->watch_for(entry.position.replica, entry);
@@ -270,12 +269,14 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
   }
   if (outcome.error != wire::ErrorCode::kNone) {
     fill_partition_data(item_of(entry), outcome);
+    item_of(entry).unknown_tags.clear();
+    add_missing_start(replicas_->partitions().find_awake(entry.id), item_of(entry).unknown_tags);
     ended_ = true;
     entries_.erase(base::TopicIdPartition(entry.id));
     return;
   }
   if (partition != nullptr && partition->log() != nullptr) {
-    outcome.decision.log_start = start_for_followers(*partition->log(), decision.log_start);
+    outcome.decision.log_start = std::min(decision.log_start, partition->missing_start().from);
   }
   const std::size_t bytes = outcome.records.size();
   const bool high_watermark_moved =
@@ -304,9 +305,13 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
   has_records_ = has_records_ || bytes > 0;
   bytes_left_ -= std::min(bytes_left_, bytes);
   fill_partition_data(item_of(entry), outcome);
-  if (marks == storage::CompactionMarks{}) return;
-  item_of(entry).unknown_tags = {wire::compaction_tag(
-      {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto})};
+  wire::UnknownTags& tags = item_of(entry).unknown_tags;
+  tags.clear();
+  if (marks != storage::CompactionMarks{}) {
+    tags.push_back(wire::compaction_tag(
+      {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto}));
+  }
+  add_missing_start(partition, tags);
 }
 
 wire::FetchResponse::PartitionData& FollowerSlice::item_of(Entry& entry) {

@@ -191,6 +191,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
     return;
   }
   if (looks_at_store_first(registration)) return;
+  tell_core_of_unshared();
   const bool led = is_leader();
   const bool eligible = registration.eligible_leader_replicas.contains(replicas_->node_id());
   apply(replica_->step(replica::Registration{.leader = registration.leader,
@@ -209,6 +210,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
   // An unreachable leader is better than none.
   if (is_leader() || replica_->leader() == base::kNoBroker) handed_over_ = false;
   if (replicated_) brokers_changed(*replicas_->image());
+  if (replicated_) note_holders();
   seek_wanted();
   // A consumer that waits here has to go back to the leader.
   if (!is_leader() && !follows_in_sync_) wake_watches();
@@ -253,6 +255,7 @@ void Partition::apply(const replica::Output& output) {
     notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
   if (!is_leader()) isr_size_ = 0;
+  if (!is_leader()) deleted_on_follower_ = base::Offset(0);
   if (output.role_changed) notify(&PartitionObserver::role_changed);
   if (output.role_changed && transactions_ != nullptr) {
     transactions_->verifications.clear();
@@ -265,7 +268,11 @@ void Partition::apply(const replica::Output& output) {
     if (isr_size_ > before && before > 0) ++replicas_->traffic().isr_expands;
   }
   if (output.role_changed) change_fetcher();
-  if (output.alter_partition) replicas_->alter_partition(id_, *output.alter_partition);
+  if (output.alter_partition) {
+    note_holders(&*output.alter_partition);
+    replicas_->alter_partition(id_, *output.alter_partition);
+  }
+  resolve_doubt_if_due();
   if (output.high_watermark_moved || output.role_changed) {
     notify(&PartitionObserver::partition_changed);
   }
@@ -606,6 +613,10 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     return;
   }
   const base::ProducerId producer = validation->batch.header.producer_id;
+  if (replica_->appends_unshared()) {
+    log_->begin_unshared(replica_->leader_epoch());
+    tell_core_of_unshared();
+  }
   const auto info = log_->append_as_leader(std::move(validation->batch), replica_->leader_epoch(),
                                            logstate::AppendOrigin::kClient, verified);
   if (!info) {

@@ -22,6 +22,7 @@
 #include "record/compression.h"
 #include "record/validate.h"
 #include "replica/log_claim.h"
+#include "replica/missing_start.h"
 #include "replica/partition_state.h"
 #include "replica/reachability.h"
 #include "replica/replica.h"
@@ -237,6 +238,8 @@ class Partition final : public storage::LogListener {
     Partition* partition_;
   };
   rt::Task<> idle();
+  // stop() ends it.
+  rt::Task<> pause_for(base::Duration time);
 
   // A place in the order of appends. A request takes one for each of its partitions before it waits
   // for anything, so that two requests of one producer cannot overtake each other anywhere. Each
@@ -330,9 +333,13 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] ReadOutcome check_follower_fetch(const replica::FetchPosition& position);
   // The follower has everything below the position, which check_follower_fetch() has accepted.
   void follower_fetched(const replica::FetchPosition& position, base::Offset log_start);
-  // For a follower whose log diverges. True when it must keep its records and ask again.
-  [[nodiscard]] bool yields_to(const replica::FetchPosition& position,
-                               const replica::LogClaim& claim);
+  // Corrects what check_follower_fetch() has said by what the follower shows of its log.
+  void weigh_claim(const replica::FetchPosition& position, const replica::LogClaim& claim,
+                   ReadOutcome& outcome);
+  // Followers delete only what lies below it. Only while the log is open.
+  [[nodiscard]] replica::MissingStart missing_start() const;
+  // For OffsetForLeaderEpoch, after check_read().
+  [[nodiscard]] logstate::EpochEndOffset end_for_consumer(base::LeaderEpoch requested);
   void watch_for(base::BrokerId follower, FollowerWatch& watch);
   [[nodiscard]] bool is_in_sync(base::BrokerId replica) const;
   [[nodiscard]] bool throttled_as_leader() const;
@@ -343,12 +350,20 @@ class Partition final : public storage::LogListener {
   // Returns when the log is loaded and all of it is durable.
   rt::Task<storage::Result<void>> prepare_to_follow();
   [[nodiscard]] storage::Result<void> append_fetched(std::vector<record::StoredBatch> batches);
+  // What it shows to its leader; nothing when its log proves nothing.
+  [[nodiscard]] std::optional<replica::LogClaim> claim() const;
+  void set_missing_on_leader(replica::MissingStart missing) { missing_on_leader_ = missing; }
+  // The leader has found that this log does not diverge from its own.
+  void matched_leader();
   void set_leader_high_watermark(base::Offset offset);
   rt::Task<storage::Result<void>> truncate(Truncation truncation);
   [[nodiscard]] bool throttled_as_follower() const;
   // Whether consumers may read here although another replica leads.
   [[nodiscard]] bool serves_as_follower() const;
   [[nodiscard]] bool in_isr() const { return follows_in_sync_; }
+
+  // For a replica that is being removed, before stop(): the remaining ones may lack its records.
+  [[nodiscard]] bool may_be_only_copy() const;
 
   // Before the first registration: trouble with the log makes the replica withdraw.
   void expect_other_replicas() { replicated_ = true; }
@@ -413,11 +428,24 @@ class Partition final : public storage::LogListener {
   void notify_followers(bool urgent);
   void change_fetcher();
   static rt::Task<> load_log_of(ReplicaManager* replicas, base::TopicIdPartition id);
-  [[nodiscard]] storage::Keep keep_for(const Truncation& truncation) const;
   rt::Task<storage::Result<void>> truncate_log(Truncation truncation);
 
   // partition_claims.cc; it has to see each registration.
   [[nodiscard]] bool is_elected_on_request(const metadata::Partition& registration);
+
+  // True when the follower must keep its records and ask again.
+  [[nodiscard]] bool yields_to(const metadata::Image& image, base::BrokerId follower,
+                               const replica::LogClaim& claim, base::Offset common);
+
+  // partition_doubt.cc
+  void tell_core_of_unshared();
+  [[nodiscard]] base::Offset deletion_due() const;
+  void resolve_doubt_if_due();
+  static rt::Task<> resolve_doubt_of(ReplicaManager* replicas, base::TopicIdPartition id);
+
+  // partition_keeping.cc
+  void note_holders(const replica::AlterPartition* proposed = nullptr);
+  [[nodiscard]] storage::Keep keep_for(const Truncation& truncation) const;
 
   // After a truncation without a role: the replica takes the one that the metadata gives it.
   void resume_after_change();
@@ -455,8 +483,6 @@ class Partition final : public storage::LogListener {
   // The log gets what the leader has: by filling, or else by a truncation.
   rt::Task<> repair_from_leader(base::BrokerId leader, Repair* repair);
   [[nodiscard]] std::vector<base::BrokerId> other_replicas() const;
-  // stop() ends it.
-  rt::Task<> pause_for(base::Duration time);
   // True when the replica may not take this role, because its log has lost records.
   [[nodiscard]] bool withdraws_for_loss(const metadata::Partition& registration);
   static rt::Task<> settle_loss_of(ReplicaManager* replicas, base::TopicIdPartition id);
@@ -518,6 +544,7 @@ class Partition final : public storage::LogListener {
   bool seeking_ = false;          // a task asks other replicas for lost records
   bool loading_ = false;          // for a follower's fetch
   bool handed_over_ = false;
+  bool resolving_ = false;  // resolve_doubt_of() runs
   bool needs_operator_ =
       false;  // there was no leader, and no rule would elect this replica uncleanly
   // Of a follower that was offline when it withdrew: the metadata must show it before a truncation.
@@ -526,6 +553,10 @@ class Partition final : public storage::LogListener {
   base::Instant may_withdraw_at_;                  // again, because an append was refused
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
   std::uint32_t tails_lost_ = 0;
+  base::LeaderEpoch matched_in_{-1};  // the last epoch whose leader had all of this log
+  std::vector<replica::IsrMember> holders_;  // processes that had all its committed records
+  replica::MissingStart missing_on_leader_;
+  base::Offset deleted_on_follower_{0};  // while leading: see replica::LogClaim::deleted_below
   ReplicaFetcher* fetcher_ = nullptr;
   std::vector<FollowerWatch*> followers_;
   std::optional<replica::Replica> replica_;

@@ -1,4 +1,4 @@
-// What a leader does about a follower that has more than itself (replica/log_claim.h).
+// What a follower shows of its log, and what a leader does if that is more (replica/log_claim.h).
 #include <algorithm>
 
 #include "config/lineage_settings.h"
@@ -32,6 +32,15 @@ bool can_wait_for_eligible(const metadata::Image& image, const metadata::Partiti
                              [&](auto replica) { return !is_lost(image, registration, replica); });
 }
 
+bool is_candidate(const metadata::Partition& registration, base::BrokerId replica) {
+  return registration.isr.contains(replica) || registration.eligible_leader_replicas.contains(replica);
+}
+
+// Behind it the leader has only records of which it knows whether they are committed.
+base::Offset inherited_end(const replica::Replica& leader) {
+  return std::min(leader.own_from(), leader.unshared_from().value_or(leader.own_from()));
+}
+
 }  // namespace
 
 // The metadata also calls it unclean when the last leader returns without being eligible, and
@@ -52,19 +61,65 @@ bool Partition::is_elected_on_request(const metadata::Partition& registration) {
   return unclean && (needs_operator_ || config_->unclean_leader_election);
 }
 
-bool Partition::yields_to(const replica::FetchPosition& position, const replica::LogClaim& claim) {
-  const ImagePtr image = replicas_->image();
-  const metadata::Partition* registration = image->partition(id_);
-  const base::BrokerId follower = position.replica;
-  const metadata::BrokerRegistration* broker = image->broker(follower);
-  // The follower asks again when the metadata has come.
-  if (registration == nullptr || broker == nullptr || position.broker_epoch != broker->epoch ||
-      registration->leader_epoch != core().leader_epoch()) {
-    return true;
+std::optional<replica::LogClaim> Partition::claim() const {
+  const std::optional<base::Offset> unshared = log_->unshared_from();
+  const base::Offset end = unshared.value_or(log_->end_offset());
+  if (log_->lost_from() || end == base::Offset(0)) return std::nullopt;
+  auto shown = replica::claim_of(log_->epochs(), log_->high_watermark(), end);
+  if (!shown && end == log_->log_start_offset()) {
+    shown = replica::claim_of_emptied(unshared ? std::nullopt : log_->latest_epoch(), end);
   }
-  const base::Offset common = replica::common_end(claim, log_->epochs(), log_->end_offset());
-  if (common >= claim.end || config_->link.state == config::LinkState::kRewinding) return false;
-  const base::Offset own_from = core().own_from();
+  // A log that has just begun anew does not know why its leader starts there.
+  if (shown && log_->latest_epoch()) shown->deleted_below = missing_start().from;
+  return shown;
+}
+
+void Partition::weigh_claim(const replica::FetchPosition& position, const replica::LogClaim& claim,
+                            ReadOutcome& outcome) {
+  using enum wire::ErrorCode;
+  if (outcome.error != kNone && outcome.error != kOffsetOutOfRange) return;
+  const ImagePtr image = replicas_->image();
+  // Without a record the follower names no last epoch, by which it could be found to diverge.
+  const bool emptied =
+      position.last_fetched_epoch == base::kNoLeaderEpoch && claim.end > core().log_start();
+  if (outcome.decision.diverging || emptied) {
+    const metadata::Partition* registration = image->partition(id_);
+    const metadata::BrokerRegistration* broker = image->broker(position.replica);
+    // The follower asks again when the metadata has come.
+    if (registration == nullptr || broker == nullptr || position.broker_epoch != broker->epoch ||
+        registration->leader_epoch != core().leader_epoch()) {
+      outcome = {.error = kLeaderNotAvailable};
+      return;
+    }
+    if (config_->link.state == config::LinkState::kRewinding) return;
+    const bool eligible = is_candidate(*registration, position.replica);
+    base::Offset common = replica::common_end(claim, log_->epochs(), log_->end_offset());
+    // Nothing was committed without it, whatever it remembers of its epochs.
+    if (emptied && eligible) common = std::max(inherited_end(core()), core().high_watermark());
+    if (common < claim.end && yields_to(*image, position.replica, claim, common)) {
+      outcome = {.error = kLeaderNotAvailable};
+    } else if (common < claim.end && emptied && !eligible) {
+      // It has deleted other records than this leader has at those offsets, and has to copy all.
+      outcome.error = kNone;
+      outcome.decision.diverging = {.epoch = core().leader_epoch(), .end_offset = core().log_start()};
+    }
+    if (common < claim.end) return;
+  }
+  // The store of a tiered topic tells its start, and a rewind takes the start back on purpose.
+  if (outcome.error != kNone || core().trusted() || core().overrules() || tier() != nullptr ||
+      may_have_rewound(*image, *this)) {
+    return;
+  }
+  deleted_on_follower_ = std::max(deleted_on_follower_, claim.deleted_below);
+  resolve_doubt_if_due();
+}
+
+bool Partition::yields_to(const metadata::Image& image, base::BrokerId follower,
+                          const replica::LogClaim& claim, base::Offset common) {
+  const metadata::Partition* registration = image.partition(id_);
+  const metadata::BrokerRegistration* broker = image.broker(follower);
+  ASSERT(registration != nullptr && broker != nullptr);
+  const base::Offset own_from = inherited_end(core());
   const replica::ClaimFacts facts{
       .leader_committed = core().high_watermark() > common,
       .leader_inherited = own_from > common,
@@ -73,15 +128,14 @@ bool Partition::yields_to(const replica::FetchPosition& position, const replica:
       .follower_committed = claim.high_watermark > common,
       .follower_newer = claim.epochs.back().epoch >
                         log_->epoch_for_offset(own_from - 1).value_or(base::kNoLeaderEpoch),
-      .follower_eligible = registration->isr.contains(follower) ||
-                           registration->eligible_leader_replicas.contains(follower),
+      .follower_eligible = is_candidate(*registration, follower),
       .follower_offline = metadata::is_offline(*broker, *registration),
-      .cut_on_purpose = may_have_rewound(*image, *this)};
+      .cut_on_purpose = may_have_rewound(image, *this)};
   if (!replica::upholds_claim(facts)) return false;
   // This log is an older copy, and the follower may lack committed records too. So the partition
   // goes on as if the controller had noticed the restore.
   if (facts.follower_committed && !facts.follower_eligible &&
-      can_wait_for_eligible(*image, *registration)) {
+      can_wait_for_eligible(image, *registration)) {
     LOG_WARN(replicas_->loop().log(), "replication",
              "broker {follower} has committed offsets of {topic}-{partition} from {offset} on, "
              "which this leader lacks. It gives up its role, and an eligible replica leads; if "

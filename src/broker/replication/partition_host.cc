@@ -208,11 +208,12 @@ void PartitionHost::remove(const base::TopicIdPartition& id) {
   }
   const std::uint64_t removal = ++removals_;
   Partition* partition = found->second.get();
+  const bool only_copy = partition->may_be_only_copy();
   leaving_.emplace(removal, std::move(found->second));
   partitions_.erase(found);
   partition->stop(wire::ErrorCode::kUnknownTopicOrPartition);
   if (const auto at = waiting_.find(partition); at != waiting_.end()) at->second.request_stop();
-  changing_.spawn(close_and_delete(removal, partition));
+  changing_.spawn(close_and_delete(removal, partition, only_copy));
 }
 
 rt::Task<> PartitionHost::removed() {
@@ -339,7 +340,7 @@ rt::Task<storage::Result<storage::Log*>> PartitionHost::open_later(Partition& pa
   co_return std::move(opened);
 }
 
-rt::Task<> PartitionHost::close_and_delete(std::uint64_t removal, Partition* partition) {
+rt::Task<> PartitionHost::close_and_delete(std::uint64_t removal, Partition* partition, bool only_copy) {
   if (const auto found = coordinators_.find(partition->topic().view());
       found != coordinators_.end()) {
     co_await found->second->release(*partition);
@@ -348,7 +349,15 @@ rt::Task<> PartitionHost::close_and_delete(std::uint64_t removal, Partition* par
   partition->stop(wire::ErrorCode::kUnknownTopicOrPartition);
   if (storage::Log* log = partition->log(); log != nullptr) {
     partition->detach();
-    const auto deleted = co_await replicas_->log_store().remove(*log);
+    storage::Result<void> kept;
+    if (only_copy) kept = co_await log->set_aside(storage::Keep::kCommitted);
+    if (!kept && !kept.error().offline) {
+      LOG_WARN(replicas_->loop().log(), "partition",
+               "the removed replica of {topic}-{partition} may have records that the others lack, "
+               "and cannot set them aside: {error}. Its directory stays, as `-stray`",
+               partition->topic(), partition->id().partition, kept.error().message);
+    }
+    const auto deleted = co_await replicas_->log_store().remove(*log, !kept.has_value());
     if (!deleted && !deleted.error().offline) {
       LOG_ERROR(replicas_->loop().log(), "partition",
                 "cannot delete the log of {topic}-{partition}: {error}", partition->topic(),

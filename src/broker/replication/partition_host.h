@@ -129,7 +129,7 @@ class PartitionHost {
   rt::Task<storage::Result<storage::Log*>> open_later(Partition& partition, bool is_new,
                                                       storage::Error cause);
   void tell_offline(const Partition& partition, const storage::Error& cause);
-  rt::Task<> close_and_delete(std::uint64_t removal, Partition* partition);
+  rt::Task<> close_and_delete(std::uint64_t removal, Partition* partition, bool only_copy);
 
   ReplicaManager* replicas_;
   std::map<std::string_view, CoordinatorHost*> coordinators_;  // by topic

@@ -56,6 +56,7 @@ ReadOutcome Partition::check_follower_fetch(const replica::FetchPosition& positi
     outcome.error = wire::ErrorCode::kLeaderNotAvailable;
     return outcome;
   }
+  tell_core_of_unshared();
   static_cast<void>(check_read_terms({.position = position}, outcome));
   return outcome;
 }
@@ -134,9 +135,13 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   }
   records_lost(*log_);
   CO_TRY(co_await log_->wait_durable(log_->end_offset()));
+  // A truncation leaves the note behind.
+  if (!log_->unshared_from()) CO_TRY(co_await log_->end_unshared());
   // This replica led an epoch without records. The leader may send more of the epoch before it.
   const auto latest = log_->epochs().latest();
-  if (fetcher_ == fetcher && latest && latest->start_offset >= log_->end_offset()) {
+  // The claim of a log whose records were all deleted needs that entry.
+  const bool emptied = log_->log_start_offset() == log_->end_offset() && log_->end_offset() > base::Offset(0) && tier() == nullptr;
+  if (fetcher_ == fetcher && !emptied && latest && latest->start_offset >= log_->end_offset()) {
     CO_TRY(co_await log_->truncate_to(log_->end_offset()));
   }
   co_return {};
@@ -146,6 +151,10 @@ storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch>
   std::size_t bytes = 0;
   for (const record::StoredBatch& batch : batches) bytes += batch.size();
   want_lost_records(batches);
+  // Else this replica, once it leads, would make others delete what its leader has only lost.
+  if (!missing_on_leader_.empty() && !log_->epochs().earliest()) {
+    log_->assign_epoch_start(batches.front().header.partition_leader_epoch, missing_on_leader_.from);
+  }
   const auto appended = log_->append_as_follower(std::move(batches));
   if (!appended) {
     append_failed(appended.error());
@@ -162,22 +171,6 @@ void Partition::set_leader_high_watermark(base::Offset offset) {
   if (tier_ != nullptr) tell_tier_of_leader(offset);
 }
 
-storage::Keep Partition::keep_for(const Truncation& truncation) const {
-  if (truncation.for_damage) return storage::Keep::kCommitted;
-  // A link has saved these records in a side topic, or they are copies.
-  const config::LinkState link = config_->link.state;
-  const bool is_links = config::is_copying(link) || link == config::LinkState::kRewinding;
-  // This replica's high watermark may be stale, and only a clean leader proves that it was not.
-  const ImagePtr image = replicas_->image();
-  const metadata::Partition* registration = image->partition(id_);
-  const bool unclean = registration != nullptr && registration->leader_recovery_state ==
-                                                      metadata::LeaderRecoveryState::kRecovering;
-  const bool committed =
-      unclean || std::max(truncation.end, log_->log_start_offset()) < log_->high_watermark();
-  return committed && !is_links ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed;
-}
-
-// A follower starts anew only for its leader's retention, compaction or tiering: it keeps nothing.
 rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
   const base::Offset end = log_->end_offset();
   replicas_->loop().mark("follower truncated");
@@ -185,6 +178,7 @@ rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
     LOG_INFO(replicas_->loop().log(), "replication",
              "{topic}-{partition} ends at offset {end} and starts anew at {offset}", topic_,
              id_.partition, end, truncation.end);
+    CO_TRY(co_await log_->set_aside(keep_for(truncation)));
     if (truncation.seed != nullptr) {
       const storage::TierAccess access(*log_);
       co_return co_await access.begin_at(*truncation.seed);

@@ -192,8 +192,8 @@ wire::FetchRequest ReplicaFetcher::next_request() {
     asked.current_leader_epoch = followed.partition->replica()->leader_epoch();
     asked.fetch_offset = log.end_offset();
     asked.last_fetched_epoch = last_record_epoch(log);
-    if (followed.claims && !log.lost_from()) {
-      const auto claim = replica::claim_of(log.epochs(), log.high_watermark(), log.end_offset());
+    if (followed.claims) {
+      const auto claim = followed.partition->claim();
       if (claim) asked.unknown_tags = {replica::claim_tag(*claim)};
     }
     // A start that is not durable yet must not complete a DeleteRecords.

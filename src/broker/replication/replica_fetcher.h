@@ -42,7 +42,7 @@ class ReplicaFetcher {
     bool ready = false;        // it may be fetched
     bool in_session = false;
     bool moving_start = false;
-    bool claims = false;  // its log diverges, and its fetches show it (replica/log_claim.h)
+    bool claims = false;  // its fetches show its log (replica/log_claim.h)
     base::Offset leader_start{0};
     std::optional<base::Backoff> backoff;  // from an error until the next success
   };

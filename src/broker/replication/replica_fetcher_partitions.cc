@@ -135,6 +135,9 @@ rt::Task<> ReplicaFetcher::take_response(wire::FetchResponse response) {
 }
 
 bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& data) {
+  if (data.error_code == wire::ErrorCode::kNone || data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
+    followed.partition->set_missing_on_leader(replica::missing_start_in(data.unknown_tags));
+  }
   if (data.error_code != wire::ErrorCode::kNone) {
     take_error(followed, data.error_code);
     return false;
@@ -154,6 +157,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     scope_.spawn(truncate(ticket, {.end = end}, {}));
     return false;
   }
+  partition.matched_leader();
   followed.leader_start = data.log_start_offset;
   const bool has_records = data.records && !data.records->empty();
   if (has_records && !follows_compaction(*replicas_, partition, data)) {
@@ -251,6 +255,8 @@ rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
   if (followed == nullptr) co_return;
   if (!prepared) co_return retry_later(*followed, prepared.error().message);
   limit_compaction(*replicas_, leader_, *followed->partition->log(), {});
+  // A leader that has missed a deletion need not diverge.
+  if (followed->partition->log()->log_start_offset() > base::Offset(0)) followed->claims = true;
   followed->ready = true;
   changed(ticket.id);
 }

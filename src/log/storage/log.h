@@ -247,6 +247,14 @@ class Log {
   [[nodiscard]] logstate::EpochEndOffset end_offset_for_epoch(base::LeaderEpoch epoch) const;
   [[nodiscard]] const logstate::LeaderEpochCache& epochs() const;
 
+  // --- Records that no other replica has seen --------------------------------------------------
+  // From this offset on no record has left this log, so none is committed. Lasts through restarts.
+  [[nodiscard]] std::optional<base::Offset> unshared_from() const;
+  // For the next record and all behind it, unless it holds already. Durable before that record is.
+  void begin_unshared(base::LeaderEpoch epoch);
+  // Has to succeed before such a record is sent to a follower or committed.
+  [[nodiscard]] rt::Task<Result<void>> end_unshared();
+
   // --- Producers -----------------------------------------------------------------------------
   [[nodiscard]] const logstate::ProducerState& producers() const;
 
@@ -257,6 +265,8 @@ class Log {
   [[nodiscard]] rt::Task<Result<bool>> truncate_to(base::Offset offset, Keep keep = Keep::kNothing);
   // Drops everything; the log goes on at `offset`.
   [[nodiscard]] rt::Task<Result<void>> truncate_fully_and_start_at(base::Offset offset);
+  // Sets all segments aside, before the log is emptied or removed.
+  [[nodiscard]] rt::Task<Result<void>> set_aside(Keep keep);
   // Moves the log start up (DeleteRecords, snapshots of the metadata log) and deletes whole
   // segments below. Above the high watermark: kOffsetOutOfRange. Returns the new log start.
   [[nodiscard]] rt::Task<Result<base::Offset>> delete_records_to(base::Offset offset);

@@ -12,6 +12,7 @@
 #include "storage/internal/dirs/log_move.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/unshared_note.h"
 #include "storage/internal/store_state.h"
 #include "storage/log_store.h"
 
@@ -153,6 +154,7 @@ rt::Task<Result<void>> LogStore::take_place(Log& log, LogMove& move,
   exchange(log, other);
   ++move.target().log_count();
   move.let_go();
+  if (!co_await internal::save_unshared_note(&fresh)) fresh.notes_unsaved = true;
   const auto settled = co_await give_up_old(other, fresh);
   fresh.gate.reopen();
   if (settled) {
@@ -200,6 +202,7 @@ void LogStore::exchange(Log& log, Log& other) {
   fresh.producers_stale_from = old.producers_stale_from;
   fresh.fetched_gap = old.fetched_gap;
   fresh.purge = old.purge;
+  fresh.unshared = old.unshared;
   fresh.notes_unsaved = old.notes_unsaved;
   fresh.high_watermark = old.high_watermark;
   fresh.epochs = old.epochs;

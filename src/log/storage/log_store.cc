@@ -489,7 +489,7 @@ void LogStore::drop(Log& log, bool files_whole) {
   state_->logs.erase(key);
 }
 
-rt::Task<Result<void>> LogStore::remove(Log& log) {
+rt::Task<Result<void>> LogStore::remove(Log& log, bool as_stray) {
   co_await end_move(log, false);
   LogState& state = *log.state_;
   const DataDirectory& directory = state.committer->directory();
@@ -502,7 +502,7 @@ rt::Task<Result<void>> LogStore::remove(Log& log) {
   Result<std::string> renamed;
   if (outcome && state.directory_exists) {
     renamed = directory.outage().checked(
-        co_await rename_away(*state_, directory, state.partition, "-delete"));
+        co_await rename_away(*state_, directory, state.partition, as_stray ? "-stray" : "-delete"));
     if (!renamed) outcome = std::unexpected(renamed.error());
   }
   const base::Duration delay = internal::deletion_delay(state);
@@ -511,7 +511,9 @@ rt::Task<Result<void>> LogStore::remove(Log& log) {
   // Checkpoints go by name: what they say of this log would be taken for the next one's.
   const auto forgotten = co_await state_->write_checkpoints(directory);
   // Not sooner: until then the renamed directory tells a start that nothing is lost.
-  if (outcome && !renamed->empty()) internal::delete_directory_later(*state_, *renamed, delay);
+  if (outcome && !renamed->empty() && !as_stray) {
+internal::delete_directory_later(*state_, *renamed, delay);
+}
   if (outcome && !forgotten) outcome = forgotten;
   co_return outcome;
 }

@@ -165,8 +165,8 @@ class LogStore {
   [[nodiscard]] rt::Task<Result<Log*>> open(DataDirectory& directory, LogSpec spec,
                                             LogListener* listener);
   // Ends the log and deletes its files: the directory is renamed at once, its files go in the
-  // background after file.delete.delay.ms. Durable when it returns.
-  [[nodiscard]] rt::Task<Result<void>> remove(Log& log);
+  // background after file.delete.delay.ms. Durable when it returns. `as_stray`: the files stay.
+  [[nodiscard]] rt::Task<Result<void>> remove(Log& log, bool as_stray = false);
   // Renames the files of a partition that is not open and that the cluster does not know away
   // ("-stray"), as Kafka does: neither a replay nor a checkpoint brings anything of it back to a
   // later topic of its name. Durable when it returns.

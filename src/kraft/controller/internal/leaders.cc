@@ -94,7 +94,13 @@ std::optional<wire::PartitionChangeRecord> elect_successor(const View& view,
                                                            const wire::Successor& successor) {
   const Partition& partition = *topic.partitions.find(index);
   const BrokerId id = successor.broker;
-  if (id == partition.leader || !partition.replicas.contains(id) || !view.is_active(id) ||
+  // The leader wants its consumers to check their positions again, which a new epoch makes them do.
+  if (id == partition.leader) {
+    wire::PartitionChangeRecord record = empty_change(topic, index);
+    record.leader = id;
+    return record;
+  }
+  if (!partition.replicas.contains(id) || !view.is_active(id) ||
       view.image().broker(id)->epoch != successor.epoch) {
     return std::nullopt;
   }

@@ -70,7 +70,7 @@ class ReplicatedTest : public ControllerTest {
   }
 
   // As the leader asks for it.
-  ErrorCode set_isr(const std::vector<int>& brokers) {
+  wire::AlterPartitionRequest asking_for(std::vector<BrokerId> isr, wire::UnknownTags tags = {}) {
     const auto& now = partition("t", 0);
     wire::AlterPartitionRequest request;
     request.broker_id = now.leader;
@@ -80,9 +80,14 @@ class ReplicatedTest : public ControllerTest {
     auto& data = topic.partitions.emplace_back();
     data.leader_epoch = now.leader_epoch;
     data.partition_epoch = now.partition_epoch;
-    data.new_isr = ids(brokers);
+    data.new_isr = std::move(isr);
+    data.unknown_tags = std::move(tags);
+    return request;
+  }
+  ErrorCode send(const wire::AlterPartitionRequest& request) {
     return serve(request).topics.at(0).partitions.at(0).error_code;
   }
+  ErrorCode set_isr(const std::vector<int>& brokers) { return send(asking_for(ids(brokers))); }
 
   void kill(int id) {
     controller_.died(BrokerId(id), epochs_[id]);

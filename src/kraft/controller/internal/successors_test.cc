@@ -15,22 +15,8 @@ class Successors : public ReplicatedTest {
     ASSERT_EQ(leaders(), "leader 1 isr 1 elr 2");
   }
   wire::AlterPartitionRequest naming(int id, bool committed = true) {
-    const auto& now = partition("t", 0);
-    wire::AlterPartitionRequest request;
-    request.broker_id = now.leader;
-    request.broker_epoch = epochs_[now.leader.value()];
-    auto& topic = request.topics.emplace_back();
-    topic.topic_id = controller_.image().topic("t")->id;
-    auto& data = topic.partitions.emplace_back();
-    data.leader_epoch = now.leader_epoch;
-    data.partition_epoch = now.partition_epoch;
-    data.new_isr = now.isr.to_vector();
-    data.unknown_tags = {wire::successor_tag(
-        {.broker = BrokerId(id), .epoch = epochs_[id], .committed = committed})};
-    return request;
-  }
-  ErrorCode send(const wire::AlterPartitionRequest& request) {
-    return serve(request).topics.at(0).partitions.at(0).error_code;
+    const wire::Successor named{.broker = BrokerId(id), .epoch = epochs_[id], .committed = committed};
+    return asking_for(partition("t", 0).isr.to_vector(), {wire::successor_tag(named)});
   }
 };
 
@@ -49,7 +35,7 @@ TEST_F(Successors, OnlyTheProcessThatHasShownItsLogIsElected) {
   const auto request = naming(3);
   restart(3, {});
   EXPECT_NE(send(request), ErrorCode::kNewLeaderElected);
-  for (const int id : {1, 2, 4}) EXPECT_EQ(send(naming(id)), ErrorCode::kIneligibleReplica) << id;
+  for (const int id : {2, 4}) EXPECT_EQ(send(naming(id)), ErrorCode::kIneligibleReplica) << id;
   EXPECT_EQ(leaders(), "leader 1 isr 1 elr 2");
 }
 
@@ -62,6 +48,15 @@ TEST_F(Successors, TheElectionCompletesNoMove) {
   ASSERT_TRUE(partition("t", 0).adding_replicas.contains(BrokerId(4)));
   EXPECT_EQ(send(naming(4)), ErrorCode::kNewLeaderElected);
   EXPECT_EQ(leaders(), "leader 4 isr 4 elr 2");
+}
+
+TEST_F(Successors, ALeaderThatNamesItselfGetsOneNewEpoch) {
+  const auto before = partition("t", 0).leader_epoch;
+  const auto request = naming(1);
+  EXPECT_EQ(send(request), ErrorCode::kNewLeaderElected);
+  EXPECT_EQ(send(request), ErrorCode::kFencedLeaderEpoch);
+  EXPECT_EQ(partition("t", 0).leader_epoch.value(), before.value() + 1);
+  EXPECT_EQ(leaders(), "leader 1 isr 1 elr 2");
 }
 
 TEST_F(Successors, ARefusalIsFinal) {

@@ -17,6 +17,7 @@
 #include "storage/internal/log/space_ahead.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
+#include "storage/internal/log/unshared_note.h"
 #include "storage/internal/recovery/dropped_records.h"
 #include "storage/internal/recovery/log_holes.h"
 #include "storage/internal/recovery/log_loader.h"
@@ -429,6 +430,7 @@ rt::Task<Result<void>> note_gaps(LogState* log) {
   while (std::exchange(log->notes_unsaved, false)) {
     auto saved = co_await save_compaction_notes(log);
     if (saved) saved = co_await save_wanted(log);
+    if (saved) saved = co_await save_unshared_note(log);
     if (!saved) log->notes_unsaved = true;
     CO_TRY(saved);
   }
@@ -541,14 +543,17 @@ rt::Task<Result<void>> restart_at(LogState& log, base::Offset offset) {
   co_return co_await write_offsets_now(log);
 }
 
+rt::Task<Result<void>> keep_all(LogState* log, Keep keep) {
+  if (keep == Keep::kNothing) co_return Result<void>();
+  CO_TRY(co_await others_done(*log));
+  const PastChange change(*log);
+  co_await settle(*log);
+  if (log->failed()) co_return std::unexpected(*log->failure);
+  co_return co_await keep_dropped(log, {}, keep);
+}
+
 rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset, Keep keep) {
-  if (keep != Keep::kNothing) {
-    CO_TRY(co_await others_done(*log));
-    const PastChange change(*log);
-    co_await settle(*log);
-    if (log->failed()) co_return std::unexpected(*log->failure);
-    CO_TRY(co_await keep_dropped(log, {}, keep));
-  }
+  CO_TRY(co_await keep_all(log, keep));
   if (!log->options->tiered) co_return co_await restart_at(*log, offset);
   CO_TRY(co_await change_tier_note(log, {.standing = Standing::kPartial}));
   CO_TRY(co_await restart_at(*log, offset));

@@ -16,6 +16,7 @@
 #include "storage/internal/log/space_ahead.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
+#include "storage/internal/log/unshared_note.h"
 #include "storage/internal/own_file.h"
 #include "storage/internal/recovery/log_loss.h"
 #include "storage/internal/store_state.h"
@@ -123,6 +124,7 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     dense_ = dense_ && !found_.cleaned_upto.has_value();
   }
   if (name == kLeaderEpochName) has_epoch_file_ = true;
+  take_unshared_note(log, name);
   if (const auto noted = offset_of_file(name, kCompactingSuffix); noted.has_value()) {
     log.cleaning_upto = std::max(log.cleaning_upto, *noted);
     if (std::ranges::count(log.compacting_notes, *noted) == 0)
@@ -762,7 +764,10 @@ rt::Task<Result<void>> LogLoader::finish() {
   log.producer_state().set_end_offset(next_offset_);
   if (base::planted(base::PlantedBug::kProducersForgotten)) log.producers->clear(next_offset_);
   log.producers->advance_log_start(log.log_start);
-  if (log.epochs.truncate_from_end(next_offset_)) ++log.epochs_version;
+  // A log whose records were all deleted has only that entry to show which history it is of.
+  const bool emptied = next_offset_ == log.log_start && next_offset_ > base::Offset(0) &&
+                       !log.is_metadata && !log.options->tiered;
+  if (log.epochs.truncate_from_end(next_offset_ + (emptied ? 1 : 0))) ++log.epochs_version;
   // Epochs below the first segment go on telling that its files are missing, and were not given up.
   const bool keeps_epochs = epochs_tell_start() && next_offset_ > log.log_start &&
                             log.segments.front()->base_offset == log.log_start;

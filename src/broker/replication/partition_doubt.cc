@@ -1,0 +1,69 @@
+// A leader that may be an older copy of its disk: what it holds back while no other replica has
+// vouched for it, and what it makes up for afterwards.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include "replication/kafka_controllers.h"
+#include "replication/partition.h"
+#include "replication/replica_manager.h"
+
+namespace moldau::broker {
+namespace {
+
+constexpr base::Duration kResolveAgainAfter = std::chrono::seconds(1);
+constexpr base::Offset kOpenEpochEnd{INT64_MAX};
+
+}  // namespace
+
+// The request does not say where the consumer is. With an open end it goes on to fetch, which
+// serves one that is behind and holds one that is ahead.
+logstate::EpochEndOffset Partition::end_for_consumer(base::LeaderEpoch requested) {
+  const logstate::EpochEndOffset found = core().end_offset_for(requested, log_->epochs());
+  if (requested == core().leader_epoch() || !core().leaves_end_open(found.end_offset) ||
+      has_controller_of_kafka(*replicas_->image())) {
+    return found;
+  }
+  apply(core().step(replica::EndLeftOpen{}, now()));
+  return {.epoch = requested, .end_offset = kOpenEpochEnd};
+}
+
+void Partition::tell_core_of_unshared() {
+  const std::optional<base::Offset> from = log_->unshared_from();
+  if (from == core().unshared_from()) return;
+  apply(core().step(replica::Unshared{from}, now()));
+  notify_followers(true);
+}
+
+base::Offset Partition::deletion_due() const {
+  return std::min(deleted_on_follower_, core().high_watermark());
+}
+
+void Partition::resolve_doubt_if_due() {
+  if (resolving_ || (!core().must_share() && deletion_due() <= core().log_start())) return;
+  resolving_ = true;
+  replicas_->spawn(resolve_doubt_of(replicas_, id_));
+}
+
+rt::Task<> Partition::resolve_doubt_of(ReplicaManager* replicas, base::TopicIdPartition id) {
+  Partition* partition = replicas->partitions().find_awake(id);
+  if (partition == nullptr || !partition->live()) co_return;
+  const Use use(*partition);
+  storage::Log& log = *partition->log_;
+  bool done = false;
+  if (partition->core().must_share()) {
+    done = (co_await log.end_unshared()).has_value();
+    partition->tell_core_of_unshared();
+  } else if (const base::Offset start = partition->deletion_due(); start > log.log_start_offset()) {
+    LOG_INFO(replicas->loop().log(), "replication",
+             "a follower shows that the records of {topic}-{partition} below offset {offset} were "
+             "deleted; this leader deletes them too",
+             partition->topic_, id.partition, start);
+    done = (co_await log.delete_records_to(start)).has_value();
+  }
+  if (!done) co_await partition->pause_for(kResolveAgainAfter);
+  partition->resolving_ = false;
+  partition->resolve_doubt_if_due();
+}
+
+}  // namespace moldau::broker
