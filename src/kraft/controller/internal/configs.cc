@@ -9,6 +9,7 @@
 #include "config/providers.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
+#include "config/tier_settings.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/lineage_state.h"
@@ -94,8 +95,34 @@ ApiError check_existence(const View& view, const ConfigResource& resource) {
           .message = "No node with id " + resource.name + " found."};
 }
 
-ApiError check_values(const View& view, const ConfigResource& resource, const Changed& changed,
-                      const ConfigValues& next, const ConfigValues& before) {
+// Brokers resolve limits that contradict each other, as they do after a change of defaults. So a
+// limit of this cluster keeps a mirror neither from its source's settings nor from a failover.
+ApiError check_values_of_link(const View& view, const Changed& changed, const ConfigValues& next,
+                              const ConfigValues& before) {
+  for (const auto& [key, value] : changed) {
+    if (!value || config::is_link_key(key)) continue;
+    if (auto error = check_topic_configs({}, {{key, *value}}, {}); error.failed()) return error;
+  }
+  const auto valid = config::check_tier_change(view.layers(), next, before);
+  return valid ? ApiError() : invalid(valid.error());
+}
+
+// After a move or a restore, only the store has even the newest entries.
+ApiError check_audit_tier(const View& view, std::string_view topic, const ConfigValues& next,
+                          const ConfigValues& before) {
+  const auto is_tiered = [](const ConfigValues& values) {
+    return config::resolve_topic({}, values).remote_storage;
+  };
+  if (!view.settings.audit || topic != config::kAuditTopic || !is_tiered(before) || is_tiered(next))
+    return {};
+  return invalid(
+      "Turning its tier off could erase the audit trail. Set remote.log.copy.disable=true to copy "
+      "no more, or restart all nodes with moldau.audit.enable=false first.");
+}
+
+ApiError check_values(const View& view, const Context& context, const ConfigResource& resource,
+                      const Changed& changed, const ConfigValues& next,
+                      const ConfigValues& before) {
   switch (resource.type) {
     case ResourceType::kTopic:
       if (const auto epoch = next.find("moldau.fork.epoch"); epoch != next.end()) {
@@ -104,6 +131,10 @@ ApiError check_values(const View& view, const ConfigResource& resource, const Ch
           return invalid("moldau.fork.epoch is given when a fork is made, and cannot be changed.");
         }
       }
+      if (auto error = check_audit_tier(view, resource.name, next, before); error.failed()) {
+        return error;
+      }
+      if (context.by_link) return check_values_of_link(view, changed, next, before);
       return check_topic_configs(view.layers(), next, before);
     case ResourceType::kGroup: {
       const auto valid = config::check_group(view.layers(), next);
@@ -196,7 +227,7 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
     }
   }
   if (auto error = check_name(resource); error.failed()) return error;
-  if (auto error = check_values(view, resource, changed, next, before); error.failed())
+  if (auto error = check_values(view, context, resource, changed, next, before); error.failed())
     return error;
   if (auto error = check_existence(view, resource); error.failed()) return error;
   if (resource.type == ResourceType::kBroker && resource.name.empty()) {

@@ -144,7 +144,8 @@ LinkRecords change_linked_topic(const View& view, const Context& context,
     drop_deletion_notes(view, change.name, records);
     return records;
   }
-  if (change.topic_id.is_zero()) return create_linked_topic(view, context, change);
+  if (change.topic_id.is_zero() || change.validate_only)
+    return create_linked_topic(view, context, change);
   const metadata::Topic* topic = view.image().topic(change.topic_id);
   if (topic == nullptr || topic->name.view() != change.name ||
       !finds_expected(change, view.image().configs(metadata::ResourceType::kTopic, change.name))) {
@@ -195,8 +196,10 @@ Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context
   for (const LinkChange& change : request.changes) {
     LinkRecords records = changed_meanwhile();
     const auto more = static_cast<std::size_t>(std::max(change.partitions, 0));
-    const bool fits = partitions == 0 || !check_partition_count(view, partitions + more).failed();
-    if (fits && decision.records.size() < kRecordsInDecisionMax &&
+    const ApiError full =
+        partitions == 0 ? ApiError() : check_partition_count(view, partitions + more);
+    if (full.failed() && change.validate_only) records = std::unexpected(full);
+    if (!full.failed() && decision.records.size() < kRecordsInDecisionMax &&
         named.emplace(change.of_link, change.name).second) {
       records = change.of_link ? change_link_itself(view, context, change)
                                : change_linked_topic(view, context, change);
@@ -208,6 +211,7 @@ Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context
       continue;
     }
     partitions += more;
+    if (change.validate_only) continue;
     for (metadata::Record& record : *records) decision.records.push_back(std::move(record));
   }
   return decision;

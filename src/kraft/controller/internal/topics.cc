@@ -6,6 +6,7 @@
 #include "config/describe.h"
 #include "config/own_topics.h"
 #include "config/replication_floor.h"
+#include "config/tier_settings.h"
 #include "config/topic_config.h"
 #include "controller/broker_defaults.h"
 #include "controller/internal/decisions.h"
@@ -62,8 +63,24 @@ ApiError check_new_name(const View& view, const std::string& name) {
           .message = "Topic '" + name + "' collides with existing topic: " + *colliding->begin()};
 }
 
+// Only brokers can ask as a link, and of their topics only a restored one has a ticket.
+bool is_restored(const Context& context, const Creatable& topic) {
+  return context.by_link && std::ranges::any_of(topic.configs, [](const auto& config) {
+           return config.name == security::kForkTicketKey;
+         });
+}
+
+// The topic has run with its settings, so only what the restore has added is judged.
+ApiError check_restored_configs(const config::Layers& layers, const config::Values& values) {
+  if (const auto valid = config::check_tier_change(layers, values, {}); !valid) {
+    return {.code = ErrorCode::kInvalidConfig, .message = valid.error()};
+  }
+  const auto epoch = values.find("moldau.fork.epoch");
+  return epoch == values.end() ? ApiError() : check_topic_configs({}, {*epoch}, {});
+}
+
 std::expected<config::Values, ApiError> new_configs(const config::Layers& layers,
-                                                    const Creatable& topic) {
+                                                    const Creatable& topic, bool restored) {
   config::Values values;
   std::string nulls;
   for (const auto& config : topic.configs) {
@@ -79,9 +96,9 @@ std::expected<config::Values, ApiError> new_configs(const config::Layers& layers
         ApiError{.code = ErrorCode::kInvalidConfig,
                  .message = "Null value not supported for topic configs: " + nulls});
   }
-  if (auto error = check_topic_configs(layers, values, {}); error.failed()) {
-    return std::unexpected(std::move(error));
-  }
+  ApiError error =
+      restored ? check_restored_configs(layers, values) : check_topic_configs(layers, values, {});
+  if (error.failed()) return std::unexpected(std::move(error));
   return values;
 }
 
@@ -254,10 +271,11 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   if (auto error = check_new_name(view, topic.name.value()); error.failed()) {
     return std::unexpected(std::move(error));
   }
-  auto configs = new_configs(layers, topic);
+  const bool restored = is_restored(context, topic);
+  auto configs = new_configs(layers, topic, restored);
   if (!configs) return std::unexpected(configs.error());
   // The cluster's own topics hold what is metadata, and coordinators must be placed in any case.
-  if (!is_clusters_own(topic.name.view())) add_default_residency(layers, *configs);
+  if (!restored && !is_clusters_own(topic.name.view())) add_default_residency(layers, *configs);
   if (auto error = check_own_keys(view, *configs); error.failed()) {
     return std::unexpected(std::move(error));
   }
@@ -270,7 +288,7 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   }
   if (const config::OwnTopic* own = config::find_own_topic(topic.name.view())) {
     const auto valid = config::check_own_topic(*own, *configs, {});
-    if (!valid) return refuse(ErrorCode::kInvalidConfig, valid.error());
+    if (!valid && !restored) return refuse(ErrorCode::kInvalidConfig, valid.error());
     config::add_needed_settings(*own, *configs);
   }
   // A restore has asked its broker for the store's region. The registry must have its topic.
