@@ -21,6 +21,8 @@ constexpr base::Duration kPeriodPerPartition = std::chrono::microseconds(200);
 // Nobody can write while a switchover waits for the next round.
 constexpr base::Duration kDrainingPeriodPerPartition = std::chrono::microseconds(20);
 constexpr std::uint32_t kManagerLinesMax = 50;
+// In a round: a mirror's new partitions, then its source's settings, then those that keep all.
+constexpr int kChangeAttemptsMax = 3;
 
 bool is_derived(const config::Values& settings) {
   return settings.contains(config::kLinkConflictsOfKey) ||
@@ -39,6 +41,22 @@ bool has_promoted(const metadata::Image& image, const links::LinkSpec& link,
   const auto local = links::LocalTopic::find(image, name.view());
   return !link.merges() && local && local->state() == config::LinkState::kOpen &&
          local->link() == link.name;
+}
+
+void take_refusal(const metadata::Image& image, const links::LinkSpec& link,
+                  const std::vector<links::SourceTopic>& sources, const links::Change& refused,
+                  links::Plan& planned) {
+  if (planned.state == wire::link_word::kStarting) planned.state = wire::link_word::kRefused;
+  const auto mirror = links::LocalTopic::find(image, refused.name);
+  if (link.merges() || !mirror) return;
+  const auto source = std::ranges::find(sources, mirror->topic().name, &links::SourceTopic::name);
+  if (source == sources.end()) return;
+  if (links::leaves_old_policy(*mirror, refused)) {
+    planned.problem = std::string(links::kKeepsAllRecords) + " " + planned.problem;
+  }
+  if (auto fallback = links::plan_fallback(link, *mirror, *source, refused)) {
+    planned.changes.push_back(std::move(*fallback));
+  }
 }
 
 }  // namespace
@@ -148,7 +166,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
   problem = co_await copy_groups(round);
-  co_await carry_out(round);
+  for (int attempt = 0; attempt < kChangeAttemptsMax; ++attempt) co_await carry_out(round);
   co_await look_for_late_records(round);
   co_return problem;
 }
@@ -185,24 +203,25 @@ void LinkManager::plan(Round& round) {
   }
 }
 
+// Afterwards the plans have only the changes that stand in for refused ones.
 rt::Task<> LinkManager::carry_out(Round* round) {
   if (scope_.stop_requested()) co_return;
   std::vector<links::Change> changes;
   std::vector<links::Plan*> owners;
   for (auto& [name, planned] : round->plans) {
-    for (links::Change& change : planned.changes) {
+    for (links::Change& change : std::exchange(planned.changes, {})) {
       changes.push_back(std::move(change));
       owners.push_back(&planned);
     }
   }
-  const std::vector<Home::Result> results = co_await home_->store(std::move(changes));
+  const std::vector<Home::Result> results = co_await home_->store(changes);
   for (std::size_t i = 0; i < results.size(); ++i) {
     links::Plan& planned = *owners[i];
     if (results[i].error_code == wire::ErrorCode::kNone) {
       round->changed = round->changed || planned.state != wire::link_word::kMerging;
     } else if (!may_pass(results[i])) {
-      if (planned.state == wire::link_word::kStarting) planned.state = wire::link_word::kRefused;
       planned.problem = "This cluster refuses it: " + results[i].error_message;
+      take_refusal(*round->image, link_, round->topics, changes[i], planned);
     }
   }
 }

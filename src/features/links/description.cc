@@ -204,7 +204,8 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
   bool stopped = false;
   for (const ToldTopic& topic : told.topics) {
     const bool ends = topic.state == word::kStopped || topic.state == word::kRefused;
-    if ((ends || topic.late_records > 0) && halted == nullptr) halted = &topic;
+    const bool grows = topic.problem.contains(kKeepsAllRecords);
+    if ((ends || grows || topic.late_records > 0) && halted == nullptr) halted = &topic;
     stopped = stopped || topic.state == word::kStopped;
     if (!ends) ++copied;
     add_lag(told, topic);

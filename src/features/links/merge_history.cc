@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "config/lineage_settings.h"
+#include "config/restored_merge.h"
 #include "links/batches.h"
 #include "links/succession.h"
 #include "wire/link_commands.h"
@@ -69,6 +70,23 @@ bool is_fork_in_place(const config::Values& settings, std::string_view cluster_i
   return settings.contains(kForkEpochKey) && std::ranges::any_of(peers, [&](const Peer& peer) {
            return peer.cluster_id == cluster_id && peer.topic_id != id;
          });
+}
+
+// Whether a restored topic has records that the other one has written or merged too.
+bool is_restored_beside(const config::Values& restored, const config::Values& other,
+                        const Lineage& of_other) {
+  const auto listed = [](const config::Values& settings, std::string_view key) {
+    return config::split_list(config::text_at(settings, key));
+  };
+  std::vector<std::string> held = listed(other, config::kRestoredIdsKey);
+  const auto holds_one_of = [&](std::string_view key) {
+    return std::ranges::find_first_of(held, listed(restored, key)) != held.end();
+  };
+  for (const Term& term : of_other.terms()) held.push_back(term.topic_id().to_string());
+  // A merge does not pass on what it has imported, so a peer that both have had does no harm.
+  if (holds_one_of(config::kRestoredPeersKey)) return true;
+  for (const Peer& peer : peers_of(other)) held.push_back(peer.topic_id.to_string());
+  return holds_one_of(config::kRestoredIdsKey);
 }
 
 // What a topic has of the terms of its source.
@@ -167,6 +185,15 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
   }
   const bool source_succeeds = has_former_writer(holdings.peers(), holdings.theirs(), source.id);
   const bool local_succeeds = has_former_writer(their_peers, holdings.own(), local.id());
+  // A restore before 0.8.0 has noted nothing, nor one from a backup that is older than the merge.
+  const bool replaces_peer =
+      !source_succeeds && source.linked.contains(kForkEpochKey) && local.peer(link.name);
+  if (replaces_peer || is_restored_beside(source.linked, local.settings(), holdings.own()) ||
+      is_restored_beside(local.settings(), source.linked, holdings.theirs())) {
+    return "A restored topic has taken the place of one that was merged, and records would arrive "
+           "a second time. Keep the restored one with moldau topic fork, and replace it with an "
+           "empty topic.";
+  }
   if (source.compacted()) {
     const bool has_imports = !positions_in(local.settings(), config::kLineageImportedKey).empty() ||
                              !positions_in(source.linked, config::kLineageImportedKey).empty();

@@ -99,6 +99,25 @@ void take_settings(Change& change, const LinkSpec& link, const SourceTopic& sour
   take_rule(change, link, source, own);
 }
 
+// They are ordinary settings, so they outlast a failover, and take_settings() replaces them as soon
+// as it can. What the link leaves to this cluster stays.
+void keep_all_records(Change& change, const LinkSpec& link, const config::Values& own) {
+  const auto kept = config::split_list(link.get(wire::link_setting::kOwnSettings));
+  const auto follows = [&](std::string_view key) { return std::ranges::count(kept, key) == 0; };
+  const auto hold = [&](std::string_view key, std::string_view value) {
+    if (follows(key) && text_at(own, key) != value) set(change, key, value);
+  };
+  const bool compacted = text_at(own, "cleanup.policy").contains("compact");
+  hold("retention.ms", "-1");
+  hold("retention.bytes", "-1");
+  if (!follows("retention.ms") || !follows("retention.bytes")) {
+    hold("cleanup.policy", compacted ? "compact" : "");
+  }
+  if (!compacted) return;
+  hold("min.compaction.lag.ms", std::to_string(INT64_MAX));
+  hold("max.compaction.lag.ms", std::to_string(INT64_MAX));
+}
+
 Plan create_mirror(const Situation& situation, const LinkSpec& link, const SourceTopic& source) {
   if (!is_at_rest(source)) return mirror_ends_in(wire::link_word::kStarting);
   if (std::string why = deletion_refusal(*situation.image, link, source); !why.empty()) {
@@ -430,6 +449,30 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
   }
   const bool promoting = state == LinkState::kSealing || state == LinkState::kClosing;
   return mirror_ends_in(promoting ? wire::link_word::kPromoting : wire::link_word::kFailingBack);
+}
+
+bool leaves_old_policy(const LocalTopic& mirror, const Change& refused) {
+  return config::is_copying(mirror.state()) && refused.topic_id == mirror.id() &&
+         std::ranges::any_of(refused.settings, [](const auto& setting) {
+           return std::ranges::count(kAlwaysMirrored, setting.name) > 0 ||
+                  setting.name == "min.compaction.lag.ms";
+         });
+}
+
+std::optional<Change> plan_fallback(const LinkSpec& link, const LocalTopic& mirror,
+                                    const SourceTopic& source, const Change& refused) {
+  Change change = mirror.change();
+  if (refused.partitions > 0 && refused.topic_id == mirror.id()) {
+    take_settings(change, link, source, mirror.settings());
+  } else if (leaves_old_policy(mirror, refused)) {
+    keep_all_records(change, link, mirror.settings());
+    // The source's history and residency rule come a round later: they may be what is refused.
+    if (change.settings.empty()) {
+      change.settings = refused.settings;
+      std::erase_if(change.settings, [](const auto& one) { return is_mirrored_key(one.name); });
+    }
+  }
+  return change.settings.empty() ? std::nullopt : std::optional(std::move(change));
 }
 
 std::optional<Plan> plan_left_out(const LinkSpec& link, const LocalTopic& topic) {

@@ -82,6 +82,17 @@ struct Plan {
 [[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,
                                const SourceTopic& source);
 
+// In the problem of a mirror for which leaves_old_policy() holds.
+inline constexpr std::string_view kKeepsAllRecords =
+    "The mirror cannot take its source's settings, so its link turns its retention and compaction "
+    "off.";
+
+// Whether the mirror would delete by other rules than its source, since this change is refused.
+[[nodiscard]] bool leaves_old_policy(const LocalTopic& mirror, const Change& refused);
+// What to store in the place of a change of plan_mirror() that the controller has refused.
+[[nodiscard]] std::optional<Change> plan_fallback(const LinkSpec& link, const LocalTopic& mirror,
+                                                  const SourceTopic& source, const Change& refused);
+
 // For a topic of the link that its pattern does not match any more; nothing when the link would not
 // copy it in any case.
 [[nodiscard]] std::optional<Plan> plan_left_out(const LinkSpec& link, const LocalTopic& topic);

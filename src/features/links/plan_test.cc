@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "config/lineage_settings.h"
+#include "config/restored_merge.h"
 #include "links/batches.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
@@ -292,6 +293,44 @@ TEST_F(LinkPlan, AMergeTakesOfASuccessorWhatItLacksOfTheFormerWriter) {
   store(having(5, true).at(0));
   EXPECT_EQ(local().peer("eu").value_or(Peer()).checkpoint, Offsets{Offset(5)});
   EXPECT_EQ(local().peer("old").value_or(Peer()).checkpoint, Offsets{Offset(7)});
+}
+
+TEST_F(LinkPlan, AMergeRefusesARestoredTopicOnlyWhereRecordsWouldRepeat) {
+  const Peer former{.link = "old", .cluster_id = "lost", .topic_id = id_numbered(3)};
+  put(former.key(), former.value());
+  set_at_source(kForkEpochKey, "4");
+  set_at_source(config::kRestoredIdsKey, id_numbered(4).to_string());
+  set_at_source(config::kRestoredPeersKey, former.topic_id.to_string());
+  EXPECT_EQ(merge().state, said::kMerging);
+  set_at_source(config::kRestoredIdsKey,
+                id_numbered(4).to_string() + "," + former.topic_id.to_string());
+  EXPECT_EQ(merge().state, said::kRefused);
+  source_.linked = {{std::string(kForkEpochKey), "4"}};
+  put(config::kRestoredPeersKey, source_.id.to_string());
+  EXPECT_EQ(merge().state, said::kRefused);
+  put(config::kRestoredPeersKey, std::nullopt);
+  link_.name = former.link;
+  EXPECT_EQ(merge().state, said::kRefused);
+}
+
+TEST_F(LinkPlan, AMirrorThatCannotGrowNorTakeAPolicyKeepsItsRecordsAndTakesTheRule) {
+  make_mirror(LinkState::kMirror);
+  put("cleanup.policy", "delete");
+  link_.settings[std::string(wire::link_setting::kOwnSettings)] = "retention.ms";
+  source_.settings = {{"cleanup.policy", "compact"}, {"retention.bytes", "9"}};
+  source_.partitions = 2;
+  set_at_source("moldau.residency", "eu");
+  const auto instead_of = [&](const Change& refused) {
+    return plan_fallback(link_, local(), source_, refused).value_or(Change());
+  };
+  const auto last_attempt = [&] { return instead_of(instead_of(mirror().changes.at(0))); };
+  store(last_attempt());
+  EXPECT_EQ(local().settings().at("cleanup.policy"), "");
+  EXPECT_EQ(local().get("retention.bytes"), "-1");
+  EXPECT_EQ(local().get("retention.ms"), "");
+  store(last_attempt());
+  EXPECT_EQ(local().get("moldau.residency"), "eu");
+  EXPECT_TRUE(last_attempt().settings.empty());
 }
 
 TEST_F(LinkPlan, AMergeRefusesAForkAPromotedTableAndAnotherKind) {
