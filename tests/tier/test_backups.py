@@ -4,6 +4,7 @@ import sys
 
 from harness import ROOT, expect, guards
 from sites import ACLS, Site, found, moved_away
+from stores import Proxy, S3Server
 
 sys.path.append(str(ROOT / "tests" / "kafka" / "refusals"))
 
@@ -156,20 +157,26 @@ def test_topics_that_were_deleted_before_a_sync_stay_deleted(folder):
 
 @guards("restore")
 def test_a_take_over_that_has_failed_goes_on_without_a_lost_object(folder):
-    with Site(folder, "old") as old:
-        old.tiered("orders", 3)
-        for partition in (0, 1):
-            old.write("orders", [partition], "-p", partition)
-        old.tier("sync")
-    old.objects("*.log")[1].unlink()
-    with Site(folder, "new", 1, {"moldau.partitions.max": 2}) as new:
-        expect(found(new.restore(old, "--take-over", status=1), "not-restored", "orders"), "room")
-        new[1].stop()
-        del new[1].settings["moldau.partitions.max"]
-        new.start()
-        new.restore(old, "--take-over")
-        expect(new.read("orders", "-p", 0) == ["0"], "the other records")
-        expect(found(new.tier("check", status=1), "missing", "orders-1"), "check names the loss")
+    with S3Server(folder) as s3, Proxy(s3) as proxy:
+        with Site(folder, "old", 1, s3.settings()) as old:
+            old.tiered("orders", 3)
+            for partition in (0, 1):
+                old.write("orders", [partition], "-p", partition)
+            old.tier("sync")
+        s3.delete(max(key for key in s3.objects() if key.endswith(".log")))
+        with Site(folder, "new", 1, s3.settings(proxy)) as new:
+            def refuse_new_manifests(request):
+                refused = (request.method == "PUT" and new.id in request.target
+                           and request.target.endswith("/manifest"))
+                return proxy.full(request) if refused else proxy.forward(request)
+
+            proxy.rule = refuse_new_manifests
+            result = new.restore(old, "--take-over", status=1)
+            expect(found(result, "not-restored", "orders"), result)
+            proxy.heal()
+            new.restore(old, "--take-over")
+            expect(new.read("orders", "-p", 0) == ["0"], "the other records")
+            expect(found(new.tier("check", status=1), "missing", "orders-1"), "the loss is named")
 
 
 @guards("restore")

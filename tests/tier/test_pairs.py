@@ -105,3 +105,71 @@ def test_residency_holds_for_the_store(folder):
         result = unset.restore(eu, status=1)
         expect("moldau.tier.region" in found(result, "not-restored", "patients")[0], result)
         expect(unset.topics() == {"local"} and unset.objects("*.log") == [], "nothing is copied")
+
+
+@guards("links")
+def test_a_tiered_mirror_deletes_nothing_that_its_source_keeps(folder):
+    with Site(folder, "source") as source, Site(folder, "mirror") as mirror:
+        def follow(policy, retention, mirrored):
+            source.run("config", "set", "topic", "users", f"cleanup.policy={policy}",
+                       f"retention.ms={retention}")
+            mirror.wait(f"the mirror has retention.ms={mirrored}",
+                        lambda: mirror.setting("users", "retention.ms") == mirrored)
+
+        source.create_topic("users", 1)
+        mirror.run("link", "create", "in", "--source", source.bootstrap, "--topics", "users")
+        mirror.wait("the mirror is there", lambda: "users" in mirror.topics())
+        mirror.run("config", "set", "topic", "users", "remote.storage.enable=true",
+                   "local.retention.ms=1d")
+        follow("compact", "1000", "-1")
+        source.write("users", ["ann:old"], "-K", ":", "-T", "-8d")
+        mirror.wait("the record has arrived", lambda: mirror.read("users") == ["old"])
+        mirror.tier("sync")
+        mirror.wait("moldau check names the topic",
+                    lambda: "Topic users" in mirror.run("check", "--json", status=None).stdout)
+        expect(mirror.read("users") == ["old"], "the mirror keeps the key")
+        # That is less than the mirror's own local retention.
+        follow("delete", "1000", "1000")
+
+
+@guards("links", "restore")
+def test_a_restored_region_is_not_merged_a_second_time(folder):
+    def merge(here, name, there):
+        here.run("link", "create", name, "--source", there.bootstrap, "--topics", "orders",
+                 "--mode", "merge")
+
+    with Site(folder, "us") as us:
+        with Site(folder, "eu") as eu:
+            for site, name in ((eu, "eu"), (us, "us")):
+                site.tiered("orders")
+                site.write("orders", [name])
+            merge(eu, "us", us)
+            merge(us, "eu", eu)
+            eu.wait("both have both", lambda: len(eu.read("orders") + us.read("orders")) == 4)
+            eu.tier("sync")
+        with Site(folder, "new") as new:
+            new.restore(eu, "--take-over")
+            new.run("link", "resume", "us")
+            merge(us, "new", new)
+            for site, link in ((new, "us"), (us, "new")):
+                site.wait("the link refuses", lambda site=site, link=link: "A restored topic"
+                          in site.run("link", "describe", link, status=None).stdout)
+                expect(sorted(site.read("orders")) == ["eu", "us"], "each record is there once")
+
+
+@guards("tier")
+def test_no_setting_of_the_tier_erases_the_audit_trail(folder):
+    trail = "__moldau_audit"
+    with Site(folder, "site", 1, {"moldau.audit.enable": "true", "log.local.retention.ms": 1,
+                                  "log.local.retention.bytes": 1}) as site:
+        site.tiered("evidence")
+        site.wait("the entry is there", lambda: "topic evidence" in str(site.read(trail)))
+        site.run("config", "set", "topic", trail, "remote.storage.enable=true")
+        site.tier("sync")
+        site.write("evidence", ["later"])
+        site.wait_until_cold("evidence")
+        expect((site[1].data / f"{trail}-0" / f"{0:020}.log").exists(), "the disk keeps a day")
+        for settings in (["local.retention.ms=1"], ["local.retention.bytes=1"],
+                         ["remote.storage.enable=false", "remote.log.delete.on.disable=true"]):
+            said = site.run("config", "set", "topic", trail, *settings, status=1).stderr
+            expect("erase the audit trail" in said, said)

@@ -116,15 +116,22 @@ config::Values values_of(const Settings& settings) {
   return values;
 }
 
-config::Values retention_in_force(const config::Layers& layers, const config::Values& topic) {
+config::Values settings_in_force(const config::Layers& layers, const config::Values& topic) {
   const config::TopicConfig resolved = config::resolve_topic(layers, topic);
   std::string policy = resolved.cleanup_compact ? "compact" : "";
   if (resolved.cleanup_delete) policy += policy.empty() ? "delete" : ",delete";
-  return {{"cleanup.policy", policy},
-          {"delete.retention.ms", std::to_string(resolved.delete_retention.count())},
-          {"min.compaction.lag.ms", std::to_string(resolved.min_compaction_lag.count())},
-          {"retention.bytes", std::to_string(resolved.retention_bytes)},
-          {"retention.ms", std::to_string(resolved.retention_time.count())}};
+  const bool stamps = resolved.timestamp_type == config::TimestampType::kLogAppendTime;
+  return {
+      {"cleanup.policy", policy},
+      {"delete.retention.ms", std::to_string(resolved.delete_retention.count())},
+      {"max.compaction.lag.ms", std::to_string(resolved.max_compaction_lag.count())},
+      {"max.message.bytes", std::to_string(resolved.message_bytes_max)},
+      {"message.timestamp.after.max.ms", std::to_string(resolved.timestamp_after_max.count())},
+      {"message.timestamp.before.max.ms", std::to_string(resolved.timestamp_before_max.count())},
+      {"message.timestamp.type", stamps ? "LogAppendTime" : "CreateTime"},
+      {"min.compaction.lag.ms", std::to_string(resolved.min_compaction_lag.count())},
+      {"retention.bytes", std::to_string(resolved.retention_bytes)},
+      {"retention.ms", std::to_string(resolved.retention_time.count())}};
 }
 
 wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& layers,
@@ -143,7 +150,7 @@ wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& l
                              .partitions = static_cast<std::int32_t>(topic.partitions.size()),
                              .replicas = replicas_of(topic),
                              .tiered = is_tiered(layers, name, own),
-                             .in_force = settings_of(retention_in_force(layers, own)),
+                             .in_force = settings_of(settings_in_force(layers, own)),
                              .settings = settings_of(own)});
   }
   if (previous != nullptr) keep_deleted_topics(image, *previous, backup.deleted_topics);

@@ -39,9 +39,9 @@ void add_deleted_topics(wire::TierBackup& backup, std::vector<base::TopicId> del
 [[nodiscard]] bool continues(const wire::TierBackup& backup, const metadata::Image& image,
                              base::Offset offset);
 
-// The settings that decide which records a topic deletes.
-[[nodiscard]] config::Values retention_in_force(const config::Layers& layers,
-                                                const config::Values& topic);
+// The settings that decide which records a topic takes and deletes, with the defaults filled in.
+[[nodiscard]] config::Values settings_in_force(const config::Layers& layers,
+                                               const config::Values& topic);
 [[nodiscard]] config::Values values_of(const Settings& settings);
 
 [[nodiscard]] base::SharedBytes framed(const base::ByteChain& body);

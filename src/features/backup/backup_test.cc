@@ -46,7 +46,7 @@ class BackupTest : public testing::Test {
             .partitions = 1,
             .replicas = 3,
             .settings = settings,
-            .in_force = retention_in_force(layers_, settings),
+            .in_force = settings_in_force(layers_, settings),
             .tiered = true,
             .highest_epoch = base::LeaderEpoch(4)};
   }

@@ -1,5 +1,6 @@
-// `moldau tier check`: holds the manifests of this cluster's topics against the store. Leaders go
-// on meanwhile, so a fault counts only if the manifest still names the object afterwards.
+// `moldau tier check`: holds the manifests of this cluster's topics against the store and the
+// leaders. These go on meanwhile, so a fault counts only if the manifest still names the object
+// afterwards.
 #include <algorithm>
 #include <utility>
 
@@ -7,6 +8,7 @@
 
 #include "apis/forward.h"
 #include "backup/copies.h"
+#include "backup/coverage.h"
 #include "backup/job.h"
 #include "backup/object_walk.h"
 #include "backup/tiered.h"
@@ -54,9 +56,9 @@ class Check {
   };
 
   rt::Task<> check_nth(std::size_t index);
-  rt::Task<objects::Result<void>> check_partition(Subject* subject);
+  rt::Task<objects::Result<void>> check_partition(Subject* subject, const Goal* goal);
   rt::Task<objects::Result<void>> check_part(Subject* subject, const tier::Manifest* manifest,
-                                             std::size_t part);
+                                             std::size_t part, Coverage* coverage);
   rt::Task<std::optional<Fault>> check_size(Subject* subject, std::string key, std::uint64_t size);
   rt::Task<std::optional<Fault>> check_segment(Subject* subject, tier::Segment segment);
   rt::Task<objects::Result<void>> tell_faults(Subject* subject, std::vector<Suspect> suspects);
@@ -159,18 +161,20 @@ rt::Task<objects::Result<void>> Check::tell_faults(Subject* subject,
 }
 
 rt::Task<objects::Result<void>> Check::check_part(Subject* subject, const tier::Manifest* manifest,
-                                                  std::size_t part) {
+                                                  std::size_t part, Coverage* coverage) {
   std::vector<Suspect> suspects;
   auto segments = co_await segments_of_part(&subject->archive, manifest, part);
   if (!segments) {
     const tier::PageRef& page = manifest->pages.at(part);
     Fault fault = fault_of(segments.error());
     if (fault.kind == word::kNotRead) co_return std::unexpected(std::move(segments.error()));
+    coverage->add(page.id.base, page.end);
     suspects.push_back({.id = page.id, .end = page.end, .fault = std::move(fault)});
     co_return co_await tell_faults(subject, std::move(suspects));
   }
   for (const tier::Segment& segment : *segments) {
     if (job_->stopped()) co_return objects::Result<void>();
+    coverage->add(segment.id.base, segment.end());
     auto fault = co_await check_segment(subject, segment);
     job_->count("segments");
     job_->count("bytes", segment.bytes());
@@ -184,7 +188,7 @@ rt::Task<objects::Result<void>> Check::check_part(Subject* subject, const tier::
   co_return co_await tell_faults(subject, std::move(suspects));
 }
 
-rt::Task<objects::Result<void>> Check::check_partition(Subject* subject) {
+rt::Task<objects::Result<void>> Check::check_partition(Subject* subject, const Goal* goal) {
   const tiering::Stored stored = CO_TRY(co_await subject->archive.load());
   if (!stored.version) {
     job_->alarm(word::kMissing, subject->name,
@@ -194,10 +198,16 @@ rt::Task<objects::Result<void>> Check::check_partition(Subject* subject) {
   if (stored.manifest.state == tier::State::kTakenOver) {
     job_->alarm(word::kStore, subject->name,
                 "cluster " + stored.manifest.heir + " has taken it over");
+  } else if (stored.manifest.state != tier::State::kLive) {
+    job_->alarm(word::kStore, subject->name,
+                "its manifest says that it is deleted or not tiered, so a restore would bring back "
+                "none of its records; see `moldau tier status`");
   }
+  Coverage coverage(job_, goal, &stored.manifest);
   for (std::size_t part = 0; part < parts_of(stored.manifest) && !job_->stopped(); ++part) {
-    CO_TRY(co_await check_part(subject, &stored.manifest, part));
+    CO_TRY(co_await check_part(subject, &stored.manifest, part, &coverage));
   }
+  if (!job_->stopped()) coverage.finish();
   co_return co_await tell_orphans(subject);
 }
 
@@ -206,7 +216,7 @@ rt::Task<> Check::check_nth(std::size_t index) {
   Subject subject{.name = goal.name,
                   .archive = job_->archive(tier::partition_prefix(job_->node()->cluster_id(), id)),
                   .sizes = ListedSizes(job_)};
-  const auto checked = co_await check_partition(&subject);
+  const auto checked = co_await check_partition(&subject, &goal);
   job_->count("partitions");
   job_->step();
   if (checked || job_->node()->image()->topic(id.topic_id) == nullptr) co_return;
@@ -249,10 +259,13 @@ rt::Task<Outcome<void>> Check::run() {
   CO_TRY(co_await shelf.list());
   const NewestBackup backup = CO_TRY(co_await own_backup(job_->node(), &shelf));
   for (const std::string& damage : backup.damaged) job_->alarm(word::kDamaged, "backup", damage);
-  const Goals all = tiered_partitions(*job_);
+  Goals all = tiered_partitions(*job_);
   if (!backup.backup && !all.empty()) {
     job_->alarm(word::kMissing, "backup", "the store has no backup of this cluster's metadata");
   }
+  job_->begin_phase("asking the leaders");
+  co_await hear_leaders(job_, &all);
+  check_restorable(*job_, all);
   partitions_.assign(all.begin(), all.end());
   for (const std::string_view name : {"partitions", "segments", "bytes"}) job_->count(name, 0);
   job_->begin_phase("checking partitions", partitions_.size());

@@ -12,6 +12,7 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "metadata/schemas_topic.h"
 #include "tier/names.h"
 
 namespace moldau::backup {
@@ -19,6 +20,15 @@ namespace {
 
 // Beyond what a cluster can hold: a manifest or a folder that says more is damaged.
 constexpr std::int32_t kOldPartitionsMax = 1'000'000;
+
+// Where the topic has given up a setting since the backup, the old default is not known.
+void take_newer_settings(OldTopic& topic, config::Values settings) {
+  for (const auto& [key, value] : std::exchange(topic.settings, std::move(settings))) {
+    if (!topic.in_force || topic.settings.contains(key)) continue;
+    topic.in_force->erase(key);
+    if (key.starts_with("retention.")) topic.in_force->emplace(key, "-1");
+  }
+}
 
 class OldClusterReader {
  public:
@@ -142,7 +152,7 @@ void OldClusterReader::take_manifest(Candidate& candidate, const tier::Manifest&
   const bool led = manifest.leader_epoch != base::kNoLeaderEpoch;
   const bool newer = manifest.synced > std::max(stored.synced, backup_.time);
   if (led && (newer || (!topic.in_force && !candidate.was_led))) {
-    topic.settings = {manifest.settings.begin(), manifest.settings.end()};
+    take_newer_settings(topic, {manifest.settings.begin(), manifest.settings.end()});
   }
   candidate.was_led = candidate.was_led || led;
   topic.tiered = true;
@@ -191,8 +201,18 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
     take_manifest(*candidate, stored.manifest);
     candidate->stored.ends[static_cast<std::size_t>(index)] = stored.manifest.end;
   }
+  // The tier was turned off, and the store has not been emptied yet. That of _schemas is never off.
+  const bool left_over = topic.tiered && topic.in_force && !tiered_in_backup &&
+                         candidate->stored.written <= backup_.time &&
+                         topic.name.view() != metadata::kSchemasTopic;
+  if (left_over && candidate->stored.bytes > 0) {
+    job_->remark(
+        word::kNote, "topic " + topic.name.value(),
+        "its objects in " + prefix_ + topic.id.to_string() +
+            "/ are older than the backup, in which it is not tiered, so they count as deleted");
+  }
   // A topic that was tiered again may have a partition whose leader has not said so yet.
-  if (has_off && (!tiered_in_backup || candidate->stored.ends.empty())) {
+  if (left_over || (has_off && (!tiered_in_backup || candidate->stored.ends.empty()))) {
     topic.tiered = false;
     candidate->stored.ends.clear();
   }

@@ -44,6 +44,11 @@ rt::Task<std::vector<PartitionReport>> report_partitions(broker::ApiContext* sha
   co_return reports;
 }
 
+Authorizer authorizer_of(const config::AccessSettings& access) {
+  if (!access.acls) return Authorizer::kNone;
+  return access.open_without_acls ? Authorizer::kOpenWithoutAcls : Authorizer::kClosedWithoutAcls;
+}
+
 }  // namespace
 
 rt::Task<wire::ReportTierResponse> report(broker::ApiContext* shard,
@@ -61,6 +66,7 @@ rt::Task<wire::ReportTierResponse> report(broker::ApiContext* shard,
     response.partitions =
         co_await report_partitions(shard, std::move(request.topics), request.copy_now);
   }
+  response.authorizer = std::to_underlying(authorizer_of(shard->broker().config().access));
   co_return response;
 }
 

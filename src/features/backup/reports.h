@@ -2,6 +2,7 @@
 // cluster.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <vector>
 
@@ -15,6 +16,14 @@ namespace moldau::backup {
 
 using PartitionReport = wire::ReportTierResponse::Partition;
 using PartitionReports = std::map<base::TopicIdPartition, PartitionReport>;
+
+// The numbers are sent between brokers (frozen).
+enum class Authorizer : std::int8_t {
+  kUnknown = 0,
+  kNone = 1,
+  kOpenWithoutAcls = 2,
+  kClosedWithoutAcls = 3,
+};
 
 // This broker's response. On the shard's loop.
 rt::Task<wire::ReportTierResponse> report(broker::ApiContext* shard,

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "backup/reports.h"
 #include "backup/restore.h"
 #include "metadata/access_item.h"
 
@@ -109,22 +110,52 @@ rt::Task<> add_users_and_quotas(Job* job, AccessItems items) {
   }
 }
 
+// Nothing when the broker serves clients and does not respond.
+rt::Task<std::optional<Authorizer>> ask_authorizer(Job* job, base::BrokerId id) {
+  const base::Instant deadline = job->loop().now() + job->patience();
+  do {
+    const broker::ImagePtr image = job->node()->image();
+    if (image->broker(id) == nullptr || (image->broker(id)->fenced && id != job->node()->node_id()))
+      co_return Authorizer::kUnknown;
+    const wire::ReportTierResponse told = co_await ask_broker(job->node(), id, {});
+    if (told.error_code == wire::ErrorCode::kNone) co_return Authorizer{told.authorizer};
+  } while (co_await job->pause(deadline));
+  co_return std::nullopt;
+}
+
 // Empty when nothing is known against it.
-std::string why_unguarded(const config::AccessSettings& here, const OldAccess& access,
-                          bool has_backup) {
-  if (access.unreadable > 0) {
-    return "this release cannot read " + std::to_string(access.unreadable) +
-           " of the backup's ACLs, users and quotas; restore with the release that wrote it";
+rt::Task<std::string> why_unguarded(Job* job, const OldAccess* access, bool has_backup) {
+  if (access->unreadable > 0) {
+    co_return "this release cannot read " + std::to_string(access->unreadable) +
+        " of the backup's ACLs, users and quotas; restore with the release that wrote it";
   }
-  if (!here.acls && !(access.first_acls.empty() && access.last_acls.empty())) {
-    return "this broker has no authorizer, so every client may do everything; set "
-           "authorizer.class.name and super.users on the nodes, and restart them";
+  const bool has_acls = !access->first_acls.empty() || !access->last_acls.empty();
+  if (has_backup && !has_acls) co_return "";
+  const broker::ImagePtr image = job->node()->image();
+  for (const auto& [id, registration] : image->brokers()) {
+    const std::string name = "broker " + std::to_string(id.value());
+    const std::optional<Authorizer> authorizer = co_await ask_authorizer(job, id);
+    if (!authorizer) {
+      co_return name +
+          " has not told whether it has an authorizer; see that it runs and has the nodes in "
+          "super.users, and run the restore again";
+    }
+    if (has_acls && authorizer == Authorizer::kNone) {
+      co_return name +
+          " has no authorizer, so every client may do everything there; set "
+          "authorizer.class.name and super.users on the nodes, and restart them";
+    }
+    if (!has_backup && authorizer == Authorizer::kOpenWithoutAcls) {
+      co_return "they are not known, and " + name +
+          " opens a topic without ACLs to every client; set "
+          "allow.everyone.if.no.acl.found=false on the nodes, and restart them";
+    }
+    if (authorizer == Authorizer::kUnknown) {
+      job->remark(word::kNote, name,
+                  "it is fenced or runs an older release, so its authorizer was not checked");
+    }
   }
-  if (!has_backup && here.acls && here.open_without_acls) {
-    return "they are not known, and this broker opens a topic without ACLs to every client; set "
-           "allow.everyone.if.no.acl.found=false on the nodes, and restart them";
-  }
-  return "";
+  co_return "";
 }
 
 }  // namespace
@@ -133,7 +164,7 @@ rt::Task<bool> restore_access(Job* job, const OldCluster* old) {
   job->begin_phase("restoring ACLs, users and quotas", old->backup.access.size());
   for (const std::string_view name : {"users", "quotas", "acls"}) job->count(name, 0);
   OldAccess access = access_in(*job, old->backup);
-  std::string why = why_unguarded(job->node()->config().access, access, old->has_backup);
+  std::string why = co_await why_unguarded(job, &access, old->has_backup);
   if (!why.empty()) {
     job->alarm(word::kNotRestored, "the protection of the ACLs", std::move(why));
     co_return false;

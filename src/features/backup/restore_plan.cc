@@ -9,7 +9,9 @@
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "config/residency.h"
+#include "config/restored_merge.h"
 #include "metadata/kafka_tier.h"
+#include "metadata/schemas_topic.h"
 
 namespace moldau::backup {
 namespace {
@@ -17,6 +19,8 @@ namespace {
 constexpr std::string_view kMinIsrKey = "min.insync.replicas";
 // Between the clocks of two brokers. S3 refuses requests from beyond it.
 constexpr std::int64_t kClocksApartMaxMs = 900'000;
+// In each list of config/restored_merge.h.
+constexpr std::size_t kRestoredIdsMax = 100;
 
 std::int16_t brokers_in(const metadata::Image& image, const config::Residency& rule) {
   std::int16_t count = 0;
@@ -33,9 +37,39 @@ void drop_link_keys(config::Values& settings) {
   std::erase_if(settings, [](const auto& setting) { return config::is_link_key(setting.first); });
 }
 
+void note_ids(TopicPlan& plan, const OldTopic& old, std::string_view key,
+              std::vector<std::string> ids) {
+  for (std::string& id : config::split_list(config::text_at(old.settings, key))) {
+    ids.push_back(std::move(id));
+  }
+  ids.resize(std::min(ids.size(), kRestoredIdsMax));
+  std::string list;
+  for (const std::string& id : ids) list += (list.empty() ? "" : ",") + id;
+  if (!list.empty()) plan.settings[std::string(key)] = list;
+}
+
+void note_former_merge(TopicPlan& plan, const OldTopic& old) {
+  const bool was_merged =
+      config::topic_link_of(old.settings).merged ||
+      old.settings.contains(config::kRestoredIdsKey) ||
+      std::ranges::any_of(config::link_readers_of(old.settings), &config::LinkReader::merges);
+  if (!old.tiered || !was_merged) return;
+  std::vector<std::string> peers;
+  for (const auto& [key, value] : old.settings) {
+    if (!key.starts_with(config::kLinkPeerPrefix)) continue;
+    // "CLUSTER-ID;TOPIC-ID;CHECKPOINT"
+    const std::vector<std::string_view> fields = config::fields_of(value, ';');
+    if (fields.size() > 1) peers.emplace_back(fields[1]);
+  }
+  note_ids(plan, old, config::kRestoredIdsKey, {old.id.to_string()});
+  note_ids(plan, old, config::kRestoredPeersKey, std::move(peers));
+  plan.changes.emplace_back(
+      "links refuse to merge it with its former regions, since records would arrive twice");
+}
+
 // A topic that clients could not write stays so. One that they could has a new id, and so is no
 // continuation of what other clusters have copied.
-void plan_links(TopicPlan& plan) {
+void plan_links(TopicPlan& plan, const OldTopic& old) {
   const config::TopicLink link = config::topic_link_of(plan.settings);
   if (config::is_copying(link.state) || link.state == config::LinkState::kFenced) return;
   if (link.merged) {
@@ -46,15 +80,16 @@ void plan_links(TopicPlan& plan) {
     plan.changes.emplace_back("its mirrors in other clusters take it for a new topic");
   }
   drop_link_keys(plan.settings);
+  note_former_merge(plan, old);
 }
 
-// The new cluster's defaults must not delete what the old one's have kept.
-void plan_retention(TopicPlan& plan, const OldTopic& old, const NewCluster& cluster) {
+// The new cluster's defaults must not delete or refuse what the old one's have kept.
+void plan_defaults(TopicPlan& plan, const OldTopic& old, const NewCluster& cluster) {
   const config::Values wanted = old.in_force.value_or(
       config::Values{{"cleanup.policy", old.was_compacted ? "compact" : "delete"},
                      {"retention.bytes", "-1"},
                      {"retention.ms", "-1"}});
-  const config::Values here = retention_in_force(*cluster.layers, plan.settings);
+  const config::Values here = settings_in_force(*cluster.layers, plan.settings);
   for (const auto& [key, value] : wanted) {
     if (config::text_at(here, key) == value || !plan.settings.try_emplace(key, value).second) {
       continue;
@@ -67,15 +102,7 @@ void plan_retention(TopicPlan& plan, const OldTopic& old, const NewCluster& clus
 
 std::expected<void, std::string> plan_replicas(TopicPlan& plan, const OldTopic& old,
                                                const NewCluster& cluster) {
-  config::Residency rule = config::Residency::of_topic(plan.settings);
-  if (!rule.restricts()) {
-    rule = config::Residency(cluster.layers->get(config::kDefaultResidencyKey).value_or(""));
-  }
-  if (old.tiered && !rule.allows(cluster.store_region)) {
-    return std::unexpected("the store is in " + config::region_text(cluster.store_region) +
-                           " (moldau.tier.region), which the rule " +
-                           rule.rule_of(old.name.view()) + " does not allow");
-  }
+  const config::Residency rule = config::Residency::of_topic(plan.settings);
   const std::int16_t brokers = brokers_in(*cluster.image, rule);
   if (brokers == 0) {
     return std::unexpected(rule.restricts()
@@ -114,6 +141,16 @@ std::int32_t life_of_topic(base::Timestamp written, const LifeTimes& lives, std:
   return by_slow_clock ? restored : before.second;
 }
 
+std::expected<void, std::string> check_store_region(const base::TopicName& topic,
+                                                    const config::Values& settings,
+                                                    const std::string& region) {
+  const config::Residency rule = config::Residency::of_topic(settings);
+  if (rule.allows(region)) return {};
+  return std::unexpected("the store is in " + config::region_text(region) +
+                         " (moldau.tier.region), which the rule " + rule.rule_of(topic.view()) +
+                         " does not allow");
+}
+
 std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old, const NewCluster& cluster) {
   TopicPlan plan{.settings = old.settings};
   std::erase_if(plan.settings, [&](const auto& setting) {
@@ -122,12 +159,18 @@ std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old, const NewC
            (!old.tiered && (key.starts_with("remote.") || key.starts_with("local.retention.")));
   });
   if (old.tiered) {
+    TRY(check_store_region(old.name, old.settings, cluster.store_region));
+    // A registry has its topic compacted, and so tiered, whatever the default is.
+    if (old.name.view() == metadata::kSchemasTopic &&
+        !old.settings.contains(metadata::kRemoteStorageKey)) {
+      plan.settings.try_emplace("cleanup.policy", "compact");
+    }
     plan.settings[std::string(metadata::kRemoteStorageKey)] = "true";
     plan.settings["moldau.fork.epoch"] =
         std::to_string(std::int64_t{old.highest_epoch.value()} + 1);
   }
-  plan_links(plan);
-  plan_retention(plan, old, cluster);
+  plan_links(plan, old);
+  plan_defaults(plan, old, cluster);
   TRY(plan_replicas(plan, old, cluster));
   return plan;
 }

@@ -50,6 +50,11 @@ using LifeTimes = std::map<std::int32_t, base::Timestamp>;
 [[nodiscard]] std::int32_t life_of_topic(base::Timestamp written, const LifeTimes& lives,
                                          std::int32_t restored);
 
+// The error says that the residency rule among the settings excludes a store in that region.
+[[nodiscard]] std::expected<void, std::string> check_store_region(const base::TopicName& topic,
+                                                                  const config::Values& settings,
+                                                                  const std::string& region);
+
 // The error says why this cluster may not have the topic.
 [[nodiscard]] std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old,
                                                                const NewCluster& cluster);

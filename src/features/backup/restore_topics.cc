@@ -85,8 +85,11 @@ class TopicRestore {
   rt::Task<> adopt_nth(std::size_t index);
   rt::Task<Outcome<void>> raise_producer_ids();
   rt::Task<> announce_nth(std::size_t index);
+  [[nodiscard]] std::size_t end_of_batch() const;
+  [[nodiscard]] std::vector<Restoration*> to_create_upto(std::size_t end);
+  rt::Task<> validate_upto(std::size_t end);
+  rt::Task<Outcome<void>> adopt_upto(std::size_t end);
   rt::Task<> create_upto(std::size_t end);
-  rt::Task<> create_all();
   void tell_if_outdated(const Restoration& topic);
   void tell(const Restoration& topic);
   rt::Task<> await_serving(const RestoredTopics* restored);
@@ -242,7 +245,7 @@ rt::Task<Outcome<void>> TopicRestore::raise_producer_ids() {
     if (co_await job_->pause(deadline)) continue;
     co_return std::unexpected("a broker has not raised its producer ids (" +
                               wire::to_string(failed->error_code) +
-                              "), so no topic was created; run the restore again");
+                              "), so no further topic was created; run the restore again");
   }
 }
 
@@ -253,17 +256,66 @@ rt::Task<> TopicRestore::announce_nth(std::size_t index) {
   if (auto noted = co_await write_note(&topic); !noted) topic.problem = noted.error();
 }
 
+std::size_t TopicRestore::end_of_batch() const {
+  std::size_t end = created_;
+  std::int32_t partitions = 0;
+  do {
+    partitions += topics_[end++].old().partitions;
+  } while (end < topics_.size() && end - created_ < kTopicsCreatedAtOnce &&
+           partitions + topics_[end].old().partitions <= kPartitionsCreatedAtOnce);
+  return end;
+}
+
+std::vector<Restoration*> TopicRestore::to_create_upto(std::size_t end) {
+  std::vector<Restoration*> found;
+  for (std::size_t i = created_; i < end && !job_->stopped(); ++i) {
+    if (topics_[i].is_to_create()) found.push_back(&topics_[i]);
+  }
+  return found;
+}
+
+rt::Task<> TopicRestore::validate_upto(std::size_t end) {
+  const std::vector<Restoration*> asked = to_create_upto(end);
+  if (asked.empty()) co_return;
+  std::vector<wire::ChangeLinksRequest::Change> changes;
+  for (const Restoration* topic : asked) {
+    changes.push_back(creation_of(*topic));
+    changes.back().topic_id = topic->id();
+    changes.back().validate_only = true;
+  }
+  const auto results = co_await change_cluster(job_, std::move(changes));
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    const wire::ErrorCode error = results[i].error_code;
+    // A controller before 0.8.0 cannot be asked, and finds no topic with that id.
+    if (error == wire::ErrorCode::kNone || error == wire::ErrorCode::kInvalidUpdateVersion)
+      continue;
+    asked[i]->problem = results[i].error_message;
+  }
+}
+
+rt::Task<Outcome<void>> TopicRestore::adopt_upto(std::size_t end) {
+  partitions_.clear();
+  for (Restoration* topic : to_create_upto(end)) {
+    if (!topic->old().tiered) continue;
+    for (std::size_t i = 0; i < topic->attempt.partitions.size(); ++i) {
+      partitions_.emplace_back(topic, i);
+    }
+  }
+  co_await for_each_index(job_, partitions_.size(), kStoreCallsAtOnce, this,
+                          &TopicRestore::adopt_nth);
+  if (partitions_.empty() || job_->stopped()) co_return Outcome<void>();
+  // An old cluster that is alive has given out ids meanwhile.
+  co_return co_await raise_producer_ids();
+}
+
 rt::Task<> TopicRestore::create_upto(std::size_t end) {
   co_await for_each_index(job_, end - created_, kStoreCallsAtOnce, this,
                           &TopicRestore::announce_nth);
-  std::vector<Restoration*> asked;
+  const std::vector<Restoration*> asked = to_create_upto(end);
+  if (asked.empty()) co_return;
   std::vector<wire::ChangeLinksRequest::Change> changes;
-  for (std::size_t i = created_; i < end && !job_->stopped(); ++i) {
-    if (!topics_[i].is_to_create()) continue;
-    asked.push_back(&topics_[i]);
-    changes.push_back(creation_of(topics_[i]));
-  }
-  if (changes.empty()) co_return;
+  changes.reserve(asked.size());
+  for (const Restoration* topic : asked) changes.push_back(creation_of(*topic));
   const auto results = co_await change_cluster(job_, std::move(changes));
   const base::Instant deadline = job_->loop().now() + job_->patience();
   for (std::size_t i = 0; i < asked.size(); ++i) {
@@ -275,21 +327,6 @@ rt::Task<> TopicRestore::create_upto(std::size_t end) {
     if (asked[i]->exists) continue;
     asked[i]->problem =
         made ? "it was created, but this broker does not see it" : results[i].error_message;
-  }
-}
-
-rt::Task<> TopicRestore::create_all() {
-  job_->begin_phase("creating topics", topics_.size());
-  while (created_ < topics_.size() && !job_->stopped()) {
-    std::size_t end = created_;
-    std::int32_t partitions = 0;
-    do {
-      partitions += topics_[end++].old().partitions;
-    } while (end < topics_.size() && end - created_ < kTopicsCreatedAtOnce &&
-             partitions + topics_[end].old().partitions <= kPartitionsCreatedAtOnce);
-    co_await create_upto(end);
-    job_->step(end - created_);
-    created_ = end;
   }
 }
 
@@ -388,21 +425,24 @@ rt::Task<> TopicRestore::await_serving(const RestoredTopics* restored) {
 rt::Task<Outcome<RestoredTopics>> TopicRestore::run() {
   job_->begin_phase("planning topics", topics_.size());
   co_await for_each_index(job_, topics_.size(), kStoreCallsAtOnce, this, &TopicRestore::begin_nth);
-  std::size_t bytes = 0;
-  for (Restoration& topic : topics_) {
-    if (!topic.is_to_create() || !topic.old().tiered) continue;
-    bytes += topic.stored->bytes;
-    for (std::size_t i = 0; i < topic.attempt.partitions.size(); ++i) {
-      partitions_.emplace_back(&topic, i);
-    }
-  }
-  job_->begin_phase(job_->request().take_over ? "taking over bytes" : "copying bytes", bytes);
-  co_await for_each_index(job_, partitions_.size(), kStoreCallsAtOnce, this,
-                          &TopicRestore::adopt_nth);
   if (job_->stopped()) co_return RestoredTopics();
   job_->begin_phase("raising producer ids");
   CO_TRY(co_await raise_producer_ids());
-  co_await create_all();
+  std::size_t bytes = 0;
+  for (const Restoration* topic : to_create_upto(topics_.size())) {
+    if (topic->old().tiered) bytes += topic->stored->bytes;
+  }
+  job_->begin_phase(job_->request().take_over ? "taking over bytes" : "copying bytes", bytes);
+  // A take-over fences the old cluster for good, so the controller is asked first. It goes batch by
+  // batch, because the limits of this cluster count only the topics that exist.
+  while (created_ < topics_.size()) {
+    const std::size_t end = end_of_batch();
+    co_await validate_upto(end);
+    CO_TRY(co_await adopt_upto(end));
+    co_await create_upto(end);
+    if (job_->stopped()) co_return RestoredTopics();
+    created_ = end;
+  }
   RestoredTopics restored;
   job_->count("topics", 0);
   for (const Restoration& topic : topics_) {

@@ -132,10 +132,11 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
   told.stored_bytes = static_cast<std::int64_t>(status.stored_bytes);
   told.bytes_behind = static_cast<std::int64_t>(status.uncopied_bytes);
   told.ms_behind = std::chrono::duration_cast<base::Milliseconds64>(status.uncopied_for);
+  const bool serves = !partition->opening() &&
+                      partition->check_read(base::kNoLeaderEpoch) == wire::ErrorCode::kNone;
+  if (serves) told.local_start_offset = status.local_start;
   // A new leader's high watermark may be below what its predecessor has acknowledged.
-  told.known = status.confirmed && !partition->opening() &&
-               partition->check_read(base::kNoLeaderEpoch) == wire::ErrorCode::kNone &&
-               !partition->replica()->high_watermark_lags();
+  told.known = status.confirmed && serves && !partition->replica()->high_watermark_lags();
   if (told.known) told.leader_epoch = partition->replica()->leader_epoch();
   co_return told;
 }
