@@ -12,6 +12,7 @@
 #include "config/table.h"
 #include "config/topic_config.h"
 #include "metadata/access_item.h"
+#include "metadata/era_of.h"
 #include "wire/link_commands.h"
 
 namespace moldau::backup {
@@ -77,6 +78,14 @@ void keep_deleted_topics(const metadata::Image& image, const wire::TierBackup& p
   }
   deleted.insert(deleted.end(), previous.deleted_topics.begin(), previous.deleted_topics.end());
   deleted.resize(std::min(deleted.size(), kDeletedTopicsMax));
+}
+
+std::optional<config::Era> era_in(const wire::TierBackup& backup) {
+  for (const auto& resource : backup.resources) {
+    if (resource.type != config::kEraResourceType) continue;
+    return config::Era::parse(config::text_at(values_of(resource.settings), config::kEraKey));
+  }
+  return std::nullopt;
 }
 
 base::SharedBytes framed_as(std::int16_t version, const base::ByteChain& body) {
@@ -192,6 +201,10 @@ void add_deleted_topics(wire::TierBackup& backup, std::vector<base::TopicId> del
 
 bool continues(const wire::TierBackup& backup, const metadata::Image& image, base::Offset offset) {
   if (offset < backup.metadata_offset) return false;
+  const config::Era own = metadata::era_of(image).value_or(config::Era());
+  if (const std::optional<config::Era> era = era_in(backup)) return era->id == own.id;
+  if (own.first_epoch > base::LeaderEpoch(0)) return false;
+  // The backup is from below moldau.version 6.
   for (const auto& topic : backup.topics) {
     if (image.topic(topic.topic_id) != nullptr) return true;
   }
