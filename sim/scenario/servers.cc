@@ -103,10 +103,7 @@ std::vector<rt::Endpoint> bootstrap_of(const Simulation& world) {
 }
 
 Servers::Servers(Simulation& world, const ServersOptions& options, base::Rng& rng)
-    : world_(&world),
-      setup_(draw_setup(options, rng)),
-      cluster_id_(kSimulatedClusterId),
-      disks_lost_(setup_.servers.size()) {
+    : world_(&world), setup_(draw_setup(options, rng)), cluster_id_(kSimulatedClusterId) {
   for (std::size_t i = 0; i < setup_.servers.size(); ++i) {
     Node& machine = world.add_node({.name = setup_.servers[i].host, .loops = options.loops});
     machines_.push_back(&machine);
@@ -161,13 +158,11 @@ void Servers::stop(std::size_t server) {
 
 void Servers::empty_disk(std::size_t server) {
   for (const std::string& disk : setup_.servers[server].disks) machine(server).wipe(disk);
-  ++disks_lost_[server];
   format_as_member(server, false);
 }
 
 void Servers::empty_metadata_disk(std::size_t server) {
   machine(server).wipe(setup_.servers[server].disks.front());
-  ++disks_lost_[server];
   format_as_member(server, false, true);
 }
 
@@ -181,7 +176,6 @@ std::vector<Backup> Servers::back_up(std::size_t server) const {
 
 void Servers::restore(std::size_t server, const std::vector<Backup>& backups) {
   for (const Backup& backup : backups) backup.restore(machine(server));
-  ++disks_lost_[server];
 }
 
 void Servers::mark_restored(std::size_t server) {
@@ -224,7 +218,6 @@ void Servers::replace_machine(std::size_t server, bool same_host) {
   auto next = std::make_unique<BrokerProcess>(*world_, fresh, setup_.config_of(server),
                                               broker::Guards(), process(server).store_options());
   next->use_stores(stores_);
-  ++disks_lost_[server];
   former_.push_back({.server = server,
                      .machine = std::exchange(machines_[server], &fresh),
                      .process = std::exchange(processes_[server], std::move(next)),

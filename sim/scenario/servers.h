@@ -67,8 +67,6 @@ class Servers {
   void restore(std::size_t server, const std::vector<Backup>& backups);
   // What the manual tells an operator to do then, if it is a voter.
   void mark_restored(std::size_t server);
-  // How often the disk with its metadata log was emptied, restored, or replaced with its machine.
-  [[nodiscard]] int disks_lost(std::size_t server) const { return disks_lost_[server]; }
   // While none runs: all get new disks, and will found a cluster with this id.
   void found_anew(std::string cluster_id);
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
@@ -115,7 +113,6 @@ class Servers {
   std::vector<Node*> machines_;
   std::vector<std::unique_ptr<BrokerProcess>> processes_;
   std::vector<FormerServer> former_;
-  std::vector<int> disks_lost_;
   objects::Stores::Opener stores_;
   base::Offset committed_before_{0};  // as processes knew it that have ended
 };

@@ -27,7 +27,6 @@ class TierFeature final : public SwarmFeature {
     world_ = &world;
     tier_ = std::make_unique<TieredCluster>(world, rng_);
     tier_->clocks_jump = true;
-    if (pair_->has(Feature::kForks)) tier_->watch().expect_failed_forks();
   }
 
   bool begin(ClusterWorld& /*world*/) override {

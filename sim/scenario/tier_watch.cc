@@ -205,7 +205,6 @@ void TierWatch::look() {
   const auto image = trial_->servers().newest_image();
   for (const auto& [id, copies] : trial_->watch().all_copies()) {
     if (!is_tiered_in(*image, *copies.begin()->second) || image->partition(id) == nullptr) continue;
-    memories_.try_emplace(id.topic_id);
     if (!starts_.contains(id)) partitions_.emplace(prefix_of(id), id);
     base::Offset& start = starts_.try_emplace(id, 0).first->second;
     for (const auto& [server, copy] : copies) {
@@ -228,36 +227,6 @@ void TierWatch::look() {
           name_of_copy(*copy), server + 1, local.value(), stored.value()));
     }
   }
-  look_at_deletions();
-}
-
-void TierWatch::look_at_deletions() {
-  const Servers& servers = trial_->servers();
-  for (std::size_t server = 0; server < servers.brokers(); ++server) {
-    if (!servers.process(server).serving()) continue;
-    const auto image = servers.process(server).broker().image();
-    const int disks_lost = servers.disks_lost(server);
-    for (auto& [topic, memories] : memories_) {
-      const auto memory = memories.find(server);
-      if (image->topic(topic) != nullptr) {
-        memories[server] = {.disks_lost = disks_lost};
-      } else if (memory != memories.end() && memory->second.disks_lost == disks_lost) {
-        memory->second.saw_deletion = true;
-      }
-    }
-  }
-}
-
-// Until the store has a note of a deletion, only the disks of the brokers know of it.
-bool TierWatch::is_forgotten(const base::TopicId& topic) const {
-  if (noted_.contains(topic.to_string())) return false;
-  bool lost = false;
-  for (const auto& [server, memory] : memories_.at(topic)) {
-    const bool has_disk = memory.disks_lost == trial_->servers().disks_lost(server);
-    if (has_disk && memory.saw_deletion) return false;
-    lost = lost || !has_disk;
-  }
-  return lost;
 }
 
 std::string TierWatch::behind() const {
@@ -298,15 +267,6 @@ bool TierWatch::is_of_lost_tail(const base::TopicIdPartition& id, const std::str
   });
 }
 
-// A leader writes its epoch into the manifest before it uploads. So a topic that came and went
-// between two looks does not pass for a fork.
-bool TierWatch::is_of_failed_fork(const std::string& prefix) const {
-  if (!forks_fail_) return false;
-  const auto known = manifests_.find(prefix);
-  return known == manifests_.end() || (known->second.manifest.state == tier::State::kLive &&
-                                       known->second.manifest.leader_epoch == base::kNoLeaderEpoch);
-}
-
 std::string TierWatch::orphan() const {
   const auto image = trial_->servers().newest_image();
   const std::string cluster = tier::cluster_prefix(trial_->servers().cluster_id());
@@ -315,11 +275,7 @@ std::string TierWatch::orphan() const {
     if (!prefix.starts_with(cluster) || !tier::parse_object_key(key)) continue;
     const auto id = partitions_.find(prefix);
     if (id == partitions_.end() || image->partition(id->second) == nullptr) {
-      const auto topic = std::ranges::find_if(
-          memories_, [&](const auto& one) { return prefix.contains(one.first.to_string()); });
-      if (topic == memories_.end() ? is_of_failed_fork(prefix) : is_forgotten(topic->first))
-        continue;
-      return key + " belongs to a deleted topic";
+      return key + " belongs to a deleted topic, or to a fork that failed";
     }
     const auto known = manifests_.find(prefix);
     if (known == manifests_.end()) return key;

@@ -23,10 +23,6 @@ class TierWatch {
   TierWatch& operator=(const TierWatch&) = delete;
   ~TierWatch();
 
-  // A fork that fails leaves objects under a topic id that the metadata never has. The manual tells
-  // the operator to delete them.
-  void expect_failed_forks() { forks_fail_ = true; }
-
   // Empty when the store has all that is committed, and each replica has deleted what it may.
   [[nodiscard]] std::string behind() const;
   // An object of this cluster's partitions that no manifest needs; empty when there is none.
@@ -49,12 +45,6 @@ class TierWatch {
     base::Offset upto{0};
   };
 
-  // What a broker knows of a topic, for as long as it keeps its disk.
-  struct Memory {
-    int disks_lost = 0;
-    bool saw_deletion = false;
-  };
-
   void changed(const std::string& key);
   void take_manifest(const std::string& prefix, base::Bytes bytes);
   [[nodiscard]] std::vector<tier::Segment> segments_of(const std::string& prefix, Known& known);
@@ -63,11 +53,8 @@ class TierWatch {
   [[nodiscard]] bool has_lost_its_topic(const std::string& prefix) const;
   [[nodiscard]] bool is_deleted(const std::string& prefix) const;
   [[nodiscard]] std::string prefix_of(const base::TopicIdPartition& id) const;
-  void look_at_deletions();
   [[nodiscard]] bool is_of_lost_tail(const base::TopicIdPartition& id,
                                      const std::string& key) const;
-  [[nodiscard]] bool is_of_failed_fork(const std::string& prefix) const;
-  [[nodiscard]] bool is_forgotten(const base::TopicId& topic) const;
 
   Trial* trial_;
   Bucket* bucket_;
@@ -78,8 +65,6 @@ class TierWatch {
   std::map<base::TopicIdPartition, base::Offset> starts_;     // the highest of any replica
   std::map<std::string, Cut> cuts_;                           // by prefix, of spared topics
   std::set<std::string> noted_;                               // ids of deleted topics
-  std::map<base::TopicId, std::map<std::size_t, Memory>> memories_;  // by server
-  bool forks_fail_ = false;
   EventQueue::Ticket next_look_;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/memory_budget.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/era_of.h"
 #include "objects/stores.h"
 #include "replication/replica_manager.h"
@@ -77,6 +78,7 @@ tiering::Facts TieredPartition::facts(base::LeaderEpoch epoch) const {
   facts.partitions = static_cast<std::int32_t>(topic->partitions.size());
   const auto& settings = image->configs(metadata::ResourceType::kTopic, topic->name.view());
   facts.settings.assign(settings.begin(), settings.end());
+  facts.switches = metadata::tier_switches(*image, topic->id);
   return facts;
 }
 
@@ -193,9 +195,7 @@ void TieredPartitions::update(config::TierSettings settings, tiering::Trouble tr
 }
 
 void TieredPartitions::for_each(const std::function<void(TieredPartition&)>& visit) const {
-  for (const auto& [id, partition] : partitions_) {
-    if (partition->is_tiered()) visit(*partition);
-  }
+  for (const auto& [id, partition] : partitions_) visit(*partition);
 }
 
 rt::Task<> TieredPartitions::tick() {
@@ -222,7 +222,9 @@ std::uint32_t Partition::tier_arrivals() const { return tier_ == nullptr ? 0 : t
 
 void Partition::attach_tier() {
   if (tier_ != nullptr || !state_.live()) return;
-  const bool winds_down = config_->remote_delete_on_disable && replicas_->tier_enabled();
+  const bool winds_down =
+      replicas_->tier_enabled() && (config_->remote_delete_on_disable ||
+                                    metadata::tier_switches(*replicas_->image(), id_.topic_id));
   if (!log_->options().tiered && !winds_down) return;
   auto tiered = std::make_unique<TieredPartition>(replicas_->tiered_partitions(), *this);
   tier_ = tiered.get();

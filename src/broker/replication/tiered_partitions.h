@@ -68,7 +68,7 @@ class TieredPartitions {
   [[nodiscard]] ReplicaManager& replicas() const { return *replicas_; }
   [[nodiscard]] tiering::Tier& tier() { return tier_; }
   void update(config::TierSettings settings, tiering::Trouble trouble);
-  // Those that are tiered now, in order of their ids.
+  // Also those whose tier was turned off, in order of their ids.
   void for_each(const std::function<void(TieredPartition&)>& visit) const;
   // Topics whose deletion has removed a tiered partition of this loop since the last call.
   [[nodiscard]] std::set<base::TopicId> take_deleted() { return std::exchange(deleted_, {}); }

@@ -174,23 +174,6 @@ wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& l
   return backup;
 }
 
-std::vector<base::TopicId> deleted_between(const metadata::Image& before,
-                                           const metadata::Image& after,
-                                           const config::Layers& layers) {
-  std::vector<base::TopicId> deleted;
-  if (before.topic_names().same_as(after.topic_names())) return deleted;
-  auto kept = after.topics().begin();
-  for (const auto& [id, topic] : before.topics()) {
-    while (kept != after.topics().end() && (*kept).key < id) ++kept;
-    if (kept != after.topics().end() && (*kept).key == id) continue;
-    const std::string_view name = topic->name.view();
-    if (is_tiered(layers, name, before.configs(metadata::ResourceType::kTopic, name))) {
-      deleted.push_back(id);
-    }
-  }
-  return deleted;
-}
-
 void add_deleted_topics(wire::TierBackup& backup, std::vector<base::TopicId> deleted) {
   std::vector<base::TopicId>& all = backup.deleted_topics;
   const std::set<base::TopicId> known(all.begin(), all.end());

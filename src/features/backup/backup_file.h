@@ -27,10 +27,6 @@ inline constexpr std::size_t kDeletedTopicsMax = 10'000;
 [[nodiscard]] wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& layers,
                                          const wire::TierBackup* previous);
 
-// The tiered topics of `before` that `after` lacks.
-[[nodiscard]] std::vector<base::TopicId> deleted_between(const metadata::Image& before,
-                                                         const metadata::Image& after,
-                                                         const config::Layers& layers);
 // Puts these in front of the backup's deleted topics, unless it has them.
 void add_deleted_topics(wire::TierBackup& backup, std::vector<base::TopicId> deleted);
 

@@ -6,6 +6,7 @@
 #include "backup/backup_file.h"
 #include "backup/restore_plan.h"
 #include "config/link_settings.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/delta.h"
 
 namespace moldau::backup {
@@ -112,7 +113,7 @@ TEST_F(BackupTest, RemembersATopicThatCameAndWentBetweenTwoBackups) {
   for (const std::uint64_t id : {3U, 4U}) apply(wire::RemoveTopicRecord{.topic_id = topic_id(id)});
   add_tiered_topic("goes", 1);
   wire::TierBackup backup{.deleted_topics = {topic_id(9)}};
-  for (int i = 0; i < 2; ++i) add_deleted_topics(backup, deleted_between(before, image_, layers_));
+  for (int i = 0; i < 2; ++i) add_deleted_topics(backup, metadata::deleted_between(before, image_));
   EXPECT_EQ(backup.deleted_topics, (std::vector{topic_id(3), topic_id(9)}));
 }
 

@@ -13,6 +13,7 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "base/trace.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/era_of.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
@@ -133,7 +134,7 @@ void BackupWriter::image_applied() {
     return;
   }
   if (seen_ != nullptr) {
-    for (const base::TopicId& id : deleted_between(*seen_, *image, node_->publisher().layers())) {
+    for (const base::TopicId& id : metadata::deleted_between(*seen_, *image)) {
       deleted_.push_front(id);
     }
     deleted_.resize(std::min(deleted_.size(), kDeletedTopicsMax));

@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "apis/forward.h"
+#include "backup/check_debts.h"
 #include "backup/copies.h"
 #include "backup/coverage.h"
 #include "backup/job.h"
@@ -277,6 +278,7 @@ rt::Task<Outcome<void>> Check::run() {
                              "--read-all reads them, too",
                              unread_segments_, unread_bytes_));
   }
+  CO_TRY(co_await check_debts(job_));
   if (!job_->request().topics.empty()) co_return Outcome<void>();
   co_return co_await check_other_folders();
 }

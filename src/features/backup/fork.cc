@@ -69,6 +69,11 @@ rt::Task<Outcome<void>> prepare_fork(Job* job) {
   std::size_t bytes = 0;
   for (const auto& [id, goal] : goals) bytes += static_cast<std::size_t>(goal.last.stored_bytes);
   job->begin_phase("copying bytes", bytes);
+  // By this note the brokers delete the copies if no topic comes of them.
+  const std::string note = tier::forks_prefix(job->node()->cluster_id()) +
+                           security::fork_topic_id(fork.secret, fork.name).to_string();
+  CO_TRY(outcome_of(co_await objects::put_bytes(
+      job->store(), note, base::SharedBytes::copy_of("fork\n"), job->limit())));
   ForkCopy copy{.job = job, .fork = &fork};
   co_await for_each_index(job, fork.ends.size(), kStoreCallsAtOnce, &copy, &ForkCopy::copy_nth);
   co_return copy.outcome;

@@ -125,6 +125,7 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
   if (copy_now) tiered->copy_now();
   const tiering::Status status = tiered->status();
   if (told.problem.empty()) told.problem = problem_of(status);
+  told.owed = status.owed;
   told.start_offset = status.log_start;
   told.copied_offset = status.copied_upto;
   told.stable_offset = status.stable_end;

@@ -8,21 +8,12 @@
 
 #include "base/result.h"
 #include "base/trace.h"
-#include "metadata/kafka_tier.h"
-#include "metadata/schemas_topic.h"
 #include "rt/disk.h"
 
 namespace moldau::broker {
 namespace {
 
 constexpr std::string_view kPendingVersion = "1";
-
-// One whose tier was turned off may have left objects, too.
-bool may_have_objects(const metadata::Image& image, std::string_view topic) {
-  const auto& settings = image.configs(metadata::ResourceType::kTopic, topic);
-  return topic == metadata::kSchemasTopic || settings.contains(metadata::kRemoteStorageKey) ||
-         settings.contains("remote.log.delete.on.disable");
-}
 
 }  // namespace
 
@@ -38,13 +29,6 @@ void PendingDeletions::add(const base::TopicId& topic) {
              "{count} deleted topics wait for the store, and this broker remembers no more of "
              "them; `moldau tier check` lists the objects that stay",
              topics_.size());
-  }
-}
-
-void PendingDeletions::add_between(const metadata::Image& before, const metadata::Image& after) {
-  if (before.topic_names().same_as(after.topic_names())) return;
-  for (const auto& [name, id] : before.topic_names()) {
-    if (after.topic(id) == nullptr && may_have_objects(before, name)) add(id);
   }
 }
 

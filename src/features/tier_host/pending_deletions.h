@@ -1,7 +1,7 @@
-// PendingDeletions has the deleted topics that the store has not been told of. Only a broker that
-// has seen a topic go knows that it was deleted: the metadata also lacks the topics of an earlier
-// cluster with this id, which a restore needs. A snapshot of the metadata forgets the deletion, so
-// the ids are kept in a file. Loop 0.
+// PendingDeletions has the deleted topics that the store has not been told of. That the metadata
+// lacks a topic proves no deletion: it also lacks the topics of an earlier cluster with this id,
+// which a restore needs. It has notes of only the newest deletions, and of none under an older
+// controller, so the ids are also kept in a file. Loop 0.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,6 @@
 #include <string>
 
 #include "base/ids.h"
-#include "metadata/image.h"
 #include "rt/io_error.h"
 #include "rt/loop.h"
 #include "rt/sync.h"
@@ -25,8 +24,6 @@ class PendingDeletions {
 
   [[nodiscard]] const std::set<base::TopicId>& topics() const { return topics_; }
   void add(const base::TopicId& topic);
-  // Those of `before` that may have objects, and that `after` lacks.
-  void add_between(const metadata::Image& before, const metadata::Image& after);
   void remove(const base::TopicId& topic);
 
   // The first call adds the topics of the file. After a failure, the next call tries again.

@@ -9,6 +9,7 @@
 
 #include "apis/forward.h"
 #include "base/backoff.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/kafka_tier.h"
 #include "objects/stores.h"
 #include "rt/call.h"
@@ -81,6 +82,8 @@ class TierHost final : public Feature {
       for (const auto& [name, ids] : broker_->publisher().deleted_topics()) {
         for (const base::TopicId& id : ids) pending_->add(id);
       }
+      // It may have been away, or have lost its disk.
+      for (const auto& note : metadata::deleted_topic_notes(*seen_)) pending_->add(note.id);
     }
     if (!runs_) return;
     scope_.spawn(prove());
@@ -126,6 +129,12 @@ class TierHost final : public Feature {
     if (can_write() && !erase_problem_.empty()) {
       health.add(HealthKind::kTierStore, "deleted topics",
                  "the objects of a deleted topic may still be in the store: " + erase_problem_);
+    }
+    const bool stuck = runs_ ? trouble_.judged && (!can_write() || !erase_problem_.empty())
+                             : broker_->config().is_broker;
+    if (stuck && pending_ != nullptr && (!pending_->topics().empty() || erasing_)) {
+      health.add(HealthKind::kDeletionOwed, "deleted topics",
+                 "this broker could not make sure that their objects are gone");
     }
     if (runs_ || !broker_->config().is_broker) return;
     const ImagePtr image = broker_->image();
@@ -250,7 +259,7 @@ class TierHost final : public Feature {
 
   rt::Task<> save_deletions() {
     const ImagePtr before = std::exchange(seen_, broker_->image());
-    pending_->add_between(*before, *seen_);
+    for (const base::TopicId& id : metadata::deleted_between(*before, *seen_)) pending_->add(id);
     // A loop may have seen a topic that came and went between those images.
     for (std::size_t i = 0; runs_ && i < broker_->shard_count(); ++i) {
       ApiContext& shard = broker_->shard(i);
@@ -284,6 +293,7 @@ class TierHost final : public Feature {
                    "cannot delete the objects of a deleted topic: {error}; trying again",
                    done.error().message);
         }
+        erasing_ = eraser.has_unerased();
         erase_problem_ = done ? "" : done.error().message;
         full = !done && done.error().kind == objects::Error::Kind::kFull;
       }
@@ -305,6 +315,7 @@ class TierHost final : public Feature {
   std::unique_ptr<PendingDeletions> pending_;  // null in a cluster without a tier
   ImagePtr seen_;                              // pending_ has the deletions up to it
   std::string erase_problem_;
+  bool erasing_ = false;  // a topic that the store has a note of
   rt::Signal changed_;
   rt::Signal topics_changed_;
   rt::Scope scope_;  // last: its frames use the members above

@@ -20,6 +20,11 @@ void TierReport::add(TieredPartitions& partitions) {
       health.add(HealthKind::kTierStore, name(), error);
     }
     if (!partition.is_leader()) return;
+    // Each expiry is owed for a while. It is a finding only while the leader cannot pay.
+    if (!status.owed.empty() && (!status.error.empty() || status.copying_disabled)) {
+      health.add(HealthKind::kDeletionOwed, name(), status.owed);
+    }
+    if (!tiered.is_tiered()) return;
     if (status.overdue) {
       const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(status.uncopied_for);
       health.add(HealthKind::kTierLag, name(),

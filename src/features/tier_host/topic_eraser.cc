@@ -5,10 +5,13 @@
 #include <optional>
 #include <utility>
 
+#include "apis/forward.h"
 #include "base/result.h"
-#include "objects/stores.h"
+#include "replication/replica_manager.h"
 #include "tier/names.h"
 #include "tiering/archive.h"
+#include "tiering/debts.h"
+#include "tiering/tier.h"
 
 namespace moldau::broker {
 namespace {
@@ -17,10 +20,13 @@ namespace {
 constexpr base::Duration kEraseAgainAfter = std::chrono::minutes(2);
 // Of a partition, before a full store is asked again to take the note.
 constexpr std::size_t kUnnotedRemovalsMax = 64;
+// Since its last object. A client creates the topic within minutes of that, or never.
+constexpr base::Milliseconds64 kForkFailedAfter = std::chrono::hours(24);
+constexpr base::Duration kForksLookEvery = std::chrono::minutes(10);
 
 }  // namespace
 
-objects::Store& TopicEraser::store() const { return broker_->object_stores().of(broker_->loop0()); }
+objects::Store& TopicEraser::store() const { return broker_->shard(0).replicas().tier()->store(); }
 
 std::string TopicEraser::prefix_of(const base::TopicId& topic) const {
   return tier::cluster_prefix(broker_->cluster_id()) + topic.to_string() + "/";
@@ -52,22 +58,83 @@ rt::Task<objects::Result<std::vector<base::TopicId>>> TopicEraser::noted() {
   co_return topics;
 }
 
+rt::Task<objects::Result<void>> TopicEraser::note(base::TopicId topic) {
+  // A cluster that has gone back to older metadata has the topic again.
+  if (broker_->image()->topic(topic) != nullptr) co_return objects::Result<void>();
+  const auto put = co_await store().put_if(note_of(topic), base::SharedBytes::copy_of("deleted\n"),
+                                           std::nullopt, limit_);
+  if (!put && put.error().kind != objects::Error::Kind::kConditionFailed) {
+    co_return std::unexpected(put.error());
+  }
+  has_unerased_ = true;
+  co_return objects::Result<void>();
+}
+
+// Most topics of a start were erased long ago. One deleted manifest proves that the store has had
+// their note, which stays until all are deleted. But an upload may have come even later.
+rt::Task<objects::Result<bool>> TopicEraser::needs_note(base::TopicId topic) {
+  const auto folders = CO_TRY(co_await folders_of(topic));
+  if (folders.empty()) co_return false;
+  const tiering::Archive first(broker_->loop0(), store(), folders.front(), limit_);
+  const auto stored = co_await first.load();
+  if (!stored || stored->manifest.state != tier::State::kDeleted) co_return true;
+  co_return !CO_TRY(co_await tiering::has_only_manifests(&store(), prefix_of(topic), limit_));
+}
+
 rt::Task<objects::Result<void>> TopicEraser::note_pending() {
   while (!pending_->topics().empty()) {
     const base::TopicId topic = *pending_->topics().begin();
-    const auto folders = CO_TRY(co_await folders_of(topic));
+    const bool needed = CO_TRY(co_await needs_note(topic));
     CO_TRY(
         co_await tiering::find_marker(&store(), tier::marker_key(broker_->cluster_id()), limit_));
-    // A cluster that has gone back to older metadata has the topic again.
-    if (!folders.empty() && broker_->image()->topic(topic) == nullptr) {
-      const auto put = co_await store().put_if(
-          note_of(topic), base::SharedBytes::copy_of("deleted\n"), std::nullopt, limit_);
-      if (!put && put.error().kind != objects::Error::Kind::kConditionFailed) {
-        co_return std::unexpected(put.error());
-      }
-    }
+    if (needed) CO_TRY(co_await note(topic));
     pending_->remove(topic);
   }
+  co_return objects::Result<void>();
+}
+
+rt::Task<objects::Result<TopicEraser::Fork>> TopicEraser::judge_fork(base::TopicId topic,
+                                                                     base::Timestamp began) {
+  if (broker_->image()->topic(topic) != nullptr) co_return Fork::kMade;
+  rt::Loop& loop = broker_->loop0();
+  const base::Timestamp young = loop.wall_now() - kForkFailedAfter.count();
+  if (!loop.may_expire() || began > young) co_return Fork::kUnderWay;
+  const auto folders = CO_TRY(co_await folders_of(topic));
+  for (const std::string& folder : folders) {
+    const tiering::Archive archive(loop, store(), folder, limit_);
+    const tiering::Stored stored = CO_TRY(co_await archive.load());
+    // It has records of its own, perhaps in metadata that the cluster has lost.
+    if (stored.manifest.leader_epoch != base::kNoLeaderEpoch) co_return Fork::kMade;
+  }
+  objects::ListRequest request{.prefix = prefix_of(topic)};
+  do {
+    objects::Page page = CO_TRY(co_await store().list(request, limit_));
+    for (const objects::Entry& entry : page.entries) {
+      if (entry.modified > young) co_return Fork::kUnderWay;
+    }
+    request.from = std::move(page.next);
+  } while (!request.from.empty());
+  co_return co_await catch_up(broker_) ? Fork::kFailed : Fork::kUnderWay;
+}
+
+rt::Task<objects::Result<void>> TopicEraser::note_failed_forks() {
+  if (broker_->loop0().now() < forks_due_ || !broker_->loop0().may_expire())
+    co_return objects::Result<void>();
+  objects::ListRequest request{.prefix = tier::forks_prefix(broker_->cluster_id())};
+  do {
+    objects::Page page = CO_TRY(co_await store().list(request, limit_));
+    for (const objects::Entry& entry : page.entries) {
+      const auto id = base::Uuid::parse(entry.key.substr(request.prefix.size()));
+      if (!id) continue;
+      const base::TopicId topic(*id);
+      const Fork fork = CO_TRY(co_await judge_fork(topic, entry.modified));
+      if (fork == Fork::kUnderWay) continue;
+      if (fork == Fork::kFailed) CO_TRY(co_await note(topic));
+      CO_TRY(co_await store().remove(entry.key, limit_));
+    }
+    request.from = std::move(page.next);
+  } while (!request.from.empty());
+  forks_due_ = broker_->loop0().now() + kForksLookEvery;
   co_return objects::Result<void>();
 }
 
@@ -91,8 +158,10 @@ rt::Task<objects::Result<void>> TopicEraser::erase_topic(base::TopicId topic, bo
 rt::Task<objects::Result<void>> TopicEraser::erase() {
   rt::Loop& loop = broker_->loop0();
   objects::Result<void> outcome = co_await note_pending();
+  if (outcome) outcome = co_await note_failed_forks();
   std::map<base::TopicId, base::Instant> still_noted;
   const auto topics = CO_TRY(co_await noted());
+  has_unerased_ = false;
   for (const base::TopicId& topic : topics) {
     const auto first = erased_.find(topic);
     const bool again = first != erased_.end();
@@ -103,6 +172,7 @@ rt::Task<objects::Result<void>> TopicEraser::erase() {
     if (erased && !again) still_noted.emplace(topic, loop.now());
     // A condition fails when another broker does the same.
     if (erased || erased.error().kind == objects::Error::Kind::kConditionFailed) continue;
+    has_unerased_ = true;
     if (outcome || erased.error().kind == objects::Error::Kind::kFull) outcome = std::move(erased);
   }
   erased_ = std::move(still_noted);

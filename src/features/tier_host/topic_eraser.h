@@ -1,7 +1,9 @@
 // TopicEraser deletes the objects of deleted topics. It notes each topic in the store, and from
-// then on any broker can finish the work. Loop 0.
+// then on any broker can finish the work. A fork that never became a topic counts as deleted. Loop
+// 0.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -23,6 +25,7 @@ class TopicEraser {
   // For a store that is too full to take a note or a manifest: it deletes some segments of deleted
   // topics without them. True if it has deleted any.
   [[nodiscard]] rt::Task<objects::Result<bool>> make_room();
+  [[nodiscard]] bool has_unerased() const { return has_unerased_; }
 
  private:
   [[nodiscard]] objects::Store& store() const;
@@ -30,7 +33,12 @@ class TopicEraser {
   [[nodiscard]] std::string note_of(const base::TopicId& topic) const;
   rt::Task<objects::Result<std::vector<std::string>>> folders_of(base::TopicId topic);
   rt::Task<objects::Result<std::vector<base::TopicId>>> noted();
+  rt::Task<objects::Result<void>> note(base::TopicId topic);
+  rt::Task<objects::Result<bool>> needs_note(base::TopicId topic);
   rt::Task<objects::Result<void>> note_pending();
+  enum class Fork : std::uint8_t { kUnderWay, kMade, kFailed };
+  rt::Task<objects::Result<Fork>> judge_fork(base::TopicId topic, base::Timestamp began);
+  rt::Task<objects::Result<void>> note_failed_forks();
   rt::Task<objects::Result<void>> erase_topic(base::TopicId topic, bool again);
   rt::Task<objects::Result<bool>> remove_some_segments(std::string folder);
 
@@ -38,6 +46,8 @@ class TopicEraser {
   PendingDeletions* pending_;
   objects::Limit limit_;
   std::map<base::TopicId, base::Instant> erased_;  // once, at that time
+  bool has_unerased_ = false;
+  base::Instant forks_due_;
 };
 
 }  // namespace moldau::broker

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "controller/internal/debt_notes.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
 #include "controller/internal/state.h"
@@ -227,12 +228,12 @@ Decision<wire::CreateTopicsResponse> Controller::decide(
 Decision<wire::ChangeLinksResponse> Controller::decide(
     const Context& context, const wire::ChangeLinksRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), change_links(view(), context, request));
+  return with_own_level(view(), with_debt_notes(view(), change_links(view(), context, request)));
 }
 Decision<wire::DeleteTopicsResponse> Controller::decide(
     const Context& context, const wire::DeleteTopicsRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), delete_topics(view(), context, request));
+  return with_own_level(view(), with_debt_notes(view(), delete_topics(view(), context, request)));
 }
 Decision<wire::CreatePartitionsResponse> Controller::decide(
     const Context& context, const wire::CreatePartitionsRequest& request) const {
@@ -242,12 +243,13 @@ Decision<wire::CreatePartitionsResponse> Controller::decide(
 Decision<wire::IncrementalAlterConfigsResponse> Controller::decide(
     const Context& context, const wire::IncrementalAlterConfigsRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), incremental_alter_configs(view(), context, request));
+  return with_own_level(
+      view(), with_debt_notes(view(), incremental_alter_configs(view(), context, request)));
 }
 Decision<wire::AlterConfigsResponse> Controller::decide(
     const Context& context, const wire::AlterConfigsRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), alter_configs(view(), context, request));
+  return with_own_level(view(), with_debt_notes(view(), alter_configs(view(), context, request)));
 }
 Decision<wire::AlterUserScramCredentialsResponse> Controller::decide(
     const Context&, const wire::AlterUserScramCredentialsRequest& request) const {
@@ -320,7 +322,7 @@ Decision<wire::AllocateProducerIdsResponse> Controller::decide(
 Decision<wire::UpdateFeaturesResponse> Controller::decide(
     const Context&, const wire::UpdateFeaturesRequest& request) const {
   ASSERT(active_);
-  return update_features(view(), request);
+  return with_debt_notes(view(), update_features(view(), request));
 }
 
 // --- soft state ---

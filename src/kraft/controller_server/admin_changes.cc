@@ -8,6 +8,7 @@
 #include "config/era.h"
 #include "config/lineage_settings.h"
 #include "config/residency.h"
+#include "metadata/deletion_debts.h"
 #include "server/config_keys.h"
 #include "wire/link_commands.h"
 #include "wire/link_stops.h"
@@ -115,8 +116,12 @@ class ChangeReader {
   void read(const wire::ConfigRecord& record) {
     static const std::string kHidden(base::kHidden);
     const auto type = static_cast<ConfigType>(record.resource_type);
-    if (record.resource_type == config::kDeletionResourceType) return;  // told with the topic
-    if (record.resource_type == config::kEraResourceType) return;       // told by its job
+    if (record.resource_type == config::kDeletionResourceType ||
+        record.resource_type == metadata::kDeletedTopicResourceType ||
+        record.resource_type == metadata::kTierSwitchesResourceType) {
+      return;  // told with the topic
+    }
+    if (record.resource_type == config::kEraResourceType) return;  // told by its job
     if (type == ConfigType::kTopic && is_link_progress(record, *before_)) return;
     // The ACLs, quotas and users that change with it are told.
     if (record.resource_type == config::kLinkResourceType &&

@@ -40,6 +40,7 @@ rt::Task<> append_without_end(World* world, Log* log, Offset* acknowledged) {
   }
 }
 
+// Guards: deletion, crash
 TEST(JournalWipe, FollowsARemovalAndDeleteRecords) {
   for (const bool removes : {true, false}) {
     WithSecrets filled(1);

@@ -130,7 +130,7 @@ struct Manifest {
   std::int64_t sequence = 0;
   std::uint64_t nonce = 0;
   State state = State::kLive;
-  std::string heir;  // a cluster id
+  std::string heir;  // a cluster id; in the other states see tiering::switches_of()
   // Of the last leader that wrote it; -1 in one that a restore or a fork has prepared.
   base::LeaderEpoch leader_epoch{-1};
   base::Timestamp synced{0};  // when it last had all below the last stable offset

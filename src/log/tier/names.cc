@@ -51,6 +51,10 @@ std::string deletions_prefix(std::string_view cluster_id) {
   return cluster_prefix(cluster_id) + "deleted/";
 }
 
+std::string forks_prefix(std::string_view cluster_id) {
+  return cluster_prefix(cluster_id) + "forks/";
+}
+
 std::string partition_prefix(std::string_view cluster_id, const base::TopicIdPartition& partition) {
   return cluster_prefix(cluster_id) + partition.topic_id.to_string() + "/" +
          std::to_string(partition.partition.value()) + "/";

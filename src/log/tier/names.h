@@ -2,6 +2,7 @@
 //
 //   CLUSTER/marker
 //   CLUSTER/deleted/TOPIC-ID
+//   CLUSTER/forks/TOPIC-ID
 //   CLUSTER/TOPIC-ID/PARTITION/manifest
 //   CLUSTER/TOPIC-ID/PARTITION/BASE-WRITER-NONCE.{log,idx,page}
 //   CLUSTER.rescued/TOPIC-ID/0/...
@@ -27,6 +28,7 @@ inline constexpr std::string_view kPageSuffix = ".page";
 [[nodiscard]] bool is_rescue_folder(std::string_view name);
 [[nodiscard]] std::string marker_key(std::string_view cluster_id);
 [[nodiscard]] std::string deletions_prefix(std::string_view cluster_id);
+[[nodiscard]] std::string forks_prefix(std::string_view cluster_id);
 [[nodiscard]] std::string partition_prefix(std::string_view cluster_id,
                                            const base::TopicIdPartition& partition);
 [[nodiscard]] std::string manifest_key(std::string_view prefix);

@@ -30,13 +30,16 @@ rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string p
   co_return Result<void>();
 }
 
+bool has_lost_part_of(const storage::Log& log, const tier::Manifest& stored) {
+  return stored.start < stored.end && log.lost_from().value_or(stored.end) < stored.end;
+}
+
 bool is_backup(const storage::Log& log) {
   return log.options().cleanup_compact && log.log_start_offset() == log.local_log_start_offset();
 }
 
 bool is_worse_than_backup(const storage::Log& log, const tier::Manifest& stored) {
-  return is_backup(log) && stored.start < stored.end &&
-         log.lost_from().value_or(stored.end) < stored.end;
+  return is_backup(log) && has_lost_part_of(log, stored);
 }
 
 rt::Task<Result<void>> read_below(const Archive* archive, const tier::Manifest* stored,

@@ -16,6 +16,8 @@ namespace moldau::tiering {
 [[nodiscard]] rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string prefix,
                                                           base::Offset from, objects::Limit limit);
 
+// Whether the log has lost records that the store may have.
+[[nodiscard]] bool has_lost_part_of(const storage::Log& log, const tier::Manifest& stored);
 // Whether the store has the whole of a compacted log, which stays on the disk.
 [[nodiscard]] bool is_backup(const storage::Log& log);
 // Whether such a log has lost records that its backup may have.

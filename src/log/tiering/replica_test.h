@@ -76,6 +76,7 @@ struct World {
   sim::Simulation simulation;
   sim::Bucket bucket;
   config::TopicConfig config;
+  std::optional<std::int64_t> switches;
   std::size_t replicas = 0;
 };
 
@@ -138,7 +139,8 @@ class Replica final : private Pace {
             .epoch = epoch,
             .config = std::make_shared<config::TopicConfig>(world_->config),
             .topic = base::TopicName("t"),
-            .partitions = 1};
+            .partitions = 1,
+            .switches = world_->switches};
   }
   // True when it has done all that there is to do.
   bool visit(bool leads = true) {

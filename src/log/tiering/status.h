@@ -26,6 +26,7 @@ struct Status {
   bool overdue = false;              // it copies later than its settings allow
   std::string error;                 // of the last attempt, as a clause; empty when that worked
   std::string read_error;            // of the last download, likewise
+  std::string owed;                  // which deleted records the store may still have, as a clause
 };
 
 }  // namespace moldau::tiering

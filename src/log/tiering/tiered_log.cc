@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "config/residency.h"
 #include "tier/names.h"
+#include "tiering/debts.h"
 #include "tiering/precious_objects.h"
 #include "tiering/rescue.h"
 #include "tiering/same_batches.h"
@@ -83,6 +84,15 @@ base::Offset TieredLog::stable_end() const {
   return stable_at_.first == watermark ? stable_at_.second : watermark;
 }
 
+std::string TieredLog::owed() const {
+  const tier::Manifest* stored = leading_.manifest.get();
+  if (stored != nullptr && !leading_.version) return {};
+  if (leading_.winds_down && (stored == nullptr || stored->state == tier::State::kLive)) {
+    return std::string(kRemovedTierDebt);
+  }
+  return stored == nullptr ? std::string() : debt_of(*log_, *stored, leading_.switches);
+}
+
 Status TieredLog::status() const {
   Status status{.log_start = log_->log_start_offset(),
                 .local_start = log_->local_log_start_offset(),
@@ -92,10 +102,12 @@ Status TieredLog::status() const {
                 .read_error = view_->last_error()};
   if (!leads_) return status;
   const Leading& leading = leading_;
+  status.owed = owed();
   status.copying_disabled = leading.copying_disabled;
   base::Timestamp whole_at = leading.since;
   if (const auto& stored = leading.manifest; stored != nullptr && leading.version) {
-    status.confirmed = leading.confirmed && !leading.stale && stored->start >= status.log_start;
+    status.confirmed = leading.confirmed && !leading.stale && stored->start >= status.log_start &&
+                       !is_of_removed_tier(*stored, leading.switches);
     status.copied_upto = stored->end;
     status.stored_bytes = stored->bytes();
     status.stored_segments = stored->segment_count();
@@ -186,6 +198,10 @@ rt::Task<TieredLog::Outcome> TieredLog::visit(Facts facts) {
   const std::int64_t sync_ms = tier_->settings().sync_time.count();
   const std::int64_t lag_ms = config::copy_lag_time_of(visit.config()).count();
   leading_.copying_disabled = visit.config().remote_copy_disabled;
+  leading_.switches = visit.facts.switches.value_or(0);
+  // A controller before release 0.8.0 notes no switches.
+  leading_.winds_down = !visit.facts.tiered && (leading_.winds_down || visit.facts.switches ||
+                                                visit.config().remote_delete_on_disable);
   leading_.lag_allowed_ms = 2 * sync_ms + std::min(lag_ms, kGarbageDelayMsMax);
   const Done done = co_await run(&visit);
   co_return conclude(visit, done);
@@ -215,8 +231,11 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
   const config::Residency rule = config::Residency::of_topic(settings);
   const std::string& region = tier_->settings().region;
   if (rule.restricts() && (region.empty() || !rule.allows(region))) {
-    co_return refusal(rule.rule_of(facts.topic.view()) +
-                      " does not allow moldau.tier.region=" + region + ", so nothing is copied");
+    auto refused =
+        refusal(rule.rule_of(facts.topic.view()) + " does not allow moldau.tier.region=" + region +
+                ", so nothing is copied");
+    std::ignore = co_await only_delete(visit);
+    co_return refused;
   }
   CO_TRY(open_archive(*visit, true));
   CO_TRY(co_await look_again(visit));
@@ -237,9 +256,20 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
   co_return co_await merge(visit);
 }
 
+rt::Task<TieredLog::Done> TieredLog::only_delete(Visit* visit) {
+  CO_TRY(open_archive(*visit, true));
+  CO_TRY(co_await load(visit));
+  if (!leading_.version) co_return Done();
+  if (is_of_removed_tier(manifest(), visit->facts.switches.value_or(0)))
+    CO_TRY(co_await claim(visit));
+  CO_TRY(co_await expire(visit));
+  co_return co_await clean_up(visit);
+}
+
 rt::Task<TieredLog::Done> TieredLog::work(Visit* visit) {
   const Facts& facts = visit->facts;
-  const bool rests = !access_.is_loaded() && leading_.version &&
+  const bool removed = is_of_removed_tier(manifest(), facts.switches.value_or(0));
+  const bool rests = !removed && !access_.is_loaded() && leading_.version &&
                      manifest().state == tier::State::kLive && manifest().end == log_->end_offset();
   leading_.confirmed = leading_.claimed || rests;
   if (!rests || !describes(manifest(), facts)) CO_TRY(co_await claim(visit));
@@ -307,6 +337,7 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
   next.topic = visit->facts.topic;
   next.partitions = visit->facts.partitions;
   next.settings = visit->facts.settings;
+  raise_switches(next, visit->facts.switches.value_or(0));
   CO_TRY(co_await visit->store().seal_pages(&next, visit->facts.epoch));
   // What it has read from the log may be of another time than its leadership.
   if (visit->stop->stop_requested()) co_return stopped();
@@ -333,7 +364,8 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     CO_TRY(co_await check_has_no_objects(&tier_->store(), visit->store().prefix(), base::Offset(0),
                                          {.token = visit->token()}));
   }
-  if (!leading_.version || stored.state == tier::State::kOff) {
+  if (!leading_.version || stored.state == tier::State::kOff ||
+      is_of_removed_tier(stored, visit->facts.switches.value_or(0))) {
     stored.state = tier::State::kLive;
     tier::discard_all(stored, local_start, garbage_due(*visit));
     co_return stored;
@@ -359,8 +391,8 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
       CO_TRY(co_await same_upto({log_, &visit->store(), &stored}, by_epochs));
   if (common >= stored.end) co_return stored;
   // A replica that has copied a cleaned log lacks the epochs of which no batch was left.
-  const bool cleaned_away = is_backup(*log_) && common == by_epochs &&
-                            log_->end_offset() >= stored.end &&
+  const bool cleaned_away = (is_backup(*log_) || is_cleaner_than(*log_, stored)) &&
+                            common == by_epochs && log_->end_offset() >= stored.end &&
                             log_->compaction_marks().compacted_upto >= stored.end;
   if (!cleaned_away) {
     CO_TRY(co_await set_aside(visit, stored, common,
@@ -395,6 +427,7 @@ rt::Task<TieredLog::Done> TieredLog::set_aside(Visit* visit, tier::Manifest stor
 
 // The commit fences all earlier leaders, and all writes of this one whose outcome is unknown.
 rt::Task<TieredLog::Done> TieredLog::claim(Visit* visit) {
+  if (is_of_removed_tier(manifest(), visit->facts.switches.value_or(0))) leading_.claimed = false;
   if (leading_.claimed) co_return Done();
   tier::Manifest next = CO_TRY(co_await reconcile(visit, manifest()));
   CO_TRY(co_await commit(visit, std::move(next)));
@@ -461,7 +494,8 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
     return now != base::kNoTimestamp && garbage.due > latest + 2 * rt::kClockErrorMax.count();
   };
   const base::Instant began = tier_->loop().now();
-  const bool sweeps = began >= leading_.sweep_at;
+  const bool sweeps = began >= leading_.sweep_at ||
+                      (leading_.sweep_above && log_->log_start_offset() > *leading_.sweep_above);
   if (!sweeps && std::ranges::none_of(manifest().garbage, is_due) &&
       std::ranges::none_of(manifest().garbage, is_late)) {
     co_return Done();
@@ -492,13 +526,18 @@ rt::Task<TieredLog::Done> TieredLog::sweep(Visit* visit) {
   const auto& entries = log_->epochs().entries();
   const std::vector<logstate::EpochEntry> epochs(entries.begin(), entries.end());
   const base::Offset end = log_->end_offset();
+  const base::Offset start = log_->log_start_offset();
   std::size_t spared = 0;
+  std::optional<base::Offset> lowest;
   const auto spares = [&](const tier::ObjectId& id) {
     const bool stays = visit->facts.tiered && tier::is_last_copy(id, epochs, end);
-    if (stays) ++spared;
-    return stays;
+    if (!stays) return false;
+    ++spared;
+    lowest = std::max(start, std::min(lowest.value_or(id.base), id.base));
+    return true;
   };
   const std::size_t orphans = CO_TRY(co_await visit->store().remove_orphans(manifest(), spares));
+  leading_.sweep_above = lowest;
   if (orphans > 0) tier_->loop().mark("orphans removed");
   if (spared == 0) co_return Done();
   LOG_WARN(tier_->loop().log(), "tier",
@@ -509,18 +548,28 @@ rt::Task<TieredLog::Done> TieredLog::sweep(Visit* visit) {
 }
 
 rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
-  if (!visit->config().remote_delete_on_disable) co_return Done();
+  if (!leading_.winds_down) co_return Done();
   CO_TRY(open_archive(*visit, true));
+  CO_TRY(co_await look_again(visit));
   CO_TRY(co_await load(visit));
   leading_.claimed = false;
   leading_.confirmed = false;
   if (!leading_.version) co_return Done();
   if (manifest().state == tier::State::kLive) {
+    if (leading_.switches > 0 && switches_of(manifest()) > leading_.switches) {
+      CO_TRY(co_await set_aside(visit, manifest(), base::Offset(0),
+                                "the cluster has gone back to a time when the tier was off"));
+    }
     tier::Manifest next = manifest();
     next.state = tier::State::kOff;
     tier::discard_all(next, next.end, tier_->loop().wall_now());
     CO_TRY(co_await commit(visit, std::move(next)));
+    leading_.sweeps_removed = false;
+  }
+  // Each leader sweeps: its predecessor may have died first, or had an upload under way.
+  if (!std::exchange(leading_.sweeps_removed, true)) {
     leading_.sweep_at = tier_->loop().now();
+    leading_.last_sweep_at = leading_.sweep_at + 2 * tier_->settings().sync_time;
   }
   co_return co_await clean_up(visit);
 }

@@ -43,6 +43,7 @@ struct Facts {
   base::TopicName topic;
   std::int32_t partitions = 0;
   std::vector<std::pair<std::string, std::string>> settings;
+  std::optional<std::int64_t> switches;  // metadata::tier_switches()
 };
 
 // Whether a replica has to compare its log with the store before it leads.
@@ -118,7 +119,11 @@ class TieredLog {
     base::Timestamp caught_up{0};
     base::Instant sweep_at = base::kNever;
     base::Instant last_sweep_at;
+    std::optional<base::Offset> sweep_above;  // a log start that ends the sparing of an orphan
     base::Instant rewrite_at;
+    std::int64_t switches = 0;
+    bool winds_down = false;
+    bool sweeps_removed = false;  // it has planned the sweeps of a tier that is off
   };
   using Done = Result<void>;
 
@@ -126,6 +131,7 @@ class TieredLog {
   [[nodiscard]] Done open_archive(Visit& visit, bool writes) const;
   [[nodiscard]] Outcome conclude(const Visit& visit, const Done& done);
   [[nodiscard]] base::Offset stable_end() const;
+  [[nodiscard]] std::string owed() const;
   [[nodiscard]] base::Timestamp garbage_due(const Visit& visit) const;
   [[nodiscard]] std::size_t segment_bytes(const Visit& visit) const;
   [[nodiscard]] const tier::Manifest& manifest() const { return *leading_.manifest; }
@@ -133,6 +139,7 @@ class TieredLog {
   rt::Task<Done> run(Visit* visit);
   rt::Task<Done> lead(Visit* visit);
   rt::Task<Done> work(Visit* visit);
+  rt::Task<Done> only_delete(Visit* visit);
   rt::Task<Done> load(Visit* visit);
   rt::Task<Done> look_again(Visit* visit);
   rt::Task<Done> commit(Visit* visit, tier::Manifest next);
@@ -146,6 +153,7 @@ class TieredLog {
   rt::Task<Done> wind_down(Visit* visit);
 
   // tiered_log_copy.cc
+  [[nodiscard]] bool is_due_for_rewrite() const;
   rt::Task<Done> copy(Visit* visit, base::Offset expired);
   rt::Task<Done> copy_held(Visit* visit, base::Offset expired);
   [[nodiscard]] tier::CopyPlan plan(const Visit& visit, base::Offset expired) const;
@@ -156,6 +164,7 @@ class TieredLog {
   rt::Task<Done> merge(Visit* visit);
 
   // tiered_log_free.cc
+  [[nodiscard]] bool waits_for_rewrite(const tier::Manifest& stored);
   rt::Task<Done> offload(Visit* visit, base::Offset upto, bool whole_segments);
   rt::Task<Done> check_objects(Visit* visit, const tier::Manifest* stored,
                                storage::OffsetRange range, bool goes_on);
@@ -190,6 +199,7 @@ class TieredLog {
   Leading leading_;
   std::uint64_t past_changes_;
   base::Offset wanted_{0};
+  std::optional<base::Offset> uncleaned_end_;  // of the first manifest that lacked a compaction
   // For a log that is not loaded: the last stable offset at a high watermark, and what was left.
   mutable std::pair<base::Offset, base::Offset> stable_at_{base::kNoOffset, base::kNoOffset};
   mutable storage::TierAccess::Size uncopied_;

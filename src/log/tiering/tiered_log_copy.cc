@@ -5,6 +5,8 @@
 #include "base/planted.h"
 #include "base/result.h"
 #include "rt/sleep.h"
+#include "tiering/debts.h"
+#include "tiering/lost_objects.h"
 #include "tiering/precious_objects.h"
 #include "tiering/tiered_log.h"
 
@@ -27,9 +29,11 @@ class HeldCompaction {
   storage::TierAccess access_;
 };
 
-bool is_cleaner_than_backup(const storage::Log& log, const tier::Manifest& stored) {
-  return is_backup(log) && log.cleaned_upto() > stored.compacted_upto &&
-         !is_worse_than_backup(log, stored);
+// The first border of a segment from `least` on.
+base::Offset segment_border(const std::vector<base::Offset>& bases, base::Offset least,
+                            base::Offset most) {
+  const auto border = std::ranges::lower_bound(bases, least);
+  return border == bases.end() ? most : std::min(*border, most);
 }
 
 std::unexpected<objects::Error> keeps_backup() {
@@ -67,11 +71,15 @@ tier::CopyPlan TieredLog::plan(const Visit& visit, base::Offset expired) const {
        .behind_ms = now - (whole_at > base::Timestamp(0) ? whole_at : leading_.since)});
 }
 
+// A log that is compacted no more frees no segment until then, so it does not wait.
+bool TieredLog::is_due_for_rewrite() const {
+  return is_cleaner_than(*log_, manifest()) &&
+         (!is_backup(*log_) || tier_->loop().now() >= leading_.rewrite_at);
+}
+
 rt::Task<TieredLog::Done> TieredLog::copy(Visit* visit, base::Offset expired) {
   if (manifest().end >= stable_end()) leading_.caught_up = tier_->loop().wall_now();
-  const bool cleaned =
-      is_cleaner_than_backup(*log_, manifest()) && tier_->loop().now() >= leading_.rewrite_at;
-  if (!cleaned && plan(*visit, expired).full_upto <= manifest().end) co_return Done();
+  if (!is_due_for_rewrite() && plan(*visit, expired).full_upto <= manifest().end) co_return Done();
   CO_TRY(co_await claim(visit));
   const HeldCompaction held(access_);
   co_await access_.hold_compaction(visit->token());
@@ -92,8 +100,7 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
   }
   // What would be appended may lack a tombstone for a record that the store has.
   const bool must_rewrite = is_backup(*log_) && marks.purged_upto > before;
-  const bool rewrites = must_rewrite || (is_cleaner_than_backup(*log_, manifest()) &&
-                                         tier_->loop().now() >= leading_.rewrite_at);
+  const bool rewrites = must_rewrite || is_due_for_rewrite();
   tier::Manifest next = manifest();
   if (rewrites) {
     // The records that have replaced older ones must all be in the same commit.
@@ -101,11 +108,14 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
     const base::Offset least = std::min(needed, log_->end_offset());
     if (stable < least) co_return Done();
     tier::discard_all(next, log_->log_start_offset(), base::Timestamp(0));
+    const base::Offset upto =
+        is_backup(*log_) ? stable : segment_border(access_.segment_bases(), least, stable);
     // Reading may be what finds the damage.
-    if (!is_worse_than_backup(*log_, manifest())) {
-      CO_TRY(co_await append_segments(visit, &next, {stable, stable}, SIZE_MAX));
+    if (!has_lost_part_of(*log_, manifest())) {
+      CO_TRY(co_await append_segments(visit, &next, {upto, upto}, SIZE_MAX));
     }
-    if (is_worse_than_backup(*log_, manifest())) co_return keeps_backup();
+    if (has_lost_part_of(*log_, manifest())) co_return keeps_backup();
+    visit->more = visit->more || upto < stable;
     if (next.end < least) co_return cannot_copy(next.end);
     for (std::size_t i = manifest().garbage.size(); i < next.garbage.size(); ++i) {
       next.garbage[i].due = garbage_due(*visit);
@@ -135,24 +145,17 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
 rt::Task<TieredLog::Done> TieredLog::append_segments(Visit* visit, tier::Manifest* next,
                                                      tier::CopyPlan plan,
                                                      std::size_t segments_max) {
-  auto producers = co_await visit->store().last_producers(next);
-  if (!producers) {
-    // Without open transactions, a new replica only fails to recognize the oldest repeats.
-    const bool dispensable = next->open.empty() && is_lasting(producers.error());
-    if (!dispensable) co_return std::unexpected(producers.error());
-    producers = logstate::ProducerState();
-  }
+  logstate::ProducerState producers =
+      CO_TRY(co_await producers_at_end(&visit->store(), next, log_->options().fork_epoch));
   for (std::size_t count = 0; count < segments_max && next->end < plan.full_upto; ++count) {
     CO_TRY(of_log(co_await access_.load()));
     if (next->end >= plan.all_upto && access_.size_from(next->end).about < segment_bytes(*visit)) {
       break;
     }
     // Ending where local segments do lets a new replica begin at the leader's local start.
-    const std::vector<base::Offset> bases = access_.segment_bases();
-    const auto border = std::ranges::upper_bound(bases, next->end);
     const base::Offset upto =
-        border == bases.end() ? plan.full_upto : std::min(*border, plan.full_upto);
-    if (!CO_TRY(co_await copy_segment(visit, next, &*producers, upto))) break;
+        segment_border(access_.segment_bases(), next->end + 1, plan.full_upto);
+    if (!CO_TRY(co_await copy_segment(visit, next, &producers, upto))) break;
     CO_TRY(co_await visit->store().seal_pages(next, visit->facts.epoch));
   }
   co_return Done();
@@ -209,8 +212,11 @@ rt::Task<TieredLog::Done> TieredLog::merge(Visit* visit) {
     if (count == 0) break;
     if (!co_await tier_->copies().acquire(1, visit->token())) co_return stopped();
     const Turn turn(tier_->copies());
-    tier::Manifest next = CO_TRY(
-        co_await visit->store().merge(manifest(), count, visit->facts.epoch, garbage_due(*visit)));
+    auto merged =
+        co_await visit->store().merge(manifest(), count, visit->facts.epoch, garbage_due(*visit));
+    // One lost object must not fail every visit.
+    if (!merged && is_loss(merged.error())) break;
+    tier::Manifest next = CO_TRY(std::move(merged));
     co_await tier_->copy_pace().admit(next.segments.back().bytes(), visit->token());
     CO_TRY(co_await commit(visit, std::move(next)));
     tier_->loop().mark("small segments merged");

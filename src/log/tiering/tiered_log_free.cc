@@ -6,6 +6,7 @@
 #include "base/planted.h"
 #include "base/result.h"
 #include "tier/names.h"
+#include "tiering/debts.h"
 #include "tiering/precious_objects.h"
 #include "tiering/same_batches.h"
 #include "tiering/tiered_log.h"
@@ -131,6 +132,14 @@ rt::Task<TieredLog::Done> TieredLog::check_objects(Visit* visit, const tier::Man
   co_return outcome;
 }
 
+// Once the topic is compacted no more, only the local segments can replace the store's. A leader
+// does that before it appends. So if the manifest grows as it is, the leader's log has its records.
+bool TieredLog::waits_for_rewrite(const tier::Manifest& stored) {
+  if (!is_cleaner_than(*log_, stored)) return false;
+  if (!uncleaned_end_) uncleaned_end_ = stored.end;
+  return leads_ || stored.end <= *uncleaned_end_;
+}
+
 rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bool whole_segments) {
   // The store's owner deletes objects without regard to a copy.
   if (whole_segments && !tier_->tenure().barred.empty()) co_return Done();
@@ -147,6 +156,9 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   if (fresh->state != tier::State::kLive || fresh->start > log_->log_start_offset())
     co_return Done();
   CO_TRY(of_log(co_await access_.load()));
+  if (is_of_removed_tier(*fresh, visit->facts.switches.value_or(0)) || waits_for_rewrite(*fresh)) {
+    co_return Done();
+  }
   upto = std::min({upto, log_->high_watermark(), log_->durable_end()});
   if (!base::planted(base::PlantedBug::kUncopiedDeleted)) {
     upto = std::min(upto, tier::common_end(*fresh, log_->epochs().entries(), log_->end_offset()));

@@ -49,7 +49,9 @@ rt::Task<bool> StorageState::list_dropped(std::size_t index, bool at_start) {
   if (!entries) co_return false;
   states[index]->strays.clear();
   for (const rt::DirectoryEntry& entry : *entries) {
-    if (entry.is_directory && entry.name.ends_with("-stray")) {
+    // A staged fork goes by itself.
+    if (entry.is_directory && entry.name.ends_with("-stray") &&
+        !entry.name.ends_with("-fork-stray")) {
       states[index]->strays.push_back(entry.name);
     }
   }

@@ -1,0 +1,122 @@
+#include "backup/check_debts.h"
+
+#include <map>
+#include <set>
+#include <utility>
+
+#include "backup/copies.h"
+#include "backup/tiered.h"
+#include "base/result.h"
+#include "metadata/deletion_debts.h"
+#include "tier/names.h"
+#include "tiering/debts.h"
+
+namespace moldau::backup {
+namespace {
+
+// A topic of which the store should have no record.
+struct Debtor {
+  std::string folder;
+  std::string subject;
+  std::string text;
+};
+
+struct DebtCheck {
+  rt::Task<Outcome<bool>> has_records(std::string folder) const;
+  rt::Task<> check_nth(std::size_t index);
+
+  Job* job = nullptr;
+  std::vector<Debtor> debtors;
+};
+
+rt::Task<Outcome<bool>> DebtCheck::has_records(std::string folder) const {
+  const objects::Page all = CO_TRY(co_await list_all(job->store(), folder, true, job->limit()));
+  for (const std::string& prefix : all.folders) {
+    const tiering::Archive archive = job->archive(prefix);
+    const auto stored = co_await archive.load();
+    if (!stored && !stored.error().is_damage) co_return std::unexpected(stored.error().message);
+    if (stored && stored->manifest.state == tier::State::kTakenOver) continue;
+    // After a take-over, what a manifest names lies in other folders.
+    if (!stored || !stored->manifest.segments.empty() || !stored->manifest.garbage.empty()) {
+      co_return true;
+    }
+    if (!CO_TRY(
+            outcome_of(co_await tiering::has_only_manifests(job->store(), prefix, job->limit())))) {
+      co_return true;
+    }
+  }
+  co_return false;
+}
+
+rt::Task<> DebtCheck::check_nth(std::size_t index) {
+  const Debtor& debtor = debtors[index];
+  const Outcome<bool> owes = co_await has_records(debtor.folder);
+  job->step();
+  if (!owes) {
+    job->alarm(word::kNotRead, debtor.subject, "its deletion was not checked: " + owes.error());
+  } else if (*owes) {
+    job->remark(word::kOwed, debtor.subject, debtor.text);
+  }
+}
+
+// The topics that the metadata or the store has as deleted, by id, with a name for each.
+rt::Task<Outcome<std::map<std::string, std::string>>> noted_deletions(Job* job) {
+  std::map<std::string, std::string> names;
+  for (const auto& note : metadata::deleted_topic_notes(*job->node()->image())) {
+    if (job->is_about(base::TopicName(note.name))) names[note.id.to_string()] = note.name;
+  }
+  if (!job->request().topics.empty()) co_return names;
+  const std::string prefix = tier::deletions_prefix(job->node()->cluster_id());
+  const objects::Page notes = CO_TRY(co_await list_all(job->store(), prefix, true, job->limit()));
+  for (const objects::Entry& entry : notes.entries) {
+    const std::string id = entry.key.substr(prefix.size());
+    names.try_emplace(id, id);
+  }
+  co_return names;
+}
+
+std::string debt_of_untiered(const metadata::Image& image, const metadata::Topic& topic) {
+  if (metadata::tier_switches(image, topic.id)) return std::string(tiering::kRemovedTierDebt);
+  return "it is not tiered, and the store has records of it: an older release has turned its tier "
+         "off, or the cluster has gone back to older metadata. The brokers delete them only while "
+         "the topic has remote.log.delete.on.disable=true";
+}
+
+}  // namespace
+
+rt::Task<Outcome<void>> check_debts(Job* job) {
+  const broker::ImagePtr image = job->node()->image();
+  const Goals partitions = tiered_partitions(*job);
+  std::set<base::TopicId> tiered;
+  for (const auto& [id, goal] : partitions) tiered.insert(id.topic_id);
+  const PartitionReports reports =
+      co_await ask_leaders(job->node(), std::vector(tiered.begin(), tiered.end()), false);
+  for (const auto& [id, goal] : partitions) {
+    const auto told = reports.find(id);
+    if (told == reports.end() || told->second.owed.empty()) continue;
+    job->remark(word::kOwed, goal.name, told->second.owed);
+  }
+  const auto deleted = CO_TRY(co_await noted_deletions(job));
+  const std::string prefix = tier::cluster_prefix(job->node()->cluster_id());
+  const objects::Page all = CO_TRY(co_await list_all(job->store(), prefix, true, job->limit()));
+  DebtCheck check{.job = job};
+  for (const std::string& folder : all.folders) {
+    const auto id = base::Uuid::parse(folder_name(folder));
+    if (!id || tiered.contains(base::TopicId(*id))) continue;
+    const metadata::Topic* topic = image->topic(base::TopicId(*id));
+    const auto name = deleted.find(id->to_string());
+    if (topic != nullptr && job->is_about(topic->name)) {
+      check.debtors.emplace_back(folder, "topic " + topic->name.value(),
+                                 debt_of_untiered(*image, *topic));
+    } else if (topic == nullptr && name != deleted.end()) {
+      check.debtors.emplace_back(folder, "topic " + name->second,
+                                 "it is deleted, and the brokers have yet to empty " + folder);
+    }
+  }
+  job->begin_phase("checking deletions", check.debtors.size());
+  co_await for_each_index(job, check.debtors.size(), kStoreCallsAtOnce, &check,
+                          &DebtCheck::check_nth);
+  co_return Outcome<void>();
+}
+
+}  // namespace moldau::backup

@@ -1,0 +1,71 @@
+#include "tiering/debts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/result.h"
+#include "config/link_settings.h"
+#include "tier/names.h"
+#include "tiering/precious_objects.h"
+
+namespace moldau::tiering {
+
+// The number lies where only a manifest that was taken over has a text. Older releases keep it
+// there as they find it, and clear it in a restore.
+std::int64_t switches_of(const tier::Manifest& manifest) {
+  if (manifest.state == tier::State::kTakenOver) return 0;
+  return config::whole_number_of(manifest.heir).value_or(0);
+}
+
+void raise_switches(tier::Manifest& manifest, std::int64_t switches) {
+  if (manifest.state == tier::State::kTakenOver || switches <= switches_of(manifest)) return;
+  manifest.heir = std::to_string(switches);
+}
+
+bool is_of_removed_tier(const tier::Manifest& manifest, std::int64_t switches) {
+  return manifest.state == tier::State::kLive && switches > 0 && switches_of(manifest) < switches;
+}
+
+bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored) {
+  const base::Offset start = log.log_start_offset();
+  if (start < log.local_log_start_offset() || has_lost_part_of(log, stored)) return false;
+  const auto is_ahead = [&](base::Offset own, base::Offset copied) {
+    return std::min(own, log.end_offset()) > std::max(copied, start);
+  };
+  return is_ahead(log.cleaned_upto(), stored.compacted_upto) ||
+         is_ahead(log.compaction_marks().purged_upto, stored.purged_upto);
+}
+
+std::string debt_of(const storage::Log& log, const tier::Manifest& stored, std::int64_t switches) {
+  if (stored.state == tier::State::kTakenOver) return {};
+  if (is_of_removed_tier(stored, switches)) return std::string(kRemovedTierDebt);
+  if (!stored.segments.empty() && stored.start < log.log_start_offset()) {
+    return "the store still has records below the log start " +
+           std::to_string(log.log_start_offset().value());
+  }
+  if (!stored.segments.empty() && is_cleaner_than(log, stored)) {
+    return "the store may still have records that compaction has removed";
+  }
+  // Other garbage comes from merges.
+  const auto has_deleted = [&](const tier::Garbage& garbage) {
+    return garbage.id.base < std::max(stored.start, stored.compacted_upto);
+  };
+  if (std::ranges::none_of(stored.garbage, has_deleted)) return {};
+  return "objects that have expired or were replaced are still in the store; they are due after "
+         "file.delete.delay.ms";
+}
+
+rt::Task<Result<bool>> has_only_manifests(objects::Store* store, std::string prefix,
+                                          objects::Limit limit) {
+  objects::ListRequest request{.prefix = std::move(prefix)};
+  do {
+    objects::Page page = CO_TRY(co_await store->list(request, limit));
+    for (const objects::Entry& entry : page.entries) {
+      if (!entry.key.ends_with(tier::manifest_key("/"))) co_return false;
+    }
+    request.from = std::move(page.next);
+  } while (!request.from.empty());
+  co_return true;
+}
+
+}  // namespace moldau::tiering

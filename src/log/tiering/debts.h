@@ -1,0 +1,36 @@
+// Which deleted records the store still has. Each debt follows from what is stored: the topic's
+// switches in the metadata, and the log's start and marks of compaction, held against those of the
+// manifest. So no restart, election or change of settings forgets one. One loop.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "storage/log.h"
+#include "tiering/archive.h"
+
+namespace moldau::tiering {
+
+inline constexpr std::string_view kRemovedTierDebt =
+    "its tier was turned off, and the store may still have the records from before";
+
+// The metadata::tier_switches() that the manifest's leaders have seen.
+[[nodiscard]] std::int64_t switches_of(const tier::Manifest& manifest);
+void raise_switches(tier::Manifest& manifest, std::int64_t switches);
+// The tier was turned off since the manifest was written, although it may be on again.
+[[nodiscard]] bool is_of_removed_tier(const tier::Manifest& manifest, std::int64_t switches);
+
+// Whether the log is compacted further than the manifest, whatever its policy is now, and has all
+// that is needed to replace the objects.
+[[nodiscard]] bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored);
+
+// As a clause; empty when nothing is owed.
+[[nodiscard]] std::string debt_of(const storage::Log& log, const tier::Manifest& stored,
+                                  std::int64_t switches);
+
+// Manifests stay when their records are deleted.
+[[nodiscard]] rt::Task<Result<bool>> has_only_manifests(objects::Store* store, std::string prefix,
+                                                        objects::Limit limit);
+
+}  // namespace moldau::tiering

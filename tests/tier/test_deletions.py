@@ -1,0 +1,153 @@
+"""A deleted record leaves the disks, the journal and the store, whatever happens meanwhile."""
+
+import contextlib
+import os
+import time
+
+from harness import expect, guards
+from sites import Site, found, moved_away
+
+SECRET = "diagnosis-of-alice"
+SOON = {"log.segment.delete.delay.ms": 0, "log.cleaner.backoff.ms": 100,
+        "moldau.journal.bytes": 1 << 20}
+# The metadata log soon has no record of a deletion.
+FORGETFUL = SOON | {"metadata.log.max.record.bytes.between.snapshots": 1,
+                    "metadata.log.segment.ms": 100, "metadata.max.retention.bytes": 1,
+                    "default.replication.factor": 1, "min.insync.replicas": 1}
+COLD = ("local.retention.ms=1", "segment.ms=100")
+OFF = ("remote.storage.enable=false", "remote.log.delete.on.disable=true")
+
+
+def holders(*folders):
+    """The files with the secret."""
+    names = []
+    for folder in folders:
+        for parent, _, files in os.walk(folder):
+            for name in files:
+                with contextlib.suppress(FileNotFoundError), open(f"{parent}/{name}", "rb") as file:
+                    if SECRET.encode() in file.read():
+                        names.append(name)
+    return names
+
+
+def owed(site):
+    """What `moldau check` says of it."""
+    said = site.run("check", "--json", status=None).stdout
+    return said if "deletion-owed" in said else ""
+
+
+@contextlib.contextmanager
+def store_away(site):
+    with moved_away(site.store):
+        site.store.touch()
+        try:
+            yield
+        finally:
+            site.store.unlink()
+
+
+def store_the_secret(site, topic, *settings):
+    site.tiered(topic, 1, *settings)
+    site.write(topic, [SECRET])
+    site.tier("sync")
+    expect(holders(site.store), "the store has the record")
+
+
+@guards("deletion")
+def test_a_removed_tier_is_emptied_after_its_settings_are_gone(folder):
+    with Site(folder, "main", 1, SOON) as site:
+        store_the_secret(site, "orders", *COLD)
+        site.wait_until_cold("orders")
+        with store_away(site):
+            site.run("config", "set", "topic", "orders", *OFF)
+            site.run("config", "unset", "topic", "orders", *(each.split("=")[0] for each in OFF))
+            site[1].kill()
+            site.start()
+            site.wait("the check names the debt", lambda: "turned off" in owed(site))
+        site.wait("no file has the record", lambda: not holders(site.store, site[1].data))
+        site.wait("nothing is owed", lambda: not owed(site))
+
+
+@guards("deletion")
+def test_a_compacted_key_is_owed_until_it_has_left_the_store(folder):
+    with Site(folder, "main", 1, SOON) as site:
+        site.tiered("users", 1, "cleanup.policy=compact", "delete.retention.ms=100",
+                    "segment.ms=100", "min.cleanable.dirty.ratio=0.01")
+        site.write("users", [f"alice:{SECRET}", "bob:stays"], "-K", ":")
+        site.tier("sync")
+        site.run("config", "set", "topic", "users", "remote.log.copy.disable=true")
+        site.write("users", ["alice:"], "-K", ":", "--null")
+        site.wait("the disk is rid of it", lambda: site.write("users", ["carol:1"], "-K", ":")
+                  or not holders(site[1].data))
+        site.run("config", "set", "topic", "users", "cleanup.policy=delete")
+        site[1].stop()
+        site.start()
+        site.wait("both checks name the debt", lambda: "compaction" in owed(site) and found(
+            site.tier("check", status=None), "owed", "users-0"))
+        site.run("config", "unset", "topic", "users", "remote.log.copy.disable")
+        site.tier("sync")
+        site.wait("nothing is owed", lambda: not found(site.tier("check"), "owed"))
+        expect(not holders(site.store) and "stays" in site.read("users"), "only the key is gone")
+
+
+@guards("deletion")
+def test_a_broker_that_was_away_pays_what_it_has_missed(folder):
+    with Site(folder, "main", ["controller", "broker", "broker"], FORGETFUL) as site:
+        away, witness = site[2], site[3]
+        witness.stop()
+        site.create_topic("plain", 1)
+        site.write("plain", [SECRET])
+        store_the_secret(site, "deleted")
+        store_the_secret(site, "again", *COLD)
+        site.wait_until_cold("again")
+        site.start(witness)
+        away.stop()
+        with store_away(site):
+            site.run("config", "set", "topic", "again", *OFF)
+            site.run("config", "set", "topic", "again", "remote.storage.enable=true")
+            for topic in ("plain", "deleted"):
+                site.run("topic", "delete", topic)
+            site.wait("the check names the debt", lambda: "deleted topics" in owed(site))
+            witness.kill()
+        site.start(away)
+        site.wait("no file has the record", lambda: not holders(site.store, away.data))
+        site.write("again", ["newer"])
+        expect(site.read("again") == ["newer"], "the tier begins anew")
+
+
+def test_the_checks_name_what_no_broker_deletes(folder):
+    with Site(folder, "main", 1, SOON) as site:
+        store_the_secret(site, "orders")
+        site[1].stop()
+        stray = site[1].data / f"old-0.{0:032}-stray"
+        stray.mkdir()
+        site.start()
+        site.wait("the check names the directory", lambda: stray.name in owed(site))
+        stray.rmdir()
+        site.wait("the finding ends", lambda: not owed(site))
+        with store_away(site):
+            site.run("topic", "delete", "orders")
+            next(folder.rglob("manifest")).write_text("damaged")
+        site.wait("the check names the topic",
+                  lambda: found(site.tier("check", status=None) or {"findings": []}, "owed",
+                                "topic orders"))
+
+
+def test_the_objects_of_a_fork_go_a_day_after_it_has_failed(folder):
+    with Site(folder, "main", 1, SOON) as site:
+        store_the_secret(site, "orders")
+        site.run("topic", "fork", "orders", "made")
+        site[1].stop()
+        root = site.store / site.id
+        made = next((root / "forks").iterdir())
+        failed, slow = (root / (letter * 21 + "A") / "0" / site.objects("*.log")[0].name
+                        for letter in "FS")
+        for copy in (failed, slow):
+            copy.parent.mkdir(parents=True)
+            copy.write_text(SECRET)
+            (root / "forks" / copy.parents[1].name).write_bytes(made.read_bytes())
+        for path in set(site.objects()) - {slow}:
+            os.utime(path, (time.time() - 25 * 3600,) * 2)
+        site.start()
+        site.wait("its objects go", lambda: not failed.exists() and not made.exists())
+        expect(slow.exists() and site.read("made") == [SECRET], "the other forks stay")
