@@ -31,6 +31,14 @@ constexpr std::size_t kUnacknowledgedBytesMax = std::size_t{32} << 20;
 
 std::string text_of(const client::ClientError& error) { return error.message; }
 
+// Nothing while the leader is alone in the ISR: only such a one can be an older copy.
+std::optional<base::LeaderEpoch> witnessed_epoch(const metadata::Image* image, const base::TopicPartition& name) {
+  const metadata::Topic* topic = image == nullptr ? nullptr : image->topic(name.topic.view());
+  const metadata::Partition* found = topic == nullptr ? nullptr : topic->partitions.find(name.partition);
+  if (found == nullptr || found->isr.size() < 2) return std::nullopt;
+  return found->leader_epoch;
+}
+
 }  // namespace
 
 Workload::Workload(const Servers& servers, Node& node, WorkloadOptions options, base::Rng rng,
@@ -264,8 +272,7 @@ void Workload::check_follows(const base::TopicPartition& partition,
   for (const PartitionLedger::Read& read : reads) {
     const auto [at, first] = next.emplace(partition, read.offset);
     const bool jumps = passing(partition.topic) != nullptr && read.offset > at->second;
-    const bool repeats = servers_->older_copy_may_lead && read.offset < at->second;
-    if (read.offset != at->second && !jumps && !repeats) {
+    if (read.offset != at->second && !jumps) {
       problems_->add(partition.to_string() + ": a reader got offset " +
                      std::to_string(read.offset.value()) + " where " +
                      std::to_string(at->second.value()) + " was expected");
@@ -303,12 +310,18 @@ rt::Task<> Workload::watch_ends_of(client::Cluster& cluster, const WorkloadTopic
   }
   co_await servers_->await_metadata(&cluster.loop());
   client::Admin admin(cluster);
+  const bool copy_before = servers_->older_copy_may_lead;
+  const auto before = servers_->newest_image();
   const auto ends = co_await admin.offsets(*info);
-  if (servers_->older_copy_may_lead) co_return;
+  const auto after = servers_->newest_image();
   for (std::size_t i = 0; i < ends.size() && i < durable.size(); ++i) {
     if (!ends[i]) continue;  // The broker is away; asked again later.
-    ledger(topic.name, base::PartitionIndex(static_cast<std::int32_t>(i)))
-        .told(durable[i], ends[i]->earliest, ends[i]->latest);
+    const base::PartitionIndex index(static_cast<std::int32_t>(i));
+    if (copy_before || servers_->older_copy_may_lead) {
+      const auto epoch = witnessed_epoch(before.get(), {topic.name, index});
+      if (!epoch || epoch != witnessed_epoch(after.get(), {topic.name, index})) continue;
+    }
+    ledger(topic.name, index).told(durable[i], ends[i]->earliest, ends[i]->latest);
   }
 }
 

@@ -67,5 +67,29 @@ TEST_F(MissingSegments, OfTheLastReplicaStayOnItsFollowerUntilTheyAreDeleted) {
   EXPECT_EQ(start_of(2), start_of(1));
 }
 
+// Guards: set-aside
+TEST_F(MissingSegments, AFollowerThatEndsAmongThemSetsItsRecordsAside) {
+  cluster_.create("t", {1, 2, 3}, {{"internal.segment.bytes", "200"}, {"min.insync.replicas", "1"}});
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_EQ(cluster_.produce(1, "t"), wire::ErrorCode::kNone);
+    if (i == 0) cluster_.stop(2);
+  }
+  whole_ = cluster_.bytes(1, "t");
+  cluster_.stop(3);
+  cluster_.stop(1);
+  cluster_.restart(1, kOldest);
+  cluster_.restart(2);
+  await_isr(1, {1, 2});
+  ASSERT_GT(start_of(2), 1);
+  const Health health = sim::run_task(cluster_.world, cluster_.machine(2).loop(0), cluster_.broker(2).health());
+  EXPECT_EQ(health.of(HealthKind::kRecordsDropped).count, 1U);
+
+  // As the leader it does not make a third replica delete them.
+  cluster_.stop(1);
+  cluster_.restart(3);
+  await_isr(2, {2, 3});
+  EXPECT_TRUE(cluster_.bytes(3, "t") == whole_);
+}
+
 }  // namespace missing_segments
 }  // namespace moldau::broker::testing

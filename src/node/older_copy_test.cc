@@ -5,8 +5,14 @@
 #include "sim/runtime/file_system.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
+#include "wire/delete_records_request.h"
+#include "wire/delete_records_response.h"
 #include "wire/elect_leaders_request.h"
 #include "wire/elect_leaders_response.h"
+#include "wire/offset_commit_request.h"
+#include "wire/offset_commit_response.h"
+#include "wire/offset_fetch_request.h"
+#include "wire/offset_fetch_response.h"
 #include "wire/offset_for_leader_epoch_request.h"
 #include "wire/offset_for_leader_epoch_response.h"
 
@@ -62,9 +68,55 @@ class OlderCopy : public ::testing::Test {
     for (const int id : replicas) wanted.emplace_back(id);
     cluster_.ask<wire::AlterPartitionReassignmentsResponse>(1, request);
   }
+  void delete_below(std::int64_t offset, int leader = 1) {
+    wire::DeleteRecordsRequest request;
+    request.timeout_ms = 5s;
+    request.topics.emplace_back().name = base::TopicName("t");
+    request.topics.back().partitions.emplace_back().offset = base::Offset(offset);
+    const auto response = cluster_.ask<wire::DeleteRecordsResponse>(leader, request);
+    ASSERT_EQ(response.topics.at(0).partitions.at(0).error_code, ErrorCode::kNone);
+  }
+  // "5..10"
+  std::string offsets_of(int id) {
+    const storage::Log& log = *cluster_.partition(id, "t")->log();
+    return std::to_string(log.log_start_offset().value()) + ".." + std::to_string(log.end_offset().value());
+  }
+  wire::OffsetForLeaderEpochResponse::EpochEndOffset end_of_first_epoch() {
+    wire::OffsetForLeaderEpochRequest request;
+    auto& topic = request.topics.emplace_back();
+    topic.topic = base::TopicName("t");
+    topic.partitions.emplace_back().leader_epoch = base::LeaderEpoch(0);
+    return cluster_.ask<wire::OffsetForLeaderEpochResponse>(1, request).topics.at(0).partitions.at(0);
+  }
+  // Of the files that a removed replica has left, as "0-9".
+  std::string kept_after_removal(int id) {
+    EXPECT_TRUE(cluster_.eventually([&] { return cluster_.partition(id, "t") == nullptr; }));
+    cluster_.world.run_for(5s);
+    return sim::run_task(cluster_.world, cluster_.machine(id).loop(0), kept_by(&cluster_.broker(id)));
+  }
+  static rt::Task<std::string> kept_by(Broker* broker) {
+    std::string text;
+    for (const auto& [path, records] : broker->storage().dropped_files()) {
+      EXPECT_EQ(records.keep, storage::Keep::kCommitted);
+      text += std::to_string(records.first.value()) + "-" + std::to_string(records.last.value());
+    }
+    co_return text;
+  }
+  // Node 2 has a record that it does not know to be committed, and node 1 has others in its place.
+  std::string write_over_a_commit() {
+    cluster_.create("t", {1, 2});
+    write(1, 5);
+    const sim::Backup backup(cluster_.machine(1), "/data");
+    write(1, 1);
+    std::string whole = cluster_.bytes(1, "t");
+    return_on(backup);
+    for (int i = 0; i < 3; ++i) EXPECT_EQ(cluster_.produce(1, "t", {}, 1), ErrorCode::kNone);
+    cluster_.crash(1, sim::CrashKind::kPower);
+    return whole;
+  }
 
   TestCluster cluster_{
-      TestCluster::Settings{{"metadata.log.dir", "/meta"}, {"moldau.tail.cache.bytes", "0"}}};
+      TestCluster::Settings{{"metadata.log.dir", "/meta"}, {"moldau.tail.cache.bytes", "0"}, {"offsets.topic.num.partitions", "1"}}};
 };
 
 // Guards: older-copy
@@ -95,18 +147,103 @@ TEST_F(OlderCopy, ACopyOfAnEarlierEpochWithATailThatWasCut) {
   expect_all_to_have(whole);
 }
 
-// After its second start the copy could not tell these from committed records of a later epoch.
+// Guards: older-copy
 TEST_F(OlderCopy, WritesWithAcksOneDoNotOutweighCommittedRecords) {
-  cluster_.create("t", {1, 2});
-  const sim::Backup backup(cluster_.machine(1), "/data");
-  write(1, 5);
-  const std::string whole = cluster_.bytes(1, "t");
-  return_on(backup);
-  EXPECT_EQ(cluster_.produce(1, "t", {}, 1), ErrorCode::kNotEnoughReplicas);
-  cluster_.stop(1);
+  const std::string whole = write_over_a_commit();
   cluster_.restart(1);
   ASSERT_TRUE(cluster_.eventually([&] { return cluster_.leads(1, "t"); }));
+  EXPECT_EQ(cluster_.produce(1, "t", {}, 1), ErrorCode::kNone);
   expect_all_to_have(whole);
+}
+
+// Guards: older-copy
+TEST_F(OlderCopy, WritesWithAcksOneMakeNoClaim) {
+  const std::string whole = write_over_a_commit();
+  cluster_.restart(2);
+  await_isr(2, {2});
+  cluster_.restart(1);
+  await_isr(2, {1, 2});
+  expect_on({1, 2}, whole);
+}
+
+TEST_F(OlderCopy, AfterAMereCrashWritesWithAcksOneAreCommittedLater) {
+  cluster_.create("t", {1, 2});
+  write(1, 5);
+  cluster_.crash(2);
+  for (int i = 0; i < 2; ++i) {
+    cluster_.crash(1);
+    cluster_.restart(1);
+    await_isr(1, {1});
+    EXPECT_EQ(cluster_.produce(1, "t", {}, 1), ErrorCode::kNone);
+  }
+  cluster_.restart(2);
+  await_isr(1, {1, 2});
+  write(1, 1);
+  EXPECT_EQ(offsets_of(2), "0..8");
+}
+
+// Guards: older-copy
+TEST_F(OlderCopy, OffsetsOfDeletedRecordsAreNotGivenAgain) {
+  cluster_.create("t", {1, 2});
+  write(1, 5);
+  const sim::Backup backup(cluster_.machine(1), "/data");
+  write(1, 5);
+  delete_below(10);
+  return_on(backup);
+  EXPECT_EQ(cluster_.produce(1, "t", {.records = 7}, 1), ErrorCode::kNone);
+  cluster_.restart(2);
+  await_isr(2, {1, 2});
+  write(2, 1);
+  settle();
+  for (const int id : {1, 2}) EXPECT_EQ(offsets_of(id), "10..11") << id;
+}
+
+TEST_F(OlderCopy, AnEmptiedFollowerThatIsNotEligibleObjectsByItsEpoch) {
+  cluster_.create("t", {2, 1}, {{"min.insync.replicas", "1"}});
+  cluster_.stop(2);
+  cluster_.restart(2);
+  await_isr(1, {1, 2});
+  write(1, 5);
+  settle();
+  const sim::Backup backup(cluster_.machine(1), "/data");
+  write(1, 5);
+  delete_below(10);
+  cluster_.isolate(2);
+  await_isr(1, {1});
+  return_on(backup);
+  cluster_.isolate(2, false);
+  cluster_.restart(2);
+  await_isr(2, {1, 2});
+  for (const int id : {1, 2}) EXPECT_EQ(offsets_of(id), "10..10") << id;
+}
+
+// Guards: older-copy
+TEST_F(OlderCopy, AnEmptiedFollowerCopiesWhatWasCommittedInPlaceOfItsRecords) {
+  cluster_.create("t", {1, 2}, {{"min.insync.replicas", "1"}});
+  const sim::Backup backup(cluster_.machine(1), "/data");
+  write(1, 5);
+  delete_below(5);
+  return_on(backup);
+  write(1, 8);
+  cluster_.restart(2);
+  await_isr(1, {1, 2});
+  settle();
+  for (const int id : {1, 2}) EXPECT_EQ(offsets_of(id), "0..8") << id;
+}
+
+// Guards: older-copy
+TEST_F(OlderCopy, RecordsThatWereDeletedSinceTheCopyGoAgain) {
+  cluster_.create("t", {1, 2});
+  write(1, 5);
+  for (const int start : {3, 5}) {
+    const sim::Backup backup(cluster_.machine(1), "/data");
+    delete_below(start);
+    return_on(backup);
+    cluster_.restart(2);
+    await_isr(1, {1, 2});
+    settle();
+    EXPECT_EQ(offsets_of(1), std::to_string(start) + "..5");
+  }
 }
 
 TEST_F(OlderCopy, ALeaderThatNeverStoppedKeepsItsWrites) {
@@ -221,6 +358,78 @@ TEST_F(OlderCopy, AMoveDoesNotRemoveTheFollowerBeforeItHasObjected) {
   expect_on({1, 3}, whole);
 }
 
+// Guards: set-aside
+TEST_F(OlderCopy, AReplicaThatAMoveRemovesUnheardKeepsItsRecords) {
+  cluster_.create("t", {1, 2});
+  write(1, 5);
+  const sim::Backup backup(cluster_.machine(1), "/data");
+  write(1, 5);
+  cluster_.isolate(2);
+  await_isr(1, {1});
+  cluster_.crash(1);
+  backup.restore(cluster_.machine(1));
+  cluster_.restart(1);
+  await_isr(1, {1});
+  move_to({1, 3});
+  await_isr(1, {1, 3});
+  cluster_.isolate(2, false);
+  EXPECT_EQ(kept_after_removal(2), "0-9");
+}
+
+TEST_F(OlderCopy, OrdinaryMovesKeepNothing) {
+  cluster_.create("t", {1, 2});
+  write(1, 5);
+  move_to({3});
+  EXPECT_EQ(kept_after_removal(1), "");
+  EXPECT_EQ(kept_after_removal(2), "");
+  move_to({1});
+  EXPECT_EQ(kept_after_removal(3), "");
+}
+
+TEST_F(OlderCopy, ConsumersCheckTheirPositionsAgainWhenTheCopyGoesOn) {
+  cluster_.create("t", {1, 2});
+  write(1, 5);
+  const sim::Backup backup(cluster_.machine(1), "/data");
+  write(1, 5);
+  return_on(backup);
+  settle();
+  EXPECT_GE(end_of_first_epoch().end_offset.value(), 10);
+  const base::LeaderEpoch epoch = cluster_.partition(1, "t")->replica()->leader_epoch();
+  move_to({1, 2, 3});
+  await_isr(1, {1, 3});
+  write(1, 1);
+  EXPECT_GT(cluster_.partition(1, "t")->replica()->leader_epoch(), epoch);
+  EXPECT_EQ(end_of_first_epoch().end_offset.value(), 5);
+}
+
+// Guards: older-copy
+TEST_F(OlderCopy, OffsetFetchGivesNoOldOffset) {
+  cluster_.create("t", {1, 2});
+  cluster_.create("__consumer_offsets", {1, 2});
+  const auto commit = [&](std::int64_t offset) {
+    wire::OffsetCommitRequest request;
+    request.group_id = base::GroupId("g");
+    request.topics.emplace_back().name = base::TopicName("t");
+    request.topics.back().partitions.emplace_back().committed_offset = base::Offset(offset);
+    const auto response = cluster_.ask<wire::OffsetCommitResponse>(1, request, 8);
+    return response.topics.at(0).partitions.at(0).error_code == ErrorCode::kNone;
+  };
+  ASSERT_TRUE(cluster_.eventually([&] { return commit(5); }));
+  settle();
+  const sim::Backup backup(cluster_.machine(1), "/data");
+  ASSERT_TRUE(commit(10));
+  return_on(backup);
+  settle();
+  wire::OffsetFetchRequest request;
+  request.group_id = base::GroupId("g");
+  request.topics = std::nullopt;
+  const auto fetch = [&](int id) { return cluster_.ask<wire::OffsetFetchResponse>(id, request, 7); };
+  EXPECT_EQ(fetch(1).error_code, ErrorCode::kNotCoordinator);
+  cluster_.restart(2);
+  settle();
+  EXPECT_EQ(fetch(2).topics.at(0).partitions.at(0).committed_offset, base::Offset(10));
+}
+
 TEST_F(OlderCopy, AConsumerThatIsAheadKeepsItsPosition) {
   cluster_.create("t", {1, 2});
   write(1, 5);
@@ -230,13 +439,9 @@ TEST_F(OlderCopy, AConsumerThatIsAheadKeepsItsPosition) {
   const std::string whole = cluster_.bytes(1, "t");
   const std::int64_t position = cluster_.durable_end(1, "t");
   return_on(backup);
-  wire::OffsetForLeaderEpochRequest request;
-  auto& topic = request.topics.emplace_back();
-  topic.topic = base::TopicName("t");
-  topic.partitions.emplace_back().leader_epoch = base::LeaderEpoch(0);
-  const auto ends = cluster_.ask<wire::OffsetForLeaderEpochResponse>(1, request);
-  EXPECT_EQ(ends.topics.at(0).partitions.at(0).error_code, ErrorCode::kOffsetNotAvailable);
+  EXPECT_EQ(end_of_first_epoch().error_code, ErrorCode::kOffsetNotAvailable);
   cluster_.world.run_for(1min);
+  EXPECT_GE(end_of_first_epoch().end_offset.value(), position);
   EXPECT_EQ(part_of(cluster_.fetch(1, "t", position), 0).error_code,
             ErrorCode::kOffsetNotAvailable);
   EXPECT_EQ(part_of(cluster_.fetch(1, "t", 0), 0).error_code, ErrorCode::kNone);

@@ -44,6 +44,17 @@ TEST(LogClaim, FindsWhereTwoLogsPart) {
   }
 }
 
+TEST(LogClaim, AnEmptiedLogOutweighsNoLaterEpoch) {
+  const auto leader = epochs_of({{0, 0}, {2, 20}, {4, 50}});
+  LogClaim claim = claim_of_emptied(LeaderEpoch(2), Offset(100));
+  EXPECT_EQ(common_end(claim, leader, Offset(150)), Offset(50));
+  EXPECT_EQ(common_end(claim_of_emptied({}, Offset(100)), leader, Offset(150)), Offset(20));
+  claim.deleted_below = Offset(100);
+  EXPECT_EQ(claim_in({claim_tag(claim)}), claim);
+  claim.deleted_below = Offset(101);
+  EXPECT_FALSE(claim_in({claim_tag(claim)}));
+}
+
 TEST(LogClaim, IsBoundedAndChecked) {
   Starts many;
   for (int i = 0; i < 1000; ++i) many.emplace_back(i, i);
@@ -193,6 +204,31 @@ TEST(RestartedLeader, TakesNobodyIntoTheIsrWhileItWaits) {
   EXPECT_FALSE(leader.fetched(2, 10).alter_partition);
   static_cast<void>(leader.replica.step(Tick{}, at(0) + kWaitForLogs));
   EXPECT_TRUE(leader.fetched(2, 10, 3500).alter_partition);
+}
+
+TEST(RestartedLeader, NeitherSendsNorCommitsWhatItsLogCallsUnshared) {
+  Restarted leader;
+  static_cast<void>(leader.replica.step(Unshared{Offset(10)}, at(0)));
+  leader.write();
+  EXPECT_FALSE(leader.replica.must_share());
+  static_cast<void>(leader.replica.step(Tick{}, at(4000)));
+  const FetchPosition position{.fetch_offset = Offset(5), .replica = BrokerId(2)};
+  EXPECT_EQ(leader.replica.check_fetch(position, {}, {}).upto, Offset(10));
+  EXPECT_EQ(leader.high_watermark(), 10);
+  EXPECT_TRUE(leader.replica.must_share());
+  static_cast<void>(leader.replica.step(Unshared{}, at(4000)));
+  EXPECT_EQ(leader.high_watermark(), 11);
+}
+
+TEST(RestartedLeader, AsksForAnEpochBeforeItCommitsBehindAnOpenEnd) {
+  for (const ErrorCode error : {ErrorCode::kNewLeaderElected, ErrorCode::kIneligibleReplica}) {
+    Restarted leader;
+    static_cast<void>(leader.replica.step(EndLeftOpen{}, at(0)));
+    const Output asked = leader.replica.step(Tick{}, at(4000));
+    EXPECT_EQ(asked.alter_partition.value().successor.value().id, BrokerId(1));
+    leader.respond(asked, error);
+    EXPECT_EQ(leader.high_watermark(), error == ErrorCode::kIneligibleReplica ? 10 : 0);
+  }
 }
 
 TEST(RestartedLeader, IsNoLongerTrustedOnceItMayHaveMissedACommit) {

@@ -553,7 +553,8 @@ void Replica::expand_isr(const Peer& peer, Output& out) {
   if (pending_ || contains(isr_, peer.id) || !eligible(peer)) return;
   // A larger ISR ends the ELR, and may complete a move that removes the replica with more records.
   if (may_yield()) return;
-  const base::Offset may_be_committed = std::min(epoch_start_, unshared_from_.value_or(epoch_start_));
+  const base::Offset may_be_committed =
+      std::min(epoch_start_, unshared_from_.value_or(epoch_start_));
   if (peer.log_end < high_watermark_ || peer.log_end < may_be_committed) return;
   std::vector<base::BrokerId> isr = isr_;
   isr.push_back(peer.id);

@@ -174,7 +174,7 @@ struct AlterPartition {
   base::PartitionEpoch partition_epoch{-1};
   std::vector<IsrMember> new_isr;
   std::optional<IsrMember> successor;  // the leader itself: it asks for a new leader epoch
-  bool lacks_committed = false;  // with a successor: as YieldTo::committed
+  bool lacks_committed = false;        // with a successor: as YieldTo::committed
 
   friend bool operator==(const AlterPartition&, const AlterPartition&) = default;
 };
@@ -264,8 +264,8 @@ class Replica {
   // The answer for one partition of OffsetForLeaderEpoch, after check_read().
   [[nodiscard]] logstate::EpochEndOffset end_offset_for(
       base::LeaderEpoch requested, const logstate::LeaderEpochCache& epochs) const;
-  // Another replica may have more of the epoch that ends here, so a consumer must not go back to it.
-  // This leader then commits nothing before its next epoch, in which the consumer asks again.
+  // Another replica may have more of the epoch that ends here, so a consumer must not go back to
+  // it. This leader then commits nothing before its next epoch, in which the consumer asks again.
   [[nodiscard]] bool leaves_end_open(base::Offset epoch_end) const;
   // ListOffsets for the latest offset must wait: this leader's high watermark still lags behind the
   // start of its epoch, or it may_yield() (answer kOffsetNotAvailable).

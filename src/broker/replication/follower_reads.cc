@@ -214,8 +214,7 @@ std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
   Partition* partition = replicas_->partitions().find_awake(entry.id);
   ReadOutcome outcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
   if (partition != nullptr) outcome = partition->check_follower_fetch(entry.position);
-  if (const auto claim = claims_.find(entry.id);
-      partition != nullptr && claim != claims_.end()) {
+  if (const auto claim = claims_.find(entry.id); partition != nullptr && claim != claims_.end()) {
     partition->weigh_claim(entry.position, claim->second, outcome);
   }
   if (outcome.error == wire::ErrorCode::kNone && !outcome.decision.diverging) {
@@ -309,7 +308,7 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
   tags.clear();
   if (marks != storage::CompactionMarks{}) {
     tags.push_back(wire::compaction_tag(
-      {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto}));
+        {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto}));
   }
   add_missing_start(partition, tags);
 }

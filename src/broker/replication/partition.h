@@ -553,7 +553,7 @@ class Partition final : public storage::LogListener {
   base::Instant may_withdraw_at_;                  // again, because an append was refused
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
   std::uint32_t tails_lost_ = 0;
-  base::LeaderEpoch matched_in_{-1};  // the last epoch whose leader had all of this log
+  base::LeaderEpoch matched_in_{-1};         // the last epoch whose leader had all of this log
   std::vector<replica::IsrMember> holders_;  // processes that had all its committed records
   replica::MissingStart missing_on_leader_;
   base::Offset deleted_on_follower_{0};  // while leading: see replica::LogClaim::deleted_below

@@ -33,7 +33,8 @@ bool can_wait_for_eligible(const metadata::Image& image, const metadata::Partiti
 }
 
 bool is_candidate(const metadata::Partition& registration, base::BrokerId replica) {
-  return registration.isr.contains(replica) || registration.eligible_leader_replicas.contains(replica);
+  return registration.isr.contains(replica) ||
+         registration.eligible_leader_replicas.contains(replica);
 }
 
 // Behind it the leader has only records of which it knows whether they are committed.
@@ -101,7 +102,8 @@ void Partition::weigh_claim(const replica::FetchPosition& position, const replic
     } else if (common < claim.end && emptied && !eligible) {
       // It has deleted other records than this leader has at those offsets, and has to copy all.
       outcome.error = kNone;
-      outcome.decision.diverging = {.epoch = core().leader_epoch(), .end_offset = core().log_start()};
+      outcome.decision.diverging = {.epoch = core().leader_epoch(),
+                                    .end_offset = core().log_start()};
     }
     if (common < claim.end) return;
   }

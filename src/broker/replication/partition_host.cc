@@ -340,7 +340,8 @@ rt::Task<storage::Result<storage::Log*>> PartitionHost::open_later(Partition& pa
   co_return std::move(opened);
 }
 
-rt::Task<> PartitionHost::close_and_delete(std::uint64_t removal, Partition* partition, bool only_copy) {
+rt::Task<> PartitionHost::close_and_delete(std::uint64_t removal, Partition* partition,
+                                           bool only_copy) {
   if (const auto found = coordinators_.find(partition->topic().view());
       found != coordinators_.end()) {
     co_await found->second->release(*partition);

@@ -140,7 +140,8 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   // This replica led an epoch without records. The leader may send more of the epoch before it.
   const auto latest = log_->epochs().latest();
   // The claim of a log whose records were all deleted needs that entry.
-  const bool emptied = log_->log_start_offset() == log_->end_offset() && log_->end_offset() > base::Offset(0) && tier() == nullptr;
+  const bool emptied = log_->log_start_offset() == log_->end_offset() &&
+                       log_->end_offset() > base::Offset(0) && tier() == nullptr;
   if (fetcher_ == fetcher && !emptied && latest && latest->start_offset >= log_->end_offset()) {
     CO_TRY(co_await log_->truncate_to(log_->end_offset()));
   }
@@ -153,7 +154,8 @@ storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch>
   want_lost_records(batches);
   // Else this replica, once it leads, would make others delete what its leader has only lost.
   if (!missing_on_leader_.empty() && !log_->epochs().earliest()) {
-    log_->assign_epoch_start(batches.front().header.partition_leader_epoch, missing_on_leader_.from);
+    log_->assign_epoch_start(batches.front().header.partition_leader_epoch,
+                             missing_on_leader_.from);
   }
   const auto appended = log_->append_as_follower(std::move(batches));
   if (!appended) {

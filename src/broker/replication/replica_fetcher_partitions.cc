@@ -135,7 +135,8 @@ rt::Task<> ReplicaFetcher::take_response(wire::FetchResponse response) {
 }
 
 bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& data) {
-  if (data.error_code == wire::ErrorCode::kNone || data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
+  if (data.error_code == wire::ErrorCode::kNone ||
+      data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
     followed.partition->set_missing_on_leader(replica::missing_start_in(data.unknown_tags));
   }
   if (data.error_code != wire::ErrorCode::kNone) {

@@ -512,8 +512,8 @@ rt::Task<Result<void>> LogStore::remove(Log& log, bool as_stray) {
   const auto forgotten = co_await state_->write_checkpoints(directory);
   // Not sooner: until then the renamed directory tells a start that nothing is lost.
   if (outcome && !renamed->empty() && !as_stray) {
-internal::delete_directory_later(*state_, *renamed, delay);
-}
+    internal::delete_directory_later(*state_, *renamed, delay);
+  }
   if (outcome && !forgotten) outcome = forgotten;
   co_return outcome;
 }

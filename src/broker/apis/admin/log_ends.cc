@@ -15,10 +15,12 @@ namespace {
 using LogEnds = std::map<base::TopicIdPartition, wire::LogEnd>;
 
 wire::LogEnd end_of_intact_records(const storage::Log& log) {
-  const base::Offset end = std::min(log.unshared_from().value_or(log.end_offset()), log.lost_from().value_or(log.end_offset()));
+  const base::Offset end = std::min(log.unshared_from().value_or(log.end_offset()),
+                                    log.lost_from().value_or(log.end_offset()));
   // A former leader knows an epoch that has no record, and that must not count for an empty log.
   if (end <= base::Offset(0)) return {};
-  const auto epoch = log.epoch_for_offset(log.lost_from() ? std::max(end - 1, log.log_start_offset()) : end - 1);
+  const auto epoch =
+      log.epoch_for_offset(log.lost_from() ? std::max(end - 1, log.log_start_offset()) : end - 1);
   return {.last_epoch = epoch.value_or(base::kNoLeaderEpoch), .offset = end};
 }
 

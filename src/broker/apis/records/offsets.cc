@@ -137,6 +137,7 @@ using EpochEnd = wire::OffsetForLeaderEpochResponse::EpochEndOffset;
 struct EpochTerms {
   base::LeaderEpoch current;
   base::LeaderEpoch requested;
+  bool of_consumer = false;
 };
 
 rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, EpochTerms terms) {
@@ -156,13 +157,11 @@ rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, 
     }
     co_return end;
   }
-  // The request does not say whether the consumer is ahead, so it cannot wait for longer.
   if ((*ready)->replica()->may_yield()) {
     end.error_code = wire::ErrorCode::kOffsetNotAvailable;
     co_return end;
   }
-  const auto found =
-      (*ready)->replica()->end_offset_for(terms.requested, (*ready)->log()->epochs());
+  const auto found = terms.of_consumer ? (*ready)->end_for_consumer(terms.requested) : (*ready)->replica()->end_offset_for(terms.requested, (*ready)->log()->epochs());
   end.leader_epoch = found.epoch;
   end.end_offset = found.end_offset;
   co_return end;
@@ -258,7 +257,7 @@ rt::Task<wire::OffsetForLeaderEpochResponse> handle_offset_for_leader_epoch(
       } else {
         questions.push_back(
             {.at = *located,
-             .terms = {.current = asked.current_leader_epoch, .requested = asked.leader_epoch},
+             .terms = {.current = asked.current_leader_epoch, .requested = asked.leader_epoch, .of_consumer = request.replica_id < base::BrokerId(0)},
              .topic = response.topics.size() - 1,
              .partition = answered.partitions.size() - 1,
              .answer = {}});

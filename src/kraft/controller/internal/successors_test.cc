@@ -15,7 +15,8 @@ class Successors : public ReplicatedTest {
     ASSERT_EQ(leaders(), "leader 1 isr 1 elr 2");
   }
   wire::AlterPartitionRequest naming(int id, bool committed = true) {
-    const wire::Successor named{.broker = BrokerId(id), .epoch = epochs_[id], .committed = committed};
+    const wire::Successor named{
+        .broker = BrokerId(id), .epoch = epochs_[id], .committed = committed};
     return asking_for(partition("t", 0).isr.to_vector(), {wire::successor_tag(named)});
   }
 };

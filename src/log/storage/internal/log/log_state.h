@@ -159,7 +159,7 @@ struct LogState : TailOwner {
   bool notes_unsaved = false;  // save_compaction_notes() comes before the next write
   bool fetched_gap = false;    // and nobody has said yet how far the source was
 
-  logstate::EpochEntry unshared;  // see unshared_note.h; without an epoch: none
+  logstate::EpochEntry unshared;                     // see unshared_note.h; without an epoch: none
   std::vector<logstate::EpochEntry> unshared_notes;  // files there are
 
   bool has_fork_note = false;  // see forked_log.h

@@ -16,7 +16,8 @@ namespace {
 constexpr std::string_view kUnsharedSuffix = ".unshared";
 
 std::string unshared_path(const LogState& log, const logstate::EpochEntry& note) {
-  return log.file_path(note.start_offset, "." + std::to_string(note.epoch.value())).append(kUnsharedSuffix);
+  return log.file_path(note.start_offset, "." + std::to_string(note.epoch.value()))
+      .append(kUnsharedSuffix);
 }
 
 }  // namespace

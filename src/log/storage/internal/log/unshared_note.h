@@ -1,5 +1,6 @@
 // An empty file N.E.unshared says that no other replica has seen the record at offset N in leader
-// epoch E, nor any behind it. The note is void once the log has another record there. The log's loop.
+// epoch E, nor any behind it. The note is void once the log has another record there. The log's
+// loop.
 #pragma once
 
 #include <string_view>
