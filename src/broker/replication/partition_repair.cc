@@ -59,14 +59,6 @@ base::DirectoryId other_offline_directory(const base::DirectoryId& recorded,
   return recorded == withdrawn ? base::kDirectoryLost : withdrawn;
 }
 
-// stop() ends the wait as it does a fetch's.
-rt::Task<> wait_before_next_look(rt::Loop* loop, Partition* partition) {
-  rt::TimedEvent look(*loop, loop->now() + kRepairLook);
-  FetchWatch stopping(look);
-  partition->watch(stopping);
-  co_await look.wait();
-}
-
 // A controller of Apache Kafka elects by the directories from before a report. So it records the
 // replica's return and leaves the partition without a leader, until it hears the same again.
 // A report that is made while the first one awaits its response is not sent, so it takes several.
@@ -87,7 +79,7 @@ rt::Task<> repeat_return_for_kafka(ReplicaManager* replicas, Partition* partitio
       if (++reports == kReturnReportsMax) co_return;
       due = replicas->loop().now() + kRepairLook * (1 << reports);
     }
-    co_await wait_before_next_look(&replicas->loop(), partition);
+    co_await partition->pause_for(kRepairLook);
   }
 }
 
@@ -240,7 +232,7 @@ rt::Task<std::optional<metadata::Partition>> Partition::wait_until_offline() {
       co_return *registration;
     }
     // A log does not tell when it takes records again.
-    co_await wait_before_next_look(&replicas_->loop(), this);
+    co_await pause_for(kRepairLook);
   }
   co_return std::nullopt;
 }
@@ -400,7 +392,7 @@ rt::Task<> Partition::repair() {
       co_await repeat_return_for_kafka(replicas_, this, &state_);
       co_return;
     }
-    if (!state_.stopped()) co_await wait_before_next_look(&replicas_->loop(), this);
+    co_await pause_for(kRepairLook);
   }
 }
 
