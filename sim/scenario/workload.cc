@@ -32,9 +32,11 @@ constexpr std::size_t kUnacknowledgedBytesMax = std::size_t{32} << 20;
 std::string text_of(const client::ClientError& error) { return error.message; }
 
 // Nothing while the leader is alone in the ISR: only such a one can be an older copy.
-std::optional<base::LeaderEpoch> witnessed_epoch(const metadata::Image* image, const base::TopicPartition& name) {
+std::optional<base::LeaderEpoch> witnessed_epoch(const metadata::Image* image,
+                                                 const base::TopicPartition& name) {
   const metadata::Topic* topic = image == nullptr ? nullptr : image->topic(name.topic.view());
-  const metadata::Partition* found = topic == nullptr ? nullptr : topic->partitions.find(name.partition);
+  const metadata::Partition* found =
+      topic == nullptr ? nullptr : topic->partitions.find(name.partition);
   if (found == nullptr || found->isr.size() < 2) return std::nullopt;
   return found->leader_epoch;
 }

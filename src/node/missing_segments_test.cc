@@ -69,7 +69,8 @@ TEST_F(MissingSegments, OfTheLastReplicaStayOnItsFollowerUntilTheyAreDeleted) {
 
 // Guards: set-aside
 TEST_F(MissingSegments, AFollowerThatEndsAmongThemSetsItsRecordsAside) {
-  cluster_.create("t", {1, 2, 3}, {{"internal.segment.bytes", "200"}, {"min.insync.replicas", "1"}});
+  cluster_.create("t", {1, 2, 3},
+                  {{"internal.segment.bytes", "200"}, {"min.insync.replicas", "1"}});
   for (int i = 0; i < 10; ++i) {
     ASSERT_EQ(cluster_.produce(1, "t"), wire::ErrorCode::kNone);
     if (i == 0) cluster_.stop(2);
@@ -81,7 +82,8 @@ TEST_F(MissingSegments, AFollowerThatEndsAmongThemSetsItsRecordsAside) {
   cluster_.restart(2);
   await_isr(1, {1, 2});
   ASSERT_GT(start_of(2), 1);
-  const Health health = sim::run_task(cluster_.world, cluster_.machine(2).loop(0), cluster_.broker(2).health());
+  const Health health =
+      sim::run_task(cluster_.world, cluster_.machine(2).loop(0), cluster_.broker(2).health());
   EXPECT_EQ(health.of(HealthKind::kRecordsDropped).count, 1U);
 
   // As the leader it does not make a third replica delete them.

@@ -79,20 +79,24 @@ class OlderCopy : public ::testing::Test {
   // "5..10"
   std::string offsets_of(int id) {
     const storage::Log& log = *cluster_.partition(id, "t")->log();
-    return std::to_string(log.log_start_offset().value()) + ".." + std::to_string(log.end_offset().value());
+    return std::to_string(log.log_start_offset().value()) + ".." +
+           std::to_string(log.end_offset().value());
   }
   wire::OffsetForLeaderEpochResponse::EpochEndOffset end_of_first_epoch() {
     wire::OffsetForLeaderEpochRequest request;
     auto& topic = request.topics.emplace_back();
     topic.topic = base::TopicName("t");
     topic.partitions.emplace_back().leader_epoch = base::LeaderEpoch(0);
-    return cluster_.ask<wire::OffsetForLeaderEpochResponse>(1, request).topics.at(0).partitions.at(0);
+    return cluster_.ask<wire::OffsetForLeaderEpochResponse>(1, request)
+        .topics.at(0)
+        .partitions.at(0);
   }
   // Of the files that a removed replica has left, as "0-9".
   std::string kept_after_removal(int id) {
     EXPECT_TRUE(cluster_.eventually([&] { return cluster_.partition(id, "t") == nullptr; }));
     cluster_.world.run_for(5s);
-    return sim::run_task(cluster_.world, cluster_.machine(id).loop(0), kept_by(&cluster_.broker(id)));
+    return sim::run_task(cluster_.world, cluster_.machine(id).loop(0),
+                         kept_by(&cluster_.broker(id)));
   }
   static rt::Task<std::string> kept_by(Broker* broker) {
     std::string text;
@@ -115,8 +119,9 @@ class OlderCopy : public ::testing::Test {
     return whole;
   }
 
-  TestCluster cluster_{
-      TestCluster::Settings{{"metadata.log.dir", "/meta"}, {"moldau.tail.cache.bytes", "0"}, {"offsets.topic.num.partitions", "1"}}};
+  TestCluster cluster_{TestCluster::Settings{{"metadata.log.dir", "/meta"},
+                                             {"moldau.tail.cache.bytes", "0"},
+                                             {"offsets.topic.num.partitions", "1"}}};
 };
 
 // Guards: older-copy
@@ -423,7 +428,9 @@ TEST_F(OlderCopy, OffsetFetchGivesNoOldOffset) {
   wire::OffsetFetchRequest request;
   request.group_id = base::GroupId("g");
   request.topics = std::nullopt;
-  const auto fetch = [&](int id) { return cluster_.ask<wire::OffsetFetchResponse>(id, request, 7); };
+  const auto fetch = [&](int id) {
+    return cluster_.ask<wire::OffsetFetchResponse>(id, request, 7);
+  };
   EXPECT_EQ(fetch(1).error_code, ErrorCode::kNotCoordinator);
   cluster_.restart(2);
   settle();

@@ -117,7 +117,8 @@ TEST_F(ReturningReplica, BringsBackNothingThatWasDeletedOrAborted) {
   EXPECT_EQ(table(3).values, wanted);
   const storage::Log& log = *cluster_.partition(3, "t")->log();
   EXPECT_EQ(log.last_stable_offset(), log.end_offset());
-  const Health health = sim::run_task(cluster_.world, cluster_.machine(3).loop(0), cluster_.broker(3).health());
+  const Health health =
+      sim::run_task(cluster_.world, cluster_.machine(3).loop(0), cluster_.broker(3).health());
   EXPECT_GT(health.of(HealthKind::kRecordsUnconfirmed).count, 0U) << "its former log";
 }
 

@@ -62,7 +62,7 @@ std::optional<LogClaim> claim_in(const wire::UnknownTags& tags) {
   }
   if (in.remaining() >= sizeof(std::int64_t)) claim.deleted_below = base::Offset(in.i64());
   if (before.start_offset > claim.end || claim.high_watermark > claim.end ||
-claim.deleted_below < base::Offset(0) || claim.deleted_below > claim.high_watermark) {
+      claim.deleted_below < base::Offset(0) || claim.deleted_below > claim.high_watermark) {
     return std::nullopt;
   }
   return claim;

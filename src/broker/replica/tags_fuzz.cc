@@ -1,4 +1,5 @@
-// Feeds arbitrary bytes to the decoders of what leaders and followers tell each other of their logs.
+// Feeds arbitrary bytes to the decoders of what leaders and followers tell each other of their
+// logs.
 #include <cstddef>
 #include <cstdint>
 
@@ -14,7 +15,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     ASSERT(claim->deleted_below <= claim->end);
     ASSERT(replica::claim_in({replica::claim_tag(*claim)}) == claim);
   }
-  const auto missing = replica::missing_start_in({{.tag = replica::kMissingStartTag, .bytes = bytes}});
+  const auto missing =
+      replica::missing_start_in({{.tag = replica::kMissingStartTag, .bytes = bytes}});
   ASSERT(missing.from >= base::Offset(0));
   return 0;
 }

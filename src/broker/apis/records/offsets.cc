@@ -161,7 +161,9 @@ rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, 
     end.error_code = wire::ErrorCode::kOffsetNotAvailable;
     co_return end;
   }
-  const auto found = terms.of_consumer ? (*ready)->end_for_consumer(terms.requested) : (*ready)->replica()->end_offset_for(terms.requested, (*ready)->log()->epochs());
+  const auto found = terms.of_consumer ? (*ready)->end_for_consumer(terms.requested)
+                                       : (*ready)->replica()->end_offset_for(
+                                             terms.requested, (*ready)->log()->epochs());
   end.leader_epoch = found.epoch;
   end.end_offset = found.end_offset;
   co_return end;
@@ -255,12 +257,13 @@ rt::Task<wire::OffsetForLeaderEpochResponse> handle_offset_for_leader_epoch(
       } else if (!located) {
         end.error_code = located.error();
       } else {
-        questions.push_back(
-            {.at = *located,
-             .terms = {.current = asked.current_leader_epoch, .requested = asked.leader_epoch, .of_consumer = request.replica_id < base::BrokerId(0)},
-             .topic = response.topics.size() - 1,
-             .partition = answered.partitions.size() - 1,
-             .answer = {}});
+        questions.push_back({.at = *located,
+                             .terms = {.current = asked.current_leader_epoch,
+                                       .requested = asked.leader_epoch,
+                                       .of_consumer = request.replica_id < base::BrokerId(0)},
+                             .topic = response.topics.size() - 1,
+                             .partition = answered.partitions.size() - 1,
+                             .answer = {}});
       }
     }
   }
