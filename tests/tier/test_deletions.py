@@ -115,6 +115,24 @@ def test_a_broker_that_was_away_pays_what_it_has_missed(folder):
         expect(site.read("again") == ["newer"], "the tier begins anew")
 
 
+@guards("deletion", "restore")
+def test_a_restore_leaves_out_a_removed_tier_that_is_on_again(folder):
+    with Site(folder, "old", 1, SOON) as old:
+        store_the_secret(old, "orders", *COLD)
+        old.wait_until_cold("orders")
+        partition = old.objects("manifest")[0].parent
+        unpaid = {path: path.read_bytes() for path in partition.iterdir()
+                  if path.name == "manifest" or path.suffix in (".log", ".idx")}
+        old.run("config", "set", "topic", "orders", *OFF)
+        old.run("config", "set", "topic", "orders", "remote.storage.enable=true")
+        old.tier("sync")
+    for path, content in unpaid.items():
+        path.write_bytes(content)
+    with Site(folder, "new") as new:
+        new.restore(old, status=None)
+        expect(new.read("orders") == [], "the deleted record is back")
+
+
 def test_the_checks_name_what_no_broker_deletes(folder):
     with Site(folder, "main", 1, SOON) as site:
         store_the_secret(site, "orders")

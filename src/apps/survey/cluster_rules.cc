@@ -153,8 +153,9 @@ constexpr HealthRule kHealthRules[] = {
      "and read them with `moldau log dump FILE --records`"},
     {broker::HealthKind::kDeletionOwed, Gravity::kNote,
      "No consumer gets these records, but whoever reads the disk or the store does.",
-     "remove a -stray directory once nobody needs its records. The broker deletes the others when "
-     "it can use the disk and the store; `moldau tier check` lists what the store owes"},
+     "a -stray directory may be the only copy of records: read it with `moldau log dump` before "
+     "you remove it. The broker deletes the others when it can use the disk and the store; `moldau "
+     "tier check` lists what the store owes"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
      "with a readable value the broker deletes old records again; retention.ms=-1 on the topic "

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/schemas_topic.h"
 #include "metadata/withdrawn_directory.h"
 #include "replication/replica_manager.h"
@@ -115,6 +116,9 @@ bool PartitionHost::may_rest(const metadata::Topic& topic, base::PartitionIndex 
   if (broker.config().log.dirs.size() > 1 || registration.replicas.size() > 1) return false;
   if (is_internal_topic(topic.name.view())) return false;
   if (replicas_->tier_enabled() && topic.name.view() == metadata::kSchemasTopic) return false;
+  // Its leader has to empty the store, also after the loss of its disk.
+  if (replicas_->tier_enabled() && metadata::may_have_objects(*replicas_->image(), topic))
+    return false;
   const storage::DataDirectory* directory =
       broker.storage().find_directory(registration.directory_of(replicas_->node_id()));
   return directory != nullptr &&

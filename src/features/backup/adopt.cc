@@ -7,6 +7,7 @@
 #include "backup/object_walk.h"
 #include "base/result.h"
 #include "tier/names.h"
+#include "tiering/debts.h"
 
 namespace moldau::backup {
 namespace {
@@ -148,7 +149,10 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::attempt() {
     co_return tiering::refusal("the new topic was deleted meanwhile");
   }
   tiering::Stored old = CO_TRY(co_await from_.load());
-  if (terms_.was_off && old.manifest.state == tier::State::kOff) old = {};
+  if (terms_.was_off && (old.manifest.state == tier::State::kOff ||
+                         tiering::is_of_removed_tier(old.manifest, terms_.switches))) {
+    old = {};
+  }
   // The old cluster may have gone on since an earlier run has made it.
   const bool outdated = !terms_.end && old.version && old.manifest.end != made.manifest.end &&
                         made.manifest.leader_epoch == base::kNoLeaderEpoch;

@@ -25,6 +25,7 @@ struct Adoption {
   bool resumes = false;
   // The old manifest was seen as State::kOff, and the restore names the partition as empty.
   bool was_off = false;
+  std::int64_t switches = 0;  // a manifest that has seen fewer counts as off, too
   // Of a fork.
   base::Offset start{0};
   std::optional<base::Offset> end = std::nullopt;

@@ -12,8 +12,10 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/schemas_topic.h"
 #include "tier/names.h"
+#include "tiering/debts.h"
 
 namespace moldau::backup {
 namespace {
@@ -139,6 +141,14 @@ rt::Task<Outcome<void>> OldClusterReader::find_candidates() {
     const auto at = found.find(base::TopicId(id.value_or(base::Uuid())));
     if (at != found.end()) at->second.deleted = true;
   }
+  for (const auto& note : backup_.resources) {
+    if (note.type != metadata::kTierSwitchesResourceType) continue;
+    const auto at = found.find(base::TopicId(base::Uuid::parse(note.name).value_or(base::Uuid())));
+    if (at == found.end()) continue;
+    const config::Values values = values_of(note.settings);
+    at->second.stored.switches =
+        config::whole_number_of(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
+  }
   for (auto& [id, candidate] : found) candidates_.push_back(std::move(candidate));
   co_return Outcome<void>();
 }
@@ -194,7 +204,8 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
       candidate->deleted = true;
       break;
     }
-    if (stored.manifest.state == tier::State::kOff) {
+    if (stored.manifest.state == tier::State::kOff ||
+        tiering::is_of_removed_tier(stored.manifest, candidate->stored.switches)) {
       has_off = true;
       continue;
     }

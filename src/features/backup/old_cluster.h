@@ -21,6 +21,7 @@ struct StoredTopic {
   base::ProducerId highest_producer_id{-1};
   std::map<std::size_t, base::Offset> ends = {};  // of the partitions that have a manifest
   std::string heir = {};                          // a cluster that has taken it over
+  std::int64_t switches = 0;                      // metadata::tier_switches() in the backup
 };
 
 struct OldCluster {

@@ -204,7 +204,8 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
              .partitions = old.partitions,
              .take_over = topic->attempt.take_over,
              .resumes = topic->resumes_take_over,
-             .was_off = !topic->stored->ends.contains(place)});
+             .was_off = !topic->stored->ends.contains(place),
+             .switches = topic->stored->switches});
   if (!manifest) {
     topic->problem = fmt::format("partition {}: {}", place, manifest.error());
     co_return;
