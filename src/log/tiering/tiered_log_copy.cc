@@ -41,6 +41,22 @@ std::unexpected<objects::Error> keeps_backup() {
       "the local log has lost records that the store may have, and does not replace its backup");
 }
 
+// The first lost record from that offset on which another replica may have, or else the log's end.
+// Its placeholder would stay in the store, and that replica would then free the last copy.
+base::Offset first_wanted(const storage::Log& log, base::Offset from) {
+  base::Offset first = log.end_offset();
+  for (const base::Offset wanted : log.wanted()) {
+    if (wanted >= from) first = std::min(first, wanted);
+  }
+  return first;
+}
+
+std::unexpected<objects::Error> awaits_lost_records(base::Offset from) {
+  return refusal("the local log has lost records at offset " + std::to_string(from.value()) +
+                 ", which a replica that does not respond may have. Start its broker, or move that "
+                 "replica to another one");
+}
+
 std::unexpected<objects::Error> cannot_copy(base::Offset from) {
   return refusal("the local log yields no batch to copy at offset " + std::to_string(from.value()));
 }
@@ -73,7 +89,7 @@ tier::CopyPlan TieredLog::plan(const Visit& visit, base::Offset expired) const {
 
 // A log that is compacted no more frees no segment until then, so it does not wait.
 bool TieredLog::is_due_for_rewrite() const {
-  return is_cleaner_than(*log_, manifest()) &&
+  return log_->wanted().empty() && is_cleaner_than(*log_, manifest()) &&
          (!is_backup(*log_) || tier_->loop().now() >= leading_.rewrite_at);
 }
 
@@ -101,6 +117,8 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
   // What would be appended may lack a tombstone for a record that the store has.
   const bool must_rewrite = is_backup(*log_) && marks.purged_upto > before;
   const bool rewrites = must_rewrite || is_due_for_rewrite();
+  const base::Offset wanted = first_wanted(*log_, rewrites ? log_->log_start_offset() : before);
+  if (wanted < stable && (rewrites || wanted == before)) co_return awaits_lost_records(wanted);
   tier::Manifest next = manifest();
   if (rewrites) {
     // The records that have replaced older ones must all be in the same commit.
@@ -124,7 +142,9 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
     leading_.rewrite_at = tier_->loop().now() + tier_->settings().sync_time;
     tier_->loop().mark("compacted log copied anew");
   } else {
-    const tier::CopyPlan planned = plan(*visit, expired);
+    tier::CopyPlan planned = plan(*visit, expired);
+    planned.all_upto = std::min(planned.all_upto, wanted);
+    planned.full_upto = std::min(planned.full_upto, wanted);
     // The high watermark may lie inside a batch for a while.
     const bool has_batch =
         planned.all_upto > before && (planned.all_upto < stable || stable == log_->end_offset());
