@@ -389,6 +389,11 @@ record::ValidateOptions Partition::validate_options(const ProduceTerms& terms) c
                                ? record::TimestampType::kLogAppendTime
                                : record::TimestampType::kCreateTime;
   options.timestamp_before_max_ms = config_->timestamp_before_max.count();
+  if (options.timestamp_before_max_ms < INT64_MAX / 2) {
+    // The arrival may be stamped by another node's clock, and this one's may be the right one.
+    options.timestamp_before_max_ms +=
+        std::max<std::int64_t>(terms.arrived - replicas_->loop().wall_now(), 0);
+  }
   options.timestamp_after_max_ms = config_->timestamp_after_max.count();
   options.message_bytes_max = config_->message_bytes_max;
   options.decompressed_bytes_max =

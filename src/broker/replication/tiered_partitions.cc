@@ -182,7 +182,8 @@ TieredPartitions::TieredPartitions(ReplicaManager& replicas, const config::TierS
              .memory = tiering::memory_for(config::memory_limit(replicas.node().config().layers),
                                            replicas.node().loops().size()),
              .copy_pace = &copy_pace_,
-             .fetch_pace = &fetch_pace_}),
+             .fetch_pace = &fetch_pace_,
+             .stamp_time = [&replicas] { return replicas.node().stamp_time(replicas.loop()); }}),
       scope_(replicas.loop()) {
   scope_.spawn(tick());
 }

@@ -219,7 +219,7 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
   if (log_->prepared()) producers->follow_expiry_of(log_->producers());
   const std::size_t bytes = builder.bytes();
   CO_TRY(co_await visit->store().write_segment(builder.finish(
-      visit->store().new_id(from, visit->facts.epoch), std::move(aborted), loop.wall_now())));
+      visit->store().new_id(from, visit->facts.epoch), std::move(aborted), tier_->stamp_time())));
   tier_->counters().copied_bytes += bytes;
   ++tier_->counters().copied_segments;
   co_return true;
