@@ -85,3 +85,8 @@ def test_a_cluster_of_7b8dc9ff_opens(folder):
 @guards("upgrade", short=True)
 def test_a_cluster_of_ed7885bb_opens(folder):
     expect_it_opens(folder, "ed7885bb", has_schemas=True)
+
+
+@guards("upgrade")
+def test_a_cluster_of_4e1cc0ea_opens(folder):
+    expect_it_opens(folder, "4e1cc0ea", has_schemas=True)

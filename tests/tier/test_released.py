@@ -61,3 +61,13 @@ def test_a_node_of_ed7885bb_opens_with_its_store(folder):
 @guards("upgrade", "restore")
 def test_a_store_of_ed7885bb_is_restored(folder):
     expect_it_is_restored(folder, "ed7885bb")
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_4e1cc0ea_opens_with_its_store(folder):
+    expect_it_opens(folder, "4e1cc0ea")
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_4e1cc0ea_is_restored(folder):
+    expect_it_is_restored(folder, "4e1cc0ea")
