@@ -1,7 +1,5 @@
 """What a cluster has run with can be restored, and `moldau tier check` says if it cannot."""
 
-import shutil
-
 from harness import expect, guards
 from sites import ACLS, Site, found
 
@@ -88,27 +86,32 @@ def test_a_partition_serves_and_copies_without_the_last_index(folder):
 @guards("restore")
 def test_the_backup_decides_what_is_tiered_unless_the_records_are_newer(folder):
     with Site(folder, "old") as old:
-        old.tiered("ended")
-        old.write("ended", NUMBERS)
+        for topic in ("ended", "again"):
+            old.tiered(topic)
+            old.write(topic, NUMBERS)
         old.tier("sync")
-        ended = old.objects("manifest")[0].parent
-        shutil.copytree(ended, folder / "ended")
-        old.tiered("other")
+        unpaid = {path: path.read_bytes() for pattern in ("manifest", "*.log", "*.idx")
+                  for path in old.objects(pattern)}
         old.create_topic("begun", 1)
         old.write("begun", NUMBERS)
-        old.run("config", "set", "topic", "ended", "remote.storage.enable=false",
-                "remote.log.delete.on.disable=true")
+        for topic in ("ended", "again"):
+            old.run("config", "set", "topic", topic, "remote.storage.enable=false",
+                    "remote.log.delete.on.disable=true")
+        old.run("config", "set", "topic", "again", "remote.storage.enable=true")
         old.tier("sync")
         backups = old.objects("0001-*")
         old.run("config", "set", "topic", "begun", "remote.storage.enable=true")
         old.tier("sync")
     # As if neither the deletion nor the last backups had reached the store.
-    shutil.copytree(folder / "ended", ended, dirs_exist_ok=True)
+    for path, content in unpaid.items():
+        path.write_bytes(content)
     for path in set(old.objects("0001-*")) - set(backups):
         path.unlink()
     with Site(folder, "new") as new:
-        result = new.restore(old)
-        expect(new.read("ended") == [] and found(result, "note", "ended"), result)
+        result = new.restore(old, status=None)
+        expect(new.read("ended") == [] == new.read("again"), result)
+        tiered = [new.setting(topic, "remote.storage.enable") for topic in ("ended", "again")]
+        expect(tiered == ["false", "true"] and found(result, "not-restored", "again-0"), result)
         expect(new.read("begun") == NUMBERS, result)
 
 

@@ -64,6 +64,7 @@ class Check {
   rt::Task<std::optional<Fault>> check_segment(Subject* subject, tier::Segment segment);
   rt::Task<objects::Result<void>> tell_faults(Subject* subject, std::vector<Suspect> suspects);
   rt::Task<objects::Result<void>> tell_orphans(const Subject* subject);
+  rt::Task<> tell_further_partitions(base::TopicId id, std::string folder);
   rt::Task<Outcome<void>> check_other_folders();
 
   Job* job_;
@@ -225,12 +226,28 @@ rt::Task<> Check::check_nth(std::size_t index) {
   job_->alarm(fault.kind, goal.name, "its check ended early: " + fault.text);
 }
 
+rt::Task<> Check::tell_further_partitions(base::TopicId id, std::string folder) {
+  const broker::ImagePtr image = job_->node()->image();
+  const metadata::Topic& topic = *image->topic(id);
+  const std::size_t count = topic.partitions.size();
+  const auto stored = co_await job_->archive(folder + std::to_string(count) + "/").load();
+  if (!stored || !stored->version || stored->manifest.state != tier::State::kLive) co_return;
+  job_->remark(word::kOrphaned, "topic " + topic.name.value(),
+               fmt::format("the store has more than its {} partition(s), as after a start on older "
+                           "disks; a restore into another cluster brings them all back",
+                           count));
+}
+
 rt::Task<Outcome<void>> Check::check_other_folders() {
   const std::string prefix = tier::cluster_prefix(job_->node()->cluster_id());
   const objects::Page all = CO_TRY(co_await list_all(job_->store(), prefix, true, job_->limit()));
   for (const std::string& folder : all.folders) {
     const auto uuid = base::Uuid::parse(folder_name(folder));
-    if (!uuid || job_->node()->image()->topic(base::TopicId(*uuid)) != nullptr) continue;
+    if (!uuid) continue;
+    if (job_->node()->image()->topic(base::TopicId(*uuid)) != nullptr) {
+      co_await tell_further_partitions(base::TopicId(*uuid), folder);
+      continue;
+    }
     const auto stored = co_await job_->archive(folder + "0/").load();
     if (stored && stored->manifest.state == tier::State::kTakenOver) continue;
     const objects::Page page =
@@ -242,8 +259,11 @@ rt::Task<Outcome<void>> Check::check_other_folders() {
       job_->remark(
           word::kOrphaned, folder,
           fmt::format("it has records of a topic {} whose id this cluster does not have: "
-                      "a deleted one, or one of an earlier cluster with this id. To have "
-                      "them deleted, create the empty object {}{}",
+                      "a deleted one, one of an earlier cluster with this id, or one that is newer "
+                      "than the disks that this cluster has gone back to. Unless it was deleted, "
+                      "`moldau tier restore --from {} --topic {}` brings it back. To have the "
+                      "records deleted, create the empty object {}{}",
+                      stored->manifest.topic.view(), job_->node()->cluster_id(),
                       stored->manifest.topic.view(),
                       tier::deletions_prefix(job_->node()->cluster_id()), uuid->to_string()));
       continue;

@@ -192,6 +192,7 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
   }
   const bool tiered_in_backup = topic.tiered;
   bool has_off = false;
+  bool off_since_backup = false;  // for all that is known
   for (std::int32_t index = 0; index < topic.partitions; ++index) {
     tiering::Stored stored;
     if (candidate->in_store) {
@@ -207,6 +208,9 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
     if (stored.manifest.state == tier::State::kOff ||
         tiering::is_of_removed_tier(stored.manifest, candidate->stored.switches)) {
       has_off = true;
+      const std::int64_t counted = candidate->stored.switches;
+      off_since_backup =
+          off_since_backup || counted == 0 || tiering::switches_of(stored.manifest) > counted;
       continue;
     }
     take_manifest(*candidate, stored.manifest);
@@ -223,7 +227,8 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
             "/ are older than the backup, in which it is not tiered, so they count as deleted");
   }
   // A topic that was tiered again may have a partition whose leader has not said so yet.
-  if (left_over || (has_off && (!tiered_in_backup || candidate->stored.ends.empty()))) {
+  if (left_over || (has_off && !tiered_in_backup) ||
+      (off_since_backup && candidate->stored.ends.empty())) {
     topic.tiered = false;
     candidate->stored.ends.clear();
   }

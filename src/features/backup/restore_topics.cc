@@ -17,7 +17,6 @@
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "controller/controller.h"
-#include "metadata/schemas_topic.h"
 #include "security/fork_ticket.h"
 #include "tier/names.h"
 
@@ -366,11 +365,6 @@ void TopicRestore::tell(const Restoration& topic) {
   job_->count("topics");
   tell_if_outdated(topic);
   if (!old.tiered) job_->remark(word::kNotTiered, old.name.value(), "it is back without records");
-  if (old.name.view() == metadata::kSchemasTopic) {
-    job_->remark(word::kNote, subject,
-                 "records may name schemas that it has lost; unless a sync came last, POST "
-                 "/moldau/skip-ids to the registry before producers start");
-  }
   if (!old.in_force) {
     job_->remark(word::kNote, subject,
                  "the backup lacks it, so it has this cluster's default number of replicas, and "
