@@ -29,6 +29,7 @@ constexpr base::Duration kProofPauseMin = std::chrono::milliseconds(100);
 constexpr base::Duration kProofPauseMax = std::chrono::seconds(2);
 // Neither the marker nor the list of deleted topics is read more often.
 constexpr base::Duration kStoreLookMin = std::chrono::seconds(1);
+constexpr base::Duration kDeletedLookEvery = std::chrono::hours(24);
 constexpr base::Duration kFlushTime = std::chrono::seconds(2);
 constexpr base::Duration kReportPauseMax = std::chrono::seconds(5);
 
@@ -82,8 +83,6 @@ class TierHost final : public Feature {
       for (const auto& [name, ids] : broker_->publisher().deleted_topics()) {
         for (const base::TopicId& id : ids) pending_->add(id);
       }
-      // It may have been away, or have lost its disk.
-      for (const auto& note : metadata::deleted_topic_notes(*seen_)) pending_->add(note.id);
     }
     if (!runs_) return;
     scope_.spawn(prove());
@@ -271,7 +270,13 @@ class TierHost final : public Feature {
 
   // Apart from erase_deleted(), which a store that stalls holds up.
   rt::Task<> keep_saving_deletions() {
+    base::Instant notes_due;
     while (!scope_.stop_requested()) {
+      // The broker may have been away or lost its disk, and the store may go back to a copy.
+      if (loop().now() >= notes_due) {
+        notes_due = loop().now() + kDeletedLookEvery;
+        for (const auto& note : metadata::deleted_topic_notes(*seen_)) pending_->add(note.id);
+      }
       co_await save_deletions();
       if (!seen_->topic_names().same_as(broker_->image()->topic_names())) continue;
       co_await topics_changed_.wait(loop().now() + kStoreLookMin, scope_.token());

@@ -228,12 +228,14 @@ Decision<wire::CreateTopicsResponse> Controller::decide(
 Decision<wire::ChangeLinksResponse> Controller::decide(
     const Context& context, const wire::ChangeLinksRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), with_debt_notes(view(), change_links(view(), context, request)));
+  return with_own_level(view(),
+                        with_debt_notes(view(), context, change_links(view(), context, request)));
 }
 Decision<wire::DeleteTopicsResponse> Controller::decide(
     const Context& context, const wire::DeleteTopicsRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), with_debt_notes(view(), delete_topics(view(), context, request)));
+  return with_own_level(view(),
+                        with_debt_notes(view(), context, delete_topics(view(), context, request)));
 }
 Decision<wire::CreatePartitionsResponse> Controller::decide(
     const Context& context, const wire::CreatePartitionsRequest& request) const {
@@ -244,12 +246,14 @@ Decision<wire::IncrementalAlterConfigsResponse> Controller::decide(
     const Context& context, const wire::IncrementalAlterConfigsRequest& request) const {
   ASSERT(active_);
   return with_own_level(
-      view(), with_debt_notes(view(), incremental_alter_configs(view(), context, request)));
+      view(),
+      with_debt_notes(view(), context, incremental_alter_configs(view(), context, request)));
 }
 Decision<wire::AlterConfigsResponse> Controller::decide(
     const Context& context, const wire::AlterConfigsRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), with_debt_notes(view(), alter_configs(view(), context, request)));
+  return with_own_level(view(),
+                        with_debt_notes(view(), context, alter_configs(view(), context, request)));
 }
 Decision<wire::AlterUserScramCredentialsResponse> Controller::decide(
     const Context&, const wire::AlterUserScramCredentialsRequest& request) const {
@@ -320,9 +324,9 @@ Decision<wire::AllocateProducerIdsResponse> Controller::decide(
                                began_cluster_ ? base::Timestamp(0) : context.wall_now);
 }
 Decision<wire::UpdateFeaturesResponse> Controller::decide(
-    const Context&, const wire::UpdateFeaturesRequest& request) const {
+    const Context& context, const wire::UpdateFeaturesRequest& request) const {
   ASSERT(active_);
-  return with_debt_notes(view(), update_features(view(), request));
+  return with_debt_notes(view(), context, update_features(view(), request));
 }
 
 // --- soft state ---

@@ -37,7 +37,7 @@ TEST(TierDebts, ATierThatIsOffIsEmptiedByAReplicaThatNeverKnewIt) {
   second.epoch = LeaderEpoch(1);
   ASSERT_TRUE(second.visit());
   ASSERT_TRUE(store_has_secret(world)) << "nothing says that the tier was turned off";
-  world.switches = 0;
+  world.switches = 1;
   expect_paid(world, second);
 }
 
@@ -71,16 +71,34 @@ TEST(TierDebts, AFollowerLeavesNoSegmentToARemovedTier) {
 }
 
 TEST(TierDebts, MetadataThatWentBackToATierThatWasOffSetsLaterRecordsAside) {
+  for (const std::int64_t switches : {0, 1}) {
+    World world;
+    world.switches = switches;
+    Replica original(world);
+    Replica copy(world);
+    store_a_secret(world, original);
+    copy.follow(original, Offset(20));
+    world.config.remote_storage = false;
+    copy.restart(true);
+    ASSERT_TRUE(copy.visit());
+    ASSERT_EQ(world.rescued().size(), 1U);
+    EXPECT_EQ(world.rescued().front().start, Offset(20));
+    EXPECT_EQ(world.rescued().front().end, Offset(55));
+  }
+}
+
+TEST(TierDebts, ALeaderDoesNotBeginFromARemovedTier) {
   World world;
-  world.switches = 2;
-  Replica replica(world);
-  store_a_secret(world, replica);
+  Replica first(world);
+  Replica second(world);
+  store_a_secret(world, first);
+  second.follow(first, Offset(20));
+  const Values own = second.read_all().value();
   world.switches = 1;
-  world.config.remote_storage = false;
-  replica.restart(true);
-  ASSERT_TRUE(replica.visit());
-  ASSERT_EQ(world.rescued().size(), 1U);
-  EXPECT_EQ(world.rescued().front().end, Offset(55));
+  second.epoch = LeaderEpoch(1);
+  ASSERT_TRUE(second.run(second.tiered().catch_up(second.facts(), Look::kMust)));
+  ASSERT_TRUE(second.sync());
+  EXPECT_EQ(second.read_all(), own);
 }
 
 TEST(TierDebts, ACompactedKeyLeavesTheStoreAfterThePolicyHasChanged) {

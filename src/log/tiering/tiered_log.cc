@@ -556,9 +556,13 @@ rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
   leading_.confirmed = false;
   if (!leading_.version) co_return Done();
   if (manifest().state == tier::State::kLive) {
-    if (leading_.switches > 0 && switches_of(manifest()) > leading_.switches) {
-      CO_TRY(co_await set_aside(visit, manifest(), base::Offset(0),
-                                "the cluster has gone back to a time when the tier was off"));
+    // Without that proof the cluster may have gone back, and the tier been on again since.
+    if (!is_of_removed_tier(manifest(), leading_.switches)) {
+      CO_TRY(of_log(co_await access_.load()));
+      const base::Offset common =
+          tier::common_end(manifest(), log_->epochs().entries(), log_->end_offset());
+      CO_TRY(co_await set_aside(visit, manifest(), common,
+                                "its tier is off, but they may have been written after that"));
     }
     tier::Manifest next = manifest();
     next.state = tier::State::kOff;

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "rt/sleep.h"
 #include "storage/encode_producers.h"
+#include "tiering/debts.h"
 #include "tiering/inherited_producers.h"
 #include "tiering/lost_objects.h"
 #include "tiering/precious_objects.h"
@@ -131,6 +132,7 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   }
   const bool partial = access_.standing() == storage::Standing::kPartial;
   const bool usable = stored.version &&
+                      !is_of_removed_tier(found, visit->facts.switches.value_or(0)) &&
                       (found.state == tier::State::kLive || found.state == tier::State::kTakenOver);
   if (usable && !partial) CO_TRY(co_await complete_backup(visit, &stored));
   if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));

@@ -35,8 +35,8 @@ struct DeletedTopicNote {
 [[nodiscard]] std::vector<base::TopicId> deleted_topics_named(const Image& image,
                                                               std::string_view name);
 
-// Nothing unless the topic's tier was ever turned off. Else how often it was turned off or on since
-// then. That stays 0 while a leader may run a release that does not put it into the manifest.
+// Nothing unless the topic's tier was ever turned off. Else a count that rises each time, at least
+// to the clock. It is 0 while a leader may run a release that does not put it into the manifest.
 [[nodiscard]] std::optional<std::int64_t> tier_switches(const Image& image,
                                                         const base::TopicId& topic);
 

@@ -69,7 +69,7 @@ void note_deleted_topics(const metadata::Image& image, std::vector<const metadat
 }
 
 void note_tier_switch(const metadata::Image& image, const wire::ConfigRecord& setting,
-                      DebtNotes& notes) {
+                      base::Timestamp now, DebtNotes& notes) {
   constexpr auto kOfTopic = metadata::ResourceType::kTopic;
   if (setting.resource_type != std::to_underlying(kOfTopic) ||
       setting.name != metadata::kRemoteStorageKey || !metadata::has_own_tier(image)) {
@@ -80,12 +80,12 @@ void note_tier_switch(const metadata::Image& image, const wire::ConfigRecord& se
   if (topic == nullptr || setting.resource_name == metadata::kSchemasTopic) return;
   const bool was_on = metadata::enables_tier(
       config::text_at(image.configs(kOfTopic, setting.resource_name), setting.name));
-  const bool is_on = metadata::enables_tier(setting.value.value_or(""));
-  const std::optional<std::int64_t> before = metadata::tier_switches(image, topic->id);
-  if (was_on == is_on || (is_on && !before)) return;
+  if (!was_on || metadata::enables_tier(setting.value.value_or(""))) return;
+  // A manifest may have a number that the metadata has lost by going back.
+  const std::int64_t next =
+      std::max(metadata::tier_switches(image, topic->id).value_or(0) + 1, now.value());
   const bool counts = image.feature_level(metadata::kMoldauVersionFeature) >= metadata::kErasLevel;
-  notes.push_back(
-      switches_note(topic->id.to_string(), std::to_string(counts ? before.value_or(0) + 1 : 0)));
+  notes.push_back(switches_note(topic->id.to_string(), std::to_string(counts ? next : 0)));
 }
 
 // A leader of an older release writes manifests without the count. Its records would pass for
@@ -102,13 +102,13 @@ void stop_counting_switches(const metadata::Image& image, const wire::FeatureLev
 
 }  // namespace
 
-void add_debt_notes(const View& view, std::vector<metadata::Record>& records) {
+void add_debt_notes(const View& view, base::Timestamp now, std::vector<metadata::Record>& records) {
   const metadata::Image& image = view.image();
   DebtNotes notes;
   std::vector<const metadata::Topic*> deleted;
   for (const metadata::Record& record : records) {
     if (const auto* setting = std::get_if<wire::ConfigRecord>(&record.record)) {
-      note_tier_switch(image, *setting, notes);
+      note_tier_switch(image, *setting, now, notes);
     } else if (const auto* level = std::get_if<wire::FeatureLevelRecord>(&record.record)) {
       stop_counting_switches(image, *level, notes);
     } else if (const auto* removal = std::get_if<wire::RemoveTopicRecord>(&record.record)) {

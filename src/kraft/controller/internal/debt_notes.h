@@ -7,10 +7,11 @@
 
 namespace moldau::controller {
 
-void add_debt_notes(const View& view, std::vector<metadata::Record>& records);
+void add_debt_notes(const View& view, base::Timestamp now, std::vector<metadata::Record>& records);
 template <class Response>
-[[nodiscard]] Decision<Response> with_debt_notes(const View& view, Decision<Response> decision) {
-  add_debt_notes(view, decision.records);
+[[nodiscard]] Decision<Response> with_debt_notes(const View& view, const Context& context,
+                                                 Decision<Response> decision) {
+  add_debt_notes(view, context.wall_now, decision.records);
   return decision;
 }
 

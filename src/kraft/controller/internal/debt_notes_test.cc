@@ -46,6 +46,9 @@ TEST_F(NotesOfDebts, CountSwitchesOnlyWhileNoOlderLeaderCanRun) {
   set_tier("false");
   EXPECT_EQ(switches(), 1);
   set_tier("true");
+  EXPECT_EQ(switches(), 1);
+  set_tier("false");
+  set_tier("true");
   EXPECT_EQ(switches(), 2);
   wire::UpdateFeaturesRequest lower;
   lower.feature_updates.push_back({.feature = std::string(metadata::kMoldauVersionFeature),
