@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "config/memory_budget.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/replica_status.h"
 #include "replication/tiered_partitions.h"
 #include "replication/topic_lookup.h"
@@ -181,12 +182,17 @@ rt::Task<> ReplicaManager::clear_strays(DeletedTopics deleted) {
           topic == nullptr ? nullptr : topic->partitions.find(name.partition);
       const bool mine = partition != nullptr && partition->replicas.contains(node_id()) &&
                         !is_outdated(*directory, name, *topic);
-      const auto of_name = deleted.find(name.topic);
-      if (mine && of_name == deleted.end()) continue;
+      // A note may be old, and then says nothing about a directory that is missing now.
+      std::vector<base::TopicId> ids;
+      if (!found.missing) ids = metadata::deleted_topics_named(*image, name.topic.view());
+      if (const auto of_name = deleted.find(name.topic); of_name != deleted.end()) {
+        ids.insert(ids.end(), of_name->second.begin(), of_name->second.end());
+      }
+      if (mine && ids.empty()) continue;
       storage::Stray& stray = strays.emplace_back();
       stray.partition = name;
       stray.name_in_use = mine;
-      if (of_name != deleted.end()) stray.deleted = of_name->second;
+      stray.deleted = std::move(ids);
     }
     const auto cleared = co_await log_store().clear_strays(*directory, std::move(strays));
     if (cleared || cleared.error().offline) continue;
