@@ -81,6 +81,7 @@ class FetchOperation {
     if (from_followers_ || !context.listener->routed) rack_ = request.rack_id;
     debugging_ = request.replica_id == kDebuggingReplica ||
                  request.replica_state.replica_id == kDebuggingReplica;
+    for_link_ = config::LinkCaller::of(context.client_id).has_value();
     const ImagePtr image = shard.image();
     items_.reserve(plan_.targets.size());
     const ResidencyGate gate(shard, context, *image);
@@ -223,7 +224,8 @@ class FetchOperation {
                      .committed = committed_,
                      .from_followers = from_followers_,
                      .rack = rack_,
-                     .debugging = debugging_};
+                     .debugging = debugging_,
+                     .for_link = for_link_};
     if (granted_ && granted_->loop == group.loop) terms.granted_bytes = granted_->bytes;
     if (const auto quiet = plan_.quiet.find(group.loop); quiet != plan_.quiet.end()) {
       terms.lease = plan_.lease;
@@ -301,6 +303,7 @@ class FetchOperation {
   bool committed_ = false;
   bool from_followers_ = false;
   bool debugging_ = false;
+  bool for_link_ = false;
   std::string rack_;
   std::vector<FetchAnswer> items_;
   std::vector<Group> groups_;  // in the order in which the request first names one of their items

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "apis/api_context.h"
+#include "record/placeholder.h"
 #include "tiering/tier.h"
 
 namespace moldau::broker {
@@ -15,6 +16,23 @@ std::size_t most_asked(const std::vector<FetchItem>& items) {
   std::size_t most = 0;
   for (const FetchItem& item : items) most = std::max(most, item.bytes_left);
   return most;
+}
+
+// A link never reads an offset again, so it waits for lost records that another replica may have.
+void end_before_wanted(const Partition* partition, ReadOutcome& outcome) {
+  const storage::Log* log = partition == nullptr ? nullptr : partition->log();
+  if (log == nullptr || log->wanted().empty()) return;
+  const base::Offset wanted = std::ranges::min(log->wanted());
+  const base::SharedBytes bytes = outcome.records.flatten();
+  record::BatchIterator batches(bytes);
+  while (const std::optional<record::BatchView> batch = batches.next().value_or(std::nullopt)) {
+    const record::BatchHeader& header = batch->header();
+    if (!record::is_placeholder(header) || header.next_offset() <= wanted) continue;
+    outcome.records = base::ByteChain(bytes.slice(0, batches.position() - batch->size()));
+    outcome.next_offset = header.base_offset;
+    if (outcome.records.empty()) outcome = {.error = wire::ErrorCode::kReplicaNotAvailable};
+    return;
+  }
 }
 
 // The reads of one poll on one loop.
@@ -64,6 +82,7 @@ class LoopReads {
       if (outcome->withheld_bytes > 0 && hold_.try_batch(outcome->withheld_bytes)) [[unlikely]] {
         outcome = co_await read_withheld(item.id, terms, outcome->withheld_bytes);
       }
+      if (terms_.for_link) end_before_wanted(shard_.partitions().find(item.id), *outcome);
       item.awaits_tier = outcome->awaits_tier ? std::optional(arrivals) : std::nullopt;
       found += take(item, terms, *outcome);
     }

@@ -58,6 +58,7 @@ struct FetchTerms {
   bool from_followers = false;
   std::string rack;        // only a consumer that may be sent elsewhere has one
   bool debugging = false;  // it has chosen this replica
+  bool for_link = false;
   // Of a session with quiet partitions on this loop; a change of one of them ends the wait.
   QuietLease lease;
   std::vector<QuietPartition> newly_quiet;
