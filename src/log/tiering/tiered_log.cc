@@ -25,6 +25,10 @@ bool describes(const tier::Manifest& manifest, const Facts& facts) {
          manifest.settings == facts.settings;
 }
 
+bool is_of_earlier_era(const tier::Manifest& manifest, const Facts& facts) {
+  return config::begins_between(facts.era_epoch, manifest.leader_epoch, facts.epoch);
+}
+
 // Garbage that is due by this time may go.
 base::Timestamp garbage_time(const rt::Loop& loop) {
   return loop.may_expire() ? loop.wall_now() : base::kNoTimestamp;
@@ -293,6 +297,11 @@ rt::Task<TieredLog::Done> TieredLog::load(Visit* visit) {
   leading_.claimed = false;
   leading_.confirmed = false;
   Stored stored = CO_TRY(co_await visit->store().load());
+  // The cluster has gone back to a time before the deletion, so the topic needs a backup again.
+  if (stored.manifest.state == tier::State::kDeleted &&
+      is_of_earlier_era(stored.manifest, visit->facts)) {
+    stored.manifest.state = tier::State::kOff;
+  }
   const auto found = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
   if (stored.version) view_->publish(found);
   leading_.manifest = found;
@@ -394,7 +403,10 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
   const bool cleaned_away = (is_backup(*log_) || is_cleaner_than(*log_, stored)) &&
                             common == by_epochs && log_->end_offset() >= stored.end &&
                             log_->compaction_marks().compacted_upto >= stored.end;
-  if (!cleaned_away) {
+  const bool went_own_way = is_of_earlier_era(stored, visit->facts) ||
+                            log_->epoch_for_offset(stored.end - 1).value_or(base::kNoLeaderEpoch) >
+                                stored.highest_epoch();
+  if (!cleaned_away || went_own_way) {
     CO_TRY(co_await set_aside(visit, stored, common,
                               "its leader lacks them, as after an unclean election"));
   }

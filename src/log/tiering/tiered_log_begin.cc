@@ -65,13 +65,26 @@ rt::Task<Result<bool>> lacks_records_of(Copies copies, bool acknowledged) {
   co_return true;
 }
 
-// The store cannot bring back a tail that it does not have, so that is set aside.
-rt::Task<Result<void>> drop_other_history(storage::Log* log, const tier::Manifest* stored) {
-  const base::Offset from =
-      std::max({tier::common_end(*stored, log->epochs().entries(), log->end_offset()),
-                stored->start, log->local_log_start_offset()});
-  if (from >= log->end_offset()) co_return Result<void>();
-  const bool committed = from < log->high_watermark();
+// The store cannot bring back a tail that it does not have, so that is set aside. A cluster that
+// has gone back gives out its leader epochs again, so there only a batch proves a common history.
+rt::Task<Result<void>> drop_other_history(Copies copies, bool may_have_gone_back) {
+  storage::Log* log = copies.log;
+  const tier::Manifest* stored = copies.manifest;
+  const base::Offset end = log->end_offset();
+  const base::Offset by_epochs = tier::common_end(*stored, log->epochs().entries(), end);
+  base::Offset from = CO_TRY(co_await same_upto(copies, by_epochs));
+  if (from <= stored->start) {
+    from = may_have_gone_back ? base::Offset(0) : stored->start;
+  }
+  from = std::max(from, log->local_log_start_offset());
+  if (from >= end) {
+    // Compaction may have taken the batch that would differ.
+    const bool unproven = may_have_gone_back && !log->lost_from() &&
+                          log->local_log_start_offset() < end && end <= stored->compacted_upto;
+    if (unproven) CO_TRY(of_log(co_await log->set_aside(storage::Keep::kUnconfirmed)));
+    co_return Result<void>();
+  }
+  const bool committed = may_have_gone_back || from < log->high_watermark();
   CO_TRY(of_log(co_await log->truncate_to(
       from, committed ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed)));
   co_return Result<void>();
@@ -149,6 +162,11 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool begins = usable && (partial || has_less);
   if (begins) {
     *look = Look::kMust;
+    if (!partial) {
+      CO_TRY(co_await drop_other_history(
+          {log_, &visit->store(), &found},
+          acknowledged || visit->facts.era_epoch > base::LeaderEpoch(0)));
+    }
     CO_TRY(co_await begin_from(visit, found));
     opened_end_ = log_->end_offset();
   } else if (partial) {
@@ -198,9 +216,6 @@ rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest sto
            "{topic}-{partition} ends at offset {end}, and goes on at {offset} from the store",
            visit->facts.topic, id_.partition, log_->end_offset(), stored.end);
   tier_->loop().mark("leader begins from the store");
-  if (access_.standing() != storage::Standing::kPartial) {
-    CO_TRY(co_await drop_other_history(log_, &stored));
-  }
   if (visit->config().cleanup_compact) co_return co_await download(visit, std::move(stored));
   const storage::OffsetRange local{log_->local_log_start_offset(), log_->end_offset()};
   if (local.from < local.upto && stored.state == tier::State::kLive) {
