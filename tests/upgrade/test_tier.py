@@ -8,6 +8,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tier"))
 from harness import MOLDAU, expect, guards
 from releases import RELEASED, before, since
 from sites import Site
+from test_eras import copy_disks, stop, twin, wait_until_read_only
 
 
 def start_released(site):
@@ -68,3 +69,25 @@ def test_a_cluster_with_an_era_rolls_back_and_stays_the_owner(folder):
             site.run("cluster", "features", "downgrade", "moldau.version=5")
         expect(len(site.objects("eras/[!.]*")) == 1, "the cluster has one chain")
         expect(not site.objects("0002-*"), "the cluster has begun a second life")
+
+
+@since(0, 7)
+@before(0, 8)
+@guards("upgrade")
+def test_partitions_lead_during_an_upgrade_that_a_copy_has_rehearsed(folder):
+    roles = ["broker,controller", "broker"]
+    with Site(folder, "site", roles, start=False) as site, twin(folder, site, roles) as copy:
+        start_released(site)
+        site.tiered("orders", 1, "min.insync.replicas=1")
+        site.tier("sync")
+        stop(site)
+        copy_disks(site, copy)
+        copy.start()
+        copy.run("cluster", "features", "upgrade", "moldau.version=6")
+        copy.tier("sync")
+        copy.lose()
+        site[1].command[0] = MOLDAU
+        site.start(site[1])
+        wait_until_read_only(site)
+        site.write("orders", ["order"])
+        expect(site.read("orders") == ["order"], "the partition serves")

@@ -34,6 +34,7 @@ class EraKeeper {
 
  private:
   [[nodiscard]] EraChain chain(rt::StopToken token) const;
+  [[nodiscard]] rt::Task<bool> may_have_joined_copy(rt::StopToken token) const;
   void bar_as_copy(std::string_view evidence);
 
   BrokerServices* broker_;

@@ -36,7 +36,7 @@ rt::Task<TierHome::Move> TierHome::load() {
   text_ = "1 " + files + " " + place;
 
   const auto found = co_await rt::read_file(disk, directory() + kHomeFile, kHomeBytesMax);
-  if (!found) co_return Move::kNone;
+  if (!found) co_return Move::kNewDisk;
   saved_ = found->text() == text_;
   const auto fields = config::fields_of(found->text(), ' ');
   if (fields.size() != 3 || fields[0] != "1" || fields[2] == place) co_return Move::kNone;

@@ -13,7 +13,7 @@ class TierHome {
  public:
   // Some file systems change the identity of files, and some restarts change the address. Neither
   // may call for an operator, so only both together make a copy.
-  enum class Move : std::uint8_t { kNone, kOtherPlace, kCopiedToOtherPlace };
+  enum class Move : std::uint8_t { kNone, kNewDisk, kOtherPlace, kCopiedToOtherPlace };
 
   explicit TierHome(BrokerServices& broker) : broker_(&broker) {}
 

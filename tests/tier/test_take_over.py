@@ -1,0 +1,64 @@
+"""A copy of the disks gets the store only by the command, and then loses nothing of it."""
+
+import os
+import time
+
+from harness import expect, guards
+from sites import Site, found
+from test_eras import (
+    HISTORY,
+    contents,
+    copy_disks,
+    fill,
+    go_back,
+    snapshot,
+    stop,
+    twin,
+    wait_until_read_only,
+)
+
+
+@guards("one-owner")
+def test_neither_a_new_broker_nor_a_lower_level_admits_a_copy(folder):
+    with Site(folder, "main") as main, twin(folder, main) as copy:
+        fill(main, "orders")
+        stop(main)
+        copy_disks(main, copy)
+        [mark] = main.objects("eras/[!.]*")
+        os.utime(mark, (time.time() - 60,) * 2)
+        before = contents(main)
+        copy.start()
+        copy.run("topic", "delete", "orders")
+        added = copy.add_node("broker")
+        added.format(cluster_id=copy.id)
+        copy.start()
+        copy.wait("the new broker stays out", lambda: "read-only" in added.log.read_text())
+        added.stop()
+        copy.run("cluster", "features", "downgrade", "moldau.version=5")
+        time.sleep(3)
+        expect(contents(main) == before, "the copy has changed the store")
+
+
+@guards("one-owner", "restore")
+def test_older_disks_expire_no_archive_and_back_up_a_deleted_topic_again(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        site.tiered("archive")
+        site.tiered("orders")
+        site.write("orders", HISTORY)
+        site.tier("sync")
+        snapshot(site, older)
+        site.run("topic", "delete", "orders")
+        site.wait("its objects are gone", lambda: not site.objects("*.log"))
+        site.run("config", "set", "topic", "archive", "retention.ms=-1")
+        site.write("archive", ["old"], "-T", "-30d")
+        site.tier("sync")
+        go_back(site, older)
+        wait_until_read_only(site)
+        refused = site.tier("sync", "--take-over", status=1)
+        expect("retention.ms=-1" in "".join(found(refused, "store", "archive")), refused)
+        site.run("config", "set", "topic", "archive", "retention.ms=-1")
+        site.take_over()
+    with Site(folder, "new") as new:
+        new.restore(site, "--life", 2)
+        expect(new.read("archive") == ["old"], "the archive")
+        expect(new.read("orders") == HISTORY, "the topic that was deleted")
