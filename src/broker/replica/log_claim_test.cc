@@ -231,6 +231,16 @@ TEST(RestartedLeader, AsksForAnEpochBeforeItCommitsBehindAnOpenEnd) {
   }
 }
 
+TEST(RestartedLeader, TakesARefusalOfTheEpochFromTheMetadata) {
+  Restarted leader;
+  static_cast<void>(leader.replica.step(EndLeftOpen{}, at(0)));
+  ASSERT_TRUE(leader.replica.step(Tick{}, at(4000)).alter_partition);
+  Start refused = three({1});
+  ++refused.partition_epoch;
+  EXPECT_FALSE(leader.replica.step(registration_of(refused), at(4000)).alter_partition);
+  EXPECT_EQ(leader.high_watermark(), 10);
+}
+
 TEST(RestartedLeader, IsNoLongerTrustedOnceItMayHaveMissedACommit) {
   for (const bool eligible : {true, false}) {
     Start start = three({1, 2});

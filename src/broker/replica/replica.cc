@@ -47,6 +47,11 @@ Output Replica::step(const Registration& registration, base::Instant now) {
 void Replica::become_leader(const Registration& registration, base::Instant now, Output& out) {
   const bool was_leader = is_leader();
   const bool new_epoch = registration.leader_epoch > leader_epoch_;
+  // A refusal of the epoch raises only the partition epoch, and may come before its response.
+  if (pending_ && pending_->successor && pending_->successor->id == options_.self &&
+      registration.partition_epoch > partition_epoch_ && registration.isr == isr_) {
+    owes_epoch_ = false;
+  }
   // The metadata may only repeat what an AlterPartition response has told. A change that was
   // proposed since can still be committed, so its new member must go on counting.
   if (!was_leader || new_epoch || registration.partition_epoch > partition_epoch_) pending_.reset();
@@ -660,7 +665,7 @@ FetchDecision Replica::check_fetch(const FetchPosition& position,
   const bool in_range = position.fetch_offset >= log_start_;
   // A consumer that is told that its records are gone resets its position.
   const bool withholds_end = !follower && may_lack_records();
-  if (withholds_end && position.fetch_offset > log_end_) {
+  if (withholds_end && position.fetch_offset > unshared_from_.value_or(log_end_)) {
     decision.error = ErrorCode::kOffsetNotAvailable;
     return decision;
   }

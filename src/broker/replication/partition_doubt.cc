@@ -2,7 +2,9 @@
 // vouched for it, and what it makes up for afterwards.
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "replication/kafka_controllers.h"
 #include "replication/partition.h"
@@ -35,8 +37,17 @@ void Partition::tell_core_of_unshared() {
   notify_followers(true);
 }
 
+// A follower may start late because it has lost files unnoticed. So a second one has to agree, if
+// the partition has one.
 base::Offset Partition::deletion_due() const {
-  return std::min(deleted_on_follower_, core().high_watermark());
+  const base::Offset start = std::min(deleted_on_follower_, core().high_watermark());
+  if (start <= core().log_start()) return start;
+  const std::vector<base::BrokerId> followers = core().followers();
+  const auto agreeing =
+      std::ranges::count_if(followers, [&](base::BrokerId id) { return core().starts_later(id); });
+  if (agreeing < std::min<std::ptrdiff_t>(2, std::ssize(followers))) return core().log_start();
+  const bool still_held = !core().followers_with(start - 1).empty();
+  return still_held ? core().log_start() : start;
 }
 
 void Partition::resolve_doubt_if_due() {

@@ -34,12 +34,16 @@ std::string problem_of(const tiering::Status& status) {
   return status.overdue ? "it is copied later than moldau.tier.sync.ms allows" : "";
 }
 
+bool knows_committed_end(const broker::Partition& leader) {
+  return !leader.replica()->high_watermark_lags() && !leader.replica()->may_lack_records();
+}
+
 // Without a problem it is known: see copies.cc.
 rt::Task<PartitionReport> report_groups_partition(broker::ApiContext* shard,
                                                   base::TopicIdPartition id) {
   PartitionReport told{.topic_id = id.topic_id, .partition_index = id.partition};
   const auto partition = co_await broker::prepared_partition(*shard, id, base::kNoLeaderEpoch);
-  if (!partition || (*partition)->replica()->high_watermark_lags()) {
+  if (!partition || !knows_committed_end(**partition)) {
     told.problem = "its leader is not ready";
     co_return told;
   }
@@ -137,7 +141,7 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
                       partition->check_read(base::kNoLeaderEpoch) == wire::ErrorCode::kNone;
   if (serves) told.local_start_offset = status.local_start;
   // A new leader's high watermark may be below what its predecessor has acknowledged.
-  told.known = status.confirmed && serves && !partition->replica()->high_watermark_lags();
+  told.known = status.confirmed && serves && knows_committed_end(*partition);
   if (told.known) told.leader_epoch = partition->replica()->leader_epoch();
   co_return told;
 }

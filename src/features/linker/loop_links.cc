@@ -267,6 +267,8 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       const broker::Partition* partition = ready(led.id);
       if (partition == nullptr) continue;
       const replica::Replica& replica = *partition->replica();
+      // Switchovers, failovers and rewinds take this end for that of all committed records.
+      if (replica.may_lack_records()) continue;
       const logstate::ProducerState& producers = partition->log()->producers();
       links::PartitionReport& told = reports.emplace_back();
       told.topic_id = led.id.topic_id;

@@ -133,6 +133,8 @@ Continuity judge_continuity(const Mark& last, const Shown& shown) {
     return compare_with_mark(last, *shown.batch);
   }
   if (shown.start < base::Offset(0) || shown.end < base::Offset(0)) return Continuity::kUnknown;
+  // A leader that may be an older copy leaves the end open, and another replica may have the rest.
+  if (shown.epoch_end == base::Offset(INT64_MAX)) return Continuity::kUnknown;
   const bool before_epoch =
       shown.leader_epoch != base::kNoLeaderEpoch && shown.leader_epoch < last.epoch;
   // Only the offset counts. A replica that has copied a compacted log may lack a whole epoch.

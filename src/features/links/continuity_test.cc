@@ -45,6 +45,12 @@ TEST(LinkContinuity, ABatchThatTheSourceHasDecidesWhateverItsEpoch) {
   EXPECT_EQ(judged_with(last, [](auto& one) { one.base_offset = Offset(55); }), Continuity::kLost);
 }
 
+TEST(LinkContinuity, AnOpenEndOfTheEpochProvesNothing) {
+  const Mark last = Mark::of(copied_header());
+  EXPECT_EQ(judge_continuity(last, shown_range(0, 10, 10)), Continuity::kLost);
+  EXPECT_EQ(judge_continuity(last, shown_range(0, 10, INT64_MAX)), Continuity::kUnknown);
+}
+
 TEST(LinkContinuity, AThinnedBatchIsHeldToItsProducerAndEpoch) {
   const Mark last = Mark::of(copied_header());
   const auto thinned = [&](std::int32_t epoch, std::int64_t producer) {

@@ -1,0 +1,99 @@
+"""Real clients at a leader whose data disk is an older copy, while the other replica is down."""
+
+import shutil
+import subprocess
+import time
+
+from harness import Cluster, expect, kafka_tool, thorough
+
+FIRST, SECOND = "a\nb\n", "c\nd\n"
+WAIT_FOR_LOGS_SECONDS = 3
+
+
+def records_in(output):
+    """Without the warnings that the console consumer prints among them."""
+    return "".join(line for line in output.read_text().splitlines(True) if len(line) == len("a\n"))
+
+
+def begin(cluster, folder):
+    """Returns the leader, which has a copy with FIRST, and its follower. Both have SECOND too."""
+    for node in cluster:
+        node.settings["metadata.log.dir"] = node.data.parent / "metadata"
+    cluster.format()
+    cluster.start()
+    cluster.create_topic("orders", 1)
+    cluster.run("produce", "orders", text=FIRST)
+    leader = cluster.leader("orders")
+    marks = leader.data / "replication-offset-checkpoint"
+    cluster.wait("the commit is stored",
+                 lambda: marks.exists() and "orders 0 2" in marks.read_text())
+    leader.pause()
+    subprocess.run(["cp", "-a", leader.data, folder / "copy"], check=True)
+    leader.resume()
+    cluster.wait_for_full_isr("orders")
+    cluster.run("produce", "orders", text=SECOND)
+    return leader, cluster[5 - leader.id]
+
+
+def return_on_copy(cluster, folder, leader, follower):
+    follower.kill()
+    leader.kill()
+    # A snapshot keeps the inodes, and new ones would show the restore.
+    for path in leader.data.rglob("*"):
+        if path.is_file() and not (folder / "copy" / path.relative_to(leader.data)).exists():
+            path.unlink()
+    shutil.copytree(folder / "copy", leader.data, dirs_exist_ok=True)
+    cluster.start(leader)
+    expect(cluster.leader("orders") is leader, "the copy does not lead")
+
+
+@thorough
+def test_the_java_consumer_does_not_go_back(folder):
+    with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
+        leader, follower = begin(cluster, folder)
+        read = folder / "read"
+        command = [kafka_tool("console-consumer"), "--bootstrap-server", cluster.bootstrap,
+                   "--topic", "orders", "--partition", "0", "--offset", "earliest"]
+        with read.open("w") as out, (folder / "consumer.log").open("w") as log:
+            consumer = subprocess.Popen(command, stdout=out, stderr=log)
+        try:
+            cluster.wait("the consumer has read", lambda: records_in(read) == FIRST + SECOND)
+            return_on_copy(cluster, folder, leader, follower)
+            time.sleep(3 * WAIT_FOR_LOGS_SECONDS)
+            served = cluster.run("consume", "orders", "--from", "beginning", "--exit").stdout
+            expect(served == FIRST, f"the lone leader serves {served!r}")
+            cluster.start(follower)
+            cluster.wait_for_full_isr("orders")
+            cluster.run("produce", "orders", text="e\n")
+            cluster.wait("the consumer reads on", lambda: records_in(read).endswith("e\n"))
+        finally:
+            consumer.kill()
+            consumer.wait()
+        expect(records_in(read) == FIRST + SECOND + "e\n", f"it has read {records_in(read)!r}")
+
+
+@thorough
+def test_it_takes_acks_one_and_loses_no_committed_record(folder):
+    with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
+        leader, follower = begin(cluster, folder)
+        return_on_copy(cluster, folder, leader, follower)
+        cluster.run("produce", "orders", "--acks", "1", text="x\ny\nz\n")
+        leader.stop()
+        cluster.start(leader)
+        cluster.start(follower)
+        cluster.wait_for_full_isr("orders")
+        served = cluster.run("consume", "orders", "--from", "beginning", "--exit").stdout
+        expect(served == FIRST + SECOND, f"the topic has {served!r}")
+
+
+@thorough
+def test_deleted_records_stay_deleted(folder):
+    with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
+        leader, follower = begin(cluster, folder)
+        cluster.run("topic", "trim", "orders", "--partition", 0, "--before", 4, "--execute")
+        return_on_copy(cluster, folder, leader, follower)
+        cluster.start(follower)
+        cluster.wait_for_full_isr("orders")
+        cluster.run("produce", "orders", text="e\n")
+        served = cluster.run("consume", "orders", "--from", "beginning", "--exit").stdout
+        expect(served == "e\n", f"the topic has {served!r}")
