@@ -63,6 +63,24 @@ Output Raft::step(Input input, Now now) {
 
 // ---- inputs
 
+namespace {
+
+// A peer that has met no leader since its start names the one in its quorum-state, which may be of
+// a history that was given up. The voter that it names would take itself for replaced, and end.
+void drop_stored_leader(Response& response, const LeaderAndEpoch& known) {
+  std::visit(
+      [&known](auto& each) {
+        if constexpr (requires { each.view; }) {
+          if (each.view.leader == known.leader && each.view.epoch == known.epoch) return;
+          each.view.leader.reset();
+          each.view.endpoints.clear();
+        }
+      },
+      response);
+}
+
+}  // namespace
+
 void Raft::handle(input::PeerRequest input) {
   if (reject_foreign(input)) return;
   if (const Lineage* sender = sender_of(input.request);
@@ -103,6 +121,9 @@ void Raft::handle(input::PeerResponse input) {
       sender != nullptr && sender->replica.id != options_.self.id && !why_foreign(*sender)) {
     hear_testimony(*sender);
     if (sender->replica.id != input.from) hear_address(*sender);
+    if (met_leader_ && sender->testimony && sender->testimony->just_started) {
+      drop_stored_leader(std::get<Response>(input.result), leader_and_epoch());
+    }
   }
   if (!peers_.expects(input.from, input.correlation)) return;  // late: the state has moved on
   const bool success = std::visit(

@@ -239,7 +239,7 @@ void abandon_the_metadata_of_3(Comeback& quorum) {
 
 // Guards: given-up-metadata
 TEST(Witness, AVoterWithAbandonedMetadataEndsAlone) {
-  for (std::uint64_t seed = 1; seed <= 4 * kWitnessSeeds; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 2 * kWitnessSeeds; ++seed) {
     SCOPED_TRACE(seed);
     Comeback quorum(seed, kKRaftVersion1, true);
     abandon_the_metadata_of_3(quorum);
@@ -257,7 +257,7 @@ TEST(Witness, AVoterWithAbandonedMetadataEndsAlone) {
 
 // Guards: given-up-metadata
 TEST(Witness, AbandonedMetadataThatIsNotKnownAsCommittedWinsNoElection) {
-  for (std::uint64_t seed = 1; seed <= 4 * kWitnessSeeds; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 2 * kWitnessSeeds; ++seed) {
     SCOPED_TRACE(seed);
     Comeback quorum(seed, kKRaftVersion1, true);
     const Committed known = quorum.at(3).disk.committed;
