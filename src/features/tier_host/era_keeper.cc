@@ -39,9 +39,8 @@ EraChain EraKeeper::chain(rt::StopToken token) const {
 
 bool EraKeeper::is_outdated() const {
   const ImagePtr image = broker_->image();
-  return started_ &&
-         (metadata::takes_era_steps(*image) != takes_steps_ ||
-          metadata::era_epoch_of(*image) != tenure_.era.value_or(config::Era()).first_epoch);
+  return (started_ && metadata::takes_era_steps(*image) != takes_steps_) ||
+         metadata::era_epoch_of(*image) != tenure_.era.value_or(config::Era()).first_epoch;
 }
 
 void EraKeeper::bar_as_copy(std::string_view evidence) {

@@ -44,6 +44,15 @@ rt::Task<> wait_for_probe(const Tier* tier, rt::StopToken token) {
   }
 }
 
+// Another broker may have begun the era while this one still takes the store for absent.
+rt::Task<> wait_for_era(const Tier* tier, base::LeaderEpoch era_epoch, base::Instant deadline,
+                        rt::StopToken token) {
+  while (!tier->read_trouble().empty() &&
+         tier->tenure().era.value_or(config::Era()).first_epoch < era_epoch &&
+         tier->loop().now() < deadline && co_await rt::sleep_for(tier->loop(), kProbeLook, token)) {
+  }
+}
+
 // A log that has gone on under a later leader than the manifest's keeps its records. So does one
 // that has gone on in another way, if it has acknowledged all that it has.
 rt::Task<Result<bool>> lacks_records_of(Copies copies, bool acknowledged) {
@@ -120,6 +129,7 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool clean = *look == Look::kTry;
   const base::Instant deadline = tier_->loop().now() + kTryFor;
   co_await tier_->wait_judged(deadline, visit->token());
+  co_await wait_for_era(tier_, visit->facts.era_epoch, deadline, visit->token());
   CO_TRY(open_archive(*visit, false));
   if (tier_->tenure().is_parting) {
     *look = Look::kMust;
