@@ -154,18 +154,22 @@ def test_the_checks_name_what_no_broker_deletes(folder):
 def test_the_objects_of_a_fork_go_a_day_after_it_has_failed(folder):
     with Site(folder, "main", 1, SOON) as site:
         store_the_secret(site, "orders")
-        site.run("topic", "fork", "orders", "made")
         site[1].stop()
         root = site.store / site.id
-        made = next((root / "forks").iterdir())
+        made = root / "forks" / site.objects("manifest")[0].parents[1].name
+        made.parent.mkdir()
+        made.touch()
         failed, slow = (root / (letter * 21 + "A") / "0" / site.objects("*.log")[0].name
                         for letter in "FS")
         for copy in (failed, slow):
             copy.parent.mkdir(parents=True)
             copy.write_text(SECRET)
-            (root / "forks" / copy.parents[1].name).write_bytes(made.read_bytes())
+            (root / "forks" / copy.parents[1].name).touch()
         for path in set(site.objects()) - {slow}:
             os.utime(path, (time.time() - 25 * 3600,) * 2)
         site.start()
         site.wait("its objects go", lambda: not failed.exists() and not made.exists())
-        expect(slow.exists() and site.read("made") == [SECRET], "the other forks stay")
+        site.tier("check")
+        expect(slow.exists(), "a fork that still copies stays")
+        site.run("topic", "fork", "orders", "newer")
+        expect(len(site.objects("forks/" + "?" * 22)) == 2, "a fork leaves such a note")
