@@ -1,9 +1,10 @@
 """A copy of the disks gets the store only by the command, and then loses nothing of it."""
 
 import os
+import subprocess
 import time
 
-from harness import expect, guards
+from harness import MOLDAU, expect, guards
 from sites import Site, found
 from test_eras import (
     HISTORY,
@@ -62,3 +63,31 @@ def test_older_disks_expire_no_archive_and_back_up_a_deleted_topic_again(folder)
         new.restore(site, "--life", 2)
         expect(new.read("archive") == ["old"], "the archive")
         expect(new.read("orders") == HISTORY, "the topic that was deleted")
+
+
+@guards("one-owner")
+def test_a_replaced_original_serves_no_record_of_its_successor(folder):
+    with Site(folder, "main") as main, twin(folder, main) as copy:
+        fill(main, "orders")
+        snapshot(main, copy)
+        main.tier("sync")
+        copy.start()
+        wait_until_read_only(copy)
+        copy.write("orders", ["of the copy"])
+        main.write("orders", ["of the original"])
+        main.wait("it is only in the store", lambda: not (
+            main[1].data / "orders-0" / f"{len(HISTORY):020}.log").exists())
+        copy.take_over()
+        stop(main)
+        main.start()
+        wait_until_read_only(main)
+        expect(main.read("orders", "-n", len(HISTORY)) == HISTORY, "the common records")
+        with subprocess.Popen([MOLDAU, "consume", "orders", "--from", "beginning", "--exit", "-b",
+                               main.bootstrap], stdout=subprocess.PIPE, text=True) as reader:
+            try:
+                main.wait("the read ends or fails", lambda: reader.poll() is not None
+                          or "has other records" in main[1].log.read_text())
+            finally:
+                reader.terminate()
+            expect("of the copy" not in reader.stdout.read(), "an offset has another record")
+        expect("has other records" in main[1].log.read_text(), "the log says why")

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/result.h"
+#include "tier/names.h"
+#include "tier/policy.h"
 
 namespace moldau::tiering {
 namespace {
@@ -64,8 +66,9 @@ std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
 
 }  // namespace
 
-RemoteView::RemoteView(Tier& tier, base::TopicIdPartition id, std::function<void()> arrived)
-    : tier_(&tier), id_(id), arrived_(std::move(arrived)), changed_(tier.loop()) {}
+RemoteView::RemoteView(Tier& tier, base::TopicIdPartition id, const storage::Log& log,
+                       std::function<void()> arrived)
+    : tier_(&tier), id_(id), log_(&log), arrived_(std::move(arrived)), changed_(tier.loop()) {}
 
 Archive RemoteView::archive(rt::StopToken token) const {
   return tier_->archive(id_, {.token = token});
@@ -214,11 +217,21 @@ void RemoteView::read_ahead(SegmentRef segment, std::size_t chunk, base::Offset 
   }
 }
 
-RemoteView::Step<storage::ReadResult> RemoteView::try_read(const storage::ReadRequest& request,
+RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest request,
                                                            base::Offset local_start,
                                                            bool committed) {
   // A manifest that reaches the local start has the late aborts of all markers below it.
   TRY(cover({request.from, local_start}));
+  if (tier_->tenure().is_copy && request.from < log_->local_log_start_offset()) {
+    const base::Offset common =
+        tier::common_end(*manifest_, log_->epochs().entries(), log_->end_offset());
+    if (request.from >= common) {
+      return reload("the cluster that owns the store has other records from offset " +
+                    std::to_string(common.value()) + " on; look for this cluster's in the folder " +
+                    tier::rescue_folder(tier_->cluster_id()));
+    }
+    request.upto = std::min(request.upto, common);
+  }
   const SegmentRef segment = TRY(segment_at(request.from));
   if (segment == nullptr) return storage::ReadResult{.next_offset = local_start};
   Downloads& downloads = tier_->downloads();

@@ -19,8 +19,10 @@ class RemoteView final : public storage::RemotePart,
                          public Downloader,
                          public std::enable_shared_from_this<RemoteView> {
  public:
-  // `arrived` is called after each download that a read has asked for, until close().
-  RemoteView(Tier& tier, base::TopicIdPartition id, std::function<void()> arrived);
+  // `arrived` is called after each download that a read has asked for, until close(). The log must
+  // live until then.
+  RemoteView(Tier& tier, base::TopicIdPartition id, const storage::Log& log,
+             std::function<void()> arrived);
 
   // It keeps the one that it has, if that is newer.
   void publish(std::shared_ptr<const tier::Manifest> manifest);
@@ -62,7 +64,7 @@ class RemoteView final : public storage::RemotePart,
   // The first that ends above the offset; null when there is none.
   [[nodiscard]] Step<SegmentRef> segment_at(base::Offset offset, bool ahead = false);
 
-  [[nodiscard]] Step<storage::ReadResult> try_read(const storage::ReadRequest& request,
+  [[nodiscard]] Step<storage::ReadResult> try_read(storage::ReadRequest request,
                                                    base::Offset local_start, bool committed);
   void read_ahead(SegmentRef segment, std::size_t chunk, base::Offset upto, std::size_t window,
                   bool committed);
@@ -78,6 +80,7 @@ class RemoteView final : public storage::RemotePart,
 
   Tier* tier_;
   base::TopicIdPartition id_;
+  const storage::Log* log_;
   std::function<void()> arrived_;
   std::shared_ptr<const tier::Manifest> manifest_;
   bool closed_ = false;

@@ -59,7 +59,7 @@ TieredLog::TieredLog(Tier& tier, base::TopicIdPartition id, storage::Log& log, H
       log_(&log),
       access_(log),
       wants_visit_(std::move(hooks.wants_visit)),
-      view_(std::make_shared<RemoteView>(tier, id, std::move(hooks.download_ended))),
+      view_(std::make_shared<RemoteView>(tier, id, log, std::move(hooks.download_ended))),
       stop_(std::make_shared<rt::StopSource>()),
       opened_end_(log.end_offset()),
       mutex_(tier.loop()),
