@@ -127,3 +127,24 @@ def test_every_broker_needs_an_authorizer(folder):
         result = new.restore(old, "-b", new[1].bootstrap, status=1)
         expect("broker 2 has no authorizer" in found(result, "not-restored", "ACLs")[0], result)
         expect("orders" not in new.topics(), "the records are open to everybody")
+
+
+@guards("deletion")
+def test_deleted_records_that_the_store_has_again_are_named(folder):
+    with Site(folder, "old") as old, Site(folder, "new") as new:
+        for topic in ("trimmed", "deleted"):
+            old.tiered(topic, 1, "file.delete.delay.ms=0")
+            old.write(topic, ["secret"])
+        old.tier("sync")
+        before = {path: path.read_bytes() for path in old.objects("0/[!.]*")}
+        old.run("topic", "trim", "trimmed", "--before", "end", "--execute")
+        old.run("topic", "delete", "deleted")
+        old.tier("sync")
+        old.wait("all is paid", lambda: not found(old.tier("check"), "owed"))
+        for path, content in before.items():
+            path.write_bytes(content)
+        expect(found(old.tier("check"), "owed", "trimmed-0"), "the check names the trim")
+        expect(found(old.tier("sync", status=1), "behind", "trimmed-0"), "the sync names it")
+        old.lose()
+        result = new.restore(old, "--take-over")
+        expect(len(found(result, "owed")) == 1, result)

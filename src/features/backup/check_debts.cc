@@ -78,7 +78,8 @@ rt::Task<Outcome<std::map<std::string, std::string>>> noted_deletions(Job* job) 
 std::string debt_of_untiered(const metadata::Image& image, const metadata::Topic& topic) {
   if (metadata::tier_switches(image, topic.id)) return std::string(tiering::kRemovedTierDebt);
   return "it is not tiered, and the store has records of it: an older release has turned its tier "
-         "off, or the cluster has gone back to older metadata. The brokers delete them only while "
+         "off, or the cluster has gone back to older metadata. A restore of the earlier life into "
+         "another cluster brings back what was written since. The brokers delete them only while "
          "the topic has remote.log.delete.on.disable=true";
 }
 
@@ -117,6 +118,35 @@ rt::Task<Outcome<void>> check_debts(Job* job) {
   co_await for_each_index(job, check.debtors.size(), kStoreCallsAtOnce, &check,
                           &DebtCheck::check_nth);
   co_return Outcome<void>();
+}
+
+rt::Task<> tell_debts_of(Job* job, const OldCluster* old) {
+  std::set<base::TopicId> deleted(old->backup.deleted_topics.begin(),
+                                  old->backup.deleted_topics.end());
+  const std::string prefix = tier::deletions_prefix(job->request().from);
+  const auto notes = co_await list_all(job->store(), prefix, true, job->limit());
+  if (!notes) {
+    job->remark(word::kNotRead, "deleted topics", notes.error());
+    co_return;
+  }
+  for (const objects::Entry& entry : notes->entries) {
+    if (const auto id = base::Uuid::parse(entry.key.substr(prefix.size()))) deleted.emplace(*id);
+  }
+  for (const StoredTopic& stored : old->topics) {
+    deleted.erase(stored.topic.id);
+    if (!stored.topic.tiered && stored.switches > 0) deleted.insert(stored.topic.id);
+  }
+  DebtCheck check{.job = job};
+  for (const base::TopicId& id : deleted) {
+    const std::string folder = tier::cluster_prefix(job->request().from) + id.to_string() + "/";
+    check.debtors.emplace_back(folder, folder,
+                               "the old cluster has deleted that topic or its tier, and has not "
+                               "emptied this folder. No broker of this cluster will: remove it, "
+                               "unless another life has the topic");
+  }
+  job->begin_phase("checking deletions", check.debtors.size());
+  co_await for_each_index(job, check.debtors.size(), kStoreCallsAtOnce, &check,
+                          &DebtCheck::check_nth);
 }
 
 }  // namespace moldau::backup

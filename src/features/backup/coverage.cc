@@ -68,6 +68,13 @@ void Coverage::add(base::Offset from, base::Offset upto) {
 void Coverage::finish() {
   add(manifest_->end, manifest_->end);
   const PartitionReport& leader = goal_->last;
+  // The leader judges by the manifest that it has last read.
+  if (leader.owed.empty() && !manifest_->segments.empty() &&
+      manifest_->start < leader.start_offset) {
+    job_->remark(
+        word::kOwed, goal_->name,
+        fmt::format("the store has records below the log start {}", leader.start_offset.value()));
+  }
   // A broker before 0.8.0 tells only how far it has copied.
   const bool tells_disk = leader.local_start_offset != base::kNoOffset;
   if (covered_ < leader.local_start_offset) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "apis/forward.h"
+#include "backup/check_debts.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 
@@ -76,6 +77,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
   const RestoredTopics topics = CO_TRY(co_await restore_topics(job, old));
   if (!job->stopped()) co_await restore_offsets(job, &old->backup, &topics);
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
+  if (whole && request.take_over && !job->stopped()) co_await tell_debts_of(job, old);
   if (whole && !job->stopped()) co_await restore_last_acls(job, &old->backup);
   if (job->stopped()) co_return Outcome<void>();
   job->audit("ended the restore of cluster " + request.from + ", with " +
