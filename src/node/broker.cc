@@ -417,7 +417,8 @@ std::optional<wire::DiskReport> Broker::disk_report() const {
                           .metadata_end = raft_->durably_committed_end()};
 }
 
-// Known only when every directory was left cleanly by the same incarnation.
+// Known only when all of log.dirs were left cleanly by the same incarnation. A directory with only
+// the metadata log gets no marker.
 base::BrokerEpoch Broker::previous_broker_epoch() const {
   if (directory_loss_->findings().may_lack_records) return controller::kEpochAfterLoss;
   for (const storage::DirectorySpace& directory : storage_->space()) {
@@ -425,8 +426,9 @@ base::BrokerEpoch Broker::previous_broker_epoch() const {
   }
   base::BrokerEpoch epoch = base::kNoBrokerEpoch;
   bool first = true;
-  for (const auto& directory : storage_->directories()) {
-    if (!directory->clean_shutdown()) return base::kNoBrokerEpoch;
+  for (const std::string& path : config_.log.dirs) {
+    const storage::DataDirectory* directory = storage_->working_directory(path);
+    if (directory == nullptr || !directory->clean_shutdown()) return base::kNoBrokerEpoch;
     const base::BrokerEpoch found = directory->clean_shutdown()->broker_epoch;
     if (!first && found != epoch) return base::kNoBrokerEpoch;
     epoch = found;

@@ -54,6 +54,19 @@ def test_a_wiped_data_disk_without_synced_writes_does_not_lead(folder):
         expect_both_records(cluster)
 
 
+def test_a_clean_stop_counts_with_the_metadata_log_on_its_own_disk(folder):
+    with Cluster(folder, ROLES, settings={"moldau.log.sync": "os"}, start=False) as cluster:
+        last, other = cluster[2], cluster[3]
+        last.settings |= {"log.dirs": last.data / "data", "metadata.log.dir": last.data / "meta"}
+        cluster.format()
+        cluster.start()
+        cluster.create_topic("a", 1)
+        other.stop()
+        last.stop()
+        cluster.start(last)
+        expect(cluster.partitions("a")[0]["leader"] == last.id, "the broker is not eligible")
+
+
 @guards("crash")
 def test_an_early_crash_without_synced_writes_is_no_wipe(folder):
     with Cluster(folder, ROLES, settings={"moldau.log.sync": "os"}) as cluster:
