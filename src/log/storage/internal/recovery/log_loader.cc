@@ -29,6 +29,17 @@ namespace {
 
 base::Logger& logger_of(const LogState& log) { return log.store->loop->log(); }
 
+void begin_epochs_at(LogState& log, base::Offset start) {
+  std::vector<logstate::EpochEntry> entries = log.epochs.entries();
+  if (entries.empty()) return;
+  entries.front().start_offset = std::min(entries.front().start_offset, start);
+  log.epochs.clear();
+  for (const logstate::EpochEntry& entry : entries) {
+    log.epochs.assign(entry.epoch, entry.start_offset);
+  }
+  ++log.epochs_version;
+}
+
 }  // namespace
 
 FoundPartition found_as_left(const LogState& log) {
@@ -62,13 +73,18 @@ rt::Task<Result<void>> LogLoader::load() {
   if (log.segments.empty()) {
     CO_TRY(check_not_lost());
   } else {
-    if (report_missing_segments()) CO_TRY(co_await remember_loss(&log, log.log_start));
+    const base::Offset noted_start = log.log_start;
+    const bool lacks_segments = report_missing_segments();
+    if (lacks_segments) CO_TRY(co_await remember_loss(&log, noted_start));
+    if (lacks_segments && !has_epoch_file_) epochs_lost_ = true;
     log.log_start = std::max(log.log_start, log.segments.front()->base_offset);
     next_offset_ = log.segments.front()->base_offset;
     Result<void> walked = co_await (clean_ ? load_clean() : recover());
     // Also after damage: its placeholders get their epochs from the cache.
     new_epochs_.finish();
     if (new_epochs_.changed_cache()) ++log.epochs_version;
+    // The batches tell nothing of the missing files, whose records followers have to keep.
+    if (lacks_segments && epochs_lost_) begin_epochs_at(log, noted_start);
     CO_TRY(std::move(walked));
     CO_TRY(check_end());
     CO_TRY(co_await load_txn_indexes());
@@ -769,7 +785,12 @@ rt::Task<Result<void>> LogLoader::finish() {
                        !log.is_metadata && !log.options->tiered;
   if (log.epochs.truncate_from_end(next_offset_ + (emptied ? 1 : 0))) ++log.epochs_version;
   // Epochs below the first segment go on telling that its files are missing, and were not given up.
-  const bool keeps_epochs = epochs_tell_start() && next_offset_ > log.log_start &&
+  // After a crash without synced writes retention may have taken them, but nothing proves that.
+  const bool may_lack_files =
+      !log.synced_writes() && !log.is_metadata && log.tier == nullptr && !log.options->tiered &&
+      (clean_ || log.log_start > found_.log_start_offset.value_or(base::Offset(0)));
+  const bool keeps_epochs = (epochs_tell_start() || may_lack_files) &&
+                            next_offset_ > log.log_start &&
                             log.segments.front()->base_offset == log.log_start;
   if (!keeps_epochs && log.epochs.truncate_from_start(first_offset(log))) ++log.epochs_version;
   if (!log.segments.empty()) {

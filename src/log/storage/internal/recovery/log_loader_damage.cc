@@ -109,8 +109,10 @@ bool LogLoader::report_missing_segments() const {
   if (!found_.end.has_value()) {
     const auto earliest = log.epochs.earliest();
     // A log that was just starting anew has a new segment and its old epochs.
-    if (!earliest || !epochs_tell_start() || noted_end_ <= first) return false;
-    start = std::max(start, earliest->start_offset);
+    if (!epochs_tell_start() || noted_end_ <= first) return false;
+    // Without the file nothing proves that retention took the segments.
+    if (!earliest && has_epoch_file_ && !epochs_lost_) return false;
+    if (earliest) start = std::max(start, earliest->start_offset);
   }
   if (start >= first) return false;
   LOG_ERROR(log.store->loop->log(), "storage",

@@ -1,0 +1,44 @@
+"""A broker crashes, and returns without the first segment of a replica."""
+
+from harness import Cluster, expect, guards
+
+ROLES = ["controller", "broker", "broker"]
+SEGMENT_BYTES = 1 << 20
+RECORDS = [letter * (SEGMENT_BYTES * 2 // 3) + "\n" for letter in "abc"]
+FIRST_SEGMENT = f"{0:020}.log"
+
+
+def expect_other_replica_to_keep_all(folder, sync, lost_files):
+    settings = {"moldau.log.sync": sync, "min.insync.replicas": 1}
+    with Cluster(folder, ROLES, settings=settings) as cluster:
+        damaged, intact = cluster[2], cluster[3]
+        cluster.create_topic("a", 1)
+        cluster.run("config", "set", "topic", "a", f"segment.bytes={SEGMENT_BYTES}")
+        for record in RECORDS:
+            cluster.run("produce", "a", text=record)
+        intact.stop()
+        # The journal would bring the segment back.
+        damaged.stop()
+        cluster.start(damaged)
+        damaged.kill()
+        for name in lost_files:
+            (damaged.data / "a-0" / name).unlink()
+        cluster.start(damaged)
+        cluster.run("produce", "a", text="d\n")
+        cluster.start(intact)
+        cluster.wait_for_full_isr("a")
+        cluster.run("produce", "a", text="e\n")
+        damaged.stop()
+        read = cluster.run("consume", "a", "--from", "beginning", "--exit").stdout
+        letters = "".join(line[0] for line in read.splitlines())
+        expect(letters == "abcde", f"the intact replica has the records {letters}")
+
+
+@guards("damaged-replica")
+def test_the_leader_epochs_are_lost_too(folder):
+    expect_other_replica_to_keep_all(folder, "ack", [FIRST_SEGMENT, "leader-epoch-checkpoint"])
+
+
+@guards("damaged-replica")
+def test_without_synced_writes(folder):
+    expect_other_replica_to_keep_all(folder, "os", [FIRST_SEGMENT])
