@@ -90,6 +90,13 @@ class LinkTeller {
       ToldPartition& partition = told.partitions.emplace_back();
       partition.partition = base::PartitionIndex(static_cast<std::int32_t>(i));
       find_source_end(partition, topic, pull, note);
+      if (told.state == word::kPromoting && told.problem.empty() &&
+          reports_->of(topic, i) == nullptr) {
+        told.problem =
+            "Partition " + std::to_string(i) +
+            ": no leader in this cluster has told its end. Start the brokers of its replicas. "
+            "If a restarted leader will stay alone, lower min.insync.replicas.";
+      }
       if (!pulls) continue;
       find_lag(partition, pull);
       // A source that has lost records may have grown to the same end.
