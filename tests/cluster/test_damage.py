@@ -44,5 +44,5 @@ def test_nobody_begins_behind_a_record_that_a_follower_has(folder):
         queue = damaged_queue(cluster, "shared")
         jobs = cluster.wait("jobs come", lambda: first_jobs(queue))
         expect(listed == [1] and jobs[0][0] == 1, f"ListOffsets says {listed}, a queue {jobs}")
-        found = sum(node.metric("moldau_damaged_ranges_total") for node in cluster)
+        found = sum(len(list(node.data.glob("*/*.damaged"))) for node in cluster)
         expect(found == 2, f"the searches met {found} damaged ranges")
