@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import time
 
 from harness import expect, guards
@@ -10,10 +11,10 @@ from sites import Site, found, moved_away
 SECRET = "diagnosis-of-alice"
 SOON = {"log.segment.delete.delay.ms": 0, "log.cleaner.backoff.ms": 100,
         "moldau.journal.bytes": 1 << 20}
-# The metadata log soon has no record of a deletion.
 FORGETFUL = SOON | {"metadata.log.max.record.bytes.between.snapshots": 1,
-                    "metadata.log.segment.ms": 100, "metadata.max.retention.bytes": 1,
+                    "metadata.log.segment.ms": 100,
                     "default.replication.factor": 1, "min.insync.replicas": 1}
+METADATA = "__cluster_metadata-0"
 COLD = ("local.retention.ms=1", "segment.ms=100")
 OFF = ("remote.storage.enable=false", "remote.log.delete.on.disable=true")
 
@@ -44,6 +45,21 @@ def store_away(site):
             yield
         finally:
             site.store.unlink()
+
+
+def trim_metadata_log(site, controller):
+    """As its retention does once a minute: only a snapshot tells what has happened so far."""
+    def newest(suffix):
+        return max(path.name[:20] for path in (controller.data / METADATA).glob(f"0*{suffix}"))
+
+    before = newest(".log")
+    start = site.wait("a new segment", lambda: (now := newest(".log")) > before and now)
+    site.wait("a snapshot", lambda: newest(".checkpoint") >= start)
+    controller.stop()
+    for path in (controller.data / METADATA).glob("0*"):
+        if path.name < start:
+            path.unlink()
+    site.start(controller)
 
 
 def store_the_secret(site, topic, *settings):
@@ -109,6 +125,10 @@ def test_a_broker_that_was_away_pays_what_it_has_missed(folder):
                 site.run("topic", "delete", topic)
             site.wait("the check names the debt", lambda: "deleted topics" in owed(site))
             witness.kill()
+        # It comes back to a snapshot, and has no older metadata to compare that with.
+        trim_metadata_log(site, site[1])
+        shutil.rmtree(away.data / METADATA)
+        (away.data / "replication-offset-checkpoint").unlink()
         site.start(away)
         site.wait("no file has the record", lambda: not holders(site.store, away.data))
         site.write("again", ["newer"])
