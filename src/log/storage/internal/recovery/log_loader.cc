@@ -181,34 +181,6 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
   co_return Result<void>();
 }
 
-rt::Task<Result<void>> LogLoader::remove_file(std::string name) {
-  const std::string path = log_->path + "/" + name;
-  const auto removed = co_await disk_of(*log_).remove(path);
-  if (!removed) co_return io_error("remove", path, removed.error());
-  ++log_->names_version;
-  co_return Result<void>();
-}
-
-// Indexes without their log.
-rt::Task<Result<void>> LogLoader::remove_orphans() {
-  const auto has_log = [this](base::Offset base) {
-    return std::ranges::binary_search(log_->segments, base, {}, &Segment::base_offset);
-  };
-  for (const base::Offset base : offset_indexes_) {
-    if (!has_log(base)) CO_TRY(co_await remove_file(file_name(base, kOffsetIndexSuffix)));
-  }
-  for (const base::Offset base : txn_indexes_) {
-    if (!has_log(base)) CO_TRY(co_await remove_file(file_name(base, kTxnIndexSuffix)));
-  }
-  for (const SegmentRef& segment : log_->segments) {
-    segment->has_txn_index = std::ranges::count(txn_indexes_, segment->base_offset) > 0;
-  }
-  for (const base::Offset base : time_indexes_) {
-    if (!has_log(base)) CO_TRY(co_await remove_file(file_name(base, kTimeIndexSuffix)));
-  }
-  co_return Result<void>();
-}
-
 rt::Task<Result<void>> LogLoader::load_epochs() {
   if (!has_epoch_file_) co_return Result<void>();
   const std::string path = log_->path + "/" + std::string(kLeaderEpochName);
@@ -698,32 +670,6 @@ rt::Task<Result<void>> LogLoader::cut_file(SegmentRef segment, std::uint64_t pos
   segment->size = position;
   segment->written = position;
   segment->synced = std::min(segment->synced, position);
-  co_return Result<void>();
-}
-
-// Removes segments that lie behind a cut, newest first so that no gap can be left in between.
-rt::Task<Result<void>> LogLoader::drop_segments_from(std::size_t index) {
-  LogState& log = *log_;
-  while (log.segments.size() > index) {
-    torn_bytes_ += log.segments.back()->size;
-    std::erase(log.producer_snapshots, log.segments.back()->base_offset);
-    CO_TRY(co_await remove_if_there(
-        disk_of(log), log.file_path(log.segments.back()->base_offset, kProducerSnapshotSuffix)));
-    CO_TRY(co_await remove_segment(log.segments.size() - 1));
-  }
-  co_return Result<void>();
-}
-
-rt::Task<Result<void>> LogLoader::remove_segment(std::size_t index) {
-  LogState& log = *log_;
-  const SegmentRef segment = log.segments[index];
-  log.store->open_files.close(*segment);
-  segment->deleted = true;
-  for (const std::string_view suffix : kSegmentSuffixes) {
-    CO_TRY(co_await remove_if_there(disk_of(log), log.file_path(segment->base_offset, suffix)));
-  }
-  std::erase(log.segments, segment);
-  ++log.names_version;
   co_return Result<void>();
 }
 
