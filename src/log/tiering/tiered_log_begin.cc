@@ -99,6 +99,12 @@ rt::Task<Result<void>> drop_other_history(Copies copies, bool may_have_gone_back
   co_return Result<void>();
 }
 
+bool can_begin_from(const Stored& stored, const Facts& facts) {
+  const tier::State state = stored.manifest.state;
+  return stored.version && !is_of_removed_tier(stored.manifest, facts.switches.value_or(0)) &&
+         (state == tier::State::kLive || state == tier::State::kTakenOver);
+}
+
 }  // namespace
 
 Look TieredLog::look_for(const Election& election) const {
@@ -154,9 +160,7 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
     CO_TRY(check_is_ours(found, visit->facts.epoch));
   }
   const bool partial = access_.standing() == storage::Standing::kPartial;
-  const bool usable = stored.version &&
-                      !is_of_removed_tier(found, visit->facts.switches.value_or(0)) &&
-                      (found.state == tier::State::kLive || found.state == tier::State::kTakenOver);
+  const bool usable = can_begin_from(stored, visit->facts);
   if (usable && !partial) CO_TRY(co_await complete_backup(visit, &stored));
   if (usable) view_->publish(std::make_shared<const tier::Manifest>(found));
   // A log that ends before the store waits for it, since it would give out the same offsets again.
@@ -172,11 +176,8 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool begins = usable && (partial || has_less);
   if (begins) {
     *look = Look::kMust;
-    if (!partial) {
-      CO_TRY(co_await drop_other_history(
-          {log_, &visit->store(), &found},
-          acknowledged || visit->facts.era_epoch > base::LeaderEpoch(0)));
-    }
+    const bool gone_back = acknowledged || visit->facts.era_epoch > base::LeaderEpoch(0);
+    if (!partial) CO_TRY(co_await drop_other_history({log_, &visit->store(), &found}, gone_back));
     CO_TRY(co_await begin_from(visit, found));
     opened_end_ = log_->end_offset();
   } else if (partial) {
