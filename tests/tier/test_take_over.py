@@ -91,3 +91,22 @@ def test_a_replaced_original_serves_no_record_of_its_successor(folder):
                 reader.terminate()
             expect("of the copy" not in reader.stdout.read(), "an offset has another record")
         expect("has other records" in main[1].log.read_text(), "the log says why")
+
+
+@guards("residency")
+def test_records_that_a_take_over_sets_aside_keep_their_rule(folder):
+    europe = {"broker.rack": "eu", "moldau.tier.region": "eu"}
+    with Site(folder, "main", 1, europe) as main, twin(folder, main) as copy:
+        main.tiered("patients")
+        main.tier("sync")
+        snapshot(main, copy)
+        main.run("config", "set", "topic", "patients", "moldau.residency=eu")
+        main.tier("sync")
+        copy.start()
+        wait_until_read_only(copy)
+        copy.write("patients", ["own"])
+        main.write("patients", ["ann"])
+        main.tier("sync")
+        copy.take_over()
+        result = copy.tier("restore", "--from", f"{main.id}.rescued", status=1)
+        expect("moldau.residency=eu" in found(result, "not-restored", "patients")[0], result)

@@ -425,7 +425,12 @@ rt::Task<TieredLog::Done> TieredLog::set_aside(Visit* visit, tier::Manifest stor
   const base::Offset end = stored.end;
   if (from >= end) co_return Done();
   stored.topic = visit->facts.topic;
-  stored.settings = visit->facts.settings;
+  // Older disks do not know the residency rule under which these records were written.
+  const config::Values written_with(stored.settings.begin(), stored.settings.end());
+  if (!is_of_earlier_era(stored, visit->facts) ||
+      !config::Residency::of_topic(written_with).restricts()) {
+    stored.settings = visit->facts.settings;
+  }
   const base::TopicName name =
       CO_TRY(co_await rescue(tier_, id_, std::move(stored), from, visit->token()));
   LOG_ERROR(tier_->loop().log(), "tier",
