@@ -4,7 +4,7 @@ import shutil
 import subprocess
 import time
 
-from harness import Cluster, expect, kafka_tool, thorough
+from harness import Cluster, expect, guards, kafka_tool
 
 FIRST, SECOND = "a\nb\n", "c\nd\n"
 WAIT_FOR_LOGS_SECONDS = 3
@@ -47,7 +47,7 @@ def return_on_copy(cluster, folder, leader, follower):
     expect(cluster.leader("orders") is leader, "the copy does not lead")
 
 
-@thorough
+@guards("older-copy")
 def test_the_java_consumer_does_not_go_back(folder):
     with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
         leader, follower = begin(cluster, folder)
@@ -72,7 +72,7 @@ def test_the_java_consumer_does_not_go_back(folder):
         expect(records_in(read) == FIRST + SECOND + "e\n", f"it has read {records_in(read)!r}")
 
 
-@thorough
+@guards("older-copy")
 def test_it_takes_acks_one_and_loses_no_committed_record(folder):
     with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
         leader, follower = begin(cluster, folder)
@@ -86,7 +86,7 @@ def test_it_takes_acks_one_and_loses_no_committed_record(folder):
         expect(served == FIRST + SECOND, f"the topic has {served!r}")
 
 
-@thorough
+@guards("older-copy")
 def test_deleted_records_stay_deleted(folder):
     with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
         leader, follower = begin(cluster, folder)
