@@ -4,7 +4,7 @@ import contextlib
 import shutil
 import subprocess
 
-from harness import Cluster, expect, guards
+from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 from test_eligibility import restore, wipe
 
 ROLES = ["controller", "broker", "broker"]
@@ -302,3 +302,31 @@ def test_the_leader_of_a_backup_gives_way_to_later_commits(folder):
         cluster.start(controller, *others)
         cluster.start(stale)
         expect_both_records(cluster)
+
+
+@guards("lost-quorum")
+def test_a_running_broker_ends_beside_a_backup_with_fewer_voters(folder):
+    with Cluster(folder, ["controller", "broker"], dynamic=True) as cluster:
+        first, broker = cluster
+        first.pause()
+        shutil.copytree(first.data, folder / "backup")
+        first.resume()
+        added = [cluster.add_node("controller") for _ in range(2)]
+        for node in added:
+            node.settings["controller.quorum.auto.join.enable"] = "true"
+            node.format("--no-initial-controllers")
+        cluster.start(*added)
+        cluster.wait("three voters", lambda: "3 voters" in cluster.run("quorum").stdout)
+        cluster.create_topic("newer", 1)
+        # The broker shall first hear from the restored voter when that has committed records.
+        broker.pause()
+        for node in (*added, first):
+            node.kill()
+        restore(first.data, folder / "backup")
+        shutil.rmtree(folder / "backup")
+        cluster.start(first)
+        broker.resume()
+        status = broker.process.wait(WAIT_SECONDS_MAX)
+        broker.process = None
+        expect(status == 1 and "keeps its committed metadata" in broker.log.read_text(),
+               f"the broker ended with status {status}, and for another reason")

@@ -15,6 +15,9 @@ constexpr std::string_view kLostQuorumRemedy =
     "its committed metadata. docs/operating/quorum-recovery.md shows how to rebuild the "
     "quorum from this node or to give up its metadata";
 
+// For so many election timeouts a replica looks for a leader of its own log beside a foreign one.
+constexpr int kElectionsBesideForeignLeader = 5;
+
 template <class Message>
 void sign(Message& message, const Lineage& own) {
   std::visit(
@@ -147,6 +150,11 @@ bool Raft::reject_foreign(const input::PeerRequest& input) {
                  "--cluster-id alone. Never format a new disk with --standalone";
   }
   Response response = rejection_of(input.request);
+  // Releases up to 0.7.0 send no history with a fetch, and expect no leader in a rejection.
+  if (auto* fetch = std::get_if<FetchResponse>(&response);
+      fetch != nullptr && role() == Role::kLeader && !sender->history.empty()) {
+    fetch->view.leader = options_.self.id;
+  }
   // With our history and our mark of the same epoch the sender comes to the same finding.
   Lineage own = lineage(sender->mark.value_or(EpochMark{}).epoch);
   own.history = log_.history();
@@ -158,14 +166,25 @@ bool Raft::reject_foreign(const input::PeerRequest& input) {
 bool Raft::reject_foreign(base::BrokerId from, const Response& response) {
   const Lineage* sender = sender_of(response);
   if (sender == nullptr || !note_if_foreign(*sender)) return false;
+  const auto* fetch = std::get_if<FetchResponse>(&response);
+  const auto conflict = find_conflict(log_.history(), sender->history);
+  // A restored quorum may have other voters than this log, so that too few of ours ever respond.
+  // A broker that ran on would take records for topics that the cluster no longer has.
+  const bool restored_leader = conflict && sender->founded == log_.committed().founded &&
+                               fetch != nullptr && fetch->view.leader == sender->replica.id;
+  const base::Instant gives_up =
+      last_leader_.holds_until + options_.timeouts.election * kElectionsBesideForeignLeader;
+  if (restored_leader && met_leader_ && !in_touch(now_.instant) && now_.instant >= gives_up) {
+    out_.fatal =
+        "node " + std::to_string(sender->replica.id.value()) +
+        " leads without this node's committed metadata, and no leader that has it responds" +
+        std::string(kLostQuorumRemedy);
+    return true;
+  }
   if (auto* follower = std::get_if<internal::Follower>(&state_);
       follower != nullptr && follower->leader == from) {
     // Releases up to 0.7.0 tell their history only with a snapshot, so no other voter would.
-    if (const auto* fetch = std::get_if<FetchResponse>(&response);
-        fetch != nullptr && fetch->snapshot) {
-      const auto conflict = find_conflict(log_.history(), sender->history);
-      if (conflict && !keeps_committed(*conflict)) return true;
-    }
+    if (fetch != nullptr && fetch->snapshot && conflict && !keeps_committed(*conflict)) return true;
     leader_does_not_listen(*follower);
   }
   return true;
