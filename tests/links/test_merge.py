@@ -4,6 +4,7 @@ import collections
 
 from harness import expect, guards
 from regions import Region, merge_all, numbered, wait_until_merged
+from test_clocks import give_own_clock
 
 KEYED = ("-K", ":", "--null")
 TABLE = ("--config", "cleanup.policy=compact")
@@ -121,3 +122,22 @@ def test_a_deleted_key_does_not_return_and_its_tombstone_goes(folder):
         wait_until_merged(regions, "scores")
         eu.wait("the tombstone goes", lambda: compacted()["ann"] == 0)
         expect("ann" not in us.table("scores") | eu.table("scores"), "the key has returned")
+
+
+@guards("wrong-clock")
+def test_a_clock_that_is_ahead_on_another_node_gives_no_version(folder):
+    with (Region(folder, "eu", ["broker", "controller"], start=False) as eu,
+          Region(folder, "us") as us):
+        regions = (eu, us)
+        eu.format()
+        give_own_clock(eu[2], folder).touch()
+        eu.start()
+        eu.wait("the clocks disagree", lambda: "expires nothing" in eu.run("cluster").stdout)
+        for region in regions:
+            region.create_topic("scores", 1, *TABLE)
+        merge_all(regions, "scores")
+        wait_until_merged(regions, "scores")
+        eu.write("scores", ["ann:eu", "bob:eu"], *KEYED)
+        us.write("scores", ["ann:us"], *KEYED)
+        eu.wait("the later write wins in both regions", lambda: all(
+            region.table("scores") == {"ann": "us", "bob": "eu"} for region in regions))

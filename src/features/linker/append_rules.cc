@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "record/linked.h"
 #include "replication/partition.h"
+#include "replication/replica_manager.h"
 
 namespace moldau::linker {
 namespace {
@@ -63,7 +64,8 @@ class LinkPolicy : public broker::AppendPolicy {
 // It stays with a partition that is no longer a merged table, and then adds no rule.
 class MergedTablePolicy final : public LinkPolicy, public broker::PartitionObserver {
  public:
-  explicit MergedTablePolicy(broker::Partition& partition) : partition_(&partition) {}
+  MergedTablePolicy(const rt::Loop& loop, broker::Partition& partition)
+      : loop_(&loop), partition_(&partition) {}
 
   [[nodiscard]] bool prepared() const override {
     return knows_floor() || !is_merged_table(partition_->config());
@@ -101,6 +103,9 @@ class MergedTablePolicy final : public LinkPolicy, public broker::PartitionObser
     }
     // The topic became a merged one while the batch was validated; the producer sends it again.
     if (!knows_floor()) return reject(wire::ErrorCode::kNotEnoughReplicas, "");
+    // The arrival may be stamped by another node's clock that is ahead. Such a version would halt
+    // the links and defeat later writes, so the producer's clock decides between that one and ours.
+    arrived = std::min(arrived, std::max(loop_->wall_now(), header.base_timestamp));
     floor_ = std::max(floor_, arrived);
     header.attributes.set_timestamp_type(record::TimestampType::kLogAppendTime);
     header.max_timestamp = base::planted(base::PlantedBug::kVersionByClockAlone) ? arrived : floor_;
@@ -117,16 +122,19 @@ class MergedTablePolicy final : public LinkPolicy, public broker::PartitionObser
  private:
   [[nodiscard]] bool knows_floor() const { return floor_ >= base::Timestamp(0); }
 
+  const rt::Loop* loop_;
   broker::Partition* partition_;
   base::Timestamp floor_ = base::kNoTimestamp;  // the lowest version of the next write
 };
 
 class AppendRules final : public broker::PartitionFeature {
  public:
+  explicit AppendRules(const rt::Loop& loop) : loop_(&loop) {}
+
   void configure(broker::Partition& partition) override {
     if (partition.attached<MergedTablePolicy>() != nullptr) return;
     if (!is_merged_table(partition.config())) return partition.set_append_policy(shared_);
-    auto policy = std::make_unique<MergedTablePolicy>(partition);
+    auto policy = std::make_unique<MergedTablePolicy>(*loop_, partition);
     partition.set_append_policy(*policy);
     partition.attach(std::move(policy));
   }
@@ -138,13 +146,14 @@ class AppendRules final : public broker::PartitionFeature {
   }
 
  private:
+  const rt::Loop* loop_;
   LinkPolicy shared_;
 };
 
 }  // namespace
 
-std::unique_ptr<broker::PartitionFeature> make_append_rules() {
-  return std::make_unique<AppendRules>();
+std::unique_ptr<broker::PartitionFeature> make_append_rules(broker::ReplicaManager& replicas) {
+  return std::make_unique<AppendRules>(replicas.loop());
 }
 
 }  // namespace moldau::linker

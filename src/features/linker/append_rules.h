@@ -8,6 +8,10 @@
 #include "config/topic_config.h"
 #include "replication/partition_feature.h"
 
+namespace moldau::broker {
+class ReplicaManager;
+}  // namespace moldau::broker
+
 namespace moldau::linker {
 
 // In such a topic the time of a batch decides between the writes of the regions.
@@ -16,6 +20,7 @@ namespace moldau::linker {
 }
 
 // For one loop.
-[[nodiscard]] std::unique_ptr<broker::PartitionFeature> make_append_rules();
+[[nodiscard]] std::unique_ptr<broker::PartitionFeature> make_append_rules(
+    broker::ReplicaManager& replicas);
 
 }  // namespace moldau::linker

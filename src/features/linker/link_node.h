@@ -24,8 +24,8 @@ class LinkNode final : public broker::Feature {
 
   void add_apis(broker::ApiTable& table) override { broker::add_link_apis(table, this); }
   std::unique_ptr<broker::PartitionFeature> for_partitions(
-      broker::ReplicaManager& /*replicas*/) override {
-    return make_append_rules();
+      broker::ReplicaManager& replicas) override {
+    return make_append_rules(replicas);
   }
   void began_serving() override { image_applied(); }
   void image_applied() override;
