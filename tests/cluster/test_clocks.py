@@ -1,8 +1,13 @@
 """What an operator sees of a wrong clock."""
 
+import json
+import socket
 import subprocess
+import time
+import urllib.request
 
 from harness import Cluster, expect, guards
+from ports import free_ports
 
 # While the file exists, the process that preloads this lives ten days later.
 LATER = """
@@ -51,3 +56,26 @@ def test_a_wrong_clock_is_named_and_deletes_nothing(folder):
             cluster.wait("health", lambda: cluster.query("cluster")["healthy"])
         read = cluster.run("consume", "a", "--from", "beginning", "--exit").stdout
         expect(read == "kept\n", f"the topic holds {read!r}")
+
+
+@guards("wrong-clock")
+def test_a_clock_that_is_behind_stamps_no_record_of_the_intake(folder):
+    with Cluster(folder, ["controller", "broker"], start=False) as cluster:
+        controller, broker = cluster
+        (port,) = free_ports(1)
+        broker.settings |= {"moldau.syslog.listeners": f"tcp://127.0.0.1:{port}",
+                            "moldau.syslog.topic": "a"}
+        cluster.format()
+        give_own_clock(controller, folder).touch()  # The later clock stands for the right one.
+        cluster.start()
+        cluster.wait("the report", lambda: "expires nothing" in cluster.run("cluster").stdout)
+        cluster.create_topic("a", 1)
+        post = urllib.request.Request(f"http://127.0.0.1:{broker.http}/v1/topics/a/records",
+                                      b"posted", {"Content-Type": "text/plain"})
+        urllib.request.urlopen(post, timeout=120).close()
+        with socket.create_connection(("127.0.0.1", port)) as sender:
+            sender.sendall(b"<13>logged\n")
+        read = cluster.run("consume", "a", "--from", "beginning", "--count", 2, "--json").stdout
+        days = [round((json.loads(line)["timestamp"] / 1000 - time.time()) / 86400)
+                for line in read.splitlines()]
+        expect(days == [10, 10], f"the records are stamped {days} days after the broker's clock")

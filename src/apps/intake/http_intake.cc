@@ -142,8 +142,9 @@ console::Response as_otlp_status(console::Response refused, OtlpEncoding encodin
 
 class HttpIntake {
  public:
-  HttpIntake(rt::Loop& loop, const config::IntakeSettings& settings, Counters& counters)
-      : settings_(&settings), counters_(&counters), parsing_(loop) {}
+  HttpIntake(rt::Loop& loop, const config::IntakeSettings& settings, Counters& counters,
+             RecordClock clock)
+      : settings_(&settings), counters_(&counters), clock_(std::move(clock)), parsing_(loop) {}
 
   rt::Task<Outcome> post_records(Exchange* exchange);
   rt::Task<Outcome> post_logs(Exchange* exchange);
@@ -160,6 +161,7 @@ class HttpIntake {
 
   const config::IntakeSettings* settings_;
   Counters* counters_;
+  RecordClock clock_;
   // What a parser makes is counted only afterwards. The node's own work needs the threads, too.
   rt::Mutex parsing_;
 };
@@ -211,7 +213,7 @@ rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
   headers.reserve(options.headers.size());
   for (const auto& [name, value] : options.headers)
     headers.push_back({name, base::as_bytes(value)});
-  record::NewRecord record{.timestamp = exchange->loop().wall_now(), .headers = headers};
+  record::NewRecord record{.timestamp = clock_(exchange->loop()), .headers = headers};
   if (options.key) record.key = base::as_bytes(*options.key);
   for (const std::string_view value : values) {
     record.value = base::as_bytes(value);
@@ -230,7 +232,7 @@ rt::Task<Refusable<logformat::OtlpLogs>> HttpIntake::read_logs(Exchange* exchang
   const logformat::OtlpRequest request{.body = body,
                                        .encoding = encoding,
                                        .source = exchange->caller().peer.host,
-                                       .now = exchange->loop().wall_now().value() * 1000,
+                                       .now = clock_(exchange->loop()).value() * 1000,
                                        .bytes_max = made_bytes_max()};
   const auto turn = co_await parsing_.lock();
   // A small body can take long, and a stop would otherwise wait for each one in the queue.
@@ -260,7 +262,7 @@ rt::Task<Outcome> HttpIntake::write_logs(Exchange* exchange, OtlpEncoding encodi
   });
   if (!entries.empty()) {
     const std::size_t partitions = CO_TRY(co_await posting.open());
-    const base::Timestamp now = exchange->loop().wall_now();
+    const base::Timestamp now = clock_(exchange->loop());
     for (logformat::OtlpEntry& each : entries) {
       const logformat::OtlpEntry entry = std::move(each);
       const base::Bytes key = base::as_bytes(entry.host);
@@ -291,8 +293,8 @@ rt::Task<Outcome> HttpIntake::post_logs(Exchange* exchange) {
 }  // namespace
 
 void add_routes(console::Console& console, rt::Loop& loop, const config::IntakeSettings& settings,
-                Counters& counters) {
-  const auto routes = std::make_shared<HttpIntake>(loop, settings, counters);
+                Counters& counters, RecordClock clock) {
+  const auto routes = std::make_shared<HttpIntake>(loop, settings, counters, std::move(clock));
   console.add({"POST", "/v1/topics/{topic}/records", {routes, &HttpIntake::post_records}});
   console.add({"POST", "/v1/logs", {routes, &HttpIntake::post_logs}});
   console.add_metrics([&counters](console::MetricsText& text) { counters.write(text); });

@@ -5,12 +5,13 @@
 
 #include "config/intake_settings.h"
 #include "intake/counters.h"
+#include "intake/record_clock.h"
 #include "metrics/console.h"
 
 namespace moldau::intake {
 
 // The settings and the counters outlive the console's stop.
 void add_routes(console::Console& console, rt::Loop& loop, const config::IntakeSettings& settings,
-                Counters& counters);
+                Counters& counters, RecordClock clock);
 
 }  // namespace moldau::intake
