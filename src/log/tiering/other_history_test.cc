@@ -12,6 +12,19 @@ bool has_set_aside(Replica& replica, Offset offset) {
   });
 }
 
+TEST(TieredLog, ClaimsNoManifestInAnEraThatItsBrokerHasNotCompared) {
+  World world;
+  Replica replica(world);
+  replica.fill(3);
+  ASSERT_TRUE(replica.sync());
+  const tier::Manifest before = world.manifest();
+  Facts facts = replica.facts();
+  facts.epoch = LeaderEpoch(1'000'000);
+  facts.era_epoch = facts.epoch;
+  EXPECT_EQ(replica.run(replica.tiered().visit(facts)), TieredLog::Outcome::kFailed);
+  EXPECT_EQ(world.manifest(), before);
+}
+
 // Guards: set-aside
 TEST(TieredLog, SetsATailOfAnotherHistoryAsideBeforeItBeginsFromTheStore) {
   World world;

@@ -150,6 +150,13 @@ TieredLog::Done TieredLog::open_archive(Visit& visit, bool writes) const {
   if (visit.stop->stop_requested()) return stopped();
   const std::string& trouble = writes ? tier_->trouble() : tier_->read_trouble();
   if (!trouble.empty()) return refusal(trouble);
+  // A former owner's lease must not cover the leader epochs of its era as a copy: they would fence
+  // the new owner.
+  if (writes && visit.facts.era_epoch > tier_->tenure().era.value_or(config::Era()).first_epoch) {
+    return std::unexpected(
+        objects::Error{.kind = objects::Error::Kind::kUnavailable,
+                       .message = "this broker has not compared its new era with the store yet"});
+  }
   visit.archive.emplace(tier_->archive(id_, {.token = visit.token()}));
   return {};
 }
