@@ -1,4 +1,4 @@
-"""Real clients at a leader whose data disk is an older copy, while the other replica is down."""
+"""Real clients at a leader whose data disk is an older copy, while other replicas are down."""
 
 import shutil
 import subprocess
@@ -15,8 +15,19 @@ def records_in(output):
     return "".join(line for line in output.read_text().splitlines(True) if len(line) == len("a\n"))
 
 
+def copy_disk(cluster, folder, leader, end):
+    marks = leader.data / "replication-offset-checkpoint"
+    cluster.wait("the commit is stored",
+                 lambda: marks.exists() and f"orders 0 {end}" in marks.read_text())
+    shutil.rmtree(folder / "copy", ignore_errors=True)
+    leader.pause()
+    subprocess.run(["cp", "-a", leader.data, folder / "copy"], check=True)
+    leader.resume()
+    cluster.wait_for_full_isr("orders")
+
+
 def begin(cluster, folder):
-    """Returns the leader, which has a copy with FIRST, and its follower. Both have SECOND too."""
+    """Returns the leader, which has a copy with FIRST, and its followers. All have SECOND too."""
     for node in cluster:
         node.settings["metadata.log.dir"] = node.data.parent / "metadata"
     cluster.format()
@@ -24,19 +35,14 @@ def begin(cluster, folder):
     cluster.create_topic("orders", 1)
     cluster.run("produce", "orders", text=FIRST)
     leader = cluster.leader("orders")
-    marks = leader.data / "replication-offset-checkpoint"
-    cluster.wait("the commit is stored",
-                 lambda: marks.exists() and "orders 0 2" in marks.read_text())
-    leader.pause()
-    subprocess.run(["cp", "-a", leader.data, folder / "copy"], check=True)
-    leader.resume()
-    cluster.wait_for_full_isr("orders")
+    copy_disk(cluster, folder, leader, end=2)
     cluster.run("produce", "orders", text=SECOND)
-    return leader, cluster[5 - leader.id]
+    return leader, [node for node in cluster if node.id not in (1, leader.id)]
 
 
-def return_on_copy(cluster, folder, leader, follower):
-    follower.kill()
+def return_on_copy(cluster, folder, leader, followers):
+    for follower in followers:
+        follower.kill()
     leader.kill()
     # A snapshot keeps the inodes, and new ones would show the restore.
     for path in leader.data.rglob("*"):
@@ -50,7 +56,7 @@ def return_on_copy(cluster, folder, leader, follower):
 @guards("older-copy")
 def test_the_java_consumer_does_not_go_back(folder):
     with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
-        leader, follower = begin(cluster, folder)
+        leader, followers = begin(cluster, folder)
         read = folder / "read"
         command = [kafka_tool("console-consumer"), "--bootstrap-server", cluster.bootstrap,
                    "--topic", "orders", "--partition", "0", "--offset", "earliest"]
@@ -58,11 +64,11 @@ def test_the_java_consumer_does_not_go_back(folder):
             consumer = subprocess.Popen(command, stdout=out, stderr=log)
         try:
             cluster.wait("the consumer has read", lambda: records_in(read) == FIRST + SECOND)
-            return_on_copy(cluster, folder, leader, follower)
+            return_on_copy(cluster, folder, leader, followers)
             time.sleep(3 * WAIT_FOR_LOGS_SECONDS)
             served = cluster.run("consume", "orders", "--from", "beginning", "--exit").stdout
             expect(served == FIRST, f"the lone leader serves {served!r}")
-            cluster.start(follower)
+            cluster.start(*followers)
             cluster.wait_for_full_isr("orders")
             cluster.run("produce", "orders", text="e\n")
             cluster.wait("the consumer reads on", lambda: records_in(read).endswith("e\n"))
@@ -75,12 +81,12 @@ def test_the_java_consumer_does_not_go_back(folder):
 @guards("older-copy")
 def test_it_takes_acks_one_and_loses_no_committed_record(folder):
     with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
-        leader, follower = begin(cluster, folder)
-        return_on_copy(cluster, folder, leader, follower)
+        leader, followers = begin(cluster, folder)
+        return_on_copy(cluster, folder, leader, followers)
         cluster.run("produce", "orders", "--acks", "1", text="x\ny\nz\n")
         leader.stop()
         cluster.start(leader)
-        cluster.start(follower)
+        cluster.start(*followers)
         cluster.wait_for_full_isr("orders")
         served = cluster.run("consume", "orders", "--from", "beginning", "--exit").stdout
         expect(served == FIRST + SECOND, f"the topic has {served!r}")
@@ -89,11 +95,30 @@ def test_it_takes_acks_one_and_loses_no_committed_record(folder):
 @guards("older-copy")
 def test_deleted_records_stay_deleted(folder):
     with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
-        leader, follower = begin(cluster, folder)
+        leader, followers = begin(cluster, folder)
         cluster.run("topic", "trim", "orders", "--partition", 0, "--before", 4, "--execute")
-        return_on_copy(cluster, folder, leader, follower)
-        cluster.start(follower)
+        return_on_copy(cluster, folder, leader, followers)
+        cluster.start(*followers)
         cluster.wait_for_full_isr("orders")
         cluster.run("produce", "orders", text="e\n")
         served = cluster.run("consume", "orders", "--from", "beginning", "--exit").stdout
         expect(served == "e\n", f"the topic has {served!r}")
+
+
+@guards("older-copy", "deletion")
+def test_a_deletion_that_the_store_has_missed_is_repeated(folder):
+    settings = {"remote.log.storage.system.enable": "true",
+                "moldau.tier.url": f"file://{folder}/store"}
+    with Cluster(folder, ["controller", *["broker"] * 3], settings=settings,
+                 start=False) as cluster:
+        leader, followers = begin(cluster, folder)
+        cluster.run("config", "set", "topic", "orders", "remote.storage.enable=true")
+        cluster.run("tier", "sync")
+        (folder / "store").rename(folder / "store-away")
+        copy_disk(cluster, folder, leader, end=4)
+        cluster.run("topic", "trim", "orders", "--partition", 0, "--before", 2, "--execute")
+        return_on_copy(cluster, folder, leader, followers)
+        cluster.start(*followers)
+        cluster.wait_for_full_isr("orders")
+        cluster.wait("the records are deleted again", lambda: cluster.run(
+            "consume", "orders", "--from", "beginning", "--exit").stdout == SECOND)

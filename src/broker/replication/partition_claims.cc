@@ -107,8 +107,10 @@ void Partition::weigh_claim(const replica::FetchPosition& position, const replic
     }
     if (common < claim.end) return;
   }
-  // The store of a tiered topic tells its start, and a rewind takes the start back on purpose.
-  if (outcome.error != kNone || core().trusted() || core().overrules() || tier() != nullptr ||
+  // The epochs of a tiered log do not show lost files, so a single follower proves nothing there.
+  if (tier() != nullptr && core().followers().size() < 2) return;
+  // A rewind takes the start back on purpose.
+  if (outcome.error != kNone || core().trusted() || core().overrules() ||
       may_have_rewound(*image, *this)) {
     return;
   }
