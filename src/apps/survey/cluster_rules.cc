@@ -153,8 +153,8 @@ constexpr HealthRule kHealthRules[] = {
      "and read them with `moldau log dump FILE --records`"},
     {broker::HealthKind::kDeletionOwed, Gravity::kNote,
      "No consumer gets these records, but whoever reads the disk or the store does.",
-     "a -stray directory may be the only copy of records: read it with `moldau log dump` before "
-     "you remove it. The broker deletes the others when it can use the disk and the store; `moldau "
+     "a -stray directory may be the only copy of records: read it with `moldau log dump FILE` "
+     "first. The broker deletes the others when it can use the disk and the store; `moldau "
      "tier check` lists what the store owes"},
     {broker::HealthKind::kCleanupSuspended, Gravity::kWarning,
      "No record is deleted, so the disk fills.",
