@@ -47,6 +47,8 @@ struct Plant {
   std::string_view scenario;      // that finds it
   std::string_view problem = {};  // words of the checker that has to; empty: of any
   std::string_view with = {};     // the features of a swarm
+  // The search goes round all seeds from here. One that is known to find the bug saves minutes.
+  std::uint64_t first_seed = 1;
 };
 
 bool has_broken_promise(const WorldReport& world, std::string_view words) {
@@ -61,7 +63,8 @@ TEST_P(PlantedBugs, AreFound) {
   const Scenario& scenario = *find_scenario(GetParam().scenario);
   const std::string with(GetParam().with);
   std::optional<WorldReport> found;
-  for (std::uint64_t seed = 1; seed <= kSeeds && !found; ++seed) {
+  for (std::uint64_t tried = 0; tried < kSeeds && !found; ++tried) {
+    const std::uint64_t seed = 1 + ((GetParam().first_seed - 1 + tried) % kSeeds);
     const WithBug bug(GetParam().bug);
     WorldReport world = run_world(scenario, {.seed = seed, .on_log = {}, .with = with});
     if (has_broken_promise(world, GetParam().problem)) found = std::move(world);
@@ -114,9 +117,9 @@ INSTANTIATE_TEST_SUITE_P(
 INSTANTIATE_TEST_SUITE_P(
     OfTheSwarm, PlantedBugs,
     ::testing::Values(
-        Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none"},
+        Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none", 65},
         Plant{PlantedBug::kReplacedBrokerGoesOn, "swarm", "two processes lead", "none"},
-        Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none"},
+        Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none", 95},
         Plant{PlantedBug::kClaimNeverUpheld, "swarm", "kept-", "none"},
         Plant{PlantedBug::kFollowerExpiresByOwnClock, "swarm", "kept-", "none"},
         Plant{PlantedBug::kRestoredVoterCounts, "swarm", {}, "none"},
