@@ -217,23 +217,23 @@ void ClusterWorld::isolate(const std::vector<std::size_t>& side) {
   }
 }
 
-bool ClusterWorld::heal() {
+bool ClusterWorld::heal(base::Duration limit) {
   note("cuts are healed, and all servers are started");
   heal_between(trial_.world(), servers().machines());
   trial_.start();
-  return trial_.wait_until_serving() && progress();
+  return trial_.wait_until_serving() && progress(limit);
 }
 
 bool ClusterWorld::run_up_to(base::Duration longest) {
   return trial_.run_for(up_to(rng_, longest));
 }
 
-bool ClusterWorld::progress() {
+bool ClusterWorld::progress(base::Duration limit) {
   const std::uint64_t wanted = workload_->batches() + kBatchesOfProgress;
   if (bank_ != nullptr) bank_->expect_progress();
-  return trial_.run_until([&] { return workload_->batches() >= wanted; }, kProgressLimit,
+  return trial_.run_until([&] { return workload_->batches() >= wanted; }, limit,
                           "the producers make no progress") &&
-         (bank_ == nullptr || trial_.run_until([&] { return bank_->progressed(); }, kProgressLimit,
+         (bank_ == nullptr || trial_.run_until([&] { return bank_->progressed(); }, limit,
                                                "a teller commits nothing any more"));
 }
 

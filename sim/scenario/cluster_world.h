@@ -87,11 +87,11 @@ class ClusterWorld {
   void isolate(const std::vector<std::size_t>& side);
   // Ends all cuts, starts those that do not run, and waits until they serve; without faults, until
   // the cluster has settled and takes records.
-  [[nodiscard]] bool heal();
+  [[nodiscard]] bool heal(base::Duration limit = kProgressLimit);
   // For up to so long, while clients work.
   [[nodiscard]] bool run_up_to(base::Duration longest);
   // Until the producers have got some more batches acknowledged, and the tellers commits.
-  [[nodiscard]] bool progress();
+  [[nodiscard]] bool progress(base::Duration limit = kProgressLimit);
   // For an epilogue: a few more batches to each topic; all records against the ledgers.
   void write_to_all() { workload_->write_to_all(); }
   [[nodiscard]] bool verify();

@@ -54,21 +54,12 @@ bool work_and_restart(ClusterWorld& world) {
   return world.trial().run_for(4s) && world.trial().stop_and_restart();
 }
 
-// Within less than kProgressLimit: one stuck teller among busy ones makes that wait cost minutes.
-bool tellers_go_on(ClusterWorld& world) {
-  Trial& trial = world.trial();
-  heal_between(trial.world(), world.servers().machines());
-  trial.start();
-  if (!trial.wait_until_serving()) return false;
-  world.bank().expect_progress();
-  return trial.run_until([&world] { return world.bank().progressed(); }, 45s,
-                         "a teller commits nothing any more");
-}
-
 // Of five servers the last two may die together, whichever are the voters.
 bool elect_stale_replica(ClusterWorld& world) {
   constexpr std::size_t kLeader = 3;
   constexpr std::size_t kFollower = 4;
+  // With one stuck teller among busy ones, a wait of kProgressLimit would cost minutes.
+  constexpr base::Duration kTellersGoOn = 45s;
   Servers& servers = world.servers();
   const std::size_t stale = servers.controller() == 0 ? 1 : 0;
   const base::TopicPartition partition =
@@ -93,7 +84,7 @@ bool elect_stale_replica(ClusterWorld& world) {
     return leader == base::kNoBroker || leader == id_of_server(stale) ? "" : "it has a leader";
   };
   return world.trial().run_while(leaderless, kProgressLimit, "two replicas are dead") &&
-         elect_unclean(world, partition) && world.run_up_to(1s) && tellers_go_on(world);
+         elect_unclean(world, partition) && world.run_up_to(1s) && world.heal(kTellersGoOn);
 }
 
 }  // namespace
