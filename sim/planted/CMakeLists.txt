@@ -26,6 +26,8 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/broker/share/deliveries.cc ${src}/features/share_leader/read_ahead.cc
           ${src}/log/tiering/archive.cc ${src}/log/tiering/tiered_log_copy.cc
           ${src}/log/tiering/tiered_log_free.cc ${src}/log/storage/log_change.cc
+          ${src}/log/tiering/debts.cc ${src}/log/tiering/era_gate.cc
+          ${src}/log/tiering/inherited_producers.cc ${src}/log/tiering/tier.cc
           ${src}/broker/replica/log_claim.cc ${src}/kraft/raft/internal/restored_voters.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)

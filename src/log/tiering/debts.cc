@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "tier/names.h"
@@ -27,6 +28,7 @@ bool is_of_removed_tier(const tier::Manifest& manifest, std::int64_t switches) {
 }
 
 bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored) {
+  if (base::planted(base::PlantedBug::kErasedKeyStays) && !is_backup(log)) return false;
   const base::Offset start = log.log_start_offset();
   if (start < log.local_log_start_offset() || has_lost_part_of(log, stored)) return false;
   const auto is_ahead = [&](base::Offset own, base::Offset copied) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/result.h"
 
 namespace moldau::tiering {
@@ -37,6 +38,7 @@ rt::Task<Result<std::optional<StoredEra>>> read_era(objects::Store* store, std::
 
 // The broker's verdict may be old, as in a process that was paused during a take-over.
 rt::Task<Result<void>> EraGate::admit(objects::Limit limit) {
+  if (base::planted(base::PlantedBug::kCopyChangesStore)) co_return Result<void>();
   if (!tier_->tenure().barred.empty()) co_return not_admitted(tier_->tenure().barred);
   const std::optional<config::Era> own = tier_->tenure().era;
   const base::Instant began = tier_->loop().now();

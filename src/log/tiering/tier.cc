@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "tier/names.h"
 #include "tiering/era_gate.h"
 
@@ -62,6 +63,9 @@ rt::Task<> Tier::wait_judged(base::Instant deadline, rt::StopToken token) {
 void Tier::update(config::TierSettings settings, Trouble trouble) {
   parts_.settings = std::move(settings);
   trouble_ = std::move(trouble);
+  if (base::planted(base::PlantedBug::kCopyChangesStore) && trouble_.tenure.is_copy) {
+    trouble_.writing = trouble_.reading;
+  }
   judged_.notify_all();
 }
 

@@ -58,6 +58,10 @@ enum class PlantedBug : std::uint8_t {
   kAbortsNotCopied,     // a segment's index lacks its aborted transactions
   kChunkNotChecked,     // what the store sends is served whatever its checksum says
   kOrphansKept,         // objects that no manifest names stay for ever
+  // Of storage that goes back.
+  kCopyChangesStore,    // a cluster on a copy of the disks writes and deletes as its original does
+  kLaterProducersKept,  // a log knows epochs of producers that its coordinators will give out again
+  kErasedKeyStays,      // the store is not written anew once the topic is compacted no more
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small
