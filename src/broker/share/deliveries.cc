@@ -14,6 +14,10 @@ namespace {
 
 constexpr std::int16_t kCountMax = std::numeric_limits<std::int16_t>::max() - 1;
 
+struct Span {
+  Offsets offsets;
+};
+
 bool is_complete(State state) { return state == State::kAcknowledged || state == State::kArchived; }
 bool is_settled(State state) { return is_complete(state) || state == State::kArchiving; }
 
@@ -41,6 +45,7 @@ class Deliveries::Picker {
   struct Pick {
     Offsets offsets;
     bool delivers = false;  // otherwise there is no record
+    bool awaited = false;   // or none yet
   };
 
   Picker(const Deliveries& deliveries, const Stretch& stretch, const AcquireTerms& terms,
@@ -61,8 +66,8 @@ class Deliveries::Picker {
         picks.push_back({{at, offsets.end}});
       } else if (batch_->offsets.first > at) {
         picks.push_back({{at, std::min(offsets.end, batch_->offsets.first)}});
-      } else if (!batch_->deliverable) {
-        picks.push_back({{at, std::min(offsets.end, batch_->offsets.end)}});
+      } else if (!batch_->deliverable || batch_->awaited) {
+        picks.push_back({{at, std::min(offsets.end, batch_->offsets.end)}, false, batch_->awaited});
       } else if (!take({at, std::min(offsets.end, batch_->offsets.end)}, count)) {
         acquisition.complete = true;
         return false;
@@ -129,7 +134,7 @@ class Deliveries::Picker {
 bool Deliveries::Range::continues(const Range& before) const {
   // A letter waits until its range is stored, and must not wait for those behind it.
   return state == before.state && count == before.count && holder == before.holder &&
-         deadline == before.deadline &&
+         deadline == before.deadline && awaited == before.awaited &&
          (state != State::kArchiving || (version == before.version && rejected == before.rejected));
 }
 
@@ -190,14 +195,15 @@ Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& term
   const base::Offset upto = stretch.offsets.end;
   bool more = true;
   for (auto range = ranges_.begin(); more && range != ranges_.end(); ++range) {
-    if (range->state != State::kAvailable) continue;
+    if (range->state != State::kAvailable || range->awaited) continue;
     more = picker.offer({range->first, std::min(range->end, upto)}, range->count);
   }
   if (more) picker.offer({end(), upto}, 0);
   if (picker.picks.empty()) return std::move(picker.acquisition);
   if (end() < upto) ranges_.push_back({end(), upto});
   change_ranges<Picker::Pick>(picker.picks, [&](Range& range, const Picker::Pick& pick) {
-    if (!pick.delivers) return settle(range, State::kArchived);
+    range.awaited = pick.awaited;
+    if (!pick.delivers) return settle(range, pick.awaited ? State::kAvailable : State::kArchived);
     range.count = static_cast<std::int16_t>(std::min(range.count, kCountMax) + 1);
     range.state = State::kAcquired;
     range.holder = terms.holder;
@@ -329,11 +335,9 @@ void Deliveries::pass_log_start(base::Offset log_start) {
   if (log_start <= std::max(start_, log_start_)) return;
   log_start_ = log_start;
   if (end() < log_start) ranges_.push_back({end(), log_start});
-  struct Gone {
-    Offsets offsets;
-  };
-  const std::array gone{Gone{{start_, log_start}}};
-  change_ranges<Gone>(gone, [this](Range& range, const Gone&) {
+  const std::array gone{Span{{start_, log_start}}};
+  change_ranges<Span>(gone, [this](Range& range, const Span&) {
+    range.awaited = false;
     // A dead letter is still due, if only to say that its record has failed.
     if (range.state == State::kAvailable || range.state == State::kAcquired) {
       settle(range, State::kArchived);
@@ -341,11 +345,29 @@ void Deliveries::pass_log_start(base::Offset log_start) {
   });
 }
 
+void Deliveries::await(Offsets offsets) {
+  if (offsets.end <= start_) return;
+  if (end() < offsets.end) ranges_.push_back({end(), offsets.end});
+  const std::array lacking{Span{offsets}};
+  change_ranges<Span>(lacking, [](Range& range, const Span&) {
+    range.awaited = range.state == State::kAvailable || range.state == State::kArchiving;
+  });
+}
+
+bool Deliveries::stop_awaiting(base::Offset from) {
+  if (awaited_upto_ <= from) return false;
+  const std::array decided{Span{{from, awaited_upto_}}};
+  change_ranges<Span>(decided, [](Range& range, const Span&) { range.awaited = false; });
+  touch();
+  return true;
+}
+
 std::vector<DeadLetters> Deliveries::dead_letters(std::int64_t offsets_max) const {
   std::vector<DeadLetters> letters;
   if (archiving_ == 0) return letters;
   for (const Range& range : ranges_) {
-    if (range.state != State::kArchiving || range.version > stored_version_) continue;
+    if (range.state != State::kArchiving || range.awaited || range.version > stored_version_)
+      continue;
     const std::int64_t size = std::min(range.size(), offsets_max);
     letters.push_back({{range.first, range.first + size}, range.count, range.rejected});
     offsets_max -= size;
@@ -356,7 +378,7 @@ std::vector<DeadLetters> Deliveries::dead_letters(std::int64_t offsets_max) cons
 
 void Deliveries::archive(std::span<const DeadLetters> letters) {
   change_ranges(letters, [this](Range& range, const DeadLetters&) {
-    if (range.state == State::kArchiving) settle(range, State::kArchived);
+    if (range.state == State::kArchiving && !range.awaited) settle(range, State::kArchived);
   });
 }
 
@@ -408,26 +430,39 @@ Tally Deliveries::take_tally() { return std::exchange(tally_, {}); }
 void Deliveries::tidy() {
   first_available_.reset();
   in_flight_ = locked_ = archiving_ = 0;
+  awaited_upto_ = base::Offset(0);
   wake_at_ = base::kNever;
   while (!ranges_.empty() && ranges_.back().state == State::kAvailable &&
-         ranges_.back().count == 0) {
+         ranges_.back().count == 0 && !ranges_.back().awaited) {
     ranges_.pop_back();
   }
   std::size_t kept = 0;
-  bool only_letters_wait = true;
+  bool before_work = true;  // no range so far is for a member to finish
   for (Range& range : ranges_) {
     if (kept == 0 && is_complete(range.state)) {
       start_ = range.end;
       continue;
     }
-    if (range.state == State::kAvailable && !first_available_) first_available_ = range.first;
+    if (range.awaited) {
+      awaited_upto_ = range.end;
+    } else if (range.state == State::kAvailable && !first_available_) {
+      first_available_ = range.first;
+    }
     if (range.state == State::kAcquired) locked_ += range.size();
     if (range.state == State::kArchiving) archiving_ += range.size();
-    only_letters_wait =
-        only_letters_wait && is_settled(range.state) && kept < kRangesBehindLettersMax;
+    before_work =
+        before_work && (is_settled(range.state) || range.awaited) && kept < kRangesBehindLettersMax;
     // Offsets without a record take no lock, or one aborted transaction could use all of them.
-    if (!range.has_no_record() && !only_letters_wait) in_flight_ += range.size();
+    if (!range.has_no_record() && !range.awaited && !before_work) in_flight_ += range.size();
     wake_at_ = std::min(wake_at_, range.deadline);
+    // A replica may be away for days. The coordinator keeps the higher count and state, so it
+    // joins these ranges too.
+    if (before_work && awaited_upto_ > start_ && is_complete(range.state) &&
+        is_complete(ranges_[kept - 1].state)) {
+      Range& before = ranges_[kept - 1];
+      range.state = before.state = std::max(range.state, before.state);
+      range.count = before.count = std::max(range.count, before.count);
+    }
     if (kept > 0 && range.continues(ranges_[kept - 1])) {
       ranges_[kept - 1].end = range.end;
       ranges_[kept - 1].version = std::max(ranges_[kept - 1].version, range.version);

@@ -24,6 +24,7 @@
 namespace moldau::share {
 
 // Finished ranges behind a dead letter that waits. So many take no locks, and the queue goes on.
+// Behind awaited offsets they are joined, and do not reach this number.
 inline constexpr std::size_t kRangesBehindLettersMax = 2000;
 
 // Of the group. They may change at any time.
@@ -45,6 +46,7 @@ struct LogBatch {
   Offsets offsets;
   std::size_t bytes = 0;
   bool deliverable = true;  // false for an empty or aborted batch
+  bool awaited = false;     // it stands for lost records that another replica may have
 };
 
 // A part of the log without omissions: where it has no batch, there is no record.
@@ -131,6 +133,11 @@ class Deliveries {
   void release(std::uint64_t session);
   void expire(base::Instant now);
   void pass_log_start(base::Offset log_start);
+  // The log lacks these records, and another replica may have them. They stay unfinished, also in
+  // the stored state, and hold up no others: no acquisition and no dead letter asks for them.
+  void await(Offsets offsets);
+  // The log now has all that it will get from this offset on. True when some of that was awaited.
+  bool stop_awaiting(base::Offset from);
 
   // The first ones whose state "archiving" is stored, of at most so many offsets.
   [[nodiscard]] std::vector<DeadLetters> dead_letters(std::int64_t offsets_max) const;
@@ -156,6 +163,7 @@ class Deliveries {
     State state = State::kAvailable;
     std::int16_t count = 0;
     bool rejected = false;
+    bool awaited = false;
     std::uint64_t version = 0;  // of its last change that has to be stored
     std::shared_ptr<const Holder> holder = nullptr;
     base::Instant deadline = base::kNever;
@@ -195,6 +203,7 @@ class Deliveries {
   std::int64_t in_flight_ = 0;  // what counts against the limit of locks
   std::int64_t locked_ = 0;
   std::int64_t archiving_ = 0;
+  base::Offset awaited_upto_{0};
   base::Instant wake_at_ = base::kNever;
 };
 

@@ -68,6 +68,38 @@ class DeliveriesTest : public testing::Test {
   std::shared_ptr<const Holder> bob = std::make_shared<Holder>("bob", 2);
 };
 
+TEST_F(DeliveriesTest, AwaitedRecordsHoldUpNoOthersAndOutlastALoad) {
+  log[0].awaited = true;
+  for (std::int64_t first = 10; first < 300; first += 10) {
+    EXPECT_EQ(acquire(10), std::to_string(first) + "-" + std::to_string(first + 9) + ":1");
+    settle(first, first + 9, kAccept);
+    settle(first + 9, first + 10, kGap);
+  }
+  EXPECT_EQ(
+      deliveries.unstored().ranges,
+      (std::vector<StoredRange>{{span_of(10, 300), State::kArchived, 1}, {span_of(300, 301)}}));
+  load(deliveries.unstored());
+  EXPECT_EQ(acquire(10), "");
+  EXPECT_EQ(deliveries.next_offset(), base::Offset(300));
+  log[0].awaited = false;
+  EXPECT_TRUE(deliveries.stop_awaiting(base::Offset(0)));
+  EXPECT_EQ(acquire(50), "0-9:1");
+  settle(0, 10, kAccept);
+  EXPECT_EQ(start(), 300);
+}
+
+TEST_F(DeliveriesTest, AnAwaitedLetterStaysDueUntilTheLogStartPassesIt) {
+  load(stored_from(0, {{span_of(0, 3), State::kArchiving, 1}}));
+  const std::vector<DeadLetters> all = deliveries.dead_letters(10);
+  deliveries.await(span_of(1, 2));
+  deliveries.archive(all);
+  EXPECT_EQ(start(), 1);
+  EXPECT_TRUE(deliveries.dead_letters(10).empty());
+  EXPECT_FALSE(deliveries.stop_awaiting(base::Offset(2)));
+  deliveries.pass_log_start(base::Offset(2));
+  EXPECT_EQ(deliveries.dead_letters(10).at(0).offsets, span_of(1, 2));
+}
+
 TEST_F(DeliveriesTest, BatchesGoWholeUnlessTheLimitIsStrict) {
   EXPECT_EQ(acquire(15), "0-19:1");
   EXPECT_EQ(last.batches, (std::vector<std::size_t>{0, 1}));

@@ -9,6 +9,7 @@
 #include "base/endian.h"
 #include "base/planted.h"
 #include "record/batch.h"
+#include "record/placeholder.h"
 
 namespace moldau::broker::share_leader {
 namespace {
@@ -58,7 +59,7 @@ class AbortedRanges {
 
 // `from`: where the batch before it ends.
 std::optional<share::LogBatch> outline_of(base::Bytes head, base::Offset from,
-                                          const AbortedRanges& aborted) {
+                                          const AbortedRanges& aborted, bool awaits) {
   constexpr base::Offset kOffsetMax{std::numeric_limits<std::int64_t>::max() / 2};
   const auto size = record::peek_batch_size(head);
   if (!size) return std::nullopt;
@@ -79,13 +80,16 @@ std::optional<share::LogBatch> outline_of(base::Bytes head, base::Offset from,
   // As in Kafka a member gets a marker, and acknowledges it as a gap.
   const bool deliverable =
       header->record_count > 0 && (header->attributes.control() || !aborted.contain(*header));
-  return share::LogBatch{{offset, header->next_offset()}, bytes, deliverable};
+  return share::LogBatch{{offset, header->next_offset()},
+                         bytes,
+                         deliverable,
+                         awaits && record::is_placeholder(*header)};
 }
 
 }  // namespace
 
 std::optional<ReadAhead> ReadAhead::of(share::Offsets read, base::ByteChain bytes,
-                                       std::span<const logstate::AbortedTxn> aborted) {
+                                       std::span<const logstate::AbortedTxn> aborted, bool awaits) {
   const AbortedRanges aborted_ranges(aborted);
   ReadAhead ahead;
   ahead.offsets_ = read;
@@ -99,7 +103,7 @@ std::optional<ReadAhead> ReadAhead::of(share::Offsets read, base::ByteChain byte
                    std::copy_n(part.data() + from, size, head.data() + filled);
                    filled += size;
                  });
-    const auto batch = outline_of(std::span(head).first(filled), end, aborted_ranges);
+    const auto batch = outline_of(std::span(head).first(filled), end, aborted_ranges, awaits);
     if (!batch || batch->bytes > bytes.size() - position) return std::nullopt;
     if (position > 0 && batch->offsets.first < end) return std::nullopt;
     ahead.batches_.push_back(*batch);

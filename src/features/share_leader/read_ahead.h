@@ -18,9 +18,11 @@ class ReadAhead {
  public:
   ReadAhead() = default;
   // `read`: where the read began, and where the next one goes on. Nothing when the bytes are not
-  // whole batches in the order of their offsets.
+  // whole batches in the order of their offsets. `awaits`: another replica may have the records of
+  // placeholders.
   [[nodiscard]] static std::optional<ReadAhead> of(share::Offsets read, base::ByteChain bytes,
-                                                   std::span<const logstate::AbortedTxn> aborted);
+                                                   std::span<const logstate::AbortedTxn> aborted,
+                                                   bool awaits);
 
   [[nodiscard]] share::Stretch stretch() const { return {offsets_, batches_}; }
   [[nodiscard]] std::size_t size() const { return bytes_.size(); }

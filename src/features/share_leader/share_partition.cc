@@ -105,11 +105,28 @@ Partition* SharePartition::look() {
     settings_ = std::move(settings);
     deliveries_->set_rules(settings_->rules);
   }
-  deliveries_->pass_log_start(partition->replica()->log_start());
+  follow_log(*partition);
   deliveries_->expire(now());
   if (ahead_.size() > 0 && now() >= ahead_used_at_ + kReadAheadTime) drop_read();
   if (deliveries_->version() != version) changed();
   return partition;
+}
+
+// A replica stops leading to fill a hole, so records come back only with a new load.
+void SharePartition::follow_log(const Partition& partition) {
+  const base::Offset start = partition.replica()->log_start();
+  const replica::MissingStart missing = partition.missing_start();
+  const bool others_may_have = missing.from < missing.upto && !partition.replica()->is_sole();
+  deliveries_->pass_log_start(others_may_have ? missing.from : start);
+  if (others_may_have) deliveries_->await({missing.from, missing.upto});
+  if (partition.log()->wanted().empty() &&
+      deliveries_->stop_awaiting(std::max(start, missing.upto)))
+    drop_read();
+}
+
+bool SharePartition::awaits_records() const {
+  const Partition* partition = led_partition();
+  return partition == nullptr || !partition->log()->wanted().empty();
 }
 
 void SharePartition::changed() {

@@ -96,6 +96,9 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   [[nodiscard]] std::string name() const;
   // Takes in what time, the settings and the log have changed. Null when the state is not loaded.
   Partition* look();
+  void follow_log(const Partition& partition);
+  // Whether another replica may have the records of the log's placeholders.
+  [[nodiscard]] bool awaits_records() const;
   // Nothing is acquired until check() has compared the state with the coordinator's.
   void begin_check();
   // After each change of the deliveries.
@@ -136,6 +139,7 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   rt::Task<std::expected<void, LetterFailure>> write_batch(share::LetterAttempt attempt);
   rt::Task<std::expected<void, LetterFailure>> read_originals(LetterOrder* order,
                                                               AnswerBudget::Hold* hold);
+  void await_lost_originals(const LetterOrder& order);
 
   LoopShares* shares_;
   SharePartitionKey key_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "record/placeholder.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
 #include "share_leader/dead_letters.h"
@@ -74,6 +75,9 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(
     if (!target) co_return std::unexpected(LetterFailure{target.error()});
     AnswerBudget::Hold hold(shard->answer_budget());
     CO_TRY(co_await read_originals(&order, &hold));
+    // The read may have met damage, which ends the leadership.
+    if (look() == nullptr || load != load_) co_return {};
+    await_lost_originals(order);
     order.copies = settings->own.dead_letter_copies_record;
     order.now = shard->broker().stamp_time(shares_->loop());
     order.bytes_max = kLetterBatchBytes;
@@ -96,6 +100,17 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(
   deliveries_->archive(order.letters);
   changed();
   co_return {};
+}
+
+// A placeholder gets no letter, so its offsets must not be archived with the others.
+void SharePartition::await_lost_originals(const LetterOrder& order) {
+  if (!order.source || !awaits_records()) return;
+  record::BatchIterator batches(order.source->flatten());
+  while (const std::optional<record::BatchView> batch = batches.next().value_or(std::nullopt)) {
+    const record::BatchHeader& header = batch->header();
+    if (!record::is_placeholder(header) || header.base_offset >= deliveries_->end()) continue;
+    deliveries_->await({header.base_offset, header.next_offset()});
+  }
 }
 
 // Also without copies, because only the log knows which offsets have records. It keeps only the

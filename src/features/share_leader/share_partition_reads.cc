@@ -101,7 +101,8 @@ std::optional<Problem> SharePartition::keep_read(const ReadTerms& terms, ReadOut
   }
   std::span<const logstate::AbortedTxn> aborted;
   if (outcome.aborted) aborted = *outcome.aborted;
-  std::optional<ReadAhead> ahead = ReadAhead::of(read, std::move(outcome.records), aborted);
+  std::optional<ReadAhead> ahead =
+      ReadAhead::of(read, std::move(outcome.records), aborted, awaits_records());
   if (!ahead) {
     shares_->log().write(base::LogLevel::kError,
                          "cannot deliver {}: a batch from offset {} on is malformed",

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "apis/on_partition.h"
+#include "base/result.h"
+#include "record/placeholder.h"
 #include "rt/sleep.h"
 #include "share_leader/leadership.h"
 #include "share_leader/share_partition.h"
@@ -63,6 +65,23 @@ base::Offset end_of_epoch(const Partition& partition, base::LeaderEpoch epoch) {
   const replica::Replica& replica = *partition.replica();
   const base::Offset end = replica.end_offset_for(epoch, partition.log()->epochs()).end_offset;
   return end == base::kNoOffset ? replica.epoch_start() : std::min(end, replica.epoch_start());
+}
+
+// Lost records just before the one that is found may be as late, and may come back.
+rt::Task<storage::Result<base::Offset>> first_offset_since(storage::Log* log, base::Timestamp time,
+                                                           base::Offset end) {
+  const std::optional<storage::FoundOffset> found =
+      CO_TRY(co_await log->offset_for_timestamp(time, end));
+  base::Offset first = found ? std::min(end, found->offset) : end;
+  while (!log->wanted().empty() && first > log->log_start_offset()) {
+    const storage::ReadResult read =
+        CO_TRY(co_await log->read({.from = first - 1, .upto = first, .bytes_max = 1}));
+    const auto batch = record::BatchView::parse(read.batches.flatten());
+    if (!batch || !record::is_placeholder(batch->header()) || batch->header().base_offset >= first)
+      break;
+    first = batch->header().base_offset;
+  }
+  co_return first;
 }
 
 }  // namespace
@@ -201,8 +220,8 @@ rt::Task<bool> SharePartition::choose_start(ShareState* state) {
   if (reset.kind == Kind::kByDuration) {
     const Partition::Use use(partition);
     const base::Timestamp wall = shares_->loop().wall_now();
-    const auto found = co_await partition.log()->offset_for_timestamp(
-        wall - std::min(reset.duration.count(), wall.value()), start);
+    const auto found = co_await first_offset_since(
+        partition.log(), wall - std::min(reset.duration.count(), wall.value()), start);
     if (load != load_) co_return false;
     // The search may have met damage, and passed records that the next leader has.
     if (led_partition() == nullptr) {
@@ -213,9 +232,7 @@ rt::Task<bool> SharePartition::choose_start(ShareState* state) {
       fail_load({wire::ErrorCode::kKafkaStorageError, found.error().message});
       co_return false;
     }
-    if (const std::optional<storage::FoundOffset>& first = *found) {
-      start = std::min(start, first->offset);
-    }
+    start = *found;
   }
   state->start_offset = start;
   state->batches.clear();

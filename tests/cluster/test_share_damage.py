@@ -1,0 +1,84 @@
+"""The leader of a queue has lost jobs, and the other replica is down."""
+
+from harness import Cluster, expect, guards
+from share_wire import ACCEPT, FAST, GAP, REJECT, Member, Queue, batch, port_of
+
+SETTINGS = FAST | {"min.insync.replicas": 1}
+SEGMENT_BYTES = 1 << 20
+
+
+def first_segment(node, queue):
+    return node.data / f"{queue.name}-0/{0:020}.log"
+
+
+def damage(node, queue):
+    segment = first_segment(node, queue)
+    segment.write_bytes(segment.read_bytes().replace(b"precious", b"damaged!"))
+
+
+def work(queue, first, last, verdict=ACCEPT):
+    """The next delivery has to be of these offsets. Yields its bytes."""
+    def attempt():
+        member = Member(queue, port_of(queue.cluster.leader(queue.name)), "ann")
+        try:
+            if not (jobs := member.fetch(wait=500)):
+                return None
+            records = member.entries[0]["records"]
+            error = member.acknowledge([(start, end, verdict) for start, end, _ in jobs], epoch=-1)
+            return None if error else ((jobs[0][0], jobs[-1][1]), records)
+        finally:
+            member.hang_up()
+
+    offsets, records = queue.cluster.wait(f"jobs of {queue.name} come", attempt)
+    expect(offsets == (first, last), f"{queue.name} delivers {offsets}, not {first} to {last}")
+    return records
+
+
+@guards("different-damage")
+def test_a_queue_goes_on_and_gets_lost_jobs_later(folder):
+    with Cluster(folder, ["controller", "broker", "broker"], settings=SETTINGS) as cluster:
+        last, other = cluster[2], cluster[3]
+        queues = back, gone, rejected, headless = [
+            Queue(cluster, name, 1, "share.partition.max.record.locks=100",
+                  "errors.deadletterqueue.topic.name=dlq.all",
+                  "errors.deadletterqueue.copy.record.enable=true")
+            for name in ("back", "gone", "rejected", "headless")]
+        cluster.run("config", "set", "topic", "__share_group_state", "min.insync.replicas=1")
+        cluster.run("config", "set", "topic", "headless", f"segment.bytes={SEGMENT_BYTES}")
+        for queue in queues:
+            queue.produce(1)
+            work(queue, 0, 0)
+            queue.append(batch(b"precious" * 70_000))
+        work(rejected, 1, 1, REJECT)
+        for queue in queues:
+            queue.produce(100, size=6000)
+        other.stop()
+        last.stop()
+        for node, queue in (last, back), (last, gone), (other, gone), (last, rejected):
+            damage(node, queue)
+        first_segment(last, headless).unlink()
+        cluster.start(last)
+        cluster.create_topic("dlq.all", 1, "-r", 1,
+                             "--config", "errors.deadletterqueue.group.enable=true")
+        for queue in queues:
+            work(queue, 2, 101)
+        last.stop()
+        cluster.start(last)
+        for queue in queues:
+            queue.produce(1)
+            work(queue, 102, 102)
+        cluster.start(other)
+        expect(b"precious" in work(back, 1, 1), "the lost job came without its record")
+        work(gone, 1, 1, GAP)
+
+        def letters():
+            member = Member(rejected, port_of(cluster.leader("rejected")), "ann")
+            member.fetch(wait=100)
+            member.hang_up()
+            return rejected.letters("dlq.all")
+
+        expect("precious" in cluster.wait("the letter comes", letters)[0][0], "it has no copy")
+        for topic in "headless", "__share_group_state":
+            cluster.wait_for_full_isr(topic)
+        last.stop()
+        expect(b"precious" in work(headless, 1, 1), "the first job came without its record")
