@@ -89,11 +89,7 @@ def test_a_mirror_of_a_mirror_has_missed_the_same_tombstones(folder):
         delete_without_trace(eu, "barred", "ann")
         us.run("link", "resume", "eu")
         expect(stops(us, "eu", "barred")[0][1] == "compacted", us.link("eu"))
-        # At a source that is still empty, the link would stop for lost records instead.
-        ap.run("link", "pause", "us")
         us.run("topic", "delete", "barred")
-        us.wait("the tables agree", lambda: us.table("barred") == eu.table("barred"))
-        ap.run("link", "resume", "us")
         ap.wait_for_state("us", "barred", "stopped", "delete.retention.ms")
 
 

@@ -51,6 +51,11 @@ Plan mirror_ends_in(std::string_view state, std::string problem = {}) {
   return {.state = state, .problem = std::move(problem)};
 }
 
+Plan wait_for_whole_source() {
+  return mirror_ends_in(wire::link_word::kStarting,
+                        "It waits for the source, which is a mirror that is not whole yet.");
+}
+
 // Its settings say consistently which term it is in, and where the one before has ended.
 bool is_at_rest(const SourceTopic& source) {
   return !is_in_transition(config::topic_link_of(source.linked).state);
@@ -124,10 +129,7 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
     return mirror_ends_in(wire::link_word::kRefused, std::move(why));
   }
   // This mirror would count as whole at an end that means nothing.
-  if (config::is_filling(source.linked)) {
-    return mirror_ends_in(wire::link_word::kStarting,
-                          "It waits for the source, which is a mirror that is not whole yet.");
-  }
+  if (config::is_filling(source.linked)) return wait_for_whole_source();
   const config::Residency rule = config::Residency::of_topic(source.linked);
   std::size_t brokers = 0;
   for (const auto& [id, broker] : situation.image->brokers()) {
@@ -319,6 +321,8 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
   if (!is_at_rest(source)) {
     return same_topic ? std::nullopt : std::optional(mirror_ends_in(wire::link_word::kStarting));
   }
+  // The leaders would take what it has yet to copy for lost.
+  if (!same_topic && config::is_filling(source.linked)) return wait_for_whole_source();
   // What the same source has sent beyond the boundary is of the later term, unless it has rewound.
   const std::string boundary = boundary_text(verdict);
   if (boundary.empty() || (same_topic && !has_rewound(source, lineage_of(situation, local)))) {

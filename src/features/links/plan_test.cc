@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "config/lineage_settings.h"
+#include "config/link_filling.h"
 #include "config/restored_merge.h"
 #include "links/batches.h"
 #include "links/succession.h"
@@ -121,6 +122,18 @@ TEST_F(LinkPlan, ATopicThatIsNoCopyIsLeftAlone) {
   source_.id = id_numbered(3);
   EXPECT_EQ(mirror().state, said::kStopped);
   EXPECT_TRUE(mirror().changes.empty());
+}
+
+TEST_F(LinkPlan, AMirrorWaitsWhileItsSourceIsCopiedAfresh) {
+  make_mirror(LinkState::kMirror);
+  put(config::kLinkSourceKey, id_numbered(3).to_string());
+  set_at_source(config::kLinkStateKey, std::string(to_string(LinkState::kMirror)));
+  set_at_source(config::kLinkFillingKey, "true");
+  EXPECT_EQ(mirror().state, said::kStarting);
+  EXPECT_TRUE(mirror().changes.empty());
+  source_.linked.erase(std::string(config::kLinkFillingKey));
+  store(mirror().changes.at(0));
+  EXPECT_EQ(local().get(config::kLinkSourceKey), source_.id.to_string());
 }
 
 TEST_F(LinkPlan, AMergeGoesOnWhereItWasUnderAnotherName) {

@@ -302,9 +302,14 @@ std::string stop_text(const Stop& stop, std::string_view link, bool merges) {
            "accept that with: " +
            skip;
   }
+  // The link knows no epochs of a topic that has taken its source's place.
+  const std::string_view may_catch_up =
+      !merges && stop.to.epoch == base::kNoLeaderEpoch
+          ? "If the source is a mirror that has yet to copy them, wait: the link then goes on. "
+          : "";
   return "The source has lost records that were copied, as after an unclean election or a restore. "
          "It does not show " +
-         range + " as they were. " +
+         range + " as they were. " + std::string(may_catch_up) +
          (merges ? "To keep them here, and merge what the source has from that offset on: "
                  : "To make the mirror writable as it is, use moldau link failover. To move them "
                    "into a side topic, and mirror the source again: ") +
