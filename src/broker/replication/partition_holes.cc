@@ -62,6 +62,7 @@ rt::Task<> Partition::seek_once(Seeking* seeking) {
   if (state_.held()) co_return;
   if (!may_withdraw()) {
     // It cannot get the records, so compaction, forks and the tier shall not wait for them.
+    if (!co_await log_->note_gone(log_->wanted())) co_return;
     static_cast<void>(co_await log_->forget_wanted(log_->wanted()));
     co_return;
   }
@@ -100,8 +101,15 @@ rt::Task<> Partition::seek_once(Seeking* seeking) {
     }
   }
   // New notes may share their segment with the old ones. The next look has both.
-  if (all_lack && !log_->lost_from() && seeking->notes == log_->wanted() &&
-      seeking->past == log_->past_changes()) {
+  const auto is_unchanged = [&] {
+    return !log_->lost_from() && seeking->notes == log_->wanted() &&
+           seeking->past == log_->past_changes();
+  };
+  if (!all_lack || !is_unchanged()) co_return;
+  std::vector<base::Offset> gone;
+  gone.reserve(seeking->holes.size());
+  for (const storage::Hole& hole : seeking->holes) gone.push_back(hole.upto - 1);
+  if (co_await log_->note_gone(std::move(gone)) && is_unchanged()) {
     static_cast<void>(co_await log_->forget_wanted(seeking->notes));
   }
 }

@@ -59,7 +59,8 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
       if (!ends && of_topic != nullptr) planned.problem = of_topic->problem;
       for (links::Change& change : planned.changes) {
         links::record_promotion(change, topic, wire::LinkCommand::kSwitchover,
-                                of_topic == nullptr ? 0 : of_topic->left.size());
+                                of_topic == nullptr ? 0 : of_topic->left.size(),
+                                links::first_damaged(round->reports, topic));
       }
     }
   }

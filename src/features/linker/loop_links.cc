@@ -279,6 +279,8 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       told.high_watermark = replica.high_watermark();
       told.open_transactions = static_cast<std::int32_t>(producers.open_transactions().size());
       told.has_producers = !producers.producers().empty();
+      const replica::MissingStart missing = partition->missing_start();
+      told.damaged = partition->log()->is_damaged() || missing.from < missing.upto;
       told.imports = imports_of(*partition->log());
       told.replicas_agree = !replica.under_min_isr() &&
                             replica.followers_with(told.end).size() + 1 == replica.isr().size();

@@ -110,6 +110,7 @@ class LinkTeller {
         told.problem = "Partition " + std::to_string(i) + ": " + pull->problem;
       }
     }
+    told.damaged_partition = first_damaged(*reports_, topic);
     tell_stops(told, topic, link_->name);
     if (told.state == word::kPromoted) tell_boundary(told, topic);
     const auto side = side_topics_.find(tail_mark(topic));

@@ -20,6 +20,9 @@ void tell_record(DescribedTopic& told, const LocalTopic& topic) {
   if (told.promoted_by != std::to_underlying(wire::LinkCommand::kSwitchover)) return;
   told.groups_left_count =
       static_cast<std::int32_t>(config::whole_number_of(fields[2]).value_or(0));
+  if (fields.size() < 4) return;
+  told.damaged_partition = base::PartitionIndex(
+      static_cast<std::int32_t>(config::whole_number_of(fields[3]).value_or(-1)));
 }
 
 // Apache Kafka cannot be fenced, so a producer that was forgotten goes on there unnoticed.
@@ -40,11 +43,20 @@ void tell_late_records(DescribedTopic& told) {
 
 }  // namespace
 
+base::PartitionIndex first_damaged(const Reports& reports, const LocalTopic& topic) {
+  for (std::size_t i = 0; i < topic.partitions(); ++i) {
+    const PartitionReport* report = reports.of(topic, i);
+    if (report != nullptr && report->damaged) return report->partition;
+  }
+  return base::PartitionIndex(-1);
+}
+
 void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand command,
-                      std::size_t groups_left) {
+                      std::size_t groups_left, base::PartitionIndex damaged) {
   set(change, kPromotionKey,
       std::to_string(std::to_underlying(command)) + ";" + topic.term() + ";" +
-          std::to_string(groups_left));
+          std::to_string(groups_left) +
+          (damaged.value() < 0 ? "" : ";" + std::to_string(damaged.value())));
   set(change, kSwitchoverKey, std::nullopt);
 }
 

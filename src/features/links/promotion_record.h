@@ -11,13 +11,18 @@
 
 namespace moldau::links {
 
-// The command's number, the term that it ends, and how many groups kept their own offsets (frozen).
+// The command's number, the term that it ends, how many groups kept their own offsets, and the
+// first damaged partition if there is one (frozen).
 // Release 0.3.0 promotes without it, so it counts only while that term is the topic's parent.
 inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
 
+// The first partition whose leader lacks records that damage took, or -1.
+[[nodiscard]] base::PartitionIndex first_damaged(const Reports& reports, const LocalTopic& topic);
+
 // `change` seals the topic.
 void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand command,
-                      std::size_t groups_left = 0);
+                      std::size_t groups_left = 0,
+                      base::PartitionIndex damaged = base::PartitionIndex(-1));
 
 // Completes `told`, which has its state and its partitions. `fresh_ends` may be null.
 void tell_promotion(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,

@@ -303,6 +303,10 @@ class Log {
   // Before the append of a placeholder with this offset.
   void want(base::Offset offset);
   [[nodiscard]] rt::Task<Result<void>> forget_wanted(std::vector<base::Offset> notes);
+  // No replica has the records of the holes with these offsets. Durable.
+  [[nodiscard]] rt::Task<Result<void>> note_gone(std::vector<base::Offset> offsets);
+  // Whether damage has taken records from this log, for now or for good.
+  [[nodiscard]] bool is_damaged() const;
   // Another replica has wanted records: they count as lost again.
   [[nodiscard]] rt::Task<Result<void>> reopen_loss();
 

@@ -56,6 +56,18 @@ rt::Task<Result<void>> Log::forget_wanted(std::vector<base::Offset> notes) {
   co_return log.outage().checked(co_await internal::forget_wanted(&log, std::move(notes)));
 }
 
+rt::Task<Result<void>> Log::note_gone(std::vector<base::Offset> offsets) {
+  internal::LogState& log = *state_;
+  const internal::UseOfLog use(log);
+  co_return log.outage().checked(co_await internal::note_gone(&log, std::move(offsets)));
+}
+
+bool Log::is_damaged() const {
+  const internal::LogState& log = *state_;
+  return !log.losses.empty() || !log.wanted_notes.empty() ||
+         std::ranges::any_of(log.gone_notes, [&](base::Offset at) { return at >= log.log_start; });
+}
+
 rt::Task<Result<void>> Log::reopen_loss() {
   internal::LogState& log = *state_;
   const internal::UseOfLog use(log);

@@ -232,10 +232,21 @@ void add_skipped_ranges(const ToldTopic& topic, std::vector<TopicRemark>& doubts
   doubts.push_back({.topic = topic.name, .reason = "The link has skipped " + ranges + "."});
 }
 
+void add_damage(const ToldTopic& topic, std::vector<TopicRemark>& doubts) {
+  if (topic.damaged_partition.value() < 0) return;
+  doubts.push_back({.topic = topic.name,
+                    .reason = "Partition " + std::to_string(topic.damaged_partition.value()) +
+                              " is the first that has lost records to damage in this cluster. Keep "
+                              "the source's topic, which may still have them."});
+}
+
 void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverClaims& claims) {
   claims.promoted.push_back(promoted_topic(topic, before));
   add_groups_left(topic, claims.groups_left_out);
   add_skipped_ranges(topic, claims.doubts);
+  // A manager of release 0.8.0 does not store it with the promotion.
+  add_damage(before != nullptr && topic.damaged_partition.value() < 0 ? *before : topic,
+             claims.doubts);
   const auto doubt = [&](std::string reason) {
     claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
   };
@@ -298,6 +309,7 @@ void claim_failed_over(const ToldTopic& topic, const ToldTopic* before, Failover
   add_groups_left(topic, claims.groups_left_out);
   add_skipped_ranges(topic, claims.doubts);
   if (before == nullptr) return;
+  add_damage(*before, claims.doubts);
   const auto doubt = [&](std::string reason) {
     claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
   };
@@ -342,6 +354,7 @@ rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, Prom
     if (!steps.contains(topic.name) || topic.state == link_word::kPromoted) continue;
     add_groups_left(topic, look.groups_left_out);
     add_skipped_ranges(topic, look.doubts);
+    add_damage(topic, look.doubts);
     if (topic.lag_records < 0) look.lag_records.reset();
     if (look.lag_records) *look.lag_records += topic.lag_records;
   }

@@ -31,6 +31,8 @@ inline constexpr std::string_view kLostSuffix = ".lost";
 // Ours, without content: the segment with that offset has placeholders, and other replicas are
 // still to be asked for their records.
 inline constexpr std::string_view kWantedSuffix = ".wanted";
+// Ours, without content: that offset lies in a hole whose records no replica has.
+inline constexpr std::string_view kGoneSuffix = ".gone";
 inline constexpr std::string_view kDeletedSuffix = ".deleted";
 inline constexpr std::string_view kCleanedSuffix = ".cleaned";
 inline constexpr std::string_view kSwapSuffix = ".swap";

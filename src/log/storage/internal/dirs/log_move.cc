@@ -195,7 +195,7 @@ rt::Task<Result<void>> LogMove::copy_others() {
     const bool goes_along =
         entry.name.ends_with(kDamagedSuffix) || entry.name.ends_with(kGenerationSuffix) ||
         entry.name.ends_with(kLostSuffix) || entry.name.ends_with(kCompactingSuffix) ||
-        entry.name.ends_with(kWantedSuffix);
+        entry.name.ends_with(kWantedSuffix) || entry.name.ends_with(kGoneSuffix);
     if (!goes_along || !others_.insert(entry.name).second) continue;
     const std::string path = log_->path + "/" + entry.name;
     const auto file = co_await disk.open(path, rt::OpenMode::kRead);

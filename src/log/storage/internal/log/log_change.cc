@@ -212,6 +212,7 @@ rt::Task<Result<void>> truncate_files(LogState& log, base::Offset offset) {
   // All names, too: the log may be one that only the journal had so far, and a producer snapshot of
   // what was cut off must not come back.
   CO_TRY(co_await sync_log(log));
+  CO_TRY(co_await forget_gone(&log, offset));
   co_return co_await forget_losses(&log, offset);
 }
 
@@ -234,6 +235,7 @@ rt::Task<Result<void>> restart_files(LogState& log, base::Offset offset) {
   CO_TRY(co_await open_for_append(log));
   CO_TRY(co_await open_segment(log, log.segments.back()));
   CO_TRY(co_await sync_log(log));
+  CO_TRY(co_await forget_gone(&log, base::Offset(0)));
   co_return co_await forget_losses(&log, base::Offset(0));
 }
 

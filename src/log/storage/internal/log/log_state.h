@@ -223,6 +223,7 @@ struct LogState : TailOwner {
   std::vector<base::Offset> losses;                  // see log_loss.h
   std::vector<base::Offset> wanted_notes;            // see log_holes.h
   std::vector<base::Offset> wanted_unsaved;          // of these
+  std::vector<base::Offset> gone_notes;              // see log_holes.h
   std::optional<base::Offset> producers_stale_from;  // holes were filled from here on
   base::Instant mend_again_at;                       // after a failure: not before this
   std::optional<base::Instant> last_disk_read;       // when a reader was behind the tail cache

@@ -258,4 +258,27 @@ rt::Task<Result<void>> forget_wanted(LogState* log, std::vector<base::Offset> no
   co_return Result<void>();
 }
 
+rt::Task<Result<void>> note_gone(LogState* log, std::vector<base::Offset> offsets) {
+  if (offsets.empty()) co_return Result<void>();
+  CO_TRY(co_await forget_gone(log, log->end));
+  for (const base::Offset offset : offsets) {
+    if (std::ranges::count(log->gone_notes, offset) == 0) log->gone_notes.push_back(offset);
+    const std::string path = log->file_path(offset, kGoneSuffix);
+    const auto file = co_await disk_of(*log).open(path, rt::OpenMode::kCreate);
+    if (!file) co_return io_error("create", path, file.error());
+  }
+  co_return co_await sync_directory_of(*log);
+}
+
+rt::Task<Result<void>> forget_gone(LogState* log, base::Offset from) {
+  const std::vector<base::Offset> notes = log->gone_notes;
+  for (const base::Offset note : notes) {
+    if (note >= log->log_start && note < from) continue;
+    CO_TRY(co_await remove_if_there(disk_of(*log), log->file_path(note, kGoneSuffix)));
+    std::erase(log->gone_notes, note);
+    ++log->names_version;
+  }
+  co_return Result<void>();
+}
+
 }  // namespace moldau::storage::internal

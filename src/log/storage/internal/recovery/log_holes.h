@@ -1,6 +1,7 @@
 // Finds the holes of a log (storage/holes.h), and fills them. An empty file N.wanted says that the
 // segment with offset N may have holes for which other replicas are still to be asked. Unlike a
-// loss it does not keep the replica from leading.
+// loss it does not keep the replica from leading. N.gone follows it when none has the records,
+// since only a read of the whole log would find the hole again.
 //
 // A filled segment is written anew, and takes the place of the old one as compaction's do. What
 // follows from the batches is then rebuilt. Filling happens only while the log has a loss, so a
@@ -27,5 +28,9 @@ void want_later(LogState& log, base::Offset offset);
 // Writes the notes that only memory has, durably.
 [[nodiscard]] rt::Task<Result<void>> save_wanted(LogState* log);
 [[nodiscard]] rt::Task<Result<void>> forget_wanted(LogState* log, std::vector<base::Offset> notes);
+
+[[nodiscard]] rt::Task<Result<void>> note_gone(LogState* log, std::vector<base::Offset> offsets);
+// Those at and above `from`, and those below the log's start.
+[[nodiscard]] rt::Task<Result<void>> forget_gone(LogState* log, base::Offset from);
 
 }  // namespace moldau::storage::internal

@@ -160,6 +160,9 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
   if (const auto wanted = offset_of_file(name, kWantedSuffix); wanted.has_value()) {
     if (std::ranges::count(log.wanted_notes, *wanted) == 0) log.wanted_notes.push_back(*wanted);
   }
+  if (const auto gone = offset_of_file(name, kGoneSuffix); gone.has_value()) {
+    if (std::ranges::count(log.gone_notes, *gone) == 0) log.gone_notes.push_back(*gone);
+  }
   if (const auto base = offset_of_file(name, kLogSuffix); base.has_value()) {
     auto segment = std::make_shared<Segment>(*base);
     segment->size = file.info.size;
