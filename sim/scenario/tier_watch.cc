@@ -256,14 +256,21 @@ std::string TierWatch::behind() const {
 
 // A leader keeps an orphan whose records it lacks, since that may be their last copy.
 bool TierWatch::is_of_lost_tail(const base::TopicIdPartition& id, const std::string& key) const {
+  tier::ObjectId last = tier::parse_object_key(key).value();
+  const auto batches =
+      bucket_->objects().find(tier::object_key(folder_of_key(key), last, tier::kBatchesSuffix));
+  if (batches == bucket_->objects().end()) return false;
+  record::BatchIterator iterator(batches->second.bytes);
+  while (const auto batch = iterator.next().value_or(std::nullopt)) {
+    last.base = batch->header().next_offset() - 1;
+  }
   const ReplicaWatch::Copies copies = trial_->watch().all_copies()[id];
   return std::ranges::any_of(copies, [&](const auto& one) {
     const broker::Partition& copy = *one.second;
     if (!copy.is_leader() || !trial_->watch().is_spared(copy.topic())) return false;
     const auto& entries = copy.log()->epochs().entries();
     const std::vector<logstate::EpochEntry> epochs(entries.begin(), entries.end());
-    return tier::is_last_copy(tier::parse_object_key(key).value(), epochs,
-                              copy.log()->end_offset());
+    return tier::is_last_copy(last, epochs, copy.log()->end_offset());
   });
 }
 

@@ -19,6 +19,8 @@ namespace {
 using Kind = objects::Error::Kind;
 
 constexpr std::size_t kRemovalsAtOnce = 8;
+// A segment ends with a batch of any size.
+constexpr std::uint64_t kUnnamedBytesMax = tier::kSegmentBytes + INT32_MAX;
 // For a tombstone in a batch that is cut: the default of delete.retention.ms.
 constexpr std::int64_t kTombstoneMs = 86'400'000;
 // Segments that stay in the manifest when older ones move into a page: they may yet be merged.
@@ -420,8 +422,7 @@ rt::Task<Result<std::vector<std::string>>> Archive::list_keys() const {
   co_return keys;
 }
 
-rt::Task<Result<std::size_t>> Archive::remove_orphans(
-    tier::Manifest manifest, std::function<bool(const tier::ObjectId&)> spares) const {
+rt::Task<Result<std::vector<std::string>>> Archive::list_orphans(tier::Manifest manifest) const {
   // Nonces are random. Should two be equal, an orphan stays.
   std::set<std::uint64_t> named;
   for (const tier::Segment& segment : manifest.segments) named.insert(segment.id.nonce);
@@ -445,16 +446,29 @@ rt::Task<Result<std::size_t>> Archive::remove_orphans(
     objects::Page page = CO_TRY(co_await store_->list(request, limit_));
     for (objects::Entry& entry : page.entries) {
       const auto id = tier::parse_object_key(entry.key);
-      if (!id || id->writer > manifest.leader_epoch || named.contains(id->nonce)) continue;
-      if (!spares(*id)) orphans.push_back(std::move(entry.key));
+      if (id && !named.contains(id->nonce)) orphans.push_back(std::move(entry.key));
     }
     request.from = std::move(page.next);
   } while (!request.from.empty());
-  if (base::planted(base::PlantedBug::kOrphansKept)) orphans.clear();
-  const std::size_t count = orphans.size();
-  CO_TRY(co_await remove_all(std::move(orphans)));
+  co_return orphans;
+}
+
+rt::Task<Result<base::SharedBytes>> Archive::read_unnamed(tier::ObjectId id) const {
+  const std::string key = tier::object_key(prefix_, id, tier::kBatchesSuffix);
+  const std::uint64_t size = CO_TRY(co_await store_->size(key, limit_));
+  if (size > kUnnamedBytesMax) co_return damaged(key, "it is larger than a segment can be");
+  const std::uint32_t crc = base::crc32c(CO_TRY(co_await read_range(key, 0, size)).span());
+  base::SharedBytes bytes = CO_TRY(co_await read_range(key, 0, size));
+  if (bytes.size() == size && base::crc32c(bytes.span()) == crc) co_return bytes;
+  co_return std::unexpected(
+      objects::Error{.kind = Kind::kUnavailable, .message = "two downloads of " + key + " differ"});
+}
+
+rt::Task<Result<void>> Archive::remove_orphans(std::vector<std::string> keys) const {
+  if (base::planted(base::PlantedBug::kOrphansKept)) keys.clear();
+  CO_TRY(co_await remove_all(std::move(keys)));
   CO_TRY(co_await store_->sweep(prefix_, std::chrono::hours(1), limit_));
-  co_return count;
+  co_return Result<void>();
 }
 
 rt::Task<Result<void>> Archive::erase() const {

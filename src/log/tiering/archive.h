@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -86,11 +85,14 @@ class Archive {
                                                        base::Timestamp garbage_due) const;
 
   [[nodiscard]] rt::Task<Result<void>> remove(std::vector<tier::Garbage> garbage) const;
-  // Deletes the objects under the prefix that the manifest does not name, unless a later leader has
-  // written them or they are spared. Only right after a commit of that manifest, with no write
-  // under way.
-  [[nodiscard]] rt::Task<Result<std::size_t>> remove_orphans(
-      tier::Manifest manifest, std::function<bool(const tier::ObjectId&)> spares) const;
+  // The keys of the segments and pages under the prefix that the manifest does not name, ascending.
+  [[nodiscard]] rt::Task<Result<std::vector<std::string>>> list_orphans(
+      tier::Manifest manifest) const;
+  // The batches of such a segment. Their checksum is not known, so two downloads must agree.
+  [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_unnamed(tier::ObjectId id) const;
+  // Only for those listed right after a commit, with no write under way, and none of a later
+  // leader.
+  [[nodiscard]] rt::Task<Result<void>> remove_orphans(std::vector<std::string> keys) const;
   // For a deleted topic: deletes all, and leaves a manifest that says so. It leaves alone what was
   // taken over. Several brokers may do this at once.
   [[nodiscard]] rt::Task<Result<void>> erase() const;

@@ -22,8 +22,10 @@ rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string p
       const auto id = tier::parse_object_key(entry.key);
       if (!id || id->base < from) continue;
       co_return refusal("the store has objects in " + prefix +
-                        " but no manifest. Put the manifest back, or give up their records by "
-                        "moving the objects out of that folder");
+                        " but no manifest. Put the manifest back. Or get their records with "
+                        "`moldau tier restore --from " +
+                        tier::rescue_folder(prefix.substr(0, prefix.find('/'))) +
+                        "`, and then move the objects out of that folder");
     }
     request.from = std::move(page.next);
   } while (!request.from.empty());

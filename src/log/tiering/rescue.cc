@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "config/residency.h"
+#include "record/control.h"
 #include "rt/scope.h"
 #include "tier/names.h"
 
@@ -83,6 +84,32 @@ void describe_as_rescued(tier::Manifest& manifest, base::PartitionIndex partitio
   manifest.leader_epoch = std::max(manifest.highest_epoch(), base::LeaderEpoch(0));
 }
 
+std::string rescue_prefix(std::string_view cluster_id, std::uint64_t nonce, std::uint64_t offset) {
+  const base::TopicId topic(base::Uuid{.msb = nonce, .lsb = ~offset});
+  return tier::partition_prefix(tier::rescue_folder(cluster_id), {topic, base::PartitionIndex(0)});
+}
+
+// The first offset of the open transaction that the batch aborts.
+std::optional<base::Offset> aborted_by(const record::BatchView& batch,
+                                       const logstate::ProducerState& producers) {
+  const record::BatchHeader& header = batch.header();
+  if (header.magic != record::kMagic2 || !header.attributes.control()) return std::nullopt;
+  const auto marker = record::read_end_txn(header, batch.body()).value_or(std::nullopt);
+  const logstate::ProducerEntry* producer = producers.find(header.producer_id);
+  if (!marker || marker->committed || producer == nullptr) return std::nullopt;
+  return producer->current_txn_first_offset;
+}
+
+// Whether the orphan's batches from that offset on can be of the same log as the manifest's.
+bool goes_on_with(const tier::Manifest& manifest, const Orphan& orphan, base::Offset from) {
+  const auto first = std::ranges::upper_bound(
+      orphan.batches, from, {}, [](const auto& batch) { return batch.header().next_offset(); });
+  ASSERT(first != orphan.batches.end());
+  return manifest.state == tier::State::kLive && first->header().base_offset >= manifest.end &&
+         (manifest.epochs.empty() ||
+          first->header().partition_leader_epoch >= manifest.epochs.back().epoch);
+}
+
 }  // namespace
 
 rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
@@ -91,11 +118,8 @@ rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
   const objects::Limit limit{.token = token};
   const Archive source = tier->archive(id, limit);
   const auto offset = static_cast<std::uint64_t>(from.value());
-  const base::TopicId topic(base::Uuid{.msb = manifest.nonce, .lsb = ~offset});
   const Archive target(tier->loop(), tier->store(),
-                       tier::partition_prefix(tier::rescue_folder(tier->cluster_id()),
-                                              {topic, base::PartitionIndex(0)}),
-                       limit);
+                       rescue_prefix(tier->cluster_id(), manifest.nonce, offset), limit);
   const Stored made = CO_TRY(co_await target.load());
   if (made.version) co_return made.manifest.topic;
   std::erase_if(manifest.pages, [from](const auto& page) { return page.end <= from; });
@@ -110,6 +134,61 @@ rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
   describe_as_rescued(manifest, id.partition, manifest.nonce + offset);
   CO_TRY(co_await target.seal_pages(&manifest, manifest.leader_epoch));
   co_return CO_TRY(co_await target.commit({.manifest = std::move(manifest)})).manifest.topic;
+}
+
+// An upload may lack its index, so the markers say what was aborted.
+rt::Task<Result<void>> OrphanRescue::append(Range* range, const Orphan* orphan,
+                                            base::Offset from) const {
+  tier::Manifest& manifest = range->stored.manifest;
+  logstate::ProducerState producers = CO_TRY(co_await range->archive.last_producers(&manifest));
+  const tier::ObjectId id = range->archive.new_id(manifest.end, orphan->id.writer);
+  tier::SegmentBuilder builder(manifest, producers, base::LeaderEpoch(0), tier::kChunkBytes);
+  std::vector<logstate::AbortedTxn> aborted;
+  for (const record::BatchView& batch : orphan->batches) {
+    if (batch.header().next_offset() <= from) continue;
+    if (const auto first = aborted_by(batch, producers)) {
+      aborted.push_back({.producer_id = batch.header().producer_id,
+                         .first_offset = *first,
+                         .last_offset = batch.header().base_offset,
+                         .last_stable_offset = manifest.start});
+    }
+    if (const auto added = builder.add(batch.bytes()); !added) co_return refusal(added.error());
+  }
+  manifest.synced = terms_.loop->wall_now();
+  CO_TRY(co_await range->archive.write_segment(
+      builder.finish(id, std::move(aborted), manifest.synced)));
+  manifest.leader_epoch = manifest.highest_epoch();
+  CO_TRY(co_await range->archive.seal_pages(&manifest, manifest.leader_epoch));
+  range->stored = CO_TRY(co_await range->archive.commit(range->stored));
+  co_return Result<void>();
+}
+
+rt::Task<Result<void>> OrphanRescue::add(const Orphan* orphan, base::Offset from) {
+  std::erase_if(ranges_,
+                [orphan](const Range& one) { return one.stored.manifest.end < orphan->id.base; });
+  for (const Range& range : ranges_) {
+    const auto lacking =
+        CO_TRY(co_await first_lacking(&range.archive, &range.stored.manifest, orphan, from));
+    if (!lacking) co_return Result<void>();
+    from = *lacking;
+  }
+  for (Range& range : ranges_) {
+    if (goes_on_with(range.stored.manifest, *orphan, from)) {
+      co_return co_await append(&range, orphan, from);
+    }
+  }
+  const auto offset = static_cast<std::uint64_t>(from.value());
+  const Archive archive(*terms_.loop, *terms_.store,
+                        rescue_prefix(terms_.cluster_id, orphan->id.nonce, offset), terms_.limit);
+  Stored stored = CO_TRY(co_await archive.load());
+  Range& range = ranges_.emplace_back(archive, std::move(stored));
+  if (range.stored.version) co_return Result<void>();
+  range.stored.manifest = {.topic = terms_.source->topic,
+                           .settings = terms_.source->settings,
+                           .start = from,
+                           .end = from};
+  describe_as_rescued(range.stored.manifest, terms_.partition, orphan->id.nonce + offset);
+  co_return co_await append(&range, orphan, from);
 }
 
 }  // namespace moldau::tiering

@@ -3,6 +3,10 @@
 // restore takes for another cluster. The loop of the Tier.
 #pragma once
 
+#include <string>
+#include <vector>
+
+#include "tiering/orphans.h"
 #include "tiering/tier.h"
 
 namespace moldau::tiering {
@@ -12,5 +16,34 @@ namespace moldau::tiering {
 [[nodiscard]] rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
                                                        tier::Manifest manifest, base::Offset from,
                                                        rt::StopToken token);
+
+// Sets the records of one partition's orphans aside, each once. Those that follow each other become
+// one topic. A repeated run finds what an earlier one has made. After an error it is of no use.
+class OrphanRescue {
+ public:
+  struct Terms {
+    rt::Loop* loop = nullptr;
+    objects::Store* store = nullptr;
+    objects::Limit limit;
+    std::string cluster_id;
+    base::PartitionIndex partition{0};
+    const tier::Manifest* source = nullptr;  // for the topic's name and settings
+  };
+  explicit OrphanRescue(Terms terms) : terms_(std::move(terms)) {}
+
+  // In the order of their keys. One of its batches has the offset.
+  [[nodiscard]] rt::Task<Result<void>> add(const Orphan* orphan, base::Offset from);
+
+ private:
+  struct Range {
+    Archive archive;
+    Stored stored;
+  };
+
+  rt::Task<Result<void>> append(Range* range, const Orphan* orphan, base::Offset from) const;
+
+  Terms terms_;
+  std::vector<Range> ranges_;
+};
 
 }  // namespace moldau::tiering

@@ -40,7 +40,7 @@ std::unexpected<objects::Error> lacks(std::string what, base::Offset local_start
   return refusal(std::move(what) + ", and this replica has only the offsets from " +
                  text(local_start) +
                  " on. Put the objects back, or give up the older records with `moldau topic "
-                 "trim`");
+                 "trim`; first see whether `moldau tier check` finds orphans to restore");
 }
 
 }  // namespace
@@ -540,34 +540,12 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   CO_TRY(co_await commit(visit, std::move(next)));
   tier_->counters().deleted_objects += going.size();
   if (!sweeps) co_return Done();
-  CO_TRY(co_await sweep(visit));
+  if (!CO_TRY(co_await sweep(visit))) {
+    leading_.sweep_at = began;
+    visit->more = true;
+    co_return Done();
+  }
   leading_.sweep_at = leading_.last_sweep_at > began ? leading_.last_sweep_at : base::kNever;
-  co_return Done();
-}
-
-rt::Task<TieredLog::Done> TieredLog::sweep(Visit* visit) {
-  CO_TRY(of_log(co_await access_.load()));
-  const auto& entries = log_->epochs().entries();
-  const std::vector<logstate::EpochEntry> epochs(entries.begin(), entries.end());
-  const base::Offset end = log_->end_offset();
-  const base::Offset start = log_->log_start_offset();
-  std::size_t spared = 0;
-  std::optional<base::Offset> lowest;
-  const auto spares = [&](const tier::ObjectId& id) {
-    const bool stays = visit->facts.tiered && tier::is_last_copy(id, epochs, end);
-    if (!stays) return false;
-    ++spared;
-    lowest = std::max(start, std::min(lowest.value_or(id.base), id.base));
-    return true;
-  };
-  const std::size_t orphans = CO_TRY(co_await visit->store().remove_orphans(manifest(), spares));
-  leading_.sweep_above = lowest;
-  if (orphans > 0) tier_->loop().mark("orphans removed");
-  if (spared == 0) co_return Done();
-  LOG_WARN(tier_->loop().log(), "tier",
-           "{count} objects of {topic}-{partition} are in no manifest, and stay because they may "
-           "have records that its leader lacks; `moldau tier check` lists them",
-           spared, visit->facts.topic, id_.partition);
   co_return Done();
 }
 

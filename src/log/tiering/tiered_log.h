@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -119,7 +120,8 @@ class TieredLog {
     base::Timestamp caught_up{0};
     base::Instant sweep_at = base::kNever;
     base::Instant last_sweep_at;
-    std::optional<base::Offset> sweep_above;  // a log start that ends the sparing of an orphan
+    std::optional<base::Offset> sweep_above;       // a log start that ends the sparing of an orphan
+    std::map<std::uint64_t, base::Offset> spared;  // the last offsets of orphans, by nonce
     base::Instant rewrite_at;
     std::int64_t switches = 0;
     bool winds_down = false;
@@ -149,7 +151,6 @@ class TieredLog {
   rt::Task<Done> set_aside(Visit* visit, tier::Manifest stored, base::Offset from, std::string why);
   rt::Task<Done> expire(Visit* visit);
   rt::Task<Done> clean_up(Visit* visit);
-  rt::Task<Done> sweep(Visit* visit);
   rt::Task<Done> wind_down(Visit* visit);
 
   // tiered_log_copy.cc
@@ -173,6 +174,11 @@ class TieredLog {
   rt::Task<Result<std::optional<base::SharedBytes>>> local_chunk(base::Offset from,
                                                                  tier::Chunk chunk);
   rt::Task<Done> cover_loss(Visit* visit);
+
+  // tiered_log_sweep.cc
+  [[nodiscard]] bool lacks_batch(base::Offset offset, base::LeaderEpoch writer) const;
+  rt::Task<Result<std::optional<base::Offset>>> last_to_spare(Visit* visit, tier::ObjectId id);
+  rt::Task<Result<bool>> sweep(Visit* visit);
 
   // tiered_log_begin.cc
   rt::Task<Done> compare_and_begin(Visit* visit, Look* look);

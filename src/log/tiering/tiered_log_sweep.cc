@@ -1,0 +1,89 @@
+// A leader deletes its partition's orphans, but for those that may be the last copy of records.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/result.h"
+#include "tier/names.h"
+#include "tiering/orphans.h"
+#include "tiering/tiered_log.h"
+
+namespace moldau::tiering {
+namespace {
+
+// Reading them holds up the partition's copies, and begins again after a failure.
+constexpr std::size_t kOrphansReadAtOnce = 32;
+
+}  // namespace
+
+// By the epochs of the loaded log: whether it lacks what that leader had at the offset.
+bool TieredLog::lacks_batch(base::Offset offset, base::LeaderEpoch writer) const {
+  return tier::is_last_copy({.base = offset, .writer = writer}, log_->epochs().entries(),
+                            log_->end_offset());
+}
+
+// The offset that the log start has to pass before the orphan may go.
+rt::Task<Result<std::optional<base::Offset>>> TieredLog::last_to_spare(Visit* visit,
+                                                                       tier::ObjectId id) {
+  const Orphan orphan = CO_TRY(co_await read_orphan(&visit->store(), id));
+  const base::Offset last = std::max(id.base, orphan.end() - 1);
+  CO_TRY(of_log(co_await access_.load()));
+  const base::Offset start = std::max(log_->log_start_offset(), manifest().start);
+  if (last < start) co_return std::nullopt;
+  if (lacks_batch(last, id.writer)) co_return last;
+  const base::Offset cleaned =
+      std::max(log_->compaction_marks().compacted_upto, manifest().compacted_upto);
+  const auto lacking =
+      CO_TRY(co_await first_lacking(&visit->store(), &manifest(), &orphan, start, cleaned));
+  const bool is_intact = log_->lost_from().value_or(last + 1) > last && log_->wanted().empty();
+  if (!lacking || (*lacking >= manifest().end && is_intact)) co_return std::nullopt;
+  co_return last;
+}
+
+// False when it has left some to the next call.
+rt::Task<Result<bool>> TieredLog::sweep(Visit* visit) {
+  std::vector<std::string> keys = CO_TRY(co_await visit->store().list_orphans(manifest()));
+  const auto id_of = [](const std::string& key) {
+    return tier::parse_object_key(key).value_or(tier::ObjectId());
+  };
+  std::erase_if(keys, [&](const auto& key) { return id_of(key).writer > manifest().leader_epoch; });
+  std::map<std::uint64_t, base::Offset> spared;
+  std::set<std::uint64_t> unread;
+  std::size_t reads = 0;
+  for (const tier::ObjectId& id : segments_among(keys)) {
+    if (!visit->facts.tiered) break;
+    const auto known = leading_.spared.find(id.nonce);
+    if (known != leading_.spared.end()) {
+      if (known->second >= log_->log_start_offset()) spared.insert(*known);
+    } else if (++reads > kOrphansReadAtOnce) {
+      unread.insert(id.nonce);
+    } else if (const auto last = CO_TRY(co_await last_to_spare(visit, id))) {
+      spared.emplace(id.nonce, *last);
+    }
+  }
+  // What it has read from the log may be of another time than its leadership.
+  if (visit->stop->stop_requested()) co_return stopped();
+  std::erase_if(keys, [&](const std::string& key) {
+    const std::uint64_t nonce = id_of(key).nonce;
+    return spared.contains(nonce) || unread.contains(nonce);
+  });
+  if (!keys.empty()) tier_->loop().mark("orphans removed");
+  CO_TRY(co_await visit->store().remove_orphans(std::move(keys)));
+  leading_.spared = std::move(spared);
+  leading_.sweep_above.reset();
+  for (const auto& [nonce, last] : leading_.spared) {
+    leading_.sweep_above = std::min(leading_.sweep_above.value_or(last), last);
+  }
+  if (leading_.sweep_above && unread.empty()) {
+    LOG_WARN(
+        tier_->loop().log(), "tier",
+        "{count} segments of {topic}-{partition} are in no manifest, and may have records that "
+        "its leader lacks. `moldau tier restore --from {folder}` brings those back, until the "
+        "log start passes them",
+        leading_.spared.size(), visit->facts.topic, id_.partition,
+        tier::rescue_folder(tier_->cluster_id()));
+  }
+  co_return unread.empty();
+}
+
+}  // namespace moldau::tiering
