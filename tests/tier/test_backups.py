@@ -257,8 +257,9 @@ def test_check_and_restore_go_through_pages_and_long_listings(folder):
         expect(len(missing) == 2 and pages[0].name in missing[0]
                and segments[600].name in missing[1], f"a lost page hides other losses: {missing}")
     with Site(folder, "copy") as copy:
-        with moved_away(segments[600]):
-            copy.restore(old, status=1)
+        with moved_away(segments[600]), moved_away(pages[1]):
+            missing = found(copy.restore(old, status=1), "missing")
+        expect(len(missing) == 2 and pages[1].name in missing[0], missing)
         made = {path: path.stat().st_ino for path in copy.objects("*.log")}
         copy.restore(old)
         expect(len(made) > 500 and all(path.stat().st_ino == inode for path, inode in made.items()),

@@ -178,6 +178,7 @@ def test_a_later_run_gets_or_names_what_the_store_has_got_since(folder):
         old.tier("sync")
         (segment,) = set(old.objects("*.log")) - before
         with moved_away(segment):
+            segment.symlink_to(segment.name)  # It cannot be read, and is not known to be lost.
             expect(found(new.restore(old, status=1), "not-restored", "halfway"), "it lacks one")
         taken = new.restore(old, "--topic", "done", "--take-over", status=1)
         expect("not taken over" in found(taken, "not-restored", "done")[0], taken)

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
+#include "tiering/lost_objects.h"
 
 namespace moldau::backup {
 namespace {
@@ -16,6 +17,7 @@ namespace {
 constexpr int kAdoptionAttemptsMax = 10;
 
 struct ObjectCopy {
+  tier::ObjectId id;
   std::string from;
   std::string to;
   std::uint64_t bytes = 0;
@@ -38,6 +40,8 @@ class Adopter {
   rt::Task<objects::Result<void>> copy_segments(std::vector<tier::Segment> segments,
                                                 ListedSizes* present, tier::Manifest* into);
   rt::Task<> copy_nth(std::size_t index);
+  rt::Task<objects::Result<void>> do_without(tier::ObjectId id, objects::Error error);
+  rt::Task<objects::Result<void>> name_lost_page(tier::PageRef lost, tier::Manifest* into);
 
   Job* job_;
   Adoption terms_;
@@ -79,11 +83,37 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::take_over(tiering::Stored old
   co_return std::move(old.manifest);
 }
 
+// A restore goes on without an object that is lost. The new manifest names it all the same, so
+// that readers get an error there, and a later run can copy it.
+rt::Task<objects::Result<void>> Adopter::do_without(tier::ObjectId id, objects::Error error) {
+  if (terms_.end || !tiering::is_loss(error)) co_return std::unexpected(std::move(error));
+  if (!CO_TRY(co_await is_in_use(&from_, std::move(id)))) {
+    co_return std::unexpected(std::move(error));
+  }
+  co_return objects::Result<void>();
+}
+
+rt::Task<objects::Result<void>> Adopter::name_lost_page(tier::PageRef lost, tier::Manifest* into) {
+  // Only pages can come before a page.
+  if (!into->segments.empty()) {
+    const tier::Page page{.segments = std::exchange(into->segments, {})};
+    const tier::ObjectId id = to_.new_id(page.segments.front().id.base, lost.id.writer);
+    CO_TRY(co_await objects::put_bytes(job_->store(),
+                                       tier::object_key(terms_.to, id, tier::kPageSuffix),
+                                       tier::encode(page), job_->limit()));
+    into->pages.push_back(tier::page_ref(id, page));
+  }
+  lost.id.home.clear();
+  into->pages.push_back(std::move(lost));
+  co_return objects::Result<void>();
+}
+
 rt::Task<> Adopter::copy_nth(std::size_t index) {
   if (failure_ || !co_await job_->transfers().acquire(1, job_->limit().token)) co_return;
   const ObjectCopy& one = copies_[index];
   auto copied = co_await job_->store()->copy(one.from, one.to, job_->limit());
   job_->transfers().release(1);
+  if (!copied) copied = co_await do_without(one.id, copied.error());
   if (!copied) {
     failure_ = std::move(copied.error());
   } else if (one.to.ends_with(tier::kBatchesSuffix)) {
@@ -98,7 +128,8 @@ rt::Task<objects::Result<void>> Adopter::copy_segments(std::vector<tier::Segment
     const tier::ObjectId old = segment.id;
     segment.id.home.clear();
     for (const auto suffix : {tier::kIndexSuffix, tier::kBatchesSuffix}) {
-      ObjectCopy one{.from = tier::object_key(terms_.to, old, suffix),
+      ObjectCopy one{.id = old,
+                     .from = tier::object_key(terms_.to, old, suffix),
                      .to = tier::object_key(terms_.to, segment.id, suffix),
                      .bytes = suffix == tier::kIndexSuffix ? segment.index_bytes : segment.bytes()};
       const std::optional<std::uint64_t> there = CO_TRY(co_await present->of(one.to));
@@ -136,8 +167,13 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::copy(tier::Manifest manifest)
   made.segments.clear();
   ListedSizes present(job_);
   for (std::size_t part = 0; part < parts_of(manifest); ++part) {
-    auto segments = CO_TRY(co_await segments_of_part(&to_, &manifest, part));
-    CO_TRY(co_await copy_segments(std::move(segments), &present, &made));
+    auto segments = co_await segments_of_part(&to_, &manifest, part);
+    if (!segments) {
+      CO_TRY(co_await do_without(manifest.pages.at(part).id, segments.error()));
+      CO_TRY(co_await name_lost_page(manifest.pages.at(part), &made));
+      continue;
+    }
+    CO_TRY(co_await copy_segments(std::move(*segments), &present, &made));
     CO_TRY(co_await to_.seal_pages(&made, writer));
   }
   co_return made;

@@ -11,7 +11,9 @@
 #include "backup/copies.h"
 #include "backup/coverage.h"
 #include "backup/job.h"
+#include "backup/lost_records.h"
 #include "backup/object_walk.h"
+#include "backup/restore_orphans.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "tier/names.h"
@@ -19,7 +21,7 @@
 namespace moldau::backup {
 namespace {
 
-// Unless the request asks for all.
+// Of the store, and as much of the disks, unless the request asks for all.
 constexpr std::uint64_t kCheckedBytesMax = std::uint64_t{1} << 30;
 // An object that is younger may be about to be committed.
 constexpr std::int64_t kYoungObjectMs = 600'000;
@@ -45,10 +47,13 @@ class Check {
 
  private:
   struct Subject {
+    base::TopicIdPartition id;
     std::string name;
     tiering::Archive archive;
     ListedSizes sizes;
     bool lacks_page = false;
+    base::Offset start{0};
+    Holes holes = {};  // in its objects
   };
   struct Suspect {
     tier::ObjectId id;
@@ -69,6 +74,7 @@ class Check {
 
   Job* job_;
   std::vector<std::pair<base::TopicIdPartition, Goal>> partitions_;
+  std::int64_t disk_bytes_left_ = kCheckedBytesMax;
   std::uint64_t read_bytes_ = 0;
   std::uint64_t unread_bytes_ = 0;
   std::size_t unread_segments_ = 0;
@@ -109,6 +115,7 @@ rt::Task<std::optional<Fault>> Check::check_segment(Subject* subject, tier::Segm
   for (std::size_t chunk = 0; chunk < segment.chunks.size(); ++chunk) {
     const auto bytes = co_await archive->read_chunk(segment, chunk);
     if (!bytes) co_return fault_of(bytes.error());
+    add_holes(*bytes, subject->start, subject->holes);
   }
   co_return std::nullopt;
 }
@@ -133,13 +140,17 @@ rt::Task<objects::Result<void>> Check::tell_orphans(const Subject* subject) {
     const base::Timestamp young = job_->loop().wall_now() - kYoungObjectMs;
     for (const objects::Entry& entry : page.entries) {
       if (entry.key == tier::manifest_key(prefix)) continue;
+      std::string more = entry.modified > young ? "; it is new, and may be named soon" : "";
       if (const auto id = tier::parse_object_key(entry.key)) {
         if (CO_TRY(co_await named.use_of(*id)) != NamedObjects::Use::kUnnamed) continue;
+        if (entry.key.ends_with(tier::kBatchesSuffix)) {
+          more += "; " + how_to_restore_orphans(job_->node()->cluster_id());
+        }
       }
       job_->count("orphaned_bytes", entry.size);
-      job_->remark(word::kOrphaned, subject->name,
-                   fmt::format("the manifest does not name {} ({} bytes){}", entry.key, entry.size,
-                               entry.modified > young ? "; it is new, and may be named soon" : ""));
+      job_->remark(
+          word::kOrphaned, subject->name,
+          fmt::format("the manifest does not name {} ({} bytes){}", entry.key, entry.size, more));
     }
     request.from = std::move(page.next);
   } while (!request.from.empty() && !job_->stopped());
@@ -195,7 +206,7 @@ rt::Task<objects::Result<void>> Check::check_partition(Subject* subject, const G
   if (!stored.version) {
     job_->alarm(word::kMissing, subject->name,
                 tier::manifest_key(subject->archive.prefix()) + " is not in the store");
-    co_return objects::Result<void>();
+    co_return co_await tell_orphans(subject);
   }
   if (stored.manifest.state == tier::State::kTakenOver) {
     job_->alarm(word::kStore, subject->name,
@@ -205,17 +216,21 @@ rt::Task<objects::Result<void>> Check::check_partition(Subject* subject, const G
                 "its manifest says that it is deleted or not tiered, so a restore would bring back "
                 "none of its records; see `moldau tier status`");
   }
+  subject->start = std::max(stored.manifest.start, goal->last.start_offset);
+  co_await check_uncopied(job_, subject->id, goal, stored.manifest.end, &disk_bytes_left_);
   Coverage coverage(job_, goal, &stored.manifest);
   for (std::size_t part = 0; part < parts_of(stored.manifest) && !job_->stopped(); ++part) {
     CO_TRY(co_await check_part(subject, &stored.manifest, part, &coverage));
   }
   if (!job_->stopped()) coverage.finish();
+  tell_holes(*job_, subject->name, subject->holes);
   co_return co_await tell_orphans(subject);
 }
 
 rt::Task<> Check::check_nth(std::size_t index) {
   const auto& [id, goal] = partitions_[index];
-  Subject subject{.name = goal.name,
+  Subject subject{.id = id,
+                  .name = goal.name,
                   .archive = job_->archive(tier::partition_prefix(job_->node()->cluster_id(), id)),
                   .sizes = ListedSizes(job_)};
   const auto checked = co_await check_partition(&subject, &goal);

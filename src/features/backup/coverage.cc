@@ -37,7 +37,9 @@ rt::Task<> hear_leaders(Job* job, Goals* goals) {
     for (auto& [id, goal] : *goals) {
       PartitionReport& last = goal.last;
       if (const auto told = reports.find(id); told != reports.end()) last = std::move(told->second);
-      if (!last.known && last.problem.empty()) silent.insert(id.topic_id);
+      // The problem of a leader that does not serve yet may pass, as after a start.
+      const bool serves = last.local_start_offset != base::kNoOffset;
+      if (!last.known && (last.problem.empty() || !serves)) silent.insert(id.topic_id);
     }
   } while (!silent.empty() && co_await job->pause(deadline));
 }
@@ -80,7 +82,8 @@ void Coverage::finish() {
   if (covered_ < leader.local_start_offset) {
     tell_nowhere(covered_, leader.local_start_offset,
                  "neither the manifest nor the leader's disk has them, as when the store has gone "
-                 "back to an older copy. Put the newer manifest and objects back, or");
+                 "back to an older copy. Put the newer manifest and objects back. Or restore the "
+                 "orphans, if any are listed, and then");
   } else if (!tells_disk && (!leader.known || covered_ < leader.copied_offset)) {
     job_->alarm(word::kUnknown, goal_->name,
                 fmt::format("the store ends at offset {}, and no leader has confirmed that it has "

@@ -4,16 +4,30 @@
 #include <utility>
 
 #include "base/result.h"
+#include "tier/names.h"
 
 namespace moldau::backup {
 
 rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_part(
     const tiering::Archive* archive, const tier::Manifest* manifest, std::size_t part) {
   if (part == manifest->pages.size()) co_return manifest->segments;
-  const tier::PageRef& ref = manifest->pages.at(part);
+  co_return co_await segments_of_page(archive, manifest->pages.at(part));
+}
+
+rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_page(
+    const tiering::Archive* archive, tier::PageRef ref) {
   tier::Page page = CO_TRY(co_await archive->read_page(ref));
   page.segments.erase(page.segments.begin(), page.segments.begin() + ref.dropped);
   co_return std::move(page.segments);
+}
+
+rt::Task<objects::Result<bool>> is_in_use(const tiering::Archive* archive, tier::ObjectId id) {
+  const tiering::Stored stored = CO_TRY(co_await archive->load());
+  if (!stored.version) {
+    co_return tiering::refusal(tier::manifest_key(archive->prefix()) + " is not in the store");
+  }
+  NamedObjects named(archive, &stored.manifest);
+  co_return CO_TRY(co_await named.use_of(std::move(id))) == NamedObjects::Use::kInUse;
 }
 
 rt::Task<objects::Result<std::optional<std::uint64_t>>> ListedSizes::of(std::string key) {

@@ -21,6 +21,11 @@ namespace moldau::backup {
 // Those that have not expired, oldest first.
 rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_part(
     const tiering::Archive* archive, const tier::Manifest* manifest, std::size_t part);
+rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_page(
+    const tiering::Archive* archive, tier::PageRef ref);
+
+// By the manifest as it is now. An absent object is lost only then: a leader may have replaced it.
+rt::Task<objects::Result<bool>> is_in_use(const tiering::Archive* archive, tier::ObjectId id);
 
 // The sizes of objects by listings, which cost a thousandth of asking for each.
 class ListedSizes {

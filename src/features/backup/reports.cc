@@ -5,6 +5,7 @@
 
 #include "apis/ask_partitions.h"
 #include "backup/group_offsets.h"
+#include "backup/lost_records.h"
 #include "backup/tiered.h"
 #include "rt/call.h"
 #include "rt/call_all.h"
@@ -62,6 +63,9 @@ rt::Task<wire::ReportTierResponse> report(broker::ApiContext* shard,
     broker::BrokerServices* node = &shard->broker();
     response.error_code = co_await rt::call(shard->loop(), node->loop0(),
                                             raise_producer_ids(node, request.lowest_producer_id));
+  } else if (!request.scan_topic.is_zero()) {
+    response =
+        co_await scan_log(shard, {request.scan_topic, request.scan_partition}, request.scan_from);
   } else {
     response.partitions =
         co_await report_partitions(shard, std::move(request.topics), request.copy_now);

@@ -5,6 +5,7 @@
 
 #include "apis/forward.h"
 #include "backup/check_debts.h"
+#include "backup/restore_orphans.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 
@@ -53,6 +54,7 @@ rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(
 
 rt::Task<Outcome<void>> restore_cluster(Job* job) {
   CO_TRY(co_await check_store(job->node(), job->limit()));
+  CO_TRY(co_await gather_orphans(job));
   const std::optional<OldCluster> found = CO_TRY(co_await read_old_cluster(job));
   if (!found) co_return co_await list_clusters(job);
   const OldCluster* old = &*found;
@@ -75,6 +77,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
     co_return Outcome<void>();
   }
   const RestoredTopics topics = CO_TRY(co_await restore_topics(job, old));
+  if (!job->stopped()) co_await restore_missing_objects(job, &topics);
   if (!job->stopped()) co_await restore_offsets(job, &old->backup, &topics);
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
   if (whole && request.take_over && !job->stopped()) co_await tell_debts_of(job, old);

@@ -25,8 +25,9 @@ tiering::Tier& tier_of(const broker::BrokerServices& node) {
   return *tier;
 }
 
-std::string problem_of(const tiering::Status& status) {
-  if (!status.error.empty()) return status.error;
+std::string problem_of(const tiering::Status& status, const tiering::Tier& tier) {
+  // The error is that of the last attempt, and the broker may have learned more since.
+  if (!status.error.empty()) return tier.trouble().empty() ? status.error : tier.trouble();
   if (!status.read_error.empty()) return status.read_error;
   if (status.copying_disabled && status.copied_upto < status.high_watermark) {
     return "remote.log.copy.disable is set, so its newer records are not copied";
@@ -128,7 +129,7 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
   if (tiered == nullptr) co_return told;
   if (copy_now) tiered->copy_now();
   const tiering::Status status = tiered->status();
-  if (told.problem.empty()) told.problem = problem_of(status);
+  if (told.problem.empty()) told.problem = problem_of(status, *shard->replicas().tier());
   told.owed = status.owed;
   told.start_offset = status.log_start;
   told.copied_offset = status.copied_upto;

@@ -1,0 +1,126 @@
+"""Records that a manifest does not yield: the commands name them, and restore what is left."""
+
+import shutil
+
+from harness import expect, guards
+from sites import Site, found, moved_away
+from test_eras import copy_disks, twin
+
+COLD = ("local.retention.ms=1", "segment.ms=100", "file.delete.delay.ms=0")
+
+
+def store_each(site, *values):
+    for value in values:
+        site.write("t", [value])
+        site.tier("sync")
+
+
+def rescued(site, old):
+    site.tier("restore", "--from", f"{old.id}.rescued")
+    return [site.read(topic) for topic in site.topics() if topic.startswith("t.rescued-0-")]
+
+
+@guards("restore")
+def test_orphans_come_back_after_their_manifest_went_back(folder):
+    with Site(folder, "site") as site:
+        site.tiered("t", 1, *COLD)
+        store_each(site, "a")
+        (manifest,) = site.objects("manifest")
+        older = manifest.read_bytes()
+        store_each(site, "b", "c")
+        site.wait("the disk has no record", lambda: [
+            int(path.stem) for path in (site[1].data / "t-0").glob("*.log")] == [3])
+        site[1].stop()
+        manifest.write_bytes(older)
+        # As after commits that failed, of uploads that lack their index.
+        for path in site.objects("*.log"):
+            shutil.copy(path, path.with_name(f"{path.name[:20]}-0-{int(path.name[:20])}.log"))
+        site.start()
+        result = site.tier("check", status=1)
+        for run in ("first", "second"):
+            expect(rescued(site, site) == [["b", "c"]], f"the {run} run")
+        expect(f"--from {site.id}.rescued" in str(found(result, "orphaned", "t-0")), result)
+        site.run("topic", "trim", "t", "--before", "end", "--execute")
+        site.tier("sync")
+        site.tier("check")
+
+
+@guards("restore")
+def test_orphans_come_back_without_their_manifest_and_their_cluster(folder):
+    with Site(folder, "old") as old:
+        old.tiered("t")
+        store_each(old, "a", "b")
+    old.objects("manifest")[0].unlink()
+    with Site(folder, "new") as new:
+        result = new.restore(old, status=1)
+        expect(rescued(new, old) == [["a", "b"]], "the records")
+        expect(f"--from {old.id}.rescued" in found(result, "orphaned", "t-0")[0], result)
+
+
+@guards("tier")
+def test_a_leader_spares_an_orphan_of_which_it_has_only_the_beginning(folder):
+    with Site(folder, "site", 1, {"moldau.tier.sync.ms": 800}) as site:
+        for topic in ("longer", "t"):
+            site.tiered(topic)
+            site.write(topic, ["a"])
+        site.write("longer", ["lost"])
+        site.tier("sync")
+        site[1].stop()
+        own, longer = ((site[1].data / f"{topic}-0" / f"{0:020}.log").read_bytes()
+                       for topic in ("t", "longer"))
+        named = next(path for path in site.objects("*.log") if path.read_bytes() == own)
+        named.with_name(f"{0:020}-0-1.log").write_bytes(own + longer[len(own):])
+        needless = shutil.copy(named, named.with_name(f"{0:020}-0-2.log"))
+        site.start()
+        store_each(site, "other")
+        site.wait("the leader has swept", lambda: not needless.exists())
+        expect(rescued(site, site) == [["lost"]], "the record that only the orphan has")
+
+
+@guards("tier")
+def test_check_names_records_that_damage_took_before_their_copy(folder):
+    with Site(folder, "site") as site:
+        site.tiered("t", 1, "remote.copy.lag.ms=3600000")
+        store_each(site, "a")
+        for value in ("precious", "c"):
+            site.write("t", [value])
+        site.tier("check")
+        site[1].stop()
+        segment = site[1].data / "t-0" / f"{0:020}.log"
+        segment.write_bytes(segment.read_bytes().replace(b"precious", b"spoiled!"))
+        site.start()
+        for place in ("on the disk", "in the store"):
+            (text,) = found(site.tier("check", status=1), "missing", "t-0")
+            expect("offsets 1 to 1" in text, f"the hole {place}: {text}")
+            site.tier("sync")
+        site.run("topic", "trim", "t", "--partition", 0, "--before", 2, "--execute")
+        site.tier("check")
+
+
+def test_check_waits_for_the_leaders_of_a_fresh_copy(folder):
+    with Site(folder, "main") as main:
+        main.tiered("t", 4)
+        store_each(main, "a")
+    with twin(folder, main) as copy:
+        copy_disks(main, copy)
+        copy.start()
+        copy.tier("check")
+
+
+@guards("restore")
+def test_a_restore_brings_the_rest_of_a_topic_that_lacks_an_object(folder):
+    with Site(folder, "old") as old:
+        old.tiered("t")
+        store_each(old, "a", "b", "c")
+    lost = old.objects("*.log")[1]
+    for name, options in (("copy", ()), ("heir", ("--take-over",))):
+        with Site(folder, name) as new:
+            with moved_away(lost):
+                result = new.restore(old, *options, status=1)
+                rest = new.run("consume", "t", "-p", 0, "--from", 2, "--exit").stdout
+                expect(rest == "c\n", rest)
+                for told in (result, new.restore(old, *options, status=1)):
+                    (text,) = found(told, "missing", "t-0")
+                    expect("offsets 1 to 1" in text and lost.name in text, text)
+            new.restore(old, *options)
+            expect(new.read("t") == ["a", "b", "c"], "the object is back")
