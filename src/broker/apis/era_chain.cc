@@ -18,6 +18,12 @@ namespace {
 constexpr std::int32_t kEpochsBetweenEras = 1'000'000;
 // A step takes up to three rounds, unless another broker takes one meanwhile.
 constexpr int kEraRoundsMax = 8;
+constexpr const char* kEraNeedsUpgrade =
+    "a node runs a release that cannot store this: upgrade every node";
+
+bool needs_upgrade(const EraChain::Done& done) {
+  return !done && done.error().message == kEraNeedsUpgrade;
+}
 
 base::LeaderEpoch highest_leader_epoch(const metadata::Image& image) {
   base::LeaderEpoch highest = metadata::era_epoch_of(image);
@@ -82,11 +88,11 @@ rt::Task<objects::Result<EraChain::Sides>> EraChain::read() const {
 }
 
 rt::Task<EraChain::Done> EraChain::commit(std::optional<config::Era> expected,
-                                          config::Era next) const {
+                                          std::string next) const {
   wire::AllocateProducerIdsRequest request;
   request.broker_id = broker_->node_id();
   request.broker_epoch = broker_->broker_epoch();
-  const std::string change = (expected ? expected->to_string() : "") + "\n" + next.to_string();
+  const std::string change = (expected ? expected->to_string() : "") + "\n" + next;
   request.unknown_tags.push_back(
       {.tag = config::kEraChangeTag, .bytes = base::SharedBytes::copy_of(change)});
   const auto response =
@@ -97,8 +103,8 @@ rt::Task<EraChain::Done> EraChain::commit(std::optional<config::Era> expected,
   const wire::ErrorCode error =
       response->producer_id_len > 0 ? wire::ErrorCode::kUnsupportedVersion : response->error_code;
   if (error == wire::ErrorCode::kNone) co_return Done();
-  if (error == wire::ErrorCode::kUnsupportedVersion) {
-    co_return tiering::refusal("an era needs moldau.version 6, and release 0.8.0 on every node");
+  if (error == wire::ErrorCode::kUnsupportedVersion || error == wire::ErrorCode::kInvalidRequest) {
+    co_return tiering::refusal(kEraNeedsUpgrade);
   }
   auto refused =
       tiering::refusal("the controller has not stored the era: " + wire::to_string(error));
@@ -137,8 +143,9 @@ rt::Task<EraChain::Done> EraChain::step_beyond(std::int64_t step) const {
     }
     Done done;
     if (!sides.own) {
-      done = co_await commit(std::nullopt,
-                             {.chain = draw(), .id = draw(), .step = step + 1, .stamp = draw()});
+      if (metadata::doubt_of(*broker_->image()) == metadata::kHeldDoubt) co_return Done();
+      const config::Era first{.chain = draw(), .id = draw(), .step = step + 1, .stamp = draw()};
+      done = co_await commit(std::nullopt, first.to_string());
     } else if (sides.stored && sides.stored->era.id == sides.own->id &&
                sides.stored->era.step > step) {
       co_return Done();
@@ -146,11 +153,12 @@ rt::Task<EraChain::Done> EraChain::step_beyond(std::int64_t step) const {
       config::Era next = *sides.own;
       ++next.step;
       next.stamp = draw();
-      done = co_await commit(sides.own, next);
+      done = co_await commit(sides.own, next.to_string());
     } else {
       done = co_await write(*sides.own, sides.stored);
       if (done && sides.own->step > step) co_return done;
     }
+    if (needs_upgrade(done)) co_return Done();
     if (!done && done.error().kind != objects::Error::Kind::kConditionFailed) co_return done;
   }
   co_return tiering::refusal("the era has changed again and again while this broker wrote it");
@@ -173,7 +181,20 @@ rt::Task<EraChain::Done> EraChain::begin(Sides sides, bool as_copy) const {
   ++next.step;
   next.stamp = draw();
   next.is_copy = as_copy;
-  co_return co_await commit(sides.own, next);
+  co_return co_await commit(sides.own, next.to_string());
+}
+
+rt::Task<EraChain::Done> EraChain::set_doubt(std::optional<config::Era> own,
+                                             std::string_view doubt) const {
+  const Done done = co_await commit(own, std::string(doubt));
+  co_return needs_upgrade(done) ? Done() : done;
+}
+
+rt::Task<EraChain::Done> EraChain::confirm(std::optional<config::Era> own) const {
+  CO_TRY(co_await commit(own, std::string(metadata::kNoDoubt)));
+  const Done stepped = co_await step_beyond(own.value_or(config::Era()).step);
+  // The deletions that were held may be what makes room.
+  co_return !stepped && stepped.error().kind == objects::Error::Kind::kFull ? Done() : stepped;
 }
 
 }  // namespace moldau::broker

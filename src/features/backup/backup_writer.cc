@@ -56,7 +56,10 @@ bool same_settings(const metadata::Image& a, const metadata::Image& b) {
 // After it, disks that lack something of this image are behind the store.
 rt::Task<Outcome<void>> step_beyond(broker::BrokerServices* node, broker::ImagePtr image,
                                     objects::Limit limit) {
-  if (!metadata::takes_era_steps(*image)) co_return Outcome<void>();
+  // A step vouches for the brokers that have moved, and this may be one of them.
+  const bool unvouched = node->shard(0).replicas().tier()->tenure().is_held &&
+                         metadata::doubt_of(*image) != metadata::kHeldDoubt;
+  if (!metadata::takes_era_steps(*image) || unvouched) co_return Outcome<void>();
   const broker::EraChain eras(*node, limit);
   co_return outcome_of(
       co_await eras.step_beyond(metadata::era_of(*image).value_or(config::Era()).step));
@@ -204,7 +207,8 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   backup.time = time;
   backup.metadata_offset = offset;
   std::vector<std::int32_t> silent = co_await add_groups(node_, image, &backup);
-  if (!CO_TRY(co_await shelf.append(life, std::move(backup)))) co_return std::nullopt;
+  const bool held = node_->shard(0).replicas().tier()->tenure().is_held;
+  if (!CO_TRY(co_await shelf.append(life, std::move(backup), held))) co_return std::nullopt;
   if (silent.empty()) written_ = std::max(written_, time);
   co_return std::move(silent);
 }

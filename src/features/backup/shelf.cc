@@ -143,19 +143,21 @@ rt::Task<objects::Result<void>> Shelf::write(std::string key, base::SharedBytes 
 }
 
 // What stays is removed with the next backup.
-rt::Task<> Shelf::remove_oldest(std::int32_t life) {
+rt::Task<> Shelf::remove_oldest(std::int32_t life, std::size_t spared) {
   std::vector<std::int64_t>& numbers = lives_.at(life);
-  while (numbers.size() > kBackupsKept &&
-         co_await store_->remove(key_of(life, numbers.front()), limit_)) {
-    numbers.erase(numbers.begin());
+  while (numbers.size() > spared + kBackupsKept &&
+         co_await store_->remove(key_of(life, numbers[spared]), limit_)) {
+    numbers.erase(numbers.begin() + static_cast<std::ptrdiff_t>(spared));
   }
   for (const LargeObject& large : large_) {
-    if (large.life != life || large.number >= numbers.front()) continue;
+    if (large.life != life || large.number > numbers.back() ||
+        std::ranges::binary_search(numbers, large.number))
+      continue;
     if (!co_await store_->remove(large.key, limit_)) break;
   }
 }
 
-rt::Task<Outcome<bool>> Shelf::append(std::int32_t life, wire::TierBackup backup) {
+rt::Task<Outcome<bool>> Shelf::append(std::int32_t life, wire::TierBackup backup, bool held) {
   auto bytes = co_await rt::run_work(*loop_, [backup = std::move(backup)]() mutable {
     return readable_object(std::move(backup));
   });
@@ -166,7 +168,7 @@ rt::Task<Outcome<bool>> Shelf::append(std::int32_t life, wire::TierBackup backup
   if (!put && put.error().kind == objects::Error::Kind::kConditionFailed) co_return false;
   CO_TRY(outcome_of(std::move(put)));
   numbers.push_back(number);
-  co_await remove_oldest(life);
+  co_await remove_oldest(life, held ? kBackupsKept : 0);
   co_return true;
 }
 

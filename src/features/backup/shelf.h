@@ -61,7 +61,8 @@ class Shelf {
   [[nodiscard]] const Lives& lives() const { return lives_; }
   rt::Task<Outcome<NewestBackup>> newest(std::int32_t life);
   // Behind the last that list() has found of that life. False when another writer was first.
-  rt::Task<Outcome<bool>> append(std::int32_t life, wire::TierBackup backup);
+  // `held`: the oldest stay too, since they may be the original's.
+  rt::Task<Outcome<bool>> append(std::int32_t life, wire::TierBackup backup, bool held = false);
 
  private:
   // A backup, or why it cannot be used.
@@ -75,7 +76,7 @@ class Shelf {
   [[nodiscard]] std::string key_of(std::int32_t life, std::int64_t number) const;
   rt::Task<Outcome<Read>> read(std::string key, base::SharedBytes object);
   rt::Task<objects::Result<void>> write(std::string key, base::SharedBytes bytes);
-  rt::Task<> remove_oldest(std::int32_t life);
+  rt::Task<> remove_oldest(std::int32_t life, std::size_t spared);
 
   rt::Loop* loop_;
   objects::Store* store_;

@@ -163,7 +163,8 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
     job->alarm(word::kMissing, goal.name,
                tier::manifest_key(archive.prefix()) +
                    " is not in the store, or lacks what its leader has copied");
-  } else if (stored->manifest.start < goal.last.start_offset) {
+  } else if (stored->manifest.start < goal.last.start_offset &&
+             !job->node()->shard(0).replicas().tier()->tenure().is_held) {
     job->alarm(word::kBehind, goal.name,
                "the store has gone back, so a restore would bring deleted records; its leader "
                "corrects that within moldau.tier.sync.ms");

@@ -88,14 +88,17 @@ rt::Task<Outcome<void>> take_over_store(Job* job) {
     const auto sides = CO_TRY(outcome_of(co_await eras.read()));
     const bool barred =
         sides.parted() || (sides.own && (sides.own->is_copy || tier.tenure().is_copy));
-    if (!barred && problem.empty()) co_return co_await drop_notes_of_own_topics(job);
-    if (!barred) continue;
+    const bool doubted = barred || tier.tenure().is_copy || tier.tenure().is_held;
+    if (!doubted && problem.empty()) co_return co_await drop_notes_of_own_topics(job);
+    if (!doubted) continue;
     if (!CO_TRY(co_await keeps_what_original_kept(job))) co_return Outcome<void>();
-    const auto begun = co_await eras.begin(sides, false);
+    const auto begun = co_await (barred ? eras.begin(sides, false) : eras.confirm(sides.own));
     if (begun) {
-      job->audit("took over the store, in a new era");
+      job->audit(barred ? "took over the store, in a new era" : "took over the store");
       job->remark(word::kChanged, job->store()->url(),
                   "this cluster has taken over the store; the original can only read it");
+      while (tier.tenure().is_held && co_await job->pause(deadline)) {
+      }
       CO_TRY(co_await check_store(job->node(), job->limit()));
       co_return co_await drop_notes_of_own_topics(job);
     }
@@ -108,10 +111,13 @@ bool tell_tenure(Job& job) {
   const tiering::Tenure& tenure = tier_of_job(job).tenure();
   if (tenure.is_copy) {
     job.alarm(word::kStore, job.store()->url(), tenure.barred);
+  } else if (tenure.is_held) {
+    job.remark(word::kOwed, job.store()->url(), tiering::kHeldStore);
   } else if (job.node()->image()->feature_level(metadata::kMoldauVersionFeature) ==
              metadata::kTiersLevel) {
     job.remark(word::kNote, "moldau.version",
-               "a copy of this cluster's disks could delete from its store. When you will not go "
+               "a copy of this cluster's disks could delete from its store if it runs an older "
+               "release. When you will not go "
                "back to a release before 0.8.0, run moldau cluster features upgrade "
                "moldau.version=6");
   }

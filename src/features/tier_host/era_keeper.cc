@@ -11,6 +11,8 @@
 namespace moldau::broker {
 namespace {
 
+using Move = TierHome::Move;
+
 constexpr base::Duration kEraCallTimeout = std::chrono::seconds(10);
 // An original that runs takes a step within this time.
 constexpr base::Duration kWaitAtOtherPlace = 3 * kEraStepTime;
@@ -18,6 +20,17 @@ constexpr std::string_view kNotProven = "this broker has not shown yet that the 
 
 std::int64_t step_in(const metadata::Image& image) {
   return metadata::era_of(image).value_or(config::Era()).step;
+}
+
+bool is_held(const BrokerServices& node) {
+  return metadata::doubt_of(*node.image()) == metadata::kHeldDoubt;
+}
+
+tiering::Tenure tenure_of_copy(std::string_view evidence) {
+  return {.barred = std::string(evidence) +
+                    ", so it writes and deletes nothing there, and new records have no backup. If "
+                    "this cluster replaces the original, run `moldau tier sync --take-over`",
+          .is_copy = true};
 }
 
 bool has_other_active_broker(const BrokerServices& node) {
@@ -39,25 +52,36 @@ EraChain EraKeeper::chain(rt::StopToken token) const {
 
 bool EraKeeper::is_outdated() const {
   const ImagePtr image = broker_->image();
-  return (started_ && metadata::takes_era_steps(*image) != takes_steps_) ||
+  return (started_ &&
+          (metadata::takes_era_steps(*image) != takes_steps_ || is_held(*broker_) != held_)) ||
          metadata::era_epoch_of(*image) != tenure_.era.value_or(config::Era()).first_epoch;
 }
 
-void EraKeeper::bar_as_copy(std::string_view evidence) {
-  proven_ = false;
-  tenure_.is_copy = true;
-  tenure_.barred = std::string(evidence) +
-                   ", so it writes and deletes nothing there, and new records have no backup. If "
-                   "this cluster replaces the original, run `moldau tier sync --take-over`";
+rt::Task<> EraKeeper::open_doubt(rt::StopToken token) const {
+  const ImagePtr image = broker_->image();
+  if (!metadata::takes_era_steps(*image) || step_in(*image) != step_at_start_ ||
+      metadata::doubt_of(*image) != metadata::kNoDoubt) {
+    co_return;
+  }
+  const EraChain eras = chain(token);
+  // The next look tries again.
+  std::ignore = co_await eras.set_doubt(metadata::era_of(*image), metadata::kOpenDoubt);
+}
+
+rt::Task<> EraKeeper::tell_of_move(rt::StopToken token) {
+  if (!std::exchange(loaded_, true)) {
+    step_at_start_ = step_in(*broker_->image());
+    co_await home_.load();
+  }
+  if (home_.move() != Move::kNone && home_.move() != Move::kNewDisk) co_await open_doubt(token);
 }
 
 // A new disk says nothing of the cluster, and a step by its broker would admit all the others. It
 // need not wait for one of theirs if the last one is only seconds old.
 rt::Task<bool> EraKeeper::may_have_joined_copy(rt::StopToken token) const {
-  if (move_ != TierHome::Move::kNewDisk || !sides_.stored ||
-      broker_->image()->brokers().size() < 2) {
-    co_return false;
-  }
+  if (metadata::doubt_of(*broker_->image()) != metadata::kNoDoubt) co_return true;
+  if (!sides_.stored) co_return false;
+  if (broker_->image()->brokers().size() < 2) co_return true;
   rt::Loop& loop = broker_->loop0();
   const std::string prefix = tier::eras_prefix(broker_->cluster_id());
   const std::string key = prefix + sides_.stored->era.chain.to_string();
@@ -70,47 +94,71 @@ rt::Task<bool> EraKeeper::may_have_joined_copy(rt::StopToken token) const {
   });
 }
 
-rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
-  if (!started_) {
-    step_at_start_ = step_in(*broker_->image());
-    move_ = co_await home_.load();
+rt::Task<tiering::Tenure> EraKeeper::judge_move(rt::StopToken token) {
+  const Move move = home_.move();
+  if (move == Move::kNewDisk && !co_await may_have_joined_copy(token)) {
+    // Some broker must be able to take the first step after a restart.
+    if (!sides_.own) co_await home_.save(false);
+    co_return tiering::Tenure();
   }
-  const base::Instant started = started_.value_or(broker_->loop0().now());
-  started_ = started;
+  co_await open_doubt(token);
+  if (move == Move::kCopiedToOtherPlace) {
+    co_return tenure_of_copy(
+        "this broker runs on a copy of the disks at another address or path, and no other broker "
+        "has shown that this cluster owns the store");
+  }
+  // Beside an older broker nobody can vouch yet.
+  if (!takes_steps_) co_return tiering::Tenure{.is_held = true};
+  const bool may_get_sign =
+      broker_->image()->brokers().size() > 1 || (sides_.own && move == Move::kOtherPlace);
+  if (may_get_sign && started_ && broker_->loop0().now() < *started_ + kWaitAtOtherPlace) {
+    co_return tiering::Tenure{
+        .barred =
+            "this broker has a new disk, address or path, and waits some seconds for a sign of the "
+            "store's owner"};
+  }
+  if (move == Move::kNewDisk && sides_.own && has_other_active_broker(*broker_)) {
+    co_return tenure_of_copy(
+        "this broker has a new disk, and no other broker has shown that this cluster owns the "
+        "store");
+  }
+  const EraChain eras = chain(token);
+  const EraChain::Done held = co_await eras.set_doubt(sides_.own, metadata::kHeldDoubt);
+  if (!held) co_return tiering::Tenure{.barred = held.error().message};
+  co_await home_.save(true);
+  co_return tiering::Tenure{.is_held = true};
+}
+
+rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
+  ASSERT(loaded_);
+  started_ = started_.value_or(broker_->loop0().now());
   const EraChain eras = chain(token);
   auto sides = co_await eras.read();
   takes_steps_ = metadata::takes_era_steps(*broker_->image());
   sides_ = sides.value_or(EraChain::Sides{.own = metadata::era_of(*broker_->image())});
-  // A step since the start shows that the cluster has a broker that was not moved.
-  const bool alone = sides_.own && sides_.own->step == step_at_start_;
-  const bool joins = alone && takes_steps_ && co_await may_have_joined_copy(token);
-  // Some broker must be able to take the first step after a restart.
-  if (sides && !sides_.own && !sides_.stored) co_await home_.save();
-  tenure_ = {.era = sides_.own, .is_parting = sides_.parted()};
+  tiering::Tenure next;
   if (sides_.own && sides_.own->is_copy) {
-    bar_as_copy("this cluster runs on a copy of the disks, or another has taken over its store");
+    next = tenure_of_copy(
+        "this cluster runs on a copy of the disks, or another has taken over its store");
   } else if (!sides) {
-    tenure_.barred = sides.error().message;
-  } else if (tenure_.is_parting) {
-    tenure_.barred = "the store has a later state than this broker's metadata";
-  } else if (alone && move_ == TierHome::Move::kCopiedToOtherPlace) {
-    bar_as_copy(
-        "this broker runs on a copy of the disks at another address or path, and no other broker "
-        "has shown that this cluster owns the store");
-  } else if ((joins || (alone && takes_steps_ && move_ == TierHome::Move::kOtherPlace)) &&
-             broker_->loop0().now() < started + kWaitAtOtherPlace) {
-    tenure_.barred =
-        "this broker has a new disk, address or path, and waits some seconds for a sign of the "
-        "store's owner";
-  } else if (joins && has_other_active_broker(*broker_)) {
-    bar_as_copy(
-        "this broker has a new disk, and no other broker has shown that this cluster owns the "
-        "store");
-  } else {
-    if (takes_steps_ && !proven_) tenure_.barred = kNotProven;
-    co_return true;
+    next.barred = sides.error().message;
+  } else if (sides_.parted()) {
+    next.barred = "the store has a later state than this broker's metadata";
+  } else if (home_.move() != Move::kNone && step_in(*broker_->image()) == step_at_start_) {
+    next = co_await judge_move(token);
+  } else if (home_.vouches() && is_held(*broker_)) {
+    // The brokers that have moved started first. The next look tries again.
+    std::ignore = co_await eras.set_doubt(sides_.own, metadata::kNoDoubt);
   }
-  co_return false;
+  const bool may_own = next.barred.empty();
+  held_ = is_held(*broker_);
+  proven_ = proven_ && !next.is_copy;
+  next.era = sides_.own;
+  next.is_parting = sides_.parted();
+  next.is_held = next.is_held || held_;
+  if (may_own && takes_steps_ && !proven_) next.barred = kNotProven;
+  tenure_ = std::move(next);
+  co_return may_own;
 }
 
 rt::Task<bool> EraKeeper::part(rt::StopToken token) {
@@ -120,9 +168,11 @@ rt::Task<bool> EraKeeper::part(rt::StopToken token) {
   if (begun) co_return true;
   tenure_.barred += ", and " + begun.error().message;
   // Beside an older release no era can begin, so the partitions must not wait for one.
-  if (!takes_steps_ && begun.error().kind != objects::Error::Kind::kConditionFailed) {
-    tenure_.is_parting = false;
-    bar_as_copy(tenure_.barred);
+  if (!metadata::has_eras_level(*broker_->image()) &&
+      begun.error().kind != objects::Error::Kind::kConditionFailed) {
+    proven_ = false;
+    tenure_ = tenure_of_copy(tenure_.barred);
+    tenure_.era = sides_.own;
   }
   co_return false;
 }
@@ -149,7 +199,7 @@ rt::Task<> EraKeeper::step(rt::StopToken token) {
   step_due_ = loop.now() + kEraStepTime;
   proven_ = true;
   tenure_.barred.clear();
-  co_await home_.save();
+  co_await home_.save(tenure_.is_held || is_held(*broker_));
 }
 
 }  // namespace moldau::broker

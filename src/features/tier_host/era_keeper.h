@@ -20,10 +20,13 @@ class EraKeeper {
   explicit EraKeeper(BrokerServices& broker);
 
   [[nodiscard]] const tiering::Tenure& tenure() const { return tenure_; }
-  // The metadata has another era or level than at the last compare().
+  // The metadata has another era, level or hold than at the last compare().
   [[nodiscard]] bool is_outdated() const;
 
-  // Each look begins so, and writes nothing. True when step() is to follow.
+  // Each look begins so, also while the store is away: the controller must know of a move before
+  // anybody lowers moldau.version.
+  rt::Task<> tell_of_move(rt::StopToken token);
+  // It writes nothing to the store. True when step() is to follow.
   [[nodiscard]] rt::Task<bool> compare(rt::StopToken token);
   // While the tenure is parting: begins an era as a copy. False when that has failed.
   [[nodiscard]] rt::Task<bool> part(rt::StopToken token);
@@ -35,16 +38,19 @@ class EraKeeper {
  private:
   [[nodiscard]] EraChain chain(rt::StopToken token) const;
   [[nodiscard]] rt::Task<bool> may_have_joined_copy(rt::StopToken token) const;
-  void bar_as_copy(std::string_view evidence);
+  rt::Task<> open_doubt(rt::StopToken token) const;
+  // For a broker that has moved, and has seen no step since.
+  [[nodiscard]] rt::Task<tiering::Tenure> judge_move(rt::StopToken token);
 
   BrokerServices* broker_;
   TierHome home_;
-  TierHome::Move move_ = TierHome::Move::kNone;
-  std::optional<base::Instant> started_;
+  bool loaded_ = false;
+  std::optional<base::Instant> started_;  // the first compare()
   std::int64_t step_at_start_ = 0;
   std::int64_t last_step_ = 0;
   base::Instant step_due_;
   bool takes_steps_ = false;
+  bool held_ = false;  // by the metadata
   bool proven_ = false;
   EraChain::Sides sides_;
   tiering::Tenure tenure_;

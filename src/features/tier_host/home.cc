@@ -14,13 +14,14 @@ namespace moldau::broker {
 namespace {
 
 constexpr const char* kHomeFile = "/moldau.tier-home";
+constexpr const char* kHeldHome = " held\n";
 constexpr std::size_t kHomeBytesMax = 256;
 
 }  // namespace
 
 std::string TierHome::directory() const { return broker_->storage().metadata_directory().path(); }
 
-rt::Task<TierHome::Move> TierHome::load() {
+rt::Task<> TierHome::load() {
   rt::Disk& disk = broker_->loop0().disk();
   rt::FileIdentity identity;
   if (auto* identities = dynamic_cast<rt::FileIdentities*>(&disk)) {
@@ -36,19 +37,25 @@ rt::Task<TierHome::Move> TierHome::load() {
   text_ = "1 " + files + " " + place;
 
   const auto found = co_await rt::read_file(disk, directory() + kHomeFile, kHomeBytesMax);
-  if (!found) co_return Move::kNewDisk;
-  saved_ = found->text() == text_;
-  const auto fields = config::fields_of(found->text(), ' ');
-  if (fields.size() != 3 || fields[0] != "1" || fields[2] == place) co_return Move::kNone;
-  co_return fields[1] == files ? Move::kOtherPlace : Move::kCopiedToOtherPlace;
+  if (!found) co_return;
+  saved_ = found->text();
+  const auto fields = config::fields_of(saved_, ' ');
+  if (fields.size() < 3 || fields[0] != "1") co_return;
+  if (fields[1] == files) {
+    move_ = fields[2] == place ? Move::kNone : Move::kOtherPlace;
+  } else {
+    move_ = fields[2] == place ? Move::kOtherFiles : Move::kCopiedToOtherPlace;
+  }
 }
 
-rt::Task<> TierHome::save() {
-  if (saved_) co_return;
+rt::Task<> TierHome::save(bool held) {
+  move_ = Move::kNone;
+  const std::string text = held ? text_ + kHeldHome : text_;
+  if (vouches() || saved_ == text) co_return;
   const auto written = co_await rt::write_file_atomically(
-      broker_->loop0().disk(), directory() + kHomeFile, base::SharedBytes::copy_of(text_));
-  saved_ = written.has_value();
-  if (saved_ || std::exchange(warned_, true)) co_return;
+      broker_->loop0().disk(), directory() + kHomeFile, base::SharedBytes::copy_of(text));
+  if (written) saved_ = text;
+  if (written || std::exchange(warned_, true)) co_return;
   LOG_WARN(broker_->loop0().log(), "tier",
            "{file} cannot be written, so a copy of this disk may pass for the original: {error}",
            directory() + kHomeFile, written.error().to_string());

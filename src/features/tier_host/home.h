@@ -12,22 +12,27 @@ namespace moldau::broker {
 class TierHome {
  public:
   // Some file systems change the identity of files, and some restarts change the address. Neither
-  // may call for an operator, so only both together make a copy.
-  enum class Move : std::uint8_t { kNone, kNewDisk, kOtherPlace, kCopiedToOtherPlace };
+  // may stop the backup, so only both together make a copy.
+  enum class Move : std::uint8_t { kNone, kNewDisk, kOtherFiles, kOtherPlace, kCopiedToOtherPlace };
 
   explicit TierHome(BrokerServices& broker) : broker_(&broker) {}
 
   // Once, when the broker is registered.
-  [[nodiscard]] rt::Task<Move> load();
+  rt::Task<> load();
+  // Since the last save(), in this run or an earlier one.
+  [[nodiscard]] Move move() const { return move_; }
+  // This broker has been here while the cluster was in no doubt.
+  [[nodiscard]] bool vouches() const { return saved_ == text_; }
   // Writes the file if it differs. A failure is logged, and the next call tries again.
-  rt::Task<> save();
+  rt::Task<> save(bool held);
 
  private:
   [[nodiscard]] std::string directory() const;
 
   BrokerServices* broker_;
   std::string text_;
-  bool saved_ = false;
+  std::string saved_;
+  Move move_ = Move::kNewDisk;
   bool warned_ = false;
 };
 

@@ -111,7 +111,7 @@ class TierHost final : public Feature {
     if (pending_ == nullptr) co_return;
     co_await save_deletions();
     const base::Instant deadline = loop().now() + kFlushTime;
-    while (!pending_->topics().empty() && can_write() && erase_problem_.empty() &&
+    while (!pending_->topics().empty() && can_write() && !is_held() && erase_problem_.empty() &&
            loop().now() < deadline) {
       co_await rt::sleep_for(loop(), kProofPauseMin);
     }
@@ -123,6 +123,9 @@ class TierHost final : public Feature {
   void check_health(Health& health) const override {
     if (runs_ && trouble_.judged && !trouble_.writing.empty()) {
       health.add(HealthKind::kTierStore, broker_->object_stores().url(), trouble_.writing);
+    }
+    if (is_held()) {
+      health.add(HealthKind::kDeletionOwed, broker_->object_stores().url(), tiering::kHeldStore);
     }
     health.merge(health_);
     if (can_write() && !erase_problem_.empty()) {
@@ -156,6 +159,7 @@ class TierHost final : public Feature {
   [[nodiscard]] rt::Loop& loop() const { return broker_->loop0(); }
   [[nodiscard]] objects::Store& store() const { return broker_->object_stores().of(loop()); }
   [[nodiscard]] bool can_write() const { return trouble_.judged && trouble_.writing.empty(); }
+  [[nodiscard]] bool is_held() const { return trouble_.tenure.is_held; }
   [[nodiscard]] base::Duration look_interval() const {
     return std::max<base::Duration>(settings_.look_interval, kStoreLookMin);
   }
@@ -188,6 +192,9 @@ class TierHost final : public Feature {
                  "tiered storage cannot be used: {error}; local records stay until it can",
                  trouble.writing);
       }
+    }
+    if (trouble.tenure.is_held && !is_held()) {
+      LOG_WARN(loop().log(), "tier", "deletions are on hold: {cause}", tiering::kHeldStore);
     }
     trouble_ = std::move(trouble);
     told_ = trouble_;
@@ -233,6 +240,7 @@ class TierHost final : public Feature {
     base::Backoff backoff(kProofPauseMin, kProofPauseMax);
     while (!scope_.stop_requested()) {
       outdated_ = false;
+      co_await eras_.tell_of_move(scope_.token());
       proven_id_ = proof_.wanted_id();
       const std::string reading = co_await proof_.check_marker(scope_.token());
       // A new store has raised moldau.version.
@@ -287,6 +295,7 @@ class TierHost final : public Feature {
     TopicEraser eraser(*broker_, *pending_, scope_.token());
     base::Instant due;
     while (co_await rt::sleep_for(loop(), kStoreLookMin, scope_.token())) {
+      if (is_held()) continue;
       const bool writes = can_write();
       bool full = !writes && trouble_.judged && trouble_.reading.empty() && proof_.found_full();
       const bool urgent = writes && !pending_->topics().empty() && erase_problem_.empty();

@@ -42,12 +42,17 @@ struct Counters {
 // A write begins only so long after the store has shown that nobody has taken it over.
 inline constexpr base::Duration kEraLease = std::chrono::seconds(2);
 
+inline constexpr const char* kHeldStore =
+    "this cluster has started at another address, path or disk, and may be a copy, so it deletes "
+    "no record in the store. If it is or replaces the original, run `moldau tier sync --take-over`";
+
 // Whether this cluster may change the store.
 struct Tenure {
   std::optional<config::Era> era;
   std::string barred;       // why not, as a clause; empty when it may
   bool is_parting = false;  // the store is ahead of the metadata, and a new era has not begun yet
   bool is_copy = false;     // the store belongs to another cluster
+  bool is_held = false;     // it may belong to another: this one adds records, and gives up none
 
   friend bool operator==(const Tenure&, const Tenure&) = default;
 };

@@ -90,7 +90,8 @@ tier::CopyPlan TieredLog::plan(const Visit& visit, base::Offset expired) const {
 // A log that is compacted no more frees no segment until then, so it does not wait.
 bool TieredLog::is_due_for_rewrite() const {
   return log_->wanted().empty() && is_cleaner_than(*log_, manifest()) &&
-         (!is_backup(*log_) || tier_->loop().now() >= leading_.rewrite_at);
+         (!is_backup(*log_) ||
+          (!tier_->tenure().is_held && tier_->loop().now() >= leading_.rewrite_at));
 }
 
 rt::Task<TieredLog::Done> TieredLog::copy(Visit* visit, base::Offset expired) {

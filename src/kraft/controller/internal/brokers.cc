@@ -4,6 +4,7 @@
 
 #include "controller/broker_defaults.h"
 #include "controller/internal/decisions.h"
+#include "controller/internal/eras.h"
 #include "controller/internal/own_state.h"
 #include "wire/unregister_if_empty.h"
 
@@ -303,6 +304,7 @@ Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, con
     if (view.version().cordoned_log_dirs()) record.cordoned_log_dirs = existing->cordoned_log_dirs;
   } else {
     clean_up_incarnation(view, disks, request, existing, decision.records);
+    doubt_new_addresses(view, record, decision.records);
     adopt_min_isr(view.settings, view.image(), request, decision.records);
     const bool second = existing == nullptr && view.image().brokers().size() == 1;
     if (second && view.image().elr_enabled()) unify_min_isr(view, decision.records);

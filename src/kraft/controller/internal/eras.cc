@@ -1,5 +1,6 @@
 #include "controller/internal/eras.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,11 +13,20 @@
 namespace moldau::controller {
 namespace {
 
-metadata::Record era_record(const View& view, std::optional<std::string> text) {
+metadata::Record era_record(const View& view, std::string_view key,
+                            std::optional<std::string> text) {
   return view.record(wire::ConfigRecord{.resource_type = config::kEraResourceType,
                                         .resource_name = "",
-                                        .name = std::string(config::kEraKey),
+                                        .name = std::string(key),
                                         .value = std::move(text)});
+}
+
+void set_doubt(const View& view, std::string_view doubt, std::vector<metadata::Record>& records) {
+  const std::string_view now = metadata::doubt_of(view.image());
+  if (doubt == now || (doubt == metadata::kOpenDoubt && now == metadata::kHeldDoubt)) return;
+  std::optional<std::string> text;
+  if (doubt != metadata::kNoDoubt) text = doubt;
+  records.push_back(era_record(view, metadata::kDoubtKey, std::move(text)));
 }
 
 void raise_leader_epochs(const View& view, base::LeaderEpoch epoch,
@@ -38,17 +48,25 @@ wire::ErrorCode change_era(const View& view, std::string_view change,
                            std::vector<metadata::Record>& records) {
   const std::size_t cut = change.find('\n');
   if (cut == std::string_view::npos) return wire::ErrorCode::kInvalidRequest;
-  const std::optional<config::Era> next = config::Era::parse(change.substr(cut + 1));
-  if (!next) return wire::ErrorCode::kInvalidRequest;
+  const std::string_view text = change.substr(cut + 1);
+  const std::optional<config::Era> next = config::Era::parse(text);
+  if (!next && text != metadata::kNoDoubt && text != metadata::kOpenDoubt &&
+      text != metadata::kHeldDoubt) {
+    return wire::ErrorCode::kInvalidRequest;
+  }
   const metadata::Image& image = view.image();
   if (config::Era::parse(change.substr(0, cut)) != metadata::era_of(image)) {
     return wire::ErrorCode::kInvalidUpdateVersion;
   }
+  if (!metadata::has_own_tier(image)) return wire::ErrorCode::kUnsupportedVersion;
+  if (!next) {
+    set_doubt(view, text, records);
+    return wire::ErrorCode::kNone;
+  }
   const bool begins = next->first_epoch > metadata::era_epoch_of(image);
-  if (!metadata::takes_era_steps(image)) {
-    // These disks were copied before the original raised its level.
-    if (!begins || !metadata::has_own_tier(image) ||
-        reason_not_supported(view, metadata::kMoldauVersionFeature, metadata::kErasLevel)) {
+  if (begins && !metadata::has_eras_level(image)) {
+    // An older release knows neither the role nor the remedies of a new era.
+    if (reason_not_supported(view, metadata::kMoldauVersionFeature, metadata::kErasLevel)) {
       return wire::ErrorCode::kUnsupportedVersion;
     }
     records.push_back(
@@ -56,23 +74,41 @@ wire::ErrorCode change_era(const View& view, std::string_view change,
                                              .feature_level = metadata::kErasLevel}));
   }
   if (begins) raise_leader_epochs(view, next->first_epoch, records);
-  records.push_back(era_record(view, next->to_string()));
+  records.push_back(era_record(view, config::kEraKey, next->to_string()));
+  if (begins || metadata::doubt_of(image) == metadata::kOpenDoubt) {
+    set_doubt(view, metadata::kNoDoubt, records);
+  }
   return wire::ErrorCode::kNone;
+}
+
+void doubt_new_addresses(const View& view, const wire::RegisterBrokerRecord& next,
+                         std::vector<metadata::Record>& records) {
+  const metadata::Image& image = view.image();
+  const metadata::BrokerRegistration* last = image.broker(next.broker_id);
+  if (last == nullptr || !metadata::has_own_tier(image) || metadata::era_of(image)) return;
+  const auto same = [](const auto& a, const auto& b) {
+    return a.host == b.host && a.port == b.port;
+  };
+  if (std::ranges::equal(last->endpoints, next.end_points, same)) return;
+  set_doubt(view, metadata::kOpenDoubt, records);
 }
 
 ApiError fit_era_to_level(const View& view, std::int16_t level,
                           std::vector<metadata::Record>& records) {
   const std::optional<config::Era> era = metadata::era_of(view.image());
-  if (!era || level >= metadata::kErasLevel) return {};
+  if (level >= metadata::kErasLevel) return {};
   if (level < metadata::kTiersLevel) {
-    records.push_back(era_record(view, std::nullopt));
+    if (era) records.push_back(era_record(view, config::kEraKey, std::nullopt));
+    set_doubt(view, metadata::kNoDoubt, records);
     return {};
   }
-  if (!era->is_copy) return {};
+  const bool may_be_copy =
+      (era && era->is_copy) || metadata::doubt_of(view.image()) != metadata::kNoDoubt;
+  if (!may_be_copy || !metadata::has_eras_level(view.image())) return {};
   return {.code = wire::ErrorCode::kInvalidUpdateVersion,
           .message =
-              "This cluster runs on a copy of the disks, and an older release would change the "
-              "store of the original. If it replaces the original, run moldau tier sync "
+              "This cluster may run on a copy of the disks, and an older release would change the "
+              "store of the original. If it is or replaces the original, run moldau tier sync "
               "--take-over first."};
 }
 

@@ -13,6 +13,9 @@ namespace moldau::controller {
 // `change` is the content of config::kEraChangeTag.
 [[nodiscard]] wire::ErrorCode change_era(const View& view, std::string_view change,
                                          std::vector<metadata::Record>& records);
+// Before a broker's registration is replaced. Disks of release 0.7.0 have no other sign of a move.
+void doubt_new_addresses(const View& view, const wire::RegisterBrokerRecord& next,
+                         std::vector<metadata::Record>& records);
 // What becomes of the era when moldau.version goes to this level.
 [[nodiscard]] ApiError fit_era_to_level(const View& view, std::int16_t level,
                                         std::vector<metadata::Record>& records);

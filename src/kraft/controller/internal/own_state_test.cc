@@ -210,7 +210,8 @@ TEST_F(OwnTier, StoresAnEraOnlyForABrokerThatHasSeenTheLast) {
   ASSERT_EQ(change("", first), ErrorCode::kNone);
   EXPECT_EQ(change("", copy), ErrorCode::kInvalidUpdateVersion);
   ASSERT_EQ(update(5, 2), "");
-  EXPECT_EQ(change(first.to_string(), {.step = 2}), ErrorCode::kUnsupportedVersion);
+  EXPECT_EQ(change(first.to_string(), first), ErrorCode::kNone);
+  EXPECT_EQ(own_level(), 5);
   EXPECT_EQ(metadata::era_of(controller_.image()), first);
 
   ASSERT_EQ(change(first.to_string(), copy), ErrorCode::kNone);
