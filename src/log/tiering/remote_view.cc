@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "record/placeholder.h"
 #include "tier/names.h"
 #include "tier/policy.h"
 
@@ -19,6 +20,9 @@ constexpr base::Duration kLoadHolds = std::chrono::milliseconds(500);
 // A chunk that is read in part stays for the next fetch.
 constexpr base::Duration kKeptForRest = std::chrono::milliseconds(200);
 constexpr base::Duration kErrorShown = std::chrono::minutes(1);
+// An object that a leader has just replaced, or one bad download, looks like a loss too.
+constexpr base::Duration kLackLasts = std::chrono::seconds(10);
+constexpr std::size_t kLackedOffsetsMax = 64;
 // Until a reader shows that it goes on.
 constexpr std::size_t kFirstWindowBytes = 4 * tier::kChunkBytes;
 constexpr std::size_t kChunksAheadMax = 64;
@@ -64,6 +68,22 @@ std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
   return upto == chunk.size();
 }
 
+// For offsets up to the local start that have no object. A consumer passes them only with a batch,
+// and the disk may have none for it.
+storage::ReadResult over_gap(const storage::Log& log, const tier::Manifest& stored,
+                             const storage::ReadRequest& request, base::Offset local_start) {
+  storage::ReadResult result{.next_offset = local_start};
+  if (request.from >= log.local_log_start_offset() || request.upto != local_start) return result;
+  if (!request.at_least_one_batch && request.bytes_max < record::kPlaceholderBytes) return result;
+  const base::LeaderEpoch epoch =
+      log.epoch_for_offset(local_start - 1)
+          .value_or(std::max(stored.highest_epoch(), base::LeaderEpoch(0)));
+  result.batches.append(
+      record::placeholder_batch({.from = request.from, .upto = local_start, .leader_epoch = epoch},
+                                record::kPlaceholderBytes));
+  return result;
+}
+
 }  // namespace
 
 RemoteView::RemoteView(Tier& tier, base::TopicIdPartition id, const storage::Log& log,
@@ -105,6 +125,26 @@ std::unexpected<storage::Error> RemoteView::failed(std::string why) {
   return storage::error(storage::ErrorCode::kKafkaStorageError, std::move(why));
 }
 
+std::unexpected<std::string> RemoteView::lacking(std::string why) {
+  last_lack_ = why;
+  return std::unexpected(std::move(why));
+}
+
+// Clients repeat a fetch after KAFKA_STORAGE_ERROR without a word. They report the other code.
+std::unexpected<storage::Error> RemoteView::failed_fetch(base::Offset from, std::string why) {
+  const base::Instant now = tier_->loop().now();
+  if (now - last_error_at_ >= kErrorShown) lacked_since_.clear();
+  auto failure = failed(std::move(why));
+  if (last_error_ != last_lack_) return failure;
+  if (lacked_since_.size() < kLackedOffsetsMax) lacked_since_.try_emplace(from, now);
+  auto since = lacked_since_.lower_bound(from);
+  if (since == lacked_since_.end()) --since;
+  if (now - since->second >= kLackLasts) {
+    failure.error().code = storage::ErrorCode::kUnknownServerError;
+  }
+  return failure;
+}
+
 template <class T>
 rt::Task<storage::Result<T>> RemoteView::complete(std::function<Step<T>()> attempt,
                                                   base::Duration timeout) {
@@ -137,7 +177,7 @@ rt::Task<> RemoteView::load(std::shared_ptr<RemoteView> view, rt::StopToken toke
 std::unexpected<std::string> RemoteView::reload(std::string or_fail) {
   if (loading_) return awaited();
   if (loaded_at_ && tier_->loop().now() - *loaded_at_ < kLoadHolds) {
-    return std::unexpected(load_error_.empty() ? std::move(or_fail) : load_error_);
+    return load_error_.empty() ? lacking(std::move(or_fail)) : std::unexpected(load_error_);
   }
   rt::Scope& scope = tier_->downloads().scope();
   if (scope.stop_requested()) return std::unexpected<std::string>("the broker stops");
@@ -163,7 +203,7 @@ RemoteView::Step<Download*> RemoteView::arrived(Download* download) {
   if (!error) return download;
   // Merging and compaction replace objects.
   if (error->kind == objects::Error::Kind::kAbsent) return reload(error->message);
-  return std::unexpected(error->message);
+  return error->is_damage ? lacking(error->message) : std::unexpected(error->message);
 }
 
 RemoteView::Step<RemoteView::SegmentRef> RemoteView::segment_at(base::Offset offset, bool ahead) {
@@ -233,7 +273,7 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest 
     request.upto = std::min(request.upto, common);
   }
   const SegmentRef segment = TRY(segment_at(request.from));
-  if (segment == nullptr) return storage::ReadResult{.next_offset = local_start};
+  if (segment == nullptr) return over_gap(*log_, *manifest_, request, local_start);
   Downloads& downloads = tier_->downloads();
   const Downloads::Asker self = shared_from_this();
   if (committed && segment->has_aborted) std::ignore = downloads.index(self, *segment, false);
@@ -284,8 +324,11 @@ rt::Task<storage::Result<storage::ReadResult>> RemoteView::read(storage::ReadReq
         [=, this] { return try_read(request, local_start, committed); }, kReadTimeout);
   }
   auto step = try_read(request, local_start, committed);
-  if (step) co_return std::move(*step);
-  if (!step.error().empty()) co_return failed(std::move(step).error());
+  if (step) {
+    lacked_since_.erase(request.from);
+    co_return std::move(*step);
+  }
+  if (!step.error().empty()) co_return failed_fetch(request.from, std::move(step).error());
   co_return storage::ReadResult{.next_offset = request.from, .awaits_tier = true};
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -56,6 +57,9 @@ class RemoteView final : public storage::RemotePart,
   template <class T>
   rt::Task<storage::Result<T>> complete(std::function<Step<T>()> attempt, base::Duration timeout);
   [[nodiscard]] std::unexpected<storage::Error> failed(std::string why);
+  // The store has responded, and does not have what is needed.
+  [[nodiscard]] std::unexpected<std::string> lacking(std::string why);
+  [[nodiscard]] std::unexpected<storage::Error> failed_fetch(base::Offset from, std::string why);
 
   [[nodiscard]] Step<void> cover(storage::OffsetRange range);
   [[nodiscard]] std::unexpected<std::string> reload(std::string or_fail);
@@ -89,6 +93,8 @@ class RemoteView final : public storage::RemotePart,
   std::string load_error_;
   std::string last_error_;
   base::Instant last_error_at_;
+  std::string last_lack_;
+  std::map<base::Offset, base::Instant> lacked_since_;  // by the offset of a fetch
   rt::Signal changed_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "client/consumer.h"
+#include "client/internal/fetch_error.h"
 #include "client/internal/offset_lookup.h"
 #include "wire/fetch_request.h"
 
@@ -219,7 +220,7 @@ void Consumer::take_error(const base::TopicPartition& id, Partition& partition,
                     .code = code,
                     .message = id.to_string() + " at offset " +
                                std::to_string(partition.fetch_from.value()) + ": " +
-                               wire::to_string(code)};
+                               internal::fetch_error_text(code)};
   if (code == wire::ErrorCode::kOffsetOutOfRange && options_.out_of_range != OutOfRange::kFail) {
     partition.fetching = true;
     scope_.spawn(reset(

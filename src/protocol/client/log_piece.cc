@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/internal/fetch_error.h"
 #include "wire/fetch_request.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
@@ -15,7 +16,7 @@ namespace {
 constexpr std::int16_t kPieceByNameVersion = 12;
 
 std::unexpected<ClientError> piece_refused(const PieceWanted& wanted, wire::ErrorCode code) {
-  return fail(code, wanted.partition.to_string() + ": " + wire::to_string(code));
+  return fail(code, wanted.partition.to_string() + ": " + internal::fetch_error_text(code));
 }
 
 rt::Task<ClientResult<base::Offset>> piece_edge(Cluster* cluster, base::BrokerId leader,
