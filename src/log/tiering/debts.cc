@@ -27,15 +27,24 @@ bool is_of_removed_tier(const tier::Manifest& manifest, std::int64_t switches) {
   return manifest.state == tier::State::kLive && switches > 0 && switches_of(manifest) < switches;
 }
 
-bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored) {
+bool is_compacted_further(const storage::Log& log, const tier::Manifest& stored) {
   if (base::planted(base::PlantedBug::kErasedKeyStays) && !is_backup(log)) return false;
   const base::Offset start = log.log_start_offset();
-  if (start < log.local_log_start_offset() || has_lost_part_of(log, stored)) return false;
+  if (start < log.local_log_start_offset()) return false;
   const auto is_ahead = [&](base::Offset own, base::Offset copied) {
     return std::min(own, log.end_offset()) > std::max(copied, start);
   };
   return is_ahead(log.cleaned_upto(), stored.compacted_upto) ||
          is_ahead(log.compaction_marks().purged_upto, stored.purged_upto);
+}
+
+bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored) {
+  return is_compacted_further(log, stored) && !has_lost_part_of(log, stored);
+}
+
+bool cannot_mend_from(const storage::Log& log, const tier::Manifest& stored) {
+  return has_lost_part_of(log, stored) && is_compacted_further(log, stored) &&
+         (!is_backup(log) || log.compaction_marks().purged_upto > stored.end);
 }
 
 std::string debt_of(const storage::Log& log, const tier::Manifest& stored, std::int64_t switches) {
@@ -45,7 +54,7 @@ std::string debt_of(const storage::Log& log, const tier::Manifest& stored, std::
     return "the store still has records below the log start " +
            std::to_string(log.log_start_offset().value());
   }
-  if (!stored.segments.empty() && is_cleaner_than(log, stored)) {
+  if (!stored.segments.empty() && is_compacted_further(log, stored)) {
     return "the store may still have records that compaction has removed";
   }
   // Other garbage comes from merges.

@@ -21,9 +21,14 @@ void raise_switches(tier::Manifest& manifest, std::int64_t switches);
 // The tier was turned off since the manifest was written, although it may be on again.
 [[nodiscard]] bool is_of_removed_tier(const tier::Manifest& manifest, std::int64_t switches);
 
-// Whether the log is compacted further than the manifest, whatever its policy is now, and has all
-// that is needed to replace the objects.
+// Whether the whole log is on the disk, and compacted further than the manifest, whatever its
+// policy is now.
+[[nodiscard]] bool is_compacted_further(const storage::Log& log, const tier::Manifest& stored);
+// Whether it also has all that is needed to replace the objects.
 [[nodiscard]] bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored);
+// Whether the log has lost stored records, and reading them back would revive deleted ones for
+// good: the store lacks a tombstone that is purged, or no cleaner would remove them again.
+[[nodiscard]] bool cannot_mend_from(const storage::Log& log, const tier::Manifest& stored);
 
 // As a clause; empty when nothing is owed.
 [[nodiscard]] std::string debt_of(const storage::Log& log, const tier::Manifest& stored,

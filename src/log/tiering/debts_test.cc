@@ -160,5 +160,63 @@ TEST(TierDebts, TheUploadOfALostTailGoesWhenTheLogStartHasPassedIt) {
   expect_paid(world, replica);
 }
 
+// The store has a record that the disk has lost, and one that compaction has erased.
+void lose_one_and_erase_one(World& world, Replica& replica) {
+  replica.append({.key = "bob", .value = "precious"});
+  replica.append({.key = "alice", .value = "secret"});
+  ASSERT_TRUE(replica.sync());
+  replica.restart(true);
+  replica.run(spoil_first_batch(&replica.loop().disk(), replica.log().path()));
+  ASSERT_FALSE(replica.read_all().value().contains(Offset(0)));
+  ASSERT_TRUE(replica.visit());
+  replica.append({.key = "alice"});
+  for (int round = 0; round < 4; ++round) {
+    replica.fill(25);
+    world.simulation.run_for(2min);
+  }
+  ASSERT_FALSE(replica.read_all().value().contains(Offset(1)));
+  EXPECT_TRUE(replica.tiered().status().owed.contains("compaction"));
+}
+
+// Guards: deletion
+TEST(TierDebts, ALeaderThatHasLostRecordsOwesAnErasedKeyUntilItHasReadThemBack) {
+  World world;
+  world.config.cleanup_compact = true;
+  world.config.min_cleanable_dirty_ratio = 0.01;
+  Replica replica(world);
+  lose_one_and_erase_one(world, replica);
+  ASSERT_TRUE(replica.sync());
+  EXPECT_TRUE(replica.tiered().status().owed.contains("compaction"));
+  replica.restart(true);
+  ASSERT_TRUE(replica.run(replica.tiered().catch_up(replica.facts(), Look::kTry)));
+  replica.fill(25);
+  world.simulation.run_for(6min);
+  expect_paid(world, replica);
+  EXPECT_EQ(replica.read_all().value()[Offset(0)], "precious");
+}
+
+// Guards: deletion
+TEST(TierDebts, ABackupThatWouldReviveAnErasedKeyIsSetAsideAndReplaced) {
+  for (const bool purges : {false, true}) {
+    SCOPED_TRACE(purges);
+    World world;
+    world.config.cleanup_compact = true;
+    world.config.min_cleanable_dirty_ratio = 0.01;
+    if (purges) world.config.delete_retention = 1s;
+    Replica replica(world);
+    lose_one_and_erase_one(world, replica);
+    world.config.cleanup_compact = purges;
+    replica.configure();
+    ASSERT_TRUE(replica.sync());
+    EXPECT_FALSE(replica.read_all().value().contains(Offset(1)));
+    ASSERT_EQ(world.rescued().size(), 1U);
+    EXPECT_EQ(world.rescued().front().start, Offset(0));
+    std::erase_if(world.bucket.objects(), [](const auto& object) {
+      return object.first.starts_with(tier::rescue_folder(kCluster));
+    });
+    expect_paid(world, replica);
+  }
+}
+
 }  // namespace
 }  // namespace moldau::tiering::testing

@@ -1,5 +1,6 @@
 // A leader that begins from the store keeps the records that the store does not have.
 #include "tiering/replica_test.h"
+#include "tiering/same_batches.h"
 
 namespace moldau::tiering::testing {
 namespace {
@@ -86,6 +87,110 @@ TEST(TieredLog, TakesAnotherHistoryNotForWhatItHasCompactedAway) {
   ASSERT_TRUE(second.sync());
   ASSERT_EQ(world.rescued().size(), 1U);
   EXPECT_EQ(world.rescued().front().start, Offset(3));
+}
+
+// Guards: set-aside
+TEST(TieredLog, SetsAsideACompactedHistoryThatPartsWithinOneEpoch) {
+  enum class Proof : std::uint8_t { kEarlierBatch, kTombstone, kKey, kEra };
+  for (const Proof proof : {Proof::kEarlierBatch, Proof::kTombstone, Proof::kKey, Proof::kEra}) {
+    SCOPED_TRACE(static_cast<int>(proof));
+    World world;
+    world.config.cleanup_compact = true;
+    Replica first(world);
+    Replica second(world);
+    first.append({.key = "common", .value = "in both"});
+    second.follow(first, Offset(1));
+    first.append({.key = proof == Proof::kKey ? "own" : "k", .value = "only in the store"});
+    first.fill(3);
+    ASSERT_TRUE(first.sync());
+    if (proof == Proof::kEarlierBatch) second.append({.key = "other", .value = "only here"});
+    if (proof == Proof::kTombstone) second.append({.key = "other"});
+    second.fill(40);
+    world.simulation.run_for(2min);
+    ASSERT_GT(second.log().cleaned_upto(), Offset(5));
+    if (proof == Proof::kEra) {
+      const Archive archive = second.tier().archive(kId, {});
+      const tier::Manifest stored = world.manifest();
+      const Copies copies{&second.loop(), &second.log(), &archive, &stored};
+      EXPECT_EQ(second.run(replaceable_upto(copies, stored.end, true)).value(), Offset(1));
+      continue;
+    }
+    ASSERT_TRUE(second.sync());
+    ASSERT_EQ(world.rescued().size(), 1U);
+    EXPECT_EQ(world.rescued().front().start, Offset(1));
+    EXPECT_EQ(world.rescued().front().end, Offset(5));
+  }
+}
+
+TEST(TieredLog, SetsNothingAsideThatItsOwnCompactionHasRemoved) {
+  for (const bool purges : {false, true}) {
+    World world;
+    world.config.cleanup_compact = true;
+    world.config.min_cleanable_dirty_ratio = 0.01;
+    if (purges) world.config.delete_retention = 1s;
+    Replica replica(world);
+    replica.append({.key = "never there"});
+    replica.append({.key = "erased", .value = "old"});
+    replica.append({.key = "aborted",
+                    .value = "v",
+                    .producer = base::ProducerId(1),
+                    .sequence = 0,
+                    .transactional = true});
+    replica.end_transaction(base::ProducerId(1), false);
+    replica.fill(3);
+    ASSERT_TRUE(replica.sync());
+    replica.append({.key = "erased"});
+    for (int round = 0; round < 4; ++round) {
+      replica.fill(25);
+      world.simulation.run_for(2min);
+    }
+    replica.restart(true);
+    replica.epoch = LeaderEpoch(1);
+    ASSERT_TRUE(replica.sync());
+    EXPECT_TRUE(world.rescued().empty()) << purges;
+  }
+}
+
+// Guards: set-aside
+TEST(TieredLog, CopiesAgainWhatAnotherHistoryHasCompactedOutOfTheStore) {
+  World world;
+  world.config.cleanup_compact = true;
+  Replica first(world);
+  Replica second(world);
+  first.append({.key = "k", .value = "replaced only in the other history"});
+  first.append({.key = "common", .value = "in both"});
+  second.follow(first, Offset(2));
+  first.fill(40);
+  world.simulation.run_for(2min);
+  ASSERT_TRUE(first.sync());
+  second.epoch = LeaderEpoch(1);
+  second.append({.key = "own", .value = "new"});
+  ASSERT_TRUE(second.sync());
+  Replica restored(world);
+  restored.epoch = LeaderEpoch(2);
+  ASSERT_TRUE(restored.run(restored.tiered().catch_up(restored.facts(), Look::kMust)));
+  EXPECT_EQ(restored.read_all().value(), second.read_all().value());
+}
+
+TEST(TieredLog, GivesAFetchAnotherErrorWhileAnObjectStaysLost) {
+  for (const bool lost : {false, true}) {
+    World world;
+    Replica replica(world);
+    replica.fill(55);
+    ASSERT_TRUE(replica.sync());
+    if (lost) world.bucket.objects().erase(world.keys(".log").front());
+    if (!lost) world.set_fault(sim::BucketFault::kFail);
+    std::vector<storage::ErrorCode> codes;
+    for (int fetch = 0; fetch < 200; ++fetch) {
+      const auto read = replica.run(
+          replica.log().read({.upto = Offset(55), .bytes_max = 500, .waits_for_tier = false}));
+      if (!read) codes.push_back(read.error().code);
+      world.simulation.run_for(100ms);
+    }
+    ASSERT_FALSE(codes.empty());
+    EXPECT_EQ(codes.front(), storage::ErrorCode::kKafkaStorageError);
+    EXPECT_EQ(codes.back(), lost ? storage::ErrorCode::kUnknownServerError : codes.front());
+  }
 }
 
 }  // namespace

@@ -80,6 +80,14 @@ struct World {
   std::size_t replicas = 0;
 };
 
+inline rt::Task<> spoil_first_batch(rt::Disk* disk, std::string directory) {
+  const auto file =
+      co_await disk->open(directory + "/00000000000000000000.log", rt::OpenMode::kReadWrite);
+  const auto spoiled = co_await disk->write_at(file.value(), record::kBatchHeaderBytes + 8,
+                                               base::as_bytes("spoiled"));
+  EXPECT_TRUE(spoiled.has_value());
+}
+
 struct Record {
   std::string key;
   std::optional<std::string> value;

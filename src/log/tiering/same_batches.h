@@ -1,5 +1,6 @@
 // Leader epochs do not always tell two histories apart: a cluster that goes back to older metadata
-// gives out the same epochs again. These calls compare the batches themselves. The log's loop.
+// gives out the same epochs again. These calls compare the batches themselves. Compaction leaves
+// each copy with other ones, so only a record that both still have is a witness. The log's loop.
 #pragma once
 
 #include "storage/log.h"
@@ -8,16 +9,20 @@
 namespace moldau::tiering {
 
 struct Copies {
+  rt::Loop* loop = nullptr;
   storage::Log* log = nullptr;
   const Archive* archive = nullptr;
   const tier::Manifest* manifest = nullptr;
 };
 
-// Whether the disk and the store have different batches at the offset. False when one of them has
-// none, or when compaction, damage or a fork may be the cause.
-[[nodiscard]] rt::Task<Result<bool>> differs_at(Copies copies, base::Offset offset);
-// Where they begin to differ; `upto` unless they differ just below it. An object that is missing or
-// damaged shows no difference.
+// Whether the last witness below the offset differs. Batches from before a fork count as equal.
+// An object that is missing or damaged has no witness.
+[[nodiscard]] rt::Task<Result<bool>> differs_below(Copies copies, base::Offset upto);
+// `upto`, or if they differ below it, the end of the last witness that is equal.
 [[nodiscard]] rt::Task<Result<base::Offset>> same_upto(Copies copies, base::Offset upto);
+// As same_upto(), for a log that is to replace the store's records. It also doubts those behind the
+// last witness: all if the cluster has gone back, else if the log's compaction cannot explain one.
+[[nodiscard]] rt::Task<Result<base::Offset>> replaceable_upto(Copies copies, base::Offset upto,
+                                                              bool gone_back);
 
 }  // namespace moldau::tiering

@@ -281,7 +281,8 @@ rt::Task<TieredLog::Done> TieredLog::work(Visit* visit) {
   const Facts& facts = visit->facts;
   const bool removed = is_of_removed_tier(manifest(), facts.switches.value_or(0));
   const bool rests = !removed && !access_.is_loaded() && leading_.version &&
-                     manifest().state == tier::State::kLive && manifest().end == log_->end_offset();
+                     manifest().state == tier::State::kLive &&
+                     manifest().end == log_->end_offset() && !is_of_earlier_era(manifest(), facts);
   leading_.confirmed = leading_.claimed || rests;
   if (!rests || !describes(manifest(), facts)) CO_TRY(co_await claim(visit));
   if (!describes(manifest(), facts)) CO_TRY(co_await commit(visit, manifest()));
@@ -403,17 +404,23 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
 rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manifest stored) {
   const base::Offset by_epochs =
       tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
-  const base::Offset common =
-      CO_TRY(co_await same_upto({log_, &visit->store(), &stored}, by_epochs));
+  const bool gone_back = is_of_earlier_era(stored, visit->facts);
+  const Copies copies{&tier_->loop(), log_, &visit->store(), &stored};
+  base::Offset common = CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back));
   if (common >= stored.end) co_return stored;
   // A replica that has copied a cleaned log lacks the epochs of which no batch was left.
   const bool cleaned_away = (is_backup(*log_) || is_cleaner_than(*log_, stored)) &&
                             common == by_epochs && log_->end_offset() >= stored.end &&
                             log_->compaction_marks().compacted_upto >= stored.end;
-  const bool went_own_way = is_of_earlier_era(stored, visit->facts) ||
-                            log_->epoch_for_offset(stored.end - 1).value_or(base::kNoLeaderEpoch) >
-                                stored.highest_epoch();
+  const bool went_own_way =
+      gone_back || log_->epoch_for_offset(stored.end - 1).value_or(base::kNoLeaderEpoch) >
+                       stored.highest_epoch();
   if (!cleaned_away || went_own_way) {
+    // The records that go may have made compaction remove common ones, which this log still has.
+    if (stored.compacted_upto > common && !has_lost_part_of(*log_, stored) &&
+        log_->log_start_offset() == log_->local_log_start_offset()) {
+      common = std::min(common, stored.start);
+    }
     CO_TRY(co_await set_aside(visit, stored, common,
                               "its leader lacks them, as after an unclean election"));
   }
@@ -561,8 +568,11 @@ rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
     // Without that proof the cluster may have gone back, and the tier been on again since.
     if (!is_of_removed_tier(manifest(), leading_.switches)) {
       CO_TRY(of_log(co_await access_.load()));
-      const base::Offset common =
+      const base::Offset by_epochs =
           tier::common_end(manifest(), log_->epochs().entries(), log_->end_offset());
+      const Copies copies{&tier_->loop(), log_, &visit->store(), &manifest()};
+      const base::Offset common = CO_TRY(co_await replaceable_upto(
+          copies, by_epochs, is_of_earlier_era(manifest(), visit->facts)));
       CO_TRY(co_await set_aside(visit, manifest(), common,
                                 "its tier is off, but they may have been written after that"));
     }

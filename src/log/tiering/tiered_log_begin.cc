@@ -60,6 +60,7 @@ rt::Task<Result<bool>> lacks_records_of(Copies copies, bool acknowledged) {
   const tier::Manifest* stored = copies.manifest;
   const base::Offset end = log->end_offset();
   if (end > stored->end || (end == stored->end && !log->lost_from())) co_return false;
+  if (end == stored->end && cannot_mend_from(*log, *stored)) co_return false;
   if (acknowledged && CO_TRY(co_await same_upto(copies, end)) < end) co_return false;
   const storage::TierAccess access(*log);
   CO_TRY(of_log(co_await access.load()));
@@ -169,15 +170,14 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   // It has taken records since its start, while the store was away: they are nowhere else.
   const bool went_on = shorter && clean && log_->end_offset() > opened_end_;
   const bool acknowledged = clean || visit->facts.sole;
+  const Copies copies{&tier_->loop(), log_, &visit->store(), &found};
   bool has_less = false;
-  if (usable && !went_on) {
-    has_less = CO_TRY(co_await lacks_records_of({log_, &visit->store(), &found}, acknowledged));
-  }
+  if (usable && !went_on) has_less = CO_TRY(co_await lacks_records_of(copies, acknowledged));
   const bool begins = usable && (partial || has_less);
   if (begins) {
     *look = Look::kMust;
     const bool gone_back = acknowledged || visit->facts.era_epoch > base::LeaderEpoch(0);
-    if (!partial) CO_TRY(co_await drop_other_history({log_, &visit->store(), &found}, gone_back));
+    if (!partial) CO_TRY(co_await drop_other_history(copies, gone_back));
     CO_TRY(co_await begin_from(visit, found));
     opened_end_ = log_->end_offset();
   } else if (partial) {
@@ -250,7 +250,8 @@ rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest sto
 // For a log that leads as it is. With other replicas it forgets its loss then, and they copy it.
 rt::Task<TieredLog::Done> TieredLog::keep_what_is_lost(Visit* visit, tier::Manifest stored) {
   if (!log_->lost_from()) co_return Done();
-  if (is_worse_than_backup(*log_, stored) && !visit->facts.sole && visit->facts.last_hope) {
+  const bool replaces = is_worse_than_backup(*log_, stored) || cannot_mend_from(*log_, stored);
+  if (replaces && !visit->facts.sole && visit->facts.last_hope) {
     co_await wait_for_probe(tier_, visit->token());
     if (!tier_->trouble().empty()) co_return refusal(tier_->trouble());
     co_return co_await set_aside(visit, std::move(stored), base::Offset(0),

@@ -135,7 +135,7 @@ rt::Task<TieredLog::Done> TieredLog::check_objects(Visit* visit, const tier::Man
 // Once the topic is compacted no more, only the local segments can replace the store's. A leader
 // does that before it appends. So if the manifest grows as it is, the leader's log has its records.
 bool TieredLog::waits_for_rewrite(const tier::Manifest& stored) {
-  if (!is_cleaner_than(*log_, stored)) return false;
+  if (!is_compacted_further(*log_, stored)) return false;
   if (!uncleaned_end_) uncleaned_end_ = stored.end;
   return leads_ || stored.end <= *uncleaned_end_;
 }
@@ -180,9 +180,9 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   if (upto <= local_start) co_return Done();
   CO_TRY(co_await check_objects(visit, fresh.get(), {local_start, upto}, false));
   if (visit->overtaken) co_return Done();
-  if (CO_TRY(co_await differs_at({log_, &visit->store(), fresh.get()}, upto - 1))) {
-    co_return refusal("the store has another record than this replica at offset " +
-                      std::to_string(upto.value() - 1));
+  if (CO_TRY(co_await differs_below({&tier_->loop(), log_, &visit->store(), fresh.get()}, upto))) {
+    co_return refusal("the store has other records than this replica below offset " +
+                      std::to_string(upto.value()));
   }
   if (visit->stop->stop_requested()) co_return stopped();
   if (past != log_->past_changes()) co_return Done();
@@ -191,8 +191,15 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   co_return of_log(co_await access_.offload(upto));
 }
 
-// A leader has lost local records that no other replica has. Readers get them from the store.
+// A leader has lost local records that no other replica has. Readers get them from the store,
+// unless deleted ones would come back with them.
 rt::Task<TieredLog::Done> TieredLog::cover_loss(Visit* visit) {
+  if (leading_.claimed && visit->facts.sole && cannot_mend_from(*log_, manifest())) {
+    CO_TRY(co_await set_aside(visit, manifest(), base::Offset(0),
+                              "its only replica has lost records, and will replace this backup, "
+                              "which has keys that are deleted"));
+    co_return of_log(co_await log_->settle_loss());
+  }
   const std::optional<base::Offset> lost = log_->lost_from();
   if (!lost || *lost < log_->local_log_start_offset() || log_->options().cleanup_compact) {
     co_return Done();
