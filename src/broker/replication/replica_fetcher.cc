@@ -18,6 +18,8 @@ constexpr base::Duration kReconnectPauseMin = std::chrono::milliseconds(20);
 constexpr std::uint32_t kFetcherLinesMax = 10;
 // From this version on a follower says its broker epoch (KIP-903).
 constexpr std::int16_t kReplicaStateVersion = 15;
+// At once. Each holds a response and a connection to the leader.
+constexpr std::size_t kEpochComparisonsMax = 4;
 
 rt::Task<base::BrokerEpoch> own_broker_epoch(ReplicationServices* node) {
   co_return node->broker_epoch();
@@ -43,6 +45,7 @@ ReplicaFetcher::ReplicaFetcher(ReplicaManager& replicas, base::BrokerId leader)
       leader_(leader),
       peer_(replicas.brokers().make_channel(leader, PeerPurpose::kFetch)),
       paused_(replicas.loop()),
+      comparing_(replicas.loop(), kEpochComparisonsMax),
       connection_log_(replicas.loop(), "replication", 1),
       partition_log_(replicas.loop(), "replication", kFetcherLinesMax),
       scope_(replicas.loop()) {

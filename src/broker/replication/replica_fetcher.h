@@ -78,6 +78,8 @@ class ReplicaFetcher {
   void retry_later(Followed& followed, std::string_view error);
   // Lets the partition join the session once its log is loaded and durable, not before `delay`.
   rt::Task<> make_ready(Ticket ticket, base::Duration delay);
+  // False when the partition has left, or comes to make_ready() again.
+  rt::Task<bool> rule_out_reused_epoch(Ticket ticket);
   rt::Task<> truncate(Ticket ticket, Truncation truncation,
                       std::vector<record::StoredBatch> then_append);
   rt::Task<> return_into_range(Ticket ticket);
@@ -101,6 +103,7 @@ class ReplicaFetcher {
   std::shared_ptr<client::Channel> channel_;  // the connection of peer_ that has the session
   bool polling_ = false;  // the leader may be waiting for records, and nothing hurries it
   rt::Signal paused_;
+  rt::Semaphore comparing_;
   PacedLog connection_log_;
   PacedLog partition_log_;
   rt::Scope scope_;  // last: its frames use the members above

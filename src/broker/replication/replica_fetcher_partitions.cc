@@ -11,6 +11,7 @@
 #include "replication/hole_exchange.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
+#include "replication/reused_epoch.h"
 #include "rt/sleep.h"
 #include "tiering/tiered_log.h"
 #include "wire/compaction_tag.h"
@@ -255,11 +256,39 @@ rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
   followed = find(ticket);
   if (followed == nullptr) co_return;
   if (!prepared) co_return retry_later(*followed, prepared.error().message);
+  if (may_end_in_reused_epoch(*followed->partition)) {
+    if (!co_await rule_out_reused_epoch(ticket)) co_return;
+    followed = find(ticket);
+    if (followed == nullptr) co_return;
+  }
   limit_compaction(*replicas_, leader_, *followed->partition->log(), {});
   // A leader that has missed a deletion need not diverge.
   if (followed->partition->log()->log_start_offset() > base::Offset(0)) followed->claims = true;
   followed->ready = true;
   changed(ticket.id);
+}
+
+rt::Task<bool> ReplicaFetcher::rule_out_reused_epoch(Ticket ticket) {
+  if (!co_await comparing_.acquire(1, scope_.token())) co_return false;
+  EpochComparison found;
+  if (const Followed* waited = find(ticket)) {
+    found = co_await compare_last_epoch(replicas_, waited->partition, leader_);
+  }
+  comparing_.release(1);
+  Followed* followed = find(ticket);
+  if (followed == nullptr) co_return false;
+  if (found.kind == EpochComparison::Kind::kNoDifference) co_return true;
+  if (found.kind == EpochComparison::Kind::kAskAgain) {
+    retry_later(*followed, "");
+    co_return false;
+  }
+  LOG_WARN(replicas_->loop().log(), "replication",
+           "broker {leader} has other records of {topic}-{partition} in the leader epoch that "
+           "begins at offset {offset}, as after a restore of the controllers. This replica sets "
+           "its own aside; `moldau check` names the files",
+           leader_, followed->partition->topic(), ticket.id.partition, found.epoch_start);
+  co_await truncate(ticket, {.end = found.epoch_start}, {});
+  co_return false;
 }
 
 rt::Task<> ReplicaFetcher::truncate(Ticket ticket, Truncation truncation,
