@@ -148,6 +148,7 @@ Upkeep Controller::activate(const Context& context, std::span<const metadata::Re
   next_no_op_ = settings_.idle_interval_max.count() > 0
                     ? context.now + as_duration(settings_.idle_interval_max)
                     : base::kNever;
+  tokens_redated_ = false;
   next_token_sweep_ = settings_.tokens.secret.empty()
                           ? base::kNever
                           : context.now + as_duration(settings_.tokens.sweep_interval);
@@ -321,7 +322,7 @@ Decision<wire::AllocateProducerIdsResponse> Controller::decide(
   // A restored log lacks the blocks since its backup. A broker would take the first batch of a
   // producer with such an id for a repeat, and acknowledge it without storing it.
   return allocate_producer_ids(view(), request,
-                               began_cluster_ ? base::Timestamp(0) : context.wall_now);
+                               began_cluster_ ? base::Timestamp(0) : context.stamp_time());
 }
 Decision<wire::UpdateFeaturesResponse> Controller::decide(
     const Context& context, const wire::UpdateFeaturesRequest& request) const {
@@ -405,16 +406,7 @@ Upkeep Controller::tick(const Context& context) {
       return upkeep;
     }
   }
-  if (context.now >= next_token_sweep_) {
-    if (context.may_expire) upkeep.records = sweep_tokens(view(), context.wall_now);
-    if (upkeep.records.size() < kRecordsInDecisionMax) {
-      next_token_sweep_ = context.now + as_duration(settings_.tokens.sweep_interval);
-    }
-    if (!upkeep.records.empty()) {
-      upkeep.note = "removes " + std::to_string(upkeep.records.size()) + " expired token(s)";
-      return upkeep;
-    }
-  }
+  if (Upkeep tokens = tend_tokens(context); !tokens.records.empty()) return tokens;
   if (context.now >= next_no_op_) {
     next_no_op_ = context.now + as_duration(settings_.idle_interval_max);
     wire::NoOpRecord no_op;
@@ -423,6 +415,25 @@ Upkeep Controller::tick(const Context& context) {
       disk_progress_.write_to(no_op);
     }
     upkeep.records.push_back({.record = std::move(no_op), .version = 0});
+  }
+  return upkeep;
+}
+
+Upkeep Controller::tend_tokens(const Context& context) {
+  Upkeep upkeep;
+  if (context.time_agreed && !tokens_redated_) {
+    upkeep.records = redate_tokens(view(), context.wall_now);
+  }
+  tokens_redated_ = context.time_agreed && upkeep.records.empty();
+  if (!upkeep.records.empty()) {
+    upkeep.note = "dates back " + std::to_string(upkeep.records.size()) +
+                  " token(s) that were issued by a clock that was ahead";
+  } else if (context.now >= next_token_sweep_) {
+    if (context.may_expire) upkeep.records = sweep_tokens(view(), context.wall_now);
+    if (upkeep.records.size() < kRecordsInDecisionMax) {
+      next_token_sweep_ = context.now + as_duration(settings_.tokens.sweep_interval);
+    }
+    upkeep.note = "removes " + std::to_string(upkeep.records.size()) + " expired token(s)";
   }
   return upkeep;
 }

@@ -129,6 +129,12 @@ struct Context {
   bool may_expire = true;       // by wall_now
   bool by_link = false;         // it may change a topic's moldau.link.* settings
   bool defers_fencing = false;  // tick() only names the broker
+  bool time_agreed = false;     // by most of several nodes
+  // Until then, how far the latest clock of the nodes is ahead of wall_now.
+  base::Milliseconds64 latest_clock_ahead{0};
+
+  // For what must not come too early.
+  [[nodiscard]] base::Timestamp stamp_time() const { return wall_now + latest_clock_ahead.count(); }
 
   [[nodiscard]] bool may_change(std::size_t partitions) const {
     return quota == nullptr || quota->take(partitions);
@@ -275,6 +281,7 @@ class Controller {
   [[nodiscard]] base::Instant wake_at() const;
 
  private:
+  [[nodiscard]] Upkeep tend_tokens(const Context& context);
   struct InFlight {
     base::Offset end;                     // of the batch
     std::shared_ptr<const State> before;  // state without it
@@ -295,6 +302,7 @@ class Controller {
   base::Instant next_unclean_ = base::kNever;
   base::Instant next_no_op_ = base::kNever;
   base::Instant next_token_sweep_ = base::kNever;
+  bool tokens_redated_ = false;  // since the time was agreed
   mutable TokenDigests token_digests_;
 };
 

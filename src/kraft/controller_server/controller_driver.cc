@@ -44,12 +44,19 @@ rt::Task<> ControllerDriver::stop() {
 }
 
 controller::Context ControllerDriver::context(security::MutationQuota* quota) const {
+  const bool agreed = loop_->cluster_time().is_agreed();
+  const base::Timestamp wall = loop_->wall_now();
+  const base::Timestamp latest = agreed || loop_->may_expire()
+                                     ? wall
+                                     : std::max(wall, verdict_time_.time_at(loop_->read_clocks()));
   return {.now = loop_->now(),
           .next_offset = raft_->next_offset(),
           .chance = loop_->rng(),
           .quota = quota,
-          .wall_now = loop_->wall_now(),
-          .may_expire = loop_->may_expire()};
+          .wall_now = wall,
+          .may_expire = loop_->may_expire(),
+          .time_agreed = agreed,
+          .latest_clock_ahead = base::Milliseconds64(latest - wall)};
 }
 
 ControllerDriver::Appended ControllerDriver::append(std::vector<metadata::Record>& records) {
@@ -246,7 +253,10 @@ std::optional<wire::ClockVerdict> ControllerDriver::judge_clock(const wire::Cloc
   if (!core_.active()) return std::nullopt;
   std::vector<base::BrokerId> voters;
   for (const auto& [id, voter] : raft_->voters().by_id()) voters.push_back(id);
-  return clocks_.judge(report, core_.image(), voters, loop_->read_clocks().monotonic);
+  const base::Instant now = loop_->read_clocks().monotonic;
+  wire::ClockVerdict verdict = clocks_.judge(report, core_.image(), voters, now);
+  if (verdict.time > base::Timestamp(0)) verdict_time_ = rt::ClusterTime::agreed(verdict.time, now);
+  return verdict;
 }
 
 rt::Task<bool> ControllerDriver::room(base::Instant deadline) {

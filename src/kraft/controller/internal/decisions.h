@@ -190,6 +190,8 @@ Decision<wire::ExpireDelegationTokenResponse> expire_token(
     const SentBy<wire::ExpireDelegationTokenRequest>& request);
 // Removes those that have expired.
 std::vector<metadata::Record> sweep_tokens(const View& view, base::Timestamp now);
+// A token from the future would outlive its lifetime, so it counts as issued now.
+std::vector<metadata::Record> redate_tokens(const View& view, base::Timestamp now);
 
 // --- client_quotas.cc, reassignments.cc ---
 Decision<wire::AlterClientQuotasResponse> alter_client_quotas(

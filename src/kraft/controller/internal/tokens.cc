@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "controller/clock_judge.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/stored_bytes.h"
 #include "security/scram.h"
@@ -117,11 +118,11 @@ Decision<wire::CreateDelegationTokenResponse> create_token(
     return token_refused<Response>(ErrorCode::kPolicyViolation);
   }
   const config::TokenSettings& settings = view.settings.tokens;
-  token.issue_timestamp = context.wall_now;
+  token.issue_timestamp = context.stamp_time();
   token.max_timestamp = token_time_after(
-      context.wall_now, token_period(request.max_lifetime_ms, settings.lifetime_max));
+      token.issue_timestamp, token_period(request.max_lifetime_ms, settings.lifetime_max));
   token.expiration_timestamp =
-      std::min(token.max_timestamp, token_time_after(context.wall_now, settings.renewal));
+      std::min(token.max_timestamp, token_time_after(token.issue_timestamp, settings.renewal));
   do {
     token.token_id = base::Uuid::random(context.chance).to_string();
   } while (view.image().tokens().contains(token.token_id));
@@ -152,7 +153,7 @@ Decision<wire::RenewDelegationTokenResponse> renew_token(
   }
   const auto period = token_period(request.renew_period_ms, view.settings.tokens.renewal);
   return token_expiring<Response>(view, std::move(*token),
-                                  token_time_after(context.wall_now, period));
+                                  token_time_after(context.stamp_time(), period));
 }
 
 Decision<wire::ExpireDelegationTokenResponse> expire_token(
@@ -183,6 +184,25 @@ std::vector<metadata::Record> sweep_tokens(const View& view, base::Timestamp now
   for (const auto& [id, token] : view.image().tokens()) {
     if (!token_is_over(token, now)) continue;
     records.push_back(view.record(wire::RemoveDelegationTokenRecord{.token_id = id}));
+    if (records.size() == kRecordsInDecisionMax) break;
+  }
+  return records;
+}
+
+std::vector<metadata::Record> redate_tokens(const View& view, base::Timestamp now) {
+  std::vector<metadata::Record> records;
+  for (const auto& [id, token] : view.image().tokens()) {
+    // Two clocks that are both right can be this far apart.
+    if (token.issue_timestamp <= now + 2 * kClockAgreement.count()) continue;
+    const std::int64_t ahead = token.issue_timestamp - now;
+    wire::DelegationTokenRecord dated = token;
+    dated.issue_timestamp = now;
+    dated.max_timestamp = token.max_timestamp - ahead;
+    // An expiry before the issue was set by another clock.
+    if (token.expiration_timestamp >= token.issue_timestamp) {
+      dated.expiration_timestamp = token.expiration_timestamp - ahead;
+    }
+    records.push_back(view.record(std::move(dated)));
     if (records.size() == kRecordsInDecisionMax) break;
   }
   return records;
