@@ -204,6 +204,9 @@ class Admin {
       rt::Loop& loop, const LocalClient& who) = 0;
   // The topic's max.message.bytes, or what a new topic would have.
   [[nodiscard]] virtual std::size_t batch_bytes_max(const base::TopicName& topic) = 0;
+  // The time for a record that this node writes (membership/clock_standing.h). Called on any loop,
+  // which passes itself.
+  [[nodiscard]] virtual base::Timestamp stamp_time(const rt::Loop& on) const = 0;
   // Clients are served; a node without a broker takes part in its quorum.
   [[nodiscard]] virtual bool ready() const = 0;
   // This node's replicas that are out of sync with a leader that they can follow. One that a

@@ -234,6 +234,8 @@ std::optional<client::ClusterOptions> NodeAdmin::client_options(rt::Loop& loop,
   return broker_->shard(loop.index()).gateway().local_clients().options(who);
 }
 
+base::Timestamp NodeAdmin::stamp_time(const rt::Loop& on) const { return broker_->stamp_time(on); }
+
 std::size_t NodeAdmin::batch_bytes_max(const base::TopicName& topic) {
   const ImagePtr image = broker_->image();
   MetadataPublisher& publisher = broker_->publisher();

@@ -27,6 +27,7 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] std::optional<client::ClusterOptions> client_options(
       rt::Loop& loop, const LocalClient& who) override;
   [[nodiscard]] std::size_t batch_bytes_max(const base::TopicName& topic) override;
+  [[nodiscard]] base::Timestamp stamp_time(const rt::Loop& on) const override;
   [[nodiscard]] std::string_view api_name(std::int16_t key) const override;
 
  private:

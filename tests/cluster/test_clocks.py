@@ -34,6 +34,19 @@ def give_own_clock(node, folder):
     return switch
 
 
+def give_syslog_port(node):
+    (port,) = free_ports(1)
+    node.settings |= {"moldau.syslog.listeners": f"tcp://127.0.0.1:{port}",
+                      "moldau.syslog.topic": "a"}
+    return port
+
+
+def days_ahead(cluster, *until):
+    read = cluster.run("consume", "a", "--from", "beginning", "--json", *until).stdout
+    return [round((json.loads(line)["timestamp"] / 1000 - time.time()) / 86400)
+            for line in read.splitlines()]
+
+
 @guards("wrong-clock")
 def test_a_wrong_clock_is_named_and_deletes_nothing(folder):
     roles = ["controller", "broker", "broker"]
@@ -59,23 +72,48 @@ def test_a_wrong_clock_is_named_and_deletes_nothing(folder):
 
 
 @guards("wrong-clock")
-def test_a_clock_that_is_behind_stamps_no_record_of_the_intake(folder):
+def test_a_clock_that_is_behind_stamps_no_record_of_the_intake_or_the_console(folder):
     with Cluster(folder, ["controller", "broker"], start=False) as cluster:
         controller, broker = cluster
-        (port,) = free_ports(1)
-        broker.settings |= {"moldau.syslog.listeners": f"tcp://127.0.0.1:{port}",
-                            "moldau.syslog.topic": "a"}
+        port = give_syslog_port(broker)
+        broker.settings["moldau.console.write"] = "true"
         cluster.format()
         give_own_clock(controller, folder).touch()  # The later clock stands for the right one.
         cluster.start()
         cluster.wait("the report", lambda: "expires nothing" in cluster.run("cluster").stdout)
         cluster.create_topic("a", 1)
-        post = urllib.request.Request(f"http://127.0.0.1:{broker.http}/v1/topics/a/records",
-                                      b"posted", {"Content-Type": "text/plain"})
-        urllib.request.urlopen(post, timeout=120).close()
+        for route, kind in (("records", "text/plain"), ("produce", "application/json")):
+            post = urllib.request.Request(f"http://127.0.0.1:{broker.http}/v1/topics/a/{route}",
+                                          b'{"value": "posted"}', {"Content-Type": kind})
+            urllib.request.urlopen(post, timeout=120).close()
         with socket.create_connection(("127.0.0.1", port)) as sender:
             sender.sendall(b"<13>logged\n")
-        read = cluster.run("consume", "a", "--from", "beginning", "--count", 2, "--json").stdout
-        days = [round((json.loads(line)["timestamp"] / 1000 - time.time()) / 86400)
-                for line in read.splitlines()]
-        expect(days == [10, 10], f"the records are stamped {days} days after the broker's clock")
+        days = days_ahead(cluster, "--count", 3)
+        expect(days == [10] * 3, f"the records are stamped {days} days after the broker's clock")
+
+
+@guards("wrong-clock")
+def test_a_syslog_message_that_was_stamped_ahead_outlasts_the_agreement(folder):
+    with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
+        controller, leader, follower = cluster
+        port = give_syslog_port(leader)
+        cluster.format()
+        switch = give_own_clock(controller, folder)
+        cluster.start()
+        cluster.create_topic("a", 1)
+        for node in (follower, leader, controller):
+            node.stop()
+        switch.touch()
+        cluster.start(controller, leader)
+        # Without the follower no majority agrees, and the message waits for a second replica.
+        with socket.create_connection(("127.0.0.1", port)) as sender:
+            sender.sendall(b"<13>first\n")
+            cluster.wait("the report", lambda: leader.metric(PROBLEM))
+            switch.unlink()
+            cluster.wait("the agreement", lambda: not leader.metric(PROBLEM))
+            sender.sendall(b"<13>second\n")
+        cluster.start(follower)
+        cluster.wait("the second message", lambda: "second" in cluster.run(
+            "consume", "a", "--from", "beginning", "--exit").stdout)
+        days = days_ahead(cluster, "--exit")
+        expect(days == [0, 0], f"the records are stamped {days} days ahead")

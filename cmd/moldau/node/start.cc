@@ -188,10 +188,6 @@ void add_routes(console::Console& console, broker::Broker& node) {
                    .write = node.config().access.console_write});
 }
 
-intake::RecordClock record_clock(const broker::Broker* node) {
-  return [node](const rt::Loop& on) { return node->stamp_time(on); };
-}
-
 // As serve(), with the syslog listeners open from before the start until before the stop.
 rt::Task<bool> serve_with_syslog(broker::Broker* node, intake::SyslogOptions options,
                                  rt::Event* end, rt::Scope* scope) {
@@ -202,7 +198,6 @@ rt::Task<bool> serve_with_syslog(broker::Broker* node, intake::SyslogOptions opt
     co_return false;
   }
   options.tls = *tls;
-  options.clock = record_clock(node);
   if (const config::Layers& layers = node->config().layers; config::memory_limit(layers)) {
     options.idle_clients_max =
         static_cast<std::size_t>(options.settings->syslog_connections_max) / 4;
@@ -254,7 +249,7 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .tls = *tls,
                                             .limits = limits});
     add_routes(*console, node);
-    intake::add_routes(*console, loop, node.config().intake, counters, record_clock(&node));
+    intake::add_routes(*console, loop, node.config().intake, counters);
     const auto listening = co_await console->start();
     if (!listening && !node.config().layers.file.contains("moldau.http.listener")) {
       // Nobody asked for that port; most often a second node runs on this machine.

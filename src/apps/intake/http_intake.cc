@@ -142,9 +142,8 @@ console::Response as_otlp_status(console::Response refused, OtlpEncoding encodin
 
 class HttpIntake {
  public:
-  HttpIntake(rt::Loop& loop, const config::IntakeSettings& settings, Counters& counters,
-             RecordClock clock)
-      : settings_(&settings), counters_(&counters), clock_(std::move(clock)), parsing_(loop) {}
+  HttpIntake(rt::Loop& loop, const config::IntakeSettings& settings, Counters& counters)
+      : settings_(&settings), counters_(&counters), parsing_(loop) {}
 
   rt::Task<Outcome> post_records(Exchange* exchange);
   rt::Task<Outcome> post_logs(Exchange* exchange);
@@ -161,7 +160,6 @@ class HttpIntake {
 
   const config::IntakeSettings* settings_;
   Counters* counters_;
-  RecordClock clock_;
   // What a parser makes is counted only afterwards. The node's own work needs the threads, too.
   rt::Mutex parsing_;
 };
@@ -213,7 +211,8 @@ rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
   headers.reserve(options.headers.size());
   for (const auto& [name, value] : options.headers)
     headers.push_back({name, base::as_bytes(value)});
-  record::NewRecord record{.timestamp = clock_(exchange->loop()), .headers = headers};
+  record::NewRecord record{.timestamp = exchange->admin().stamp_time(exchange->loop()),
+                           .headers = headers};
   if (options.key) record.key = base::as_bytes(*options.key);
   for (const std::string_view value : values) {
     record.value = base::as_bytes(value);
@@ -229,11 +228,12 @@ rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
 rt::Task<Refusable<logformat::OtlpLogs>> HttpIntake::read_logs(Exchange* exchange,
                                                                OtlpEncoding encoding) {
   const std::string body = CO_TRY(co_await exchange->read_body());
-  const logformat::OtlpRequest request{.body = body,
-                                       .encoding = encoding,
-                                       .source = exchange->caller().peer.host,
-                                       .now = clock_(exchange->loop()).value() * 1000,
-                                       .bytes_max = made_bytes_max()};
+  const logformat::OtlpRequest request{
+      .body = body,
+      .encoding = encoding,
+      .source = exchange->caller().peer.host,
+      .now = exchange->admin().stamp_time(exchange->loop()).value() * 1000,
+      .bytes_max = made_bytes_max()};
   const auto turn = co_await parsing_.lock();
   // A small body can take long, and a stop would otherwise wait for each one in the queue.
   if (exchange->closed()) co_return refusal(503, "The connection is closed.");
@@ -262,7 +262,7 @@ rt::Task<Outcome> HttpIntake::write_logs(Exchange* exchange, OtlpEncoding encodi
   });
   if (!entries.empty()) {
     const std::size_t partitions = CO_TRY(co_await posting.open());
-    const base::Timestamp now = clock_(exchange->loop());
+    const base::Timestamp now = exchange->admin().stamp_time(exchange->loop());
     for (logformat::OtlpEntry& each : entries) {
       const logformat::OtlpEntry entry = std::move(each);
       const base::Bytes key = base::as_bytes(entry.host);
@@ -293,8 +293,8 @@ rt::Task<Outcome> HttpIntake::post_logs(Exchange* exchange) {
 }  // namespace
 
 void add_routes(console::Console& console, rt::Loop& loop, const config::IntakeSettings& settings,
-                Counters& counters, RecordClock clock) {
-  const auto routes = std::make_shared<HttpIntake>(loop, settings, counters, std::move(clock));
+                Counters& counters) {
+  const auto routes = std::make_shared<HttpIntake>(loop, settings, counters);
   console.add({"POST", "/v1/topics/{topic}/records", {routes, &HttpIntake::post_records}});
   console.add({"POST", "/v1/logs", {routes, &HttpIntake::post_logs}});
   console.add_metrics([&counters](console::MetricsText& text) { counters.write(text); });

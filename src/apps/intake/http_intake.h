@@ -5,13 +5,12 @@
 
 #include "config/intake_settings.h"
 #include "intake/counters.h"
-#include "intake/record_clock.h"
 #include "metrics/console.h"
 
 namespace moldau::intake {
 
 // The settings and the counters outlive the console's stop.
 void add_routes(console::Console& console, rt::Loop& loop, const config::IntakeSettings& settings,
-                Counters& counters, RecordClock clock);
+                Counters& counters);
 
 }  // namespace moldau::intake

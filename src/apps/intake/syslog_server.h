@@ -12,7 +12,6 @@
 
 #include "config/intake_settings.h"
 #include "intake/counters.h"
-#include "intake/record_clock.h"
 #include "node/admin.h"
 #include "rt/loop.h"
 #include "rt/net.h"
@@ -25,7 +24,6 @@ struct SyslogOptions {
   rt::Loops loops;
   const config::IntakeSettings* settings = nullptr;
   Counters* counters = nullptr;
-  RecordClock clock = nullptr;
   std::shared_ptr<broker::ListenerTls> tls = nullptr;
   // A container lowers these. Both are for all loops together.
   std::size_t idle_clients_max = SIZE_MAX;

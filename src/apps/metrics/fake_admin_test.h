@@ -26,6 +26,9 @@ class FakeAdmin final : public broker::Admin {
   }
   [[nodiscard]] std::uint64_t logins_version() const override { return logins; }
   std::size_t batch_bytes_max(const base::TopicName&) override { return std::size_t{1} << 20; }
+  [[nodiscard]] base::Timestamp stamp_time(const rt::Loop& on) const override {
+    return on.wall_now();
+  }
   [[nodiscard]] bool ready() const override { return is_ready; }
   [[nodiscard]] std::size_t replicas_behind() const override { return behind; }
   [[nodiscard]] std::string_view stage() const override { return "recovering its logs"; }

@@ -142,7 +142,7 @@ rt::Task<> AuditTrail::gather() {
 
 void AuditTrail::wait_for_topic(AuditEntry entry) {
   waiting_bytes_ += entry.json.size();
-  waiting_.push_back(std::move(entry));
+  waiting_.push_back({.entry = std::move(entry), .since = loop_->now()});
 }
 
 std::optional<AuditEntry> AuditTrail::report_gap(const Drops& dropped, Drops& reported) const {
@@ -194,20 +194,21 @@ AuditBatch AuditTrail::next_batch(base::Offset stored) {
   asked_ = loop_->now();
   if (stored <= first_ + static_cast<std::int64_t>(waiting_.size())) {
     for (; first_ < stored; first_ += 1) {
-      waiting_bytes_ -= waiting_.front().json.size();
+      waiting_bytes_ -= waiting_.front().entry.json.size();
       waiting_.pop_front();
       progress_ = asked_;
     }
   }
   if (waiting_.empty()) return {.records = {}, .end = first_};
-  // The entries have this node's time, and must not expire early if that is behind.
   const base::Timestamp stamp = broker_->stamp_time(*loop_);
-  const std::int64_t behind_ms = std::max<std::int64_t>(stamp - loop_->wall_now(), 0);
   record::BatchBuilder builder({});
-  for (const AuditEntry& entry : waiting_) {
+  for (const auto& [entry, since] : waiting_) {
     if (builder.size() >= kAuditBatchBytes) break;
+    // An entry must not expire early because this node's clock was behind when it was made.
+    const base::Timestamp made = stamp - (loop_->now() - since) / std::chrono::milliseconds(1);
+    const bool behind = made - entry.time > rt::kClockErrorMax.count();
     const auto added =
-        builder.add({.timestamp = entry.time + behind_ms, .value = base::as_bytes(entry.json)});
+        builder.add({.timestamp = behind ? made : entry.time, .value = base::as_bytes(entry.json)});
     ASSERT(added.has_value());
   }
   const base::Offset end = first_ + builder.count();

@@ -60,6 +60,10 @@ class AuditTrail {
   [[nodiscard]] AuditCounts counts() const;
 
  private:
+  struct Waiting {
+    AuditEntry entry;
+    base::Instant since;
+  };
   rt::Task<> run();
   rt::Task<> gather();
   using Drops = std::array<std::uint64_t, kAuditKindNames.size()>;
@@ -71,7 +75,7 @@ class AuditTrail {
   BrokerServices* broker_;
   rt::Loop* loop_;
   std::size_t waiting_bytes_max_;
-  std::deque<AuditEntry> waiting_;
+  std::deque<Waiting> waiting_;
   std::size_t waiting_bytes_ = 0;
   base::Offset first_{0};  // the number of the first one that waits
   AuditCounts lost_;       // here, after a loop had noted them

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "client/internal/producer_state.h"
+#include "record/reader.h"
 
 namespace moldau::client {
 namespace {
@@ -125,6 +126,37 @@ void Producer::close_batch(Partition& partition) {
   batch->stored = std::move(*stored);
   partition.closed.push_back(std::move(batch));
   mark_ready(partition);
+}
+
+// The batch keeps its sequence, so a leader that has stored an earlier attempt knows it again.
+bool Producer::restamp(Batch& batch, wire::ErrorCode refusal) {
+  if (!options_.restamp_by) return false;
+  const base::Timestamp now = options_.restamp_by(*loop_);
+  const record::BatchHeader header = batch.stored.header;
+  // A leader that doubts its own clock refuses a timestamp with this code.
+  const bool ahead = refusal == wire::ErrorCode::kNotEnoughReplicas && header.max_timestamp > now;
+  if (refusal != wire::ErrorCode::kInvalidTimestamp && !ahead) return false;
+  record::BatchBuilder builder({.compression = options_.compression,
+                                .producer_id = header.producer_id,
+                                .producer_epoch = header.producer_epoch,
+                                .base_sequence = header.base_sequence,
+                                .transactional = session_ != nullptr,
+                                .size_max = record::kBatchBytesMax});
+  auto reader = record::RecordReader::open(batch.stored, contexts_);
+  if (!reader) return false;
+  for (record::RecordView view; reader->next(view).value_or(false);) {
+    std::vector<record::NewHeader> headers;
+    for (const auto& [key, value] : view.headers()) headers.push_back({.key = key, .value = value});
+    if (!builder.add(
+            {.timestamp = now, .key = view.key, .value = view.value, .headers = headers})) {
+      return false;
+    }
+  }
+  ASSERT(builder.count() == header.record_count);
+  auto stored = builder.finish(contexts_);
+  if (!stored) return false;
+  batch.stored = std::move(*stored);
+  return true;
 }
 
 bool Producer::append(Partition& partition, const record::NewRecord& record, DeliveryTag tag,

@@ -54,6 +54,9 @@ struct ProducerOptions {
   // has not begun to count.
   base::Duration delivery_timeout = std::chrono::seconds(120);
   base::Duration request_timeout = std::chrono::seconds(30);
+  // For a sender whose timestamps come from this clock, which may be corrected while a batch is on
+  // its way. A batch that is refused for its timestamps is sent again with the clock's time.
+  std::function<base::Timestamp(const rt::Loop&)> restamp_by = nullptr;
 };
 
 // Whatever the sender wants to see again with the delivery.
@@ -155,6 +158,7 @@ class Producer {
 
   // Settling.
   void settle(Item& item);
+  bool restamp(Batch& batch, wire::ErrorCode refusal);
   void retry(Item& item);
   void complete(Partition& partition, Batch& batch, const ClientResult<base::Offset>& result);
 

@@ -405,7 +405,7 @@ void Producer::settle(Item& item) {
     complete(*item.partition, *item.batch, item.outcome.base_offset);
   } else if (error->code == wire::ErrorCode::kDuplicateSequenceNumber) {
     complete(*item.partition, *item.batch, base::kNoOffset);
-  } else if (Cluster::worth_retrying(*error) ||
+  } else if (restamp(*item.batch, error->code) || Cluster::worth_retrying(*error) ||
              error->code == wire::ErrorCode::kConcurrentTransactions ||
              (options_.idempotent && needs_new_number(error->code))) {
     retry(item);

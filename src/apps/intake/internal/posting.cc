@@ -2,6 +2,7 @@
 #include "intake/internal/posting.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
 
@@ -14,8 +15,9 @@ namespace {
 // Then Kafka clients and health checks have their turn.
 constexpr std::size_t kPostedPerTurn = 1024;
 
-client::ProducerOptions posting_options() {
+client::ProducerOptions posting_options(const broker::Admin& admin) {
   client::ProducerOptions options;
+  options.restamp_by = std::bind_front(&broker::Admin::stamp_time, &admin);
   options.buffer_bytes_max = std::numeric_limits<std::size_t>::max();  // the server counts it
   options.linger = std::chrono::seconds(1);                            // finish() flushes
   // Enough for a leader to fail over.
@@ -67,7 +69,8 @@ rt::Task<console::Refusable<std::size_t>> Posting::open() {
     co_return console::refusal(status_of(partitions.error()),
                                "Nothing was written: " + partitions.error().message);
   }
-  writer_ = co_await Writer::of(pooled, topic_, batch_bytes_max_, posting_options());
+  writer_ =
+      co_await Writer::of(pooled, topic_, batch_bytes_max_, posting_options(exchange_->admin()));
   co_return *partitions;
 }
 

@@ -141,7 +141,7 @@ rt::Task<> SyslogLoop::read_stream(rt::Connection* connection, SyslogSender* sen
     ended = !count;
     std::string_view bytes =
         base::as_text(buffer.span()).substr(0, begun.size() + count.value_or(0));
-    const base::Timestamp now = options_->clock(*loop_);
+    const base::Timestamp now = options_->admin->stamp_time(*loop_);
     while (const auto frame = frames.next(bytes, ended)) {
       if (!sender->try_write(*frame, connection->peer().host, now)) co_await sender->write_last();
     }
@@ -182,7 +182,7 @@ rt::Task<> SyslogLoop::read_datagrams(std::unique_ptr<rt::DatagramSocket> socket
     if (frame.text.empty()) continue;
     co_await sender.prepare();
     co_await wait_for_room();
-    if (!sender.try_write(frame, datagram->peer.host, options_->clock(*loop_)))
+    if (!sender.try_write(frame, datagram->peer.host, options_->admin->stamp_time(*loop_)))
       co_await sender.write_last();
   }
   co_await sender.finish();

@@ -1,6 +1,7 @@
 // Gets a producer for the sender, and accounts for each message: written or lost.
 #include "intake/internal/syslog_sender.h"
 
+#include <functional>
 #include <utility>
 
 #include "client/partitioner.h"
@@ -67,6 +68,7 @@ rt::Task<> SyslogSender::adopt_writer() {
   wanted.batch_bytes = std::size_t{512} << 10;
   wanted.buffer_bytes_max = kSenderQueuedBytesMax;
   wanted.delivery_timeout = kSyslogDeliveryMax;
+  wanted.restamp_by = std::bind_front(&broker::Admin::stamp_time, options.admin);
   writer_ = co_await Writer::of(lease_.get(), topic_, batch_bytes_max, wanted);
   writer_->deliver_to([this](const client::Delivery& delivery) { settle(delivery); });
 }

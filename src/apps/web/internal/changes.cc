@@ -164,7 +164,7 @@ rt::Task<Reply> produce_record(Call* call) {
   };
   std::vector<record::NewHeader> headers;
   for (const auto& [name, text] : pairs) headers.push_back({.key = name, .value = bytes_of(text)});
-  const record::NewRecord record{.timestamp = call->loop().wall_now(),
+  const record::NewRecord record{.timestamp = call->admin->stamp_time(call->loop()),
                                  .key = bytes_of(key),
                                  .value = bytes_of(value),
                                  .headers = headers};
@@ -173,7 +173,11 @@ rt::Task<Reply> produce_record(Call* call) {
   base::PartitionIndex chosen{-1};
   const base::Duration patience = call->cluster->options().call_timeout;
   client::Producer producer(
-      *call->cluster, {.linger = {}, .delivery_timeout = patience, .request_timeout = patience},
+      *call->cluster,
+      {.linger = {},
+       .delivery_timeout = patience,
+       .request_timeout = patience,
+       .restamp_by = std::bind_front(&broker::Admin::stamp_time, call->admin)},
       [&chosen](const client::Delivery& delivery) { chosen = delivery.partition; });
   const auto offset =
       co_await producer.send_and_wait(base::TopicName(call->name), record, partition);
