@@ -6,9 +6,11 @@ ROLES = ["controller", "broker", "broker"]
 SEGMENT_BYTES = 1 << 20
 RECORDS = [letter * (SEGMENT_BYTES * 2 // 3) + "\n" for letter in "abc"]
 FIRST_SEGMENT = f"{0:020}.log"
+EPOCHS = "leader-epoch-checkpoint"
 
 
-def expect_other_replica_to_keep_all(folder, sync, lost_files):
+def expect_other_replica_to_keep_all(folder, sync, *losses):
+    """Each loss is a crash, and names the files that it takes."""
     settings = {"moldau.log.sync": sync, "min.insync.replicas": 1}
     with Cluster(folder, ROLES, settings=settings) as cluster:
         damaged, intact = cluster[2], cluster[3]
@@ -17,13 +19,15 @@ def expect_other_replica_to_keep_all(folder, sync, lost_files):
         for record in RECORDS:
             cluster.run("produce", "a", text=record)
         intact.stop()
-        # The journal would bring the segment back.
-        damaged.stop()
-        cluster.start(damaged)
-        damaged.kill()
-        for name in lost_files:
-            (damaged.data / "a-0" / name).unlink()
-        cluster.start(damaged)
+        for lost_files in losses:
+            # The journal would bring the segment back. The stop also stores the log's start.
+            damaged.stop()
+            cluster.start(damaged)
+            damaged.kill()
+            for name in lost_files:
+                (damaged.data / "a-0" / name).unlink()
+            cluster.start(damaged)
+            cluster.run("consume", "a", "--from", "beginning", "--exit")
         cluster.run("produce", "a", text="d\n")
         cluster.start(intact)
         cluster.wait_for_full_isr("a")
@@ -36,9 +40,19 @@ def expect_other_replica_to_keep_all(folder, sync, lost_files):
 
 @guards("damaged-replica")
 def test_the_leader_epochs_are_lost_too(folder):
-    expect_other_replica_to_keep_all(folder, "ack", [FIRST_SEGMENT, "leader-epoch-checkpoint"])
+    expect_other_replica_to_keep_all(folder, "ack", [FIRST_SEGMENT, EPOCHS])
 
 
 @guards("damaged-replica")
 def test_without_synced_writes(folder):
-    expect_other_replica_to_keep_all(folder, "os", [FIRST_SEGMENT])
+    expect_other_replica_to_keep_all(folder, "os", [FIRST_SEGMENT], [])
+
+
+@guards("damaged-replica")
+def test_without_synced_writes_and_leader_epochs(folder):
+    expect_other_replica_to_keep_all(folder, "os", [FIRST_SEGMENT, EPOCHS])
+
+
+@guards("damaged-replica")
+def test_the_leader_epochs_are_lost_later(folder):
+    expect_other_replica_to_keep_all(folder, "ack", [FIRST_SEGMENT], [EPOCHS])

@@ -219,6 +219,8 @@ rt::Task<Result<void>> Log::wait_durable(base::Offset upto, rt::StopToken token)
 void Log::assign_epoch_start(base::LeaderEpoch epoch, base::Offset start) {
   internal::LogState& log = *state_;
   if (log.epochs.assign(epoch, start)) ++log.epochs_version;
+  // No batch would bring such an entry back after a crash.
+  if (start < log.log_start) log.end_doubted = true;
   log.leader_compacted_upto = base::kNoOffset;
   log.purge.lead(log.end);
   if (log.purge.upto() != log.purge_note) log.notes_unsaved = true;

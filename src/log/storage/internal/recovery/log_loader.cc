@@ -29,15 +29,21 @@ namespace {
 
 base::Logger& logger_of(const LogState& log) { return log.store->loop->log(); }
 
+// The unknown records get the first epoch, so that a consumer behind them sees no truncation.
 void begin_epochs_at(LogState& log, base::Offset start) {
-  std::vector<logstate::EpochEntry> entries = log.epochs.entries();
-  if (entries.empty()) return;
-  entries.front().start_offset = std::min(entries.front().start_offset, start);
+  const std::vector<logstate::EpochEntry> entries = log.epochs.entries();
   log.epochs.clear();
+  log.epochs.assign(base::LeaderEpoch(0), start);
   for (const logstate::EpochEntry& entry : entries) {
     log.epochs.assign(entry.epoch, entry.start_offset);
   }
   ++log.epochs_version;
+}
+
+// Only the epochs tell whether somebody has deleted the records below such a start.
+bool may_lack_first_files(const LogState& log) {
+  return !log.is_metadata && log.tier == nullptr && !log.options->tiered && !log.segments.empty() &&
+         log.log_start > base::Offset(0) && log.segments.front()->base_offset == log.log_start;
 }
 
 }  // namespace
@@ -76,15 +82,18 @@ rt::Task<Result<void>> LogLoader::load() {
     const base::Offset noted_start = log.log_start;
     const bool lacks_segments = report_missing_segments();
     if (lacks_segments) CO_TRY(co_await remember_loss(&log, noted_start));
-    if (lacks_segments && !has_epoch_file_) epochs_lost_ = true;
     log.log_start = std::max(log.log_start, log.segments.front()->base_offset);
+    const bool start_in_doubt = lacks_segments || (may_lack_first_files(log) &&
+                                                   !log.committer->directory().left_by_others());
+    if (start_in_doubt && !has_epoch_file_) epochs_lost_ = true;
     next_offset_ = log.segments.front()->base_offset;
     Result<void> walked = co_await (clean_ ? load_clean() : recover());
     // Also after damage: its placeholders get their epochs from the cache.
     new_epochs_.finish();
     if (new_epochs_.changed_cache()) ++log.epochs_version;
-    // The batches tell nothing of the missing files, whose records followers have to keep.
-    if (lacks_segments && epochs_lost_) begin_epochs_at(log, noted_start);
+    // The batches tell nothing of missing files, whose records followers have to keep. Nor does the
+    // checkpoint: an earlier run may have raised it over such files.
+    if (start_in_doubt && epochs_lost_) begin_epochs_at(log, base::Offset(0));
     CO_TRY(std::move(walked));
     CO_TRY(check_end());
     CO_TRY(co_await load_txn_indexes());
@@ -734,13 +743,10 @@ rt::Task<Result<void>> LogLoader::finish() {
                        !log.is_metadata && !log.options->tiered;
   if (log.epochs.truncate_from_end(next_offset_ + (emptied ? 1 : 0))) ++log.epochs_version;
   // Epochs below the first segment go on telling that its files are missing, and were not given up.
-  // After a crash without synced writes retention may have taken them, but nothing proves that.
-  const bool may_lack_files =
-      !log.synced_writes() && !log.is_metadata && log.tier == nullptr && !log.options->tiered &&
-      (clean_ || log.log_start > found_.log_start_offset.value_or(base::Offset(0)));
-  const bool keeps_epochs = (epochs_tell_start() || may_lack_files) &&
-                            next_offset_ > log.log_start &&
-                            log.segments.front()->base_offset == log.log_start;
+  // Retention may have taken them just before a crash, but nothing proves that. A log that was just
+  // starting anew has its old epochs too, and has never reached its start.
+  const bool keeps_epochs =
+      may_lack_first_files(log) && (next_offset_ > log.log_start || noted_end_ >= log.log_start);
   if (!keeps_epochs && log.epochs.truncate_from_start(first_offset(log))) ++log.epochs_version;
   if (!log.segments.empty()) {
     CO_TRY(co_await make_private(log_, log.segments.back()));
