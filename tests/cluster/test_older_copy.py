@@ -105,6 +105,20 @@ def test_deleted_records_stay_deleted(folder):
         expect(served == "e\n", f"the topic has {served!r}")
 
 
+@guards("older-copy", "set-aside")
+def test_what_only_one_follower_calls_deleted_is_set_aside(folder):
+    with Cluster(folder, ["controller", "broker", "broker"], start=False) as cluster:
+        leader, followers = begin(cluster, folder)
+        copy_disk(cluster, folder, leader, end=4)
+        cluster.run("topic", "trim", "orders", "--partition", 0, "--before", 2, "--execute")
+        return_on_copy(cluster, folder, leader, followers)
+        cluster.start(*followers)
+        cluster.wait("the records are deleted again", lambda: cluster.run(
+            "consume", "orders", "--from", "beginning", "--exit").stdout == SECOND)
+        kept = [file.name.split(".")[1] for file in leader.data.glob("*.dropped")]
+        expect(kept == ["0-1"], f"the leader has set aside {kept}")
+
+
 @guards("older-copy", "deletion")
 def test_a_deletion_that_the_store_has_missed_is_repeated(folder):
     settings = {"remote.log.storage.system.enable": "true",

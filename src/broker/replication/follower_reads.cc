@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "metadata/replica_status.h"
+#include "replica/incomplete_tag.h"
 #include "replication/joining_replicas.h"
 #include "replication/replica_manager.h"
 #include "rt/sync.h"
@@ -77,6 +78,8 @@ class FollowerSlice {
     base::PartitionEpoch seen_epoch{-1};  // the partition's, at the last fetch that was counted
     Stage stage = Stage::kUnchanged;
     bool waits_to_join = false;  // it is in joining_
+    bool incomplete = false;     // the follower's log
+    bool sent_incomplete = false;
   };
 
   void take_changes(const FollowerFetch& asked);
@@ -158,6 +161,7 @@ void FollowerSlice::take_changes(const FollowerFetch& asked) {
                       .broker_epoch = asked.broker_epoch,
                       .isolation = replica::Isolation::kLogEnd};
     entry.log_start = target.log_start_offset;
+    entry.incomplete = asked.incomplete.contains(id);
     entry.bytes_max = static_cast<std::size_t>(std::max(target.bytes_max, 0));
     // The follower may have ignored the last response about this partition.
     entry.sent_high_watermark = base::kNoOffset;
@@ -256,6 +260,7 @@ void FollowerSlice::count_progress(Entry& entry, Partition& partition) {
     ended_ = true;
     return;
   }
+  partition.note_incomplete(follower, entry.incomplete);
   partition.follower_fetched(entry.position, entry.log_start);
 }
 
@@ -295,7 +300,9 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
   // DeleteRecords waits for the follower's start, and consumers may for its high watermark.
   if (start_moved && entry.log_start < decision.log_start) ended_ = true;
   if (high_watermark_moved && replicas_->serves_from_followers()) ended_ = true;
-  const bool moved = high_watermark_moved || start_moved || marks_moved;
+  const bool incomplete = partition != nullptr && partition->is_incomplete();
+  const bool holes_changed = std::exchange(entry.sent_incomplete, incomplete) != incomplete;
+  const bool moved = high_watermark_moved || start_moved || marks_moved || holes_changed;
   if (bytes == 0 && !decision.diverging && !moved) return;
   if (bytes > 0 && partition->throttled_as_leader() &&
       !partition->is_in_sync(entry.position.replica)) {
@@ -311,6 +318,7 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
         {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto}));
   }
   add_missing_start(partition, tags);
+  if (incomplete) tags.push_back({.tag = replica::kIncompleteTag, .bytes = {}});
 }
 
 wire::FetchResponse::PartitionData& FollowerSlice::item_of(Entry& entry) {

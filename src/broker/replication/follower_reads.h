@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "base/ids.h"
@@ -43,6 +44,7 @@ struct FollowerFetch {
   base::BrokerEpoch broker_epoch{-1};
   std::vector<FetchTarget> changed;                            // with topic ids
   std::map<base::TopicIdPartition, replica::LogClaim> claims;  // of some of those
+  std::set<base::TopicIdPartition> incomplete;                 // likewise
   std::vector<base::TopicIdPartition> forgotten;
   base::Instant deadline;
   std::size_t bytes_max = 0;

@@ -362,6 +362,11 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] bool serves_as_follower() const;
   [[nodiscard]] bool in_isr() const { return follows_in_sync_; }
 
+  // Damage has taken records from the log. Another replica may have them, even one that was
+  // asked: after compaction they need not fit in.
+  [[nodiscard]] bool is_incomplete() const;
+  // What its leader or a follower has last said of that.
+  void note_incomplete(base::BrokerId other, bool incomplete);
   // For a replica that is being removed, before stop(): the remaining ones may lack its records.
   [[nodiscard]] bool may_be_only_copy() const;
 
@@ -433,13 +438,17 @@ class Partition final : public storage::LogListener {
   // partition_claims.cc; it has to see each registration.
   [[nodiscard]] bool is_elected_on_request(const metadata::Partition& registration);
 
+  [[nodiscard]] bool may_have_rewound(const metadata::Image& image) const;
   // True when the follower must keep its records and ask again.
   [[nodiscard]] bool yields_to(const metadata::Image& image, base::BrokerId follower,
                                const replica::LogClaim& claim, base::Offset common);
 
   // partition_doubt.cc
   void tell_core_of_unshared();
+  void note_missed_deletion(base::Offset deleted_below);
   [[nodiscard]] base::Offset deletion_due() const;
+  // False when it has to be tried again.
+  rt::Task<bool> repeat_deletion(base::Offset start);
   void resolve_doubt_if_due();
   static rt::Task<> resolve_doubt_of(ReplicaManager* replicas, base::TopicIdPartition id);
 
@@ -553,8 +562,10 @@ class Partition final : public storage::LogListener {
   base::Instant may_withdraw_at_;                  // again, because an append was refused
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
   std::uint32_t tails_lost_ = 0;
-  base::LeaderEpoch matched_in_{-1};         // the last epoch whose leader had all of this log
-  std::vector<replica::IsrMember> holders_;  // processes that had all its committed records
+  base::LeaderEpoch matched_in_{-1};  // the last epoch whose leader had all of this log
+  base::LeaderEpoch holders_in_{-1};
+  std::vector<replica::IsrMember> holders_;  // processes that had all its committed records then
+  std::vector<base::BrokerId> incomplete_;
   replica::MissingStart missing_on_leader_;
   base::Offset deleted_on_follower_{0};  // while leading: see replica::LogClaim::deleted_below
   ReplicaFetcher* fetcher_ = nullptr;

@@ -12,14 +12,6 @@
 namespace moldau::broker {
 namespace {
 
-// Only a cluster that keeps lineages notes which topics a link has rewound.
-bool may_have_rewound(const metadata::Image& image, const Partition& partition) {
-  if (partition.config().link.step == 0) return false;
-  const auto& settings = image.configs(metadata::ResourceType::kTopic, partition.topic().view());
-  return settings.contains(config::kLineageRewoundKey) ||
-         image.feature_level(metadata::kMoldauVersionFeature) < metadata::kLineageLevel;
-}
-
 bool is_lost(const metadata::Image& image, const metadata::Partition& registration,
              base::BrokerId replica) {
   return metadata::status_of(image, registration, replica).records == metadata::Records::kLost;
@@ -43,6 +35,14 @@ base::Offset inherited_end(const replica::Replica& leader) {
 }
 
 }  // namespace
+
+// Only a cluster that keeps lineages notes which topics a link has rewound.
+bool Partition::may_have_rewound(const metadata::Image& image) const {
+  if (config_->link.step == 0) return false;
+  const auto& settings = image.configs(metadata::ResourceType::kTopic, topic_.view());
+  return settings.contains(config::kLineageRewoundKey) ||
+         image.feature_level(metadata::kMoldauVersionFeature) < metadata::kLineageLevel;
+}
 
 // The metadata also calls it unclean when the last leader returns without being eligible, and
 // nobody has asked for that.
@@ -107,15 +107,7 @@ void Partition::weigh_claim(const replica::FetchPosition& position, const replic
     }
     if (common < claim.end) return;
   }
-  // The epochs of a tiered log do not show lost files, so a single follower proves nothing there.
-  if (tier() != nullptr && core().followers().size() < 2) return;
-  // A rewind takes the start back on purpose.
-  if (outcome.error != kNone || core().trusted() || core().overrules() ||
-      may_have_rewound(*image, *this)) {
-    return;
-  }
-  deleted_on_follower_ = std::max(deleted_on_follower_, claim.deleted_below);
-  resolve_doubt_if_due();
+  if (outcome.error == kNone) note_missed_deletion(claim.deleted_below);
 }
 
 bool Partition::yields_to(const metadata::Image& image, base::BrokerId follower,
@@ -134,7 +126,7 @@ bool Partition::yields_to(const metadata::Image& image, base::BrokerId follower,
                         log_->epoch_for_offset(own_from - 1).value_or(base::kNoLeaderEpoch),
       .follower_eligible = is_candidate(*registration, follower),
       .follower_offline = metadata::is_offline(*broker, *registration),
-      .cut_on_purpose = may_have_rewound(image, *this)};
+      .cut_on_purpose = may_have_rewound(image)};
   if (!replica::upholds_claim(facts)) return false;
   // This log is an older copy, and the follower may lack committed records too. So the partition
   // goes on as if the controller had noticed the restore.

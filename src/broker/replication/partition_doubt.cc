@@ -14,6 +14,7 @@ namespace moldau::broker {
 namespace {
 
 constexpr base::Duration kResolveAgainAfter = std::chrono::seconds(1);
+constexpr base::Duration kSetAsideAgainAfter = std::chrono::seconds(5);
 constexpr base::Offset kOpenEpochEnd{INT64_MAX};
 
 }  // namespace
@@ -37,8 +38,17 @@ void Partition::tell_core_of_unshared() {
   notify_followers(true);
 }
 
+void Partition::note_missed_deletion(base::Offset deleted_below) {
+  // The epochs of a tiered log do not show lost files, so a single follower proves nothing there.
+  if (tier() != nullptr && core().followers().size() < 2) return;
+  // A rewind takes the start back on purpose.
+  if (core().trusted() || core().overrules() || may_have_rewound(*replicas_->image())) return;
+  deleted_on_follower_ = std::max(deleted_on_follower_, deleted_below);
+  resolve_doubt_if_due();
+}
+
 // A follower may start late because it has lost files unnoticed. So a second one has to agree, if
-// the partition has one.
+// the partition has one; otherwise the records are set aside.
 base::Offset Partition::deletion_due() const {
   const base::Offset start = std::min(deleted_on_follower_, core().high_watermark());
   if (start <= core().log_start()) return start;
@@ -48,6 +58,25 @@ base::Offset Partition::deletion_due() const {
   if (agreeing < std::min<std::ptrdiff_t>(2, std::ssize(followers))) return core().log_start();
   const bool still_held = !core().followers_with(start - 1).empty();
   return still_held ? core().log_start() : start;
+}
+
+rt::Task<bool> Partition::repeat_deletion(base::Offset start) {
+  if (core().followers().size() < 2) {
+    const storage::Result<void> kept = co_await log_->set_aside_below(start);
+    if (!kept) {
+      LOG_WARN(replicas_->loop().log(), "replication",
+               "the follower of {topic}-{partition} has deleted the records below offset {offset}. "
+               "This leader serves them until it can set them aside: {error}",
+               topic_, id_.partition, start, kept.error().message);
+      co_await pause_for(kSetAsideAgainAfter);
+    }
+    if (!kept || !live() || deletion_due() < start) co_return false;
+  }
+  LOG_INFO(replicas_->loop().log(), "replication",
+           "a follower shows that the records of {topic}-{partition} below offset {offset} were "
+           "deleted; this leader deletes them too",
+           topic_, id_.partition, start);
+  co_return (co_await log_->delete_records_to(start)).has_value();
 }
 
 void Partition::resolve_doubt_if_due() {
@@ -66,11 +95,7 @@ rt::Task<> Partition::resolve_doubt_of(ReplicaManager* replicas, base::TopicIdPa
     done = (co_await log.end_unshared()).has_value();
     partition->tell_core_of_unshared();
   } else if (const base::Offset start = partition->deletion_due(); start > log.log_start_offset()) {
-    LOG_INFO(replicas->loop().log(), "replication",
-             "a follower shows that the records of {topic}-{partition} below offset {offset} were "
-             "deleted; this leader deletes them too",
-             partition->topic_, id.partition, start);
-    done = (co_await log.delete_records_to(start)).has_value();
+    done = co_await partition->repeat_deletion(start);
   }
   if (!done) co_await partition->pause_for(kResolveAgainAfter);
   partition->resolving_ = false;

@@ -11,6 +11,7 @@
 #include "record/placeholder.h"
 #include "replication/hole_filler.h"
 #include "replication/partition.h"
+#include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
 
 namespace moldau::broker {
@@ -53,6 +54,10 @@ rt::Task<> Partition::seek_wanted_of(ReplicaManager* replicas, base::TopicIdPart
   Seeking seeking{.pause = kSeekPause};
   while (partition->live() && !partition->log_->wanted().empty()) {
     co_await partition->seek_once(&seeking);
+    if (partition->live() && !partition->is_incomplete()) {
+      partition->notify_followers(true);
+      if (partition->fetcher_ != nullptr) partition->fetcher_->tell_leader(id);
+    }
     co_await partition->pause_for(kSeekPause);
   }
   partition->seeking_ = false;

@@ -309,8 +309,11 @@ rt::Task<> PartitionHost::open(Partition* partition, bool is_new, std::uint64_t 
 rt::Task<> PartitionHost::load_if_replicated(Partition* partition) {
   const ImagePtr image = replicas_->image();
   const metadata::Partition* registration = image->partition(partition->id());
-  if (registration == nullptr || registration->replicas.size() == 1) co_return;
-  partition->expect_other_replicas();
+  if (registration == nullptr) co_return;
+  const bool replicated = registration->replicas.size() > 1;
+  if (replicated) partition->expect_other_replicas();
+  // Uncommitted records are from a time when it was replicated, and may be noted as unshared.
+  if (!replicated && !partition->log()->unshared_from()) co_return;
   if (partition->log()->prepared() || !co_await loads_.acquire(1, changing_.token())) co_return;
   // A log that fails for good tells its partition; after other errors the first request tries
   // again.

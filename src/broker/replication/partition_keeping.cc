@@ -2,11 +2,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "metadata/replica_status.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
 #include "storage/tier_access.h"
 
 namespace moldau::broker {
+namespace {
+
+// One for the removal, and one for another leader. A replica that goes on without lost records
+// takes two besides the removal: the partition has no leader, and then that one.
+constexpr int kEpochsSinceHoldersMax = 2;
+
+}  // namespace
 
 // A log whose first files are missing still has their epochs.
 replica::MissingStart Partition::missing_start() const {
@@ -52,6 +60,7 @@ void Partition::note_holders(const replica::AlterPartition* proposed) {
   const ImagePtr image = replicas_->image();
   const metadata::Partition* registration = image->partition(id_);
   if (registration == nullptr || registration->leader_epoch != core().leader_epoch()) return;
+  holders_in_ = core().leader_epoch();
   if (proposed != nullptr) holders_ = proposed->new_isr;
   std::erase_if(holders_, [&](const replica::IsrMember& holder) {
     return registration->isr.contains(holder.id) ||
@@ -64,8 +73,15 @@ void Partition::note_holders(const replica::AlterPartition* proposed) {
   }
 }
 
-// A process that had the records still has them, or has set them aside. After a restart its disk
-// may be an older copy.
+bool Partition::is_incomplete() const { return log_ != nullptr && log_->is_damaged(); }
+
+void Partition::note_incomplete(base::BrokerId other, bool incomplete) {
+  std::erase(incomplete_, other);
+  if (incomplete) incomplete_.push_back(other);
+}
+
+// A process that had the records still has them, or has set them aside, unless damage took them.
+// After a restart its disk may be an older copy.
 bool Partition::may_be_only_copy() const {
   const ImagePtr image = replicas_->image();
   const metadata::Partition* registration = image->partition(id_);
@@ -73,14 +89,20 @@ bool Partition::may_be_only_copy() const {
   if (!replica_) return true;
   if (core().log_start() == core().log_end()) return false;
   if (missing_on_leader_.overlaps(core().log_start(), core().log_end())) return true;
+  const auto has_holes = [&](base::BrokerId id) { return std::ranges::count(incomplete_, id) > 0; };
+  // Its followers copy them.
+  if (has_holes(core().leader())) return true;
   // The removal itself takes one epoch, so the leader that had all of this log has led until now.
   const bool followed_until_now = !is_leader() && matched_in_ != base::kNoLeaderEpoch &&
                                   registration->leader_epoch.value() - 1 == matched_in_.value();
   if (followed_until_now) return false;
+  if (registration->leader_epoch.value() - holders_in_.value() > kEpochsSinceHoldersMax)
+    return true;
   return std::ranges::none_of(holders_, [&](const replica::IsrMember& holder) {
     const metadata::BrokerRegistration* broker = image->broker(holder.id);
     return registration->isr.contains(holder.id) && broker != nullptr &&
-           broker->epoch == holder.epoch && !core().starts_later(holder.id);
+           broker->epoch == holder.epoch && !core().starts_later(holder.id) &&
+           !has_holes(holder.id) && !metadata::is_offline(*broker, *registration);
   });
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "replica/incomplete_tag.h"
 #include "replication/replica_manager.h"
 #include "rt/call.h"
 #include "wire/api_versions_request.h"
@@ -86,6 +87,14 @@ void ReplicaFetcher::changed(const base::TopicIdPartition& id) {
   changed_.insert(id);
   paused_.notify_all();
   if (std::exchange(polling_, false)) scope_.spawn(end_long_poll());
+}
+
+void ReplicaFetcher::tell_leader(const base::TopicIdPartition& id) {
+  const auto found = followed_.find(id);
+  if (found == followed_.end() || !found->second.ready) return;
+  // An append under way asks for that itself.
+  const storage::Log& log = *found->second.partition->log();
+  if (log.durable_end() == log.end_offset()) changed(id);
 }
 
 void ReplicaFetcher::leave_session(Followed& followed) {
@@ -198,6 +207,9 @@ wire::FetchRequest ReplicaFetcher::next_request() {
     if (followed.claims) {
       const auto claim = followed.partition->claim();
       if (claim) asked.unknown_tags = {replica::claim_tag(*claim)};
+    }
+    if (followed.partition->is_incomplete()) {
+      asked.unknown_tags.push_back({.tag = replica::kIncompleteTag, .bytes = {}});
     }
     // A start that is not durable yet must not complete a DeleteRecords.
     asked.log_start_offset = followed.moving_start ? base::Offset(0) : log.log_start_offset();

@@ -32,6 +32,8 @@ class ReplicaFetcher {
   // The partition follows this leader in its current leader epoch, until remove().
   void add(Partition& partition);
   void remove(const base::TopicIdPartition& id);
+  // The next fetch names the partition, although its log end has not moved.
+  void tell_leader(const base::TopicIdPartition& id);
   // After all partitions were removed.
   rt::Task<> stop();
 

@@ -8,6 +8,7 @@
 
 #include "base/planted.h"
 #include "metadata/expiry_feature.h"
+#include "replica/incomplete_tag.h"
 #include "replication/hole_exchange.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
@@ -160,6 +161,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     return false;
   }
   partition.matched_leader();
+  partition.note_incomplete(leader_, replica::has_incomplete_tag(data.unknown_tags));
   followed.leader_start = data.log_start_offset;
   const bool has_records = data.records && !data.records->empty();
   if (has_records && !follows_compaction(*replicas_, partition, data)) {
@@ -412,13 +414,8 @@ rt::Task<> ReplicaFetcher::follow_log_start(Ticket ticket) {
   }
   if (followed == nullptr) co_return;
   followed->moving_start = false;
-  // The leader hears of the new start with the next fetch. An append under way asks for that
-  // itself.
-  const storage::Log& log = *followed->partition->log();
-  if (followed->ready && log.durable_end() == log.end_offset() &&
-      log.log_start_offset() >= followed->leader_start) {
-    changed(ticket.id);
-  }
+  if (followed->partition->log()->log_start_offset() >= followed->leader_start)
+    tell_leader(ticket.id);
 }
 
 }  // namespace moldau::broker

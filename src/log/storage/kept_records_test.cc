@@ -66,6 +66,58 @@ TEST(DroppedFiles, EachRecordIsInTheLogOrSetAsideAfterACrash) {
   }
 }
 
+// Guards: set-aside
+TEST(DroppedFiles, OfADeletionHaveItsRecordsAndNoLaterOnes) {
+  for (std::int64_t start = 1; start <= 30; ++start) {
+    World world(1);
+    world.start();
+    Log* log = world.open("t", 0, kSmallSegments);
+    fill(world, *log, 30);
+    log->set_high_watermark(Offset(30));
+    const Values all = world.read_all(*log);
+    ASSERT_TRUE(world.run(0, log->set_aside_below(Offset(start))));
+    fill(world, *log, 3);
+    ASSERT_TRUE(world.run(0, log->delete_records_to(Offset(start))));
+    world.crash(sim::CrashKind::kPower);
+    world.start();
+    EXPECT_EQ(set_aside(world), Values(all.begin(), all.find(Offset(start)))) << start;
+  }
+}
+
+TEST(UnsharedNote, CountsAndEndsWhileItsLogIsNotLoaded) {
+  World world(1);
+  world.start();
+  Log* log = world.open("t");
+  fill(world, *log, 5);
+  log->set_high_watermark(Offset(5));
+  log->begin_unshared(LeaderEpoch(1));
+  fill(world, *log, 2, LeaderEpoch(1));
+  log->set_high_watermark(Offset(5));
+  const LogSpec spec{.partition = log->partition(), .topic_id = log->topic_id(), .options = {}};
+  ASSERT_TRUE(world.stop());
+  world.start();
+  DataDirectory& directory = *world.storage->directories()[0];
+  log = world.run(0, world.storage->store(0).open(directory, spec, nullptr)).value();
+  ASSERT_FALSE(log->prepared());
+  EXPECT_EQ(log->unshared_from(), Offset(5));
+  ASSERT_TRUE(world.run(0, log->end_unshared()));
+  world.crash(sim::CrashKind::kPower);
+  world.start();
+  EXPECT_EQ(world.open("t")->unshared_from(), std::nullopt);
+}
+
+TEST(MissingStart, ThatAFollowerHasInheritedOutlastsACrash) {
+  World world(1);
+  world.start();
+  Log* log = world.open("t");
+  ASSERT_TRUE(world.run(0, log->truncate_fully_and_start_at(Offset(10))));
+  log->assign_epoch_start(LeaderEpoch(1), Offset(4));
+  fill(world, *log, 2, LeaderEpoch(1));
+  world.crash(sim::CrashKind::kPower);
+  world.start();
+  EXPECT_EQ(world.open("t")->epoch_for_offset(Offset(4)), LeaderEpoch(1));
+}
+
 TEST(DroppedFiles, ALogStaysUncutWhileThereIsNoRoomForItsTail) {
   World world(1);
   world.start();

@@ -249,6 +249,7 @@ class Log {
 
   // --- Records that no other replica has seen --------------------------------------------------
   // From this offset on no record has left this log, so none is committed. Lasts through restarts.
+  // Until it is prepared, a log has to assume that of all records above its high watermark.
   [[nodiscard]] std::optional<base::Offset> unshared_from() const;
   // For the next record and all behind it, unless it holds already. Durable before that record is.
   void begin_unshared(base::LeaderEpoch epoch);
@@ -267,6 +268,8 @@ class Log {
   [[nodiscard]] rt::Task<Result<void>> truncate_fully_and_start_at(base::Offset offset);
   // Sets all segments aside, before the log is emptied or removed.
   [[nodiscard]] rt::Task<Result<void>> set_aside(Keep keep);
+  // Sets the committed batches below `offset` aside, before delete_records_to(). Appends go on.
+  [[nodiscard]] rt::Task<Result<void>> set_aside_below(base::Offset offset);
   // Moves the log start up (DeleteRecords, snapshots of the metadata log) and deletes whole
   // segments below. Above the high watermark: kOffsetOutOfRange. Returns the new log start.
   [[nodiscard]] rt::Task<Result<base::Offset>> delete_records_to(base::Offset offset);

@@ -2,6 +2,7 @@
 #include "base/result.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/unshared_note.h"
+#include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 #include "storage/log.h"
 
@@ -17,8 +18,19 @@ rt::Task<Result<void>> Log::set_aside(Keep keep) {
   }
 }
 
+rt::Task<Result<void>> Log::set_aside_below(base::Offset offset) {
+  CO_TRY(co_await prepare());
+  internal::LogState& log = *state_;
+  const internal::UseOfLog use(log);
+  const auto kept = co_await internal::keep_below(&log, offset);
+  // The caller tries again.
+  if (!kept) static_cast<void>(co_await internal::Mending(log).helps(kept.error().code));
+  co_return log.outage().checked(kept);
+}
+
 std::optional<base::Offset> Log::unshared_from() const {
   const internal::LogState& log = *state_;
+  if (!log.prepared && log.high_watermark < log.end) return log.high_watermark;
   const base::Offset from = log.unshared.start_offset;
   // A release that does not know the note may have committed the records.
   if (from < log.high_watermark || from > log.end) return std::nullopt;
@@ -34,6 +46,7 @@ void Log::begin_unshared(base::LeaderEpoch epoch) {
 }
 
 rt::Task<Result<void>> Log::end_unshared() {
+  CO_TRY(co_await prepare());
   while (state_->unshared.epoch != base::kNoLeaderEpoch) {
     internal::LogState& log = *state_;
     const internal::UseOfLog use(log);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "apis/broker_services.h"
+#include "replica/incomplete_tag.h"
 #include "replication/hole_filler.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
@@ -111,9 +112,12 @@ class FollowerFetchOperation {
     for (const auto& topic : request.topics) {
       for (const auto& partition : topic.partitions) {
         auto claim = replica::claim_in(partition.unknown_tags);
-        if (!claim) continue;
+        const bool incomplete = replica::has_incomplete_tag(partition.unknown_tags);
+        if (!claim && !incomplete) continue;
         const base::TopicIdPartition id{topic.topic_id, partition.partition};
-        by_loop_[loop_of(id, by_loop_.size())].claims.emplace(id, std::move(*claim));
+        FollowerFetch& fetch = by_loop_[loop_of(id, by_loop_.size())];
+        if (claim) fetch.claims.emplace(id, std::move(*claim));
+        if (incomplete) fetch.incomplete.insert(id);
       }
     }
   }

@@ -554,6 +554,23 @@ rt::Task<Result<void>> keep_all(LogState* log, Keep keep) {
   co_return co_await keep_dropped(log, {}, keep);
 }
 
+rt::Task<Result<void>> keep_below(LogState* log, base::Offset offset) {
+  co_await log->gate.enter();
+  const Gate::Pass pass(log->gate);
+  CO_TRY(check_is_here(*log));
+  if (log->failed()) co_return std::unexpected(*log->failure);
+  if (offset <= log->log_start) co_return Result<void>();
+  const auto replacements = log->replacements;
+  const SegmentRef last = log->segment_for(offset - 1);
+  Cut cut;
+  if (last->exists) cut = CO_TRY(co_await find_cut(*log, last, offset, false));
+  CO_TRY(co_await keep_head(log, {.cut = last, .position = cut.position, .upto = cut.border}));
+  if (log->replacing || replacements != log->replacements) {
+    co_return error(ErrorCode::kKafkaStorageError, log->path + " is being compacted or repaired");
+  }
+  co_return Result<void>();
+}
+
 rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset, Keep keep) {
   CO_TRY(co_await keep_all(log, keep));
   if (!log->options->tiered) co_return co_await restart_at(*log, offset);

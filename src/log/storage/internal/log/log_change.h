@@ -30,6 +30,8 @@ namespace moldau::storage::internal {
 [[nodiscard]] rt::Task<Result<void>> restart_empty(LogState* log, base::Offset offset, Keep keep);
 // Sets all segments aside, and leaves the log as it is.
 [[nodiscard]] rt::Task<Result<void>> keep_all(LogState* log, Keep keep);
+// The same for the committed batches below `offset`, while appends go on.
+[[nodiscard]] rt::Task<Result<void>> keep_below(LogState* log, base::Offset offset);
 // Raises the log start of a tiered log as far as its local start allows. Before move_log_start(),
 // unless the store has what goes.
 [[nodiscard]] rt::Task<Result<void>> raise_remote_start(LogState* log, base::Offset offset);

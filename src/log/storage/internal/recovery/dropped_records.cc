@@ -47,28 +47,42 @@ rt::Task<Result<void>> copy_dropped(LogState* log, rt::FileRef file, FilePart pa
   co_return copied;
 }
 
-// `whole`: the segment's file is about to be removed, and not cut.
-rt::Task<Result<void>> keep_segment_part(LogState* log, DroppedTail part, bool whole, Keep keep) {
-  const SegmentRef segment = part.cut;
-  if (!segment->exists || part.position >= segment->written) co_return Result<void>();
+struct DroppedPart {
+  SegmentRef segment;
+  FilePart bytes;
+  base::Offset from{0};
+  base::Offset upto{0};
+  bool whole = true;  // the file is about to be removed, and nothing writes to it any more
+};
+
+DroppedPart all_of_segment(const LogState& log, const SegmentRef& segment) {
+  const Segment* next = log.segment_after(segment);
+  return {.segment = segment,
+          .bytes = {.from = 0, .upto = segment->written},
+          .from = segment->base_offset,
+          .upto = next == nullptr ? log.end : next->base_offset};
+}
+
+rt::Task<Result<void>> keep_segment_part(LogState* log, DroppedPart part, Keep keep) {
+  const SegmentRef segment = part.segment;
+  if (!segment->exists || part.bytes.from >= part.bytes.upto) co_return Result<void>();
   const rt::FileRef file = CO_TRY(co_await open_segment(*log, segment));
   SkipPlaceholders skip;
   const ScanEnd records_begin = CO_TRY(co_await scan_segment(
       *log->store->loop, file,
-      {.from = part.position, .upto = segment->written, .crc_from = kNoCrc}, skip));
-  if (records_begin.position >= segment->written) co_return Result<void>();
-  const Segment* next = log->segment_after(segment);
+      {.from = part.bytes.from, .upto = part.bytes.upto, .crc_from = kNoCrc}, skip));
+  if (records_begin.position >= part.bytes.upto) co_return Result<void>();
   const DroppedRecords records{.partition = log->partition.to_string(),
                                .first = part.from,
-                               .last = (next == nullptr ? log->end : next->base_offset) - 1,
+                               .last = part.upto - 1,
                                .keep = keep};
-  const std::string path = dropped_path(*log, records, segment->written - part.position);
+  const std::string path = dropped_path(*log, records, part.bytes.upto - part.bytes.from);
   rt::Disk& disk = disk_of(*log);
   if (co_await disk.info(path)) co_return Result<void>();
-  if (whole && co_await disk.link(log->file_path(segment->base_offset, kLogSuffix), path)) {
+  if (part.whole && co_await disk.link(log->file_path(segment->base_offset, kLogSuffix), path)) {
     segment->shared = true;
   } else {
-    CO_TRY(co_await copy_dropped(log, file, {part.position, segment->written}, path));
+    CO_TRY(co_await copy_dropped(log, file, part.bytes, path));
   }
   ++*log->store->files_dropped;
   log->store->loop->mark("dropped records kept");
@@ -86,6 +100,12 @@ rt::Task<Result<void>> keep_segment_part(LogState* log, DroppedTail part, bool w
   co_return Result<void>();
 }
 
+rt::Task<Result<void>> sync_dropped_names(LogState* log) {
+  const auto synced = co_await log->committer->names().run();
+  if (!synced) co_return sync_error(*log, log->committer->directory().path(), synced.error());
+  co_return Result<void>();
+}
+
 }  // namespace
 
 rt::Task<Result<void>> keep_dropped(LogState* log, DroppedTail tail, Keep keep) {
@@ -94,16 +114,36 @@ rt::Task<Result<void>> keep_dropped(LogState* log, DroppedTail tail, Keep keep) 
   const Gate::Pass pass(log->gate);
   // So far only the journal may have the newest records on the disk.
   CO_TRY(co_await sync_log(*log));
-  if (tail.cut != nullptr) CO_TRY(co_await keep_segment_part(log, tail, false, keep));
   const std::vector<SegmentRef> segments = log->segments;
   for (const SegmentRef& segment : segments) {
-    if (tail.cut != nullptr && segment->base_offset <= tail.cut->base_offset) continue;
-    const DroppedTail all{.cut = segment, .position = 0, .from = segment->base_offset};
-    CO_TRY(co_await keep_segment_part(log, all, true, keep));
+    if (tail.cut != nullptr && segment->base_offset < tail.cut->base_offset) continue;
+    DroppedPart part = all_of_segment(*log, segment);
+    if (tail.cut != nullptr && segment->base_offset == tail.cut->base_offset) {
+      part.bytes.from = tail.position;
+      part.from = tail.from;
+      part.whole = false;
+    }
+    CO_TRY(co_await keep_segment_part(log, part, keep));
   }
-  const auto synced = co_await log->committer->names().run();
-  if (!synced) co_return sync_error(*log, log->committer->directory().path(), synced.error());
-  co_return Result<void>();
+  co_return co_await sync_dropped_names(log);
+}
+
+rt::Task<Result<void>> keep_head(LogState* log, DroppedHead head) {
+  std::vector<DroppedPart> parts;
+  for (const SegmentRef& segment : log->segments) {
+    if (segment->base_offset > head.cut->base_offset) break;
+    DroppedPart& part = parts.emplace_back(all_of_segment(*log, segment));
+    if (segment == head.cut) {
+      part.bytes.upto = head.position;
+      part.upto = head.upto;
+    }
+    part.whole = log->is_finished(segment) && part.bytes.upto == segment->written;
+  }
+  CO_TRY(co_await sync_log(*log));
+  for (const DroppedPart& part : parts) {
+    CO_TRY(co_await keep_segment_part(log, part, Keep::kCommitted));
+  }
+  co_return co_await sync_dropped_names(log);
 }
 
 }  // namespace moldau::storage::internal

@@ -24,4 +24,14 @@ struct DroppedTail {
 // has stopped the appends, and has not entered the gate.
 [[nodiscard]] rt::Task<Result<void>> keep_dropped(LogState* log, DroppedTail tail, Keep keep);
 
+// What a deletion takes: the segments before `cut`, and that one up to the position.
+struct DroppedHead {
+  SegmentRef cut;
+  std::uint64_t position = 0;
+  base::Offset upto{0};
+};
+
+// As keep_dropped(), but the caller has entered the gate, and appends may go on.
+[[nodiscard]] rt::Task<Result<void>> keep_head(LogState* log, DroppedHead head);
+
 }  // namespace moldau::storage::internal

@@ -1,0 +1,57 @@
+"""A replica is removed while the one that stays has lost a record."""
+
+from harness import Cluster, expect, guards
+
+ROLES = ["controller", "broker", "broker"]
+SETTINGS = {"min.insync.replicas": 1, "moldau.tail.cache.bytes": 0}
+LOST = "b" * 1000
+
+
+def begin(cluster):
+    """Returns the leader and its follower."""
+    cluster.create_topic("a", 1)
+    for record in ("a", LOST, "c"):
+        cluster.run("produce", "a", text=record + "\n")
+    leader = cluster.leader("a")
+    return leader, cluster[3 if leader.id == 2 else 2]
+
+
+def lose_record(cluster, *nodes):
+    for node in nodes:
+        with (node.data / f"a-0/{0:020}.log").open("r+b") as segment:
+            segment.seek(500)
+            segment.write(b"damage")
+    cluster.wait("consumers skip the record", lambda: cluster.run(
+        "consume", "a", "--from", "beginning", "--exit").stdout == "a\nc\n")
+
+
+def kept_by(cluster, removed):
+    cluster.wait("the replica is removed", lambda: not (removed.data / "a-0").exists())
+    return b"".join(file.read_bytes() for file in removed.data.glob("*.dropped"))
+
+
+@guards("set-aside")
+def test_the_only_intact_copy_has_not_heard_of_the_damage(folder):
+    with Cluster(folder, ROLES, SETTINGS | {"broker.session.timeout.ms": 4000}) as cluster:
+        leader, follower = begin(cluster)
+        follower.pause()
+        cluster.wait_until_out_of_isr(follower, "a")
+        lose_record(cluster, leader)
+        cluster.run("topic", "alter", "a", "--replication-factor", 1)
+        follower.resume()
+        expect(LOST.encode() in kept_by(cluster, follower), "the last copy of a record is gone")
+
+
+@guards("set-aside")
+def test_leader_and_follower_tell_each_other_of_their_holes(folder):
+    with Cluster(folder, ROLES, SETTINGS) as cluster:
+        replicas = begin(cluster)
+        lose_record(cluster, *replicas)
+        cluster.wait_for_full_isr("a")
+        cluster.run("produce", "a", text="the last record\n")
+        cluster.run("topic", "alter", "a", "--replication-factor", 1)
+        leader = cluster.leader("a")
+        (follower,) = (node for node in replicas if node is not leader)
+        expect(b"the last record" in kept_by(cluster, follower), "the follower has kept nothing")
+        cluster.run("cluster", "drain", leader.id, "--execute")
+        expect(b"the last record" in kept_by(cluster, leader), "the leader has kept nothing")
