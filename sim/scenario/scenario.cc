@@ -9,6 +9,7 @@
 #include "sim/scenario/compaction.h"
 #include "sim/scenario/consumer_protocol.h"
 #include "sim/scenario/damage.h"
+#include "sim/scenario/eras.h"
 #include "sim/scenario/full_disk.h"
 #include "sim/scenario/groups.h"
 #include "sim/scenario/ledger.h"
@@ -155,7 +156,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
 }
 
 // The comment above a scenario names the promises of docs/guarantees.md that it checks.
-constexpr std::array<Scenario, 43> kScenarios = {{
+constexpr std::array<Scenario, 44> kScenarios = {{
     // Guards: crash
     {.name = "produce-consume",
      .unit = "batches",
@@ -262,6 +263,15 @@ constexpr std::array<Scenario, 43> kScenarios = {{
     of_cluster("queue", run_queue, kQueueMarks, 8),
     // Guards: tier, restore
     of_cluster("tier", run_tier, kTierMarks, 9, 200),
+    // Guards: one-owner, restore, tier
+    {.name = "eras",
+     .unit = "records",
+     .run = run_eras,
+     .acknowledged_min = 1,
+     .crashes_min = 0,
+     .seeds_for_marks = 60,
+     .required_marks = kEraMarks,
+     .needs_cluster = true},
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),
     {.name = "one-address-groups",

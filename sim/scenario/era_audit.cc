@@ -1,0 +1,147 @@
+#include "sim/scenario/era_audit.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include <fmt/core.h>
+
+#include "client/tier_admin.h"
+#include "config/link_settings.h"
+#include "tier/names.h"
+
+namespace moldau::sim {
+namespace {
+
+// The flags of `moldau tier restore`.
+struct RestoreFlags {
+  std::string from;
+  std::int32_t life = -1;
+  std::string topic = {};
+
+  friend bool operator==(const RestoreFlags&, const RestoreFlags&) = default;
+};
+
+class EraAudit {
+ public:
+  EraAudit(EraWorld& world, EraOperator& person, const RecordSet& torn)
+      : world_(&world), person_(&person), owner_(world.owner()), torn_(&torn) {}
+
+  bool run() {
+    EraLedger& ledger = world_->ledger();
+    missing_ = ledger.owed() - owner_->history.held - owner_->set_aside();
+    count_torn(*owner_);
+    const std::int32_t own_life = find_places();
+    if (!restore_own(own_life)) return false;
+    // A restore may name further places.
+    for (std::size_t next = 0; next < places_.size() && !missing_.empty(); ++next) {
+      const RestoreFlags place = places_[next];
+      const std::size_t before = missing_.size();
+      if (!restore(place)) return false;
+      if (missing_.size() == before) continue;
+      world_->mark(tier::is_rescue_folder(place.from) ? "restored from the rescue folder"
+                                                      : "restored from an earlier life");
+    }
+    return missing_.empty() || world_->fail(fmt::format(
+                                   "neither served nor restored: {}; the first is in{}",
+                                   ledger.text_of(missing_), world_->places_of(*missing_.begin())));
+  }
+
+ private:
+  struct Restored {
+    Served served;
+    std::string alarms;
+  };
+
+  void count_torn(const EraSite& site) {
+    if ((missing_ & *torn_).empty()) return;
+    missing_ = missing_ - (world_->read(site, false).records() & *torn_);
+  }
+
+  void add_place(const RestoreFlags& place) {
+    if (std::ranges::count(places_, place) == 0) places_.push_back(place);
+  }
+
+  void add_named_places(const wire::ManageTierResponse& response, const RestoreFlags& given) {
+    for (const auto& finding : response.findings) {
+      RestoreFlags place = given;
+      const auto from = words_behind(finding.text, "--from ");
+      const auto life = words_behind(finding.text, "--life ");
+      const auto topic = words_behind(finding.text, "--topic ");
+      if (!from.empty()) place = {.from = from.front()};
+      if (!topic.empty()) place.topic = topic.front();
+      if (!life.empty()) {
+        place.life = static_cast<std::int32_t>(config::whole_number_of(life.front()).value_or(-1));
+      }
+      if (place != given) add_place(place);
+    }
+  }
+
+  // Yields the owner's life.
+  std::int32_t find_places() {
+    using enum wire::TierCommand;
+    const RestoreFlags own{.from = world_->cluster_id()};
+    add_named_places(person_->run(*owner_, client::tier_request(kStatus)), own);
+    const auto listed = person_->run(*owner_, client::tier_request(kListClusters));
+    std::int32_t own_life = -1;
+    for (const auto& backup : listed.backups) {
+      if (backup.cluster_id != own.from) continue;
+      if (backup.own) own_life = backup.life;
+      if (!backup.own) add_place({.from = own.from, .life = backup.life});
+    }
+    add_named_places(person_->run(*owner_, client::tier_request(kCheck)), own);
+    return own_life;
+  }
+
+  std::optional<Restored> restore(const RestoreFlags& place) {
+    EraSite& spare = world_->add_stranger("spare", &world_->store());
+    if (!world_->start(spare) || !world_->run_for(std::chrono::seconds(1))) return std::nullopt;
+    wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kRestore);
+    request.from = place.from;
+    request.life = place.life;
+    if (!place.topic.empty()) request.topics.emplace_back(place.topic);
+    world_->note(fmt::format("life {} is restored {}", place.life, place.topic));
+    const wire::ManageTierResponse response = person_->run(spare, request);
+    add_named_places(response, place);
+    Restored restored{.served = world_->read(spare), .alarms = alarms_of(response)};
+    missing_ = missing_ - restored.served.records();
+    count_torn(spare);
+    world_->discard(spare);
+    return restored;
+  }
+
+  // What `moldau tier check` and `sync` have promised.
+  bool restore_own(std::int32_t life) {
+    const EraLedger& ledger = world_->ledger();
+    const History& history = owner_->history;
+    RecordSet tiered;
+    for (const std::string& topic : owner_->topics()) {
+      if (owner_->setting(topic, "remote.storage.enable") == "true")
+        tiered += ledger.of_topic(topic);
+    }
+    // Without a tiered topic a cluster writes no backup.
+    if (life < 0 && tiered.empty()) return true;
+    const std::optional<Restored> restored = restore({.from = world_->cluster_id(), .life = life});
+    if (!restored) return false;
+    const RecordSet lacking = (history.held & tiered & ledger.owed()) - restored->served.records();
+    std::string wrong = restored->alarms + restored->served.obstacle +
+                        ledger.wrongly_served(restored->served, history.deleted, history.replaced);
+    if (!lacking.empty()) wrong += " it lacks " + ledger.text_of(lacking);
+    return wrong.empty() || world_->fail("a restore after a good check: " + wrong);
+  }
+
+  EraWorld* world_;
+  EraOperator* person_;
+  EraSite* owner_;
+  const RecordSet* torn_;
+  RecordSet missing_;
+  std::vector<RestoreFlags> places_;
+};
+
+}  // namespace
+
+bool audit_eras(EraWorld& world, EraOperator& person, const RecordSet& torn) {
+  return EraAudit(world, person, torn).run();
+}
+
+}  // namespace moldau::sim

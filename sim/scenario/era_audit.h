@@ -1,0 +1,13 @@
+// The end of a world whose storage goes back: spare clusters restore what the commands name, and
+// each record that is owed must turn up. Called from outside the loops.
+#pragma once
+
+#include "sim/scenario/era_operator.h"
+
+namespace moldau::sim {
+
+// Right after the only twin has become safe. `torn`: records of transactions whose markers a fault
+// may have taken, which count even if they are aborted. False with a problem.
+[[nodiscard]] bool audit_eras(EraWorld& world, EraOperator& person, const RecordSet& torn);
+
+}  // namespace moldau::sim

@@ -1,0 +1,214 @@
+#include "sim/scenario/era_operator.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/result.h"
+#include "client/tier_admin.h"
+#include "config/link_settings.h"
+#include "metadata/era_of.h"
+#include "tiering/era_gate.h"
+
+namespace moldau::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int kAdviceRoundsMax = 6;
+constexpr base::Duration kEraJobPatience = 8s;
+// Until every broker has a change of the metadata.
+constexpr base::Duration kMetadataSpreads = 200ms;
+
+rt::Task<client::ClientResult<base::TopicId>> create_era_topic(client::Cluster* cluster,
+                                                               client::NewTopic topic) {
+  client::Admin admin(*cluster);
+  auto outcomes = CO_TRY(co_await admin.create_topics({std::move(topic)}));
+  co_return outcomes.front().result;
+}
+
+rt::Task<client::ClientResult<base::TopicId>> delete_era_topic(client::Cluster* cluster,
+                                                               base::TopicName topic) {
+  client::Admin admin(*cluster);
+  auto outcomes = CO_TRY(co_await admin.delete_topics({std::move(topic)}));
+  co_return outcomes.front().result;
+}
+
+rt::Task<client::ClientResult<void>> set_era_topic(client::Cluster* cluster, std::string topic,
+                                                   std::vector<client::SettingChange> changes) {
+  client::SettingsAdmin admin(*cluster);
+  co_return co_await admin.change(client::ConfigResource::kTopic, topic, std::move(changes));
+}
+
+rt::Task<client::ClientResult<base::Offset>> trim_era_topic(client::Cluster* cluster,
+                                                            base::TopicPartition id,
+                                                            base::Offset below) {
+  client::Admin admin(*cluster);
+  const client::TopicInfo topic = CO_TRY(co_await cluster->topic(id.topic));
+  co_return (co_await admin.delete_records(topic, {{id.partition, below}})).at(id.partition);
+}
+
+}  // namespace
+
+std::string alarms_of(const wire::ManageTierResponse& response) {
+  std::string text;
+  for (const auto& finding : response.findings) {
+    if (finding.unsafe) text += fmt::format("[{}: {}]", finding.subject, finding.text);
+  }
+  return text;
+}
+
+std::vector<std::string> words_behind(std::string_view text, std::string_view phrase) {
+  const std::size_t at = text.find(phrase);
+  if (at == text.npos) return {};
+  text.remove_prefix(at + phrase.size());
+  const auto words =
+      config::fields_of(text.substr(0, std::min(text.find_first_of("`;"), text.find(", "))), ' ');
+  return {words.begin(), words.end()};
+}
+
+bool EraOperator::create_topic(EraSite& site, client::NewTopic topic) {
+  std::string what = site.name() + " creates " + topic.name.value();
+  for (const auto& [key, value] : topic.configs) what += fmt::format(" {}={}", key, value);
+  world_->note(what);
+  topic.replication_factor = static_cast<std::int16_t>(site.shape().nodes);
+  const auto done = world_->ask(site, &create_era_topic, topic);
+  return done ? world_->run_for(kMetadataSpreads)
+              : world_->fail(what + ": " + done.error().message);
+}
+
+bool EraOperator::delete_topic(EraSite& site, const std::string& topic) {
+  const std::string what = site.name() + " deletes " + topic;
+  world_->note(what);
+  const auto done = world_->ask(site, &delete_era_topic, base::TopicName(topic));
+  if (!done) return world_->fail(what + ": " + done.error().message);
+  EraLedger& ledger = world_->ledger();
+  ledger.erase(site.history, site.history.held & ledger.of_topic(topic));
+  ledger.empty_store(site.history, topic);
+  return world_->run_for(kMetadataSpreads);
+}
+
+bool EraOperator::set(EraSite& site, const std::string& topic,
+                      std::vector<client::SettingChange> changes) {
+  std::string what = site.name() + " sets " + topic;
+  for (const auto& one : changes) what += fmt::format(" {}={}", one.name, one.value.value_or(""));
+  world_->note(what);
+  const auto done = world_->ask(site, &set_era_topic, topic, changes);
+  return done ? world_->run_for(kMetadataSpreads)
+              : world_->fail(what + ": " + done.error().message);
+}
+
+void EraOperator::trim(EraSite& site, const base::TopicPartition& partition, base::Offset below,
+                       const RecordSet& known) {
+  EraLedger& ledger = world_->ledger();
+  RecordSet records = known & ledger.of_topic(partition.topic.view());
+  std::erase_if(records, [&](std::size_t number) {
+    const EraRecord& one = ledger.at(number);
+    return one.partition != partition.partition || one.offset == base::kNoOffset ||
+           one.offset >= below;
+  });
+  const auto done = world_->ask(site, &trim_era_topic, partition, below);
+  world_->note(fmt::format("{} trims {}-{} to {}: {}", site.name(), partition.topic.view(),
+                           partition.partition.value(), below.value(),
+                           done ? "done" : done.error().message));
+  done ? ledger.erase(site.history, records) : ledger.give_up(site.history, records);
+}
+
+wire::ManageTierResponse EraOperator::run(const EraSite& site,
+                                          const wire::ManageTierRequest& request) {
+  world_->note(fmt::format("{} runs job {} of moldau tier{} {}", site.name(), request.command,
+                           request.take_over ? " --take-over" : "", request.from));
+  const auto done = world_->ask(site, &client::run_tier_job, request, {});
+  wire::ManageTierResponse response = done.value_or(wire::ManageTierResponse());
+  if (!done) response.findings.push_back({.text = done.error().message, .unsafe = true});
+  for (const auto& one : response.findings) {
+    world_->note(
+        fmt::format("{}{} {}: {}", one.unsafe ? "unsafe: " : "", one.kind, one.subject, one.text));
+  }
+  return response;
+}
+
+bool EraOperator::follow_settings(EraSite& site, const wire::ManageTierResponse& response) {
+  for (const auto& finding : response.findings) {
+    const auto words = words_behind(finding.text, "`moldau config set topic ");
+    if (words.empty() || !finding.unsafe) continue;
+    std::vector<client::SettingChange> changes;
+    for (const std::string& word : words) {
+      const std::size_t sign = word.find('=');
+      if (sign != word.npos) changes.push_back({word.substr(0, sign), word.substr(sign + 1)});
+    }
+    if (!set(site, words.front(), std::move(changes))) return false;
+  }
+  return true;
+}
+
+bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& response,
+                               const Served& served) {
+  for (const auto& finding : response.findings) {
+    if (!finding.text.contains("`moldau topic trim`")) continue;
+    if (!may_have_holes) return world_->fail("a hole without a cause: " + alarms_of(response));
+    auto words = words_behind(finding.text, "the records below offset ");
+    if (words.empty()) words = words_behind(finding.text, "has only the offsets from ");
+    const std::size_t dash = finding.subject.rfind('-');
+    const auto index = config::whole_number_of(finding.subject.substr(dash + 1));
+    const auto below = config::whole_number_of(words.empty() ? "" : words.front());
+    if (!index || !below) continue;
+    world_->mark("trimmed as a finding advises");
+    trim(site,
+         {base::TopicName(finding.subject.substr(0, dash)),
+          base::PartitionIndex(static_cast<std::int32_t>(*index))},
+         base::Offset(*below), served.records());
+  }
+  return true;
+}
+
+bool EraOperator::take_over(EraSite& site) {
+  wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kSync, kEraJobPatience);
+  request.take_over = true;
+  world_->contender = &site;
+  for (int round = 1;; ++round) {
+    const wire::ManageTierResponse response = run(site, request);
+    const auto era = metadata::era_of(*site.image());
+    if (era && !era->is_copy && !alarms_of(response).contains("not taken over")) break;
+    if (round == kAdviceRoundsMax) return world_->fail("no take-over: " + alarms_of(response));
+    if (!follow_settings(site, response) || !world_->run_for(1s)) return false;
+  }
+  if (!world_->run_for(tiering::kEraLease)) return false;
+  if (EraSite* former = world_->owner()) former->history.owns_store = false;
+  world_->ledger().take_over(site.history);
+  world_->contender = nullptr;
+  return true;
+}
+
+bool EraOperator::make_safe(EraSite& site) {
+  wire::ManageTierRequest check = client::tier_request(wire::TierCommand::kCheck, kEraJobPatience);
+  check.read_all = true;
+  std::string alarms;
+  for (int round = 0; round < kAdviceRoundsMax; ++round) {
+    Served served;
+    const wire::ManageTierResponse checked = run(site, check);
+    if (!world_->verify(site, &served)) return false;
+    if (client::is_safe(checked) && !served.obstacle.empty()) {
+      return world_->fail("the check passes, and a consumer fails: " + served.obstacle);
+    }
+    const auto synced = run(site, client::tier_request(wire::TierCommand::kSync, kEraJobPatience));
+    alarms = alarms_of(checked) + alarms_of(synced);
+    if (alarms.empty()) {
+      EraLedger& ledger = world_->ledger();
+      ledger.synced = site.history;
+      // A link may bring them again.
+      ledger.synced.deleted = site.history.deleted - ledger.of_topic(kEraMirror);
+      return true;
+    }
+    // The brokers get one round to mend what they can.
+    if (round > 0 && !(follow_trims(site, checked, served) && follow_trims(site, synced, served))) {
+      return false;
+    }
+    if (!world_->run_for(2s)) return false;
+  }
+  return world_->fail(site.name() + " does not become safe: " + alarms);
+}
+
+}  // namespace moldau::sim

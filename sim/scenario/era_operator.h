@@ -1,0 +1,51 @@
+// EraOperator gives the commands of a world whose storage goes back, does what their findings
+// advise, and tells the ledger what that gives up. What yields false has found a problem. Called
+// from outside the loops.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/settings_admin.h"
+#include "sim/scenario/era_world.h"
+#include "wire/manage_tier_request.h"
+#include "wire/manage_tier_response.h"
+
+namespace moldau::sim {
+
+class EraOperator {
+ public:
+  explicit EraOperator(EraWorld& world) : world_(&world) {}
+
+  [[nodiscard]] bool create_topic(EraSite& site, client::NewTopic topic);
+  [[nodiscard]] bool delete_topic(EraSite& site, const std::string& topic);
+  [[nodiscard]] bool set(EraSite& site, const std::string& topic,
+                         std::vector<client::SettingChange> changes);
+  // It means to delete those of `known` that lie below the offset.
+  void trim(EraSite& site, const base::TopicPartition& partition, base::Offset below,
+            const RecordSet& known);
+
+  // A job of `moldau tier`. One that fails has that as an unsafe finding.
+  [[nodiscard]] wire::ManageTierResponse run(const EraSite& site,
+                                             const wire::ManageTierRequest& request);
+  [[nodiscard]] bool take_over(EraSite& site);
+  // Until `moldau tier check` and `sync` pass at the owner. Whenever the check does, all is served.
+  [[nodiscard]] bool make_safe(EraSite& site);
+
+  // Else no finding may advise to give records up.
+  bool may_have_holes = false;
+
+ private:
+  [[nodiscard]] bool follow_settings(EraSite& site, const wire::ManageTierResponse& response);
+  [[nodiscard]] bool follow_trims(EraSite& site, const wire::ManageTierResponse& response,
+                                  const Served& served);
+
+  EraWorld* world_;
+};
+
+// Its unsafe findings; empty without one.
+[[nodiscard]] std::string alarms_of(const wire::ManageTierResponse& response);
+// The words behind `phrase`, up to the end of the quotation or clause.
+[[nodiscard]] std::vector<std::string> words_behind(std::string_view text, std::string_view phrase);
+
+}  // namespace moldau::sim

@@ -1,0 +1,65 @@
+// EraSite is one cluster of a world whose storage goes back: its machines, and what lies on their
+// disks. Called from outside the loops.
+#pragma once
+
+#include <cstddef>
+#include <initializer_list>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/cluster.h"
+#include "sim/runtime/backup.h"
+#include "sim/runtime/bucket.h"
+#include "sim/scenario/broker_process.h"
+#include "sim/scenario/era_ledger.h"
+
+namespace moldau::sim {
+
+class EraSite {
+ public:
+  struct Shape {
+    std::string name;
+    std::string cluster_id;
+    std::size_t nodes = 1;
+    Bucket* store = nullptr;  // null: no tier
+  };
+
+  // It is down at first.
+  EraSite(Simulation& world, Shape shape, base::Rng& rng);
+
+  [[nodiscard]] const Shape& shape() const { return shape_; }
+  [[nodiscard]] const std::string& name() const { return shape_.name; }
+  [[nodiscard]] const std::vector<Node*>& machines() const { return machines_; }
+  [[nodiscard]] BrokerProcess& process(std::size_t node) const { return *processes_.at(node); }
+  [[nodiscard]] bool has(const rt::Loop& loop) const;
+  [[nodiscard]] client::ClusterOptions client_options() const;
+
+  // Of the nodes that are down.
+  void start();
+  void crash(CrashKind kind);
+  // Why a node has ended, and why not all serve; empty when that is not so.
+  [[nodiscard]] std::string failure() const;
+  [[nodiscard]] std::string unsettled() const;
+
+  // These three while it runs. Internal topics are left out.
+  [[nodiscard]] broker::ImagePtr image() const { return process(0).broker().image(); }
+  [[nodiscard]] std::vector<std::string> topics() const;
+  [[nodiscard]] std::string setting(std::string_view topic, std::string_view key) const;
+
+  // Of all nodes at one moment.
+  [[nodiscard]] std::vector<Backup> back_up() const;
+  void restore(const std::vector<Backup>& backups);
+  [[nodiscard]] RecordSet in_files(std::initializer_list<std::string_view> suffixes) const;
+  [[nodiscard]] RecordSet set_aside() const;
+
+  History history;
+
+ private:
+  Shape shape_;
+  std::vector<Node*> machines_;
+  std::vector<std::unique_ptr<BrokerProcess>> processes_;
+};
+
+}  // namespace moldau::sim

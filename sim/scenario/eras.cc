@@ -1,0 +1,274 @@
+#include "sim/scenario/eras.h"
+
+#include <algorithm>
+#include <chrono>
+#include <vector>
+
+#include <fmt/core.h>
+
+#include "metadata/era_of.h"
+#include "sim/scenario/era_audit.h"
+#include "sim/scenario/era_load.h"
+#include "sim/scenario/plan.h"
+#include "tier/era_mark.h"
+
+namespace moldau::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Within this time a broker looks at the store again, and acts on what it finds.
+constexpr base::Duration kEraNoticeTime = 4s;
+
+struct DisksCopy {
+  std::vector<Backup> disks;
+  History history;
+  config::Era era;
+};
+
+struct StoreCopy {
+  Bucket::Objects objects;
+  History synced;
+};
+
+class EraScript {
+ public:
+  explicit EraScript(const WorldOptions& options)
+      : world_(options),
+        nodes_(options.nodes > 1 ? options.nodes : one_of<std::size_t>(rng(), {1, 1, 1, 3})) {}
+
+  WorldReport run() {
+    bool well = begin();
+    for (std::uint64_t left = 1 + rng().below(3); well && left > 0; --left) well = round();
+    static_cast<void>(well && end());
+    return world_.report();
+  }
+
+ private:
+  base::Rng& rng() { return world_.rng(); }
+  EraLedger& ledger() { return world_.ledger(); }
+  EraSite& any_twin() { return *world_.twins()[rng().below(world_.twins().size())]; }
+
+  bool begin() {
+    EraSite& original = world_.add_twin(nodes_);
+    original.history.owns_store = true;
+    const auto no_mark = [this] { return stored_era() ? "" : "it has no mark"; };
+    return world_.start(original) && world_.await(no_mark, "the store is not used") &&
+           load_.begin(original);
+  }
+
+  bool round() {
+    if (!work(3)) return false;
+    const bool store_first = rng().chance(1, 2);
+    if (store_first) copy_store();
+    if (!work(2) || !copy_disks() || !work(2)) return false;
+    if (!store_first) copy_store();
+    if (!work(5) || !world_.run_for(up_to(rng(), 6s)) || !world_.verify_all()) return false;
+    using Fault = bool (EraScript::*)();
+    const auto fault =
+        one_of<Fault>(rng(), {&EraScript::copy_beside, &EraScript::copy_after,
+                              &EraScript::cluster_goes_back, &EraScript::store_goes_back});
+    return (this->*fault)() && world_.verify_all() && work(6) && choose_owner();
+  }
+
+  bool end() {
+    EraSite& owner = *world_.owner();
+    return person_.make_safe(owner) && load_.end(owner) && discard_copies() &&
+           person_.make_safe(owner) && audit_eras(world_, person_, torn_);
+  }
+
+  // --- Between the faults
+
+  bool work(std::uint64_t steps_max) {
+    for (std::uint64_t left = rng().below(steps_max + 1); left > 0; --left) {
+      if (rng().chance(1, 8) && !set_store_away(!world_.store_is_away)) return false;
+      EraSite& site = any_twin();
+      if (!load_.step(site)) return false;
+      if (!world_.run_for(up_to(rng(), one_of<base::Duration>(rng(), {50ms, 2s})))) return false;
+      if (rng().chance(1, 12) && !restart(site)) return false;
+      const bool may_sync = site.history.owns_store && !world_.store_is_away;
+      if (may_sync && rng().chance(1, 8) && !person_.make_safe(site)) return false;
+    }
+    return true;
+  }
+
+  bool set_store_away(bool away) {
+    if (std::exchange(world_.store_is_away, away) == away) return true;
+    world_.note(away ? "the store is away" : "the store is back");
+    return away || (world_.run_for(kEraNoticeTime) && world_.verify_all());
+  }
+
+  bool restart(EraSite& site) {
+    world_.note(site.name() + " restarts");
+    BrokerProcess& process = site.process(rng().below(nodes_));
+    if (rng().chance(1, 3)) {
+      process.stop();
+    } else {
+      process.crash(power_or_process(rng()));
+      ++world_.crashes;
+    }
+    return world_.start(site) && world_.verify_all();
+  }
+
+  bool choose_owner() {
+    if (!set_store_away(false)) return false;
+    EraSite& site = any_twin();
+    if (site.history.owns_store) return true;
+    if (world_.twins().size() > 1) world_.mark("take-over from a running owner");
+    return world_.verify_all() && person_.take_over(site) && world_.verify_all();
+  }
+
+  bool discard_copies() {
+    for (EraSite* site : std::vector(world_.twins())) {
+      if (site->history.owns_store) continue;
+      if (!world_.store_is_away && !world_.verify(*site)) return false;
+      world_.destroy([&] { world_.discard(*site); });
+    }
+    return true;
+  }
+
+  // --- Copies
+
+  void copy_store() {
+    world_.note(fmt::format("copy {} of the store is made", stores_.size()));
+    stores_.push_back({world_.store().objects(), ledger().synced});
+  }
+
+  bool copy_disks() {
+    EraSite& site = *world_.owner();
+    const std::size_t number = disks_.size();
+    const config::Era era = metadata::era_of(*site.image()).value_or(config::Era());
+    const auto copy = [&] {
+      world_.note(fmt::format("copy {} of the disks is made at {}", number, site.name()));
+      const auto now = site.process(0).running() ? metadata::era_of(*site.image()) : std::nullopt;
+      disks_.push_back({site.back_up(), site.history, now.value_or(era)});
+    };
+    const auto in_transaction = [&](const RecordSet& open) {
+      torn_ += open;
+      world_.simulation().after(base::Duration(0), copy);
+    };
+    const std::uint64_t way = rng().below(4);
+    if (way == 0 && !load_.transact(site, in_transaction)) return false;
+    if (way == 1 && nodes_ == 1) site.process(0).stop();
+    if (disks_.size() == number) copy();
+    return world_.start(site);
+  }
+
+  // Mostly the newest.
+  std::size_t any_copy(std::size_t count) {
+    return rng().chance(2, 3) ? count - 1 : rng().below(count);
+  }
+
+  std::optional<config::Era> stored_era() {
+    const std::string prefix = tier::eras_prefix(world_.cluster_id());
+    for (const auto& [key, object] : world_.store().objects()) {
+      if (!key.starts_with(prefix)) continue;
+      const auto mark = tier::decode<tier::EraMark>(object.bytes.span());
+      if (mark) return config::Era::parse(mark->era);
+    }
+    return std::nullopt;
+  }
+
+  // --- Faults
+
+  // A transaction counts as whole in the store only from the next sync on.
+  void note_torn_transactions(const History& surviving) {
+    for (const std::size_t number : ledger().owed() - ledger().synced.held - surviving.held) {
+      if (ledger().at(number).transactional) torn_.insert(number);
+    }
+    // Compaction removes what is aborted.
+    for (const std::size_t number : torn_) {
+      if (ledger().at(number).compactable) ledger().release({number});
+    }
+  }
+
+  const DisksCopy& put_disks_into(EraSite& site) {
+    const std::size_t number = any_copy(disks_.size());
+    world_.note(fmt::format("{} gets copy {} of the disks", site.name(), number));
+    const DisksCopy& copy = disks_[number];
+    site.restore(copy.disks);
+    site.history = copy.history;
+    site.history.owns_store = false;
+    site.history.brought = site.in_files({""});
+    note_torn_transactions(site.history);
+    return copy;
+  }
+
+  void put_store_back() {
+    const std::size_t number = any_copy(stores_.size());
+    world_.note(fmt::format("the store goes back to its copy {}", number));
+    world_.mark("store goes back");
+    world_.store().objects() = stores_[number].objects;
+    ledger().synced = stores_[number].synced;
+    person_.may_have_holes = true;
+    note_torn_transactions({});
+  }
+
+  bool start_copy(EraSite& site) {
+    return (rng().chance(3, 4) || set_store_away(true)) && world_.start(site) &&
+           world_.run_for(kEraNoticeTime);
+  }
+
+  bool copy_beside() {
+    world_.mark("copy beside the original");
+    if (!discard_copies()) return false;
+    EraSite& site = world_.add_twin(nodes_);
+    put_disks_into(site);
+    return start_copy(site);
+  }
+
+  bool copy_after() {
+    world_.mark("copy after the original");
+    return replace_owner(false);
+  }
+
+  bool cluster_goes_back() {
+    world_.mark("cluster goes back");
+    return replace_owner(true);
+  }
+
+  bool replace_owner(bool same_machines) {
+    if (!discard_copies()) return false;
+    EraSite* site = world_.owner();
+    site->crash(CrashKind::kProcess);
+    config::Era own;
+    world_.destroy([&] {
+      if (!same_machines) {
+        world_.discard(*site);
+        site = &world_.add_twin(nodes_);
+      }
+      if (rng().chance(1, 5)) put_store_back();
+      own = put_disks_into(*site).era;
+    });
+    // The disks may have one step that was not applied yet.
+    const config::Era stored = stored_era().value_or(config::Era());
+    const bool close = stored.id == own.id && stored.step == own.step + 1;
+    if (!close && config::compare_eras(stored, own) == config::EraOrder::kParted)
+      return start_copy(*site);
+    // Without a later step in the store, nothing tells this from a restart or a move.
+    world_.mark("copy without a witness");
+    site->history.owns_store = true;
+    return start_copy(*site) && set_store_away(false) && person_.take_over(*site);
+  }
+
+  // No broker can be between its look at an object and the removal of its own copy.
+  bool store_goes_back() {
+    if (!set_store_away(true) || !world_.run_for(300ms)) return false;
+    world_.destroy([this] { put_store_back(); });
+    return set_store_away(false);
+  }
+
+  EraWorld world_;
+  std::size_t nodes_;
+  EraOperator person_{world_};
+  EraLoad load_{world_, person_};
+  std::vector<DisksCopy> disks_;
+  std::vector<StoreCopy> stores_;
+  RecordSet torn_;
+};
+
+}  // namespace
+
+WorldReport run_eras(const WorldOptions& options) { return EraScript(options).run(); }
+
+}  // namespace moldau::sim

@@ -1,0 +1,27 @@
+// The scenario `eras`: a second cluster starts on a copy of the disks, a whole cluster goes back,
+// and the store goes back, in a drawn order. era_ledger.h has the rules.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+#include "sim/scenario/scenario.h"
+
+namespace moldau::sim {
+
+inline constexpr std::array<std::string_view, 10> kEraMarks = {
+    "copy beside the original",
+    "copy after the original",
+    "cluster goes back",
+    "store goes back",
+    "take-over from a running owner",
+    "tiered mirror",
+    "leader begins from the store",
+    "trimmed as a finding advises",
+    "restored from the rescue folder",
+    "restored from an earlier life",
+};
+
+[[nodiscard]] WorldReport run_eras(const WorldOptions& options);
+
+}  // namespace moldau::sim
