@@ -1,6 +1,7 @@
 // Restores ACLs, users and quotas. What this cluster has set itself stays.
 #include <algorithm>
 #include <array>
+#include <map>
 #include <set>
 #include <span>
 #include <utility>
@@ -8,6 +9,10 @@
 #include "backup/reports.h"
 #include "backup/restore.h"
 #include "metadata/access_item.h"
+#include "peers/peer_channel.h"
+#include "raft/voter_set.h"
+#include "wire/describe_acls_request.h"
+#include "wire/describe_acls_response.h"
 
 namespace moldau::backup {
 namespace {
@@ -123,6 +128,54 @@ rt::Task<std::optional<Authorizer>> ask_authorizer(Job* job, base::BrokerId id) 
   co_return std::nullopt;
 }
 
+// Any other response, also a refusal of this broker, comes from an authorizer.
+rt::Task<std::optional<bool>> controller_has_authorizer(Job* job, broker::Peer peer) {
+  broker::BrokerServices* node = job->node();
+  broker::PeerChannel channel(job->loop(), [peer] { return peer; },
+                              {broker::PeerPurpose::kQuorumCheck,
+                               broker::peer_settings(node->config(), node->cluster_id(),
+                                                     node->peer_security().to_controllers)});
+  wire::DescribeAclsRequest request;
+  request.resource_type_filter = std::to_underlying(metadata::AclResource::kCluster);
+  request.pattern_type_filter = std::to_underlying(metadata::AclPattern::kLiteral);
+  request.operation = std::to_underlying(metadata::AclOperation::kAll);
+  request.permission_type = std::to_underlying(metadata::AclPermission::kDeny);
+  const auto response =
+      co_await channel.call<wire::DescribeAclsResponse>(std::move(request), job->limit().token);
+  co_await channel.close();
+  if (!response) co_return std::nullopt;
+  co_return response->error_code != wire::ErrorCode::kSecurityDisabled;
+}
+
+// The active controller decides on all that brokers forward, as on new passwords.
+rt::Task<std::string> why_controllers_unguarded(Job* job) {
+  const broker::ImagePtr image = job->node()->image();
+  const std::string& listener = job->node()->config().network.controller_listener_names.front();
+  std::map<base::BrokerId, broker::Peer> peers;
+  for (const auto& [id, controller] : image->controllers()) {
+    for (const metadata::Endpoint& each : controller.endpoints) {
+      if (each.name == listener) peers[id] = {.id = id, .endpoint = {each.host, each.port}};
+    }
+  }
+  for (const auto& [id, voter] : job->node()->raft().voters().by_id()) {
+    const auto address = raft::address_of(voter.endpoints, listener);
+    if (address) peers[id] = {.id = id, .endpoint = {address->host, address->port}};
+  }
+  for (const auto& [id, peer] : peers) {
+    if (image->broker(id) != nullptr) continue;
+    const std::string name = "controller " + std::to_string(id.value());
+    const std::optional<bool> has = co_await controller_has_authorizer(job, peer);
+    if (!has) {
+      job->remark(word::kNote, name, "it does not respond, so its authorizer was not checked");
+    } else if (!*has) {
+      co_return name +
+          " has no authorizer, so every client may change users and delete topics while it is "
+          "active; set authorizer.class.name and super.users on the nodes, and restart them";
+    }
+  }
+  co_return "";
+}
+
 // Empty when nothing is known against it.
 rt::Task<std::string> why_unguarded(Job* job, const OldAccess* access, bool has_backup) {
   if (access->unreadable > 0) {
@@ -155,7 +208,8 @@ rt::Task<std::string> why_unguarded(Job* job, const OldAccess* access, bool has_
                   "it is fenced or runs an older release, so its authorizer was not checked");
     }
   }
-  co_return "";
+  if (!has_acls) co_return "";
+  co_return co_await why_controllers_unguarded(job);
 }
 
 }  // namespace
