@@ -119,6 +119,10 @@ std::expected<base::SharedBytes, std::string> unframed_as(std::int16_t wanted,
 
 }  // namespace
 
+std::string token_digest(std::string_view id) {
+  return std::to_string(base::crc32c(base::as_bytes(id)));
+}
+
 config::Values values_of(const Settings& settings) {
   config::Values values;
   for (const auto& setting : settings) values[setting.name] = setting.value;
@@ -171,6 +175,10 @@ wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& l
     }
   }
   backup.tokens = static_cast<std::int32_t>(image.tokens().size());
+  if (backup.tokens > 0) backup.resources.push_back({.type = kTokensResourceType});
+  for (const auto& [id, token] : image.tokens()) {
+    backup.resources.back().left_out.push_back(token_digest(id));
+  }
   return backup;
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <expected>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
@@ -22,6 +23,10 @@ using Settings = std::vector<wire::TierBackup::Setting>;
 
 // A backup remembers so many deleted topics, whose markers may not have reached the store.
 inline constexpr std::size_t kDeletedTopicsMax = 10'000;
+
+// The resource whose `left_out` has a digest of the id of each delegation token (frozen).
+inline constexpr std::int8_t kTokensResourceType = 0;
+[[nodiscard]] std::string token_digest(std::string_view id);
 
 // Without the groups, and without what says when and by whom. `layers` are the broker's.
 [[nodiscard]] wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& layers,

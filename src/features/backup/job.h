@@ -25,6 +25,8 @@
 
 namespace moldau::backup {
 
+class OlderRules;
+
 namespace word = wire::tier_word;
 
 // Of each kind. One more finding counts the others.
@@ -112,10 +114,10 @@ rt::Task<> for_each_index(Job* job, std::size_t count, std::size_t at_once, Owne
 }
 
 // The commands. An error ends one without a result.
-rt::Task<Outcome<void>> tell_status(Job* job);
+rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules);
 rt::Task<Outcome<void>> list_clusters(Job* job);
 rt::Task<Outcome<void>> check_objects(Job* job);
-rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer);
+rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules* rules);
 rt::Task<Outcome<void>> restore_cluster(Job* job);
 rt::Task<Outcome<void>> prepare_fork(Job* job);
 

@@ -12,6 +12,7 @@
 #include "backup/take_over.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "metadata/schemas_topic.h"
 #include "replication/topic_lookup.h"
 #include "tier/names.h"
 
@@ -91,7 +92,10 @@ rt::Task<> tell_rescued(Job* job) {
   job->remark(word::kNote, folder,
               "leaders have set records aside in this folder of the store. Bring them back with "
               "moldau tier restore --from " +
-                  folder + ", or delete the folder");
+                  folder + ", or delete the folder" +
+                  (metadata::registry_is_on(*job->node()->image())
+                       ? ". Those of _schemas then need moldau schema import"
+                       : ""));
 }
 
 // The offsets of a transaction count when its marker has come, which is after EndTxn's response.
@@ -173,9 +177,12 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
 
 }  // namespace
 
-rt::Task<Outcome<void>> tell_status(Job* job) {
+rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules) {
   job->begin_phase("asking the leaders");
-  if (tell_tenure(*job)) co_return Outcome<void>();
+  if (tell_tenure(*job)) {
+    co_await tell_waiting_topics(job, rules);
+    co_return Outcome<void>();
+  }
   if (auto told = co_await tell_backup(job); !told) {
     job->alarm(word::kStore, "backup", told.error());
   } else {
@@ -208,11 +215,11 @@ rt::Task<Outcome<void>> tell_status(Job* job) {
 // A transaction that was committed before the sync may get its markers after it has begun. So the
 // goals are taken a second time, when those are written. The offsets are read before both: none of
 // them is then beyond the records and their markers, not even in a topic that its group writes.
-rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer) {
+rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules* rules) {
   if (!co_await broker::catch_up(job->node())) {
     job->alarm(word::kUnknown, "metadata", "this broker may not know the newest topics");
   }
-  if (job->request().take_over) CO_TRY(co_await take_over_store(job));
+  if (job->request().take_over) CO_TRY(co_await take_over_store(job, rules));
   if (tell_tenure(*job)) co_return Outcome<void>();
   co_await await_offsets_in_transactions(job);
   co_await sync_backup(job, writer);
@@ -240,6 +247,7 @@ rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer) {
   co_await for_each_index(job, proof.copied.size(), kStoreCallsAtOnce, &proof,
                           &ManifestProof::read_nth);
   goals.merge(late);
+  if (job->request().take_over) co_await tell_rescued(job);
   tell_partitions(*job, goals);
   tell_untiered(*job);
   co_return Outcome<void>();

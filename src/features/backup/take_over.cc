@@ -1,13 +1,14 @@
 #include "backup/take_over.h"
 
+#include <set>
+
 #include <fmt/core.h>
 
 #include "apis/era_chain.h"
 #include "apis/forward.h"
-#include "backup/backup_file.h"
+#include "backup/older_rules.h"
 #include "backup/tiered.h"
 #include "base/result.h"
-#include "config/link_settings.h"
 #include "metadata/era_of.h"
 #include "tier/names.h"
 
@@ -20,43 +21,81 @@ const tiering::Tier& tier_of_job(const Job& job) {
   return *tier;
 }
 
-// Negative: none.
-std::int64_t retention_in(const config::Values& in_force, std::string_view key) {
-  if (!config::text_at(in_force, "cleanup.policy").contains("delete")) return -1;
-  return config::whole_number_of(config::text_at(in_force, key)).value_or(-1);
-}
+// The disks may be from before the original raised a retention, or took somebody's right.
+struct RuleCheck {
+  rt::Task<Outcome<void>> run();
+  rt::Task<> check_nth(std::size_t index);
+  void tell(const metadata::Topic& topic, std::string_view why, const std::set<std::string>& steps);
 
-// The disks may be from before the original raised a retention. False after an alarm.
-rt::Task<Outcome<bool>> keeps_what_original_kept(Job* job) {
-  Shelf shelf = job->shelf(job->node()->cluster_id());
-  CO_TRY(co_await shelf.list());
-  if (shelf.lives().empty()) co_return true;
-  const NewestBackup last = CO_TRY(co_await shelf.newest(shelf.lives().rbegin()->first));
-  if (!last.backup) co_return true;
-  const broker::ImagePtr image = job->node()->image();
-  const config::Layers& layers = job->node()->publisher().layers();
-  bool keeps = true;
-  for (const auto& topic : last.backup->topics) {
-    if (!topic.tiered || image->topic(topic.topic_id) == nullptr) continue;
-    const config::Values& own = image->configs(metadata::ResourceType::kTopic, topic.name.view());
-    // A mirror gets its retention from its source.
-    if (!is_tiered(layers, topic.name.view(), own) ||
-        config::is_copying(config::topic_link_of(own).state)) {
-      continue;
-    }
-    for (const std::string_view key : {"retention.ms", "retention.bytes"}) {
-      const std::int64_t here = retention_in(settings_in_force(layers, own), key);
-      const std::int64_t there = retention_in(values_of(topic.in_force), key);
-      if (here < 0 || (there >= 0 && there <= here)) continue;
-      keeps = false;
-      job->alarm(word::kStore, "topic " + topic.name.value(),
-                 fmt::format("the store was not taken over, because {0}={1} could delete records "
-                             "that the original has kept. Run `moldau config set topic {2} "
-                             "{0}={3}` first; you can lower it afterwards",
-                             key, here, topic.name.view(), there));
+  Job* job = nullptr;
+  OlderRules* rules = nullptr;
+  bool takes_over = false;
+  objects::Limit limit;
+  broker::ImagePtr image;
+  std::vector<base::TopicIdPartition> partitions;
+  PartitionReports reports;
+  std::set<std::string> told;
+  Outcome<void> outcome;
+};
+
+rt::Task<Outcome<void>> RuleCheck::run() {
+  CO_TRY(co_await rules->look(limit));
+  image = job->node()->image();
+  std::vector<base::TopicId> topics;
+  for (const auto& [name, id] : image->topic_names()) {
+    const config::Values& own = image->configs(metadata::ResourceType::kTopic, name);
+    if (!is_tiered(job->node()->publisher().layers(), name, own)) continue;
+    topics.push_back(id);
+    for (const auto& [index, partition] : image->topic(id)->partitions) {
+      partitions.push_back({.topic_id = id, .partition = index});
     }
   }
-  co_return keeps;
+  reports = co_await ask_leaders(job->node(), std::move(topics), false);
+  job->begin_phase("comparing the rules with the original's", partitions.size());
+  co_await for_each_index(job, partitions.size(), kStoreCallsAtOnce, this, &RuleCheck::check_nth);
+  if (job->stopped()) co_return std::unexpected("the job was stopped");
+  co_return outcome;
+}
+
+rt::Task<> RuleCheck::check_nth(std::size_t index) {
+  const base::TopicIdPartition id = partitions[index];
+  const PartitionReport& report = reports[id];
+  const bool serves = report.local_start_offset >= base::Offset(0);
+  job->step();
+  if (!outcome || (serves && !takes_over)) co_return;
+  const tiering::Archive archive = tier_of_job(*job).archive(id, limit);
+  const auto stored = co_await archive.load();
+  // A damaged manifest must not bar the take-over of all other partitions.
+  if (!stored && stored.error().kind != objects::Error::Kind::kRefused) {
+    outcome = std::unexpected(stored.error().message);
+    co_return;
+  }
+  if (stored && (!stored->version || stored->manifest.state != tier::State::kLive)) co_return;
+  const tier::Manifest manifest = stored ? stored->manifest : tier::Manifest();
+  const OlderRules::Steps steps =
+      rules->steps_for({id.topic_id, {manifest.settings.begin(), manifest.settings.end()}});
+  const metadata::Topic& topic = *image->topic(id.topic_id);
+  if (takes_over) {
+    tell(topic,
+         "the store was not taken over, because the topic's settings could delete records that "
+         "the original has kept",
+         steps.to_take_over);
+  }
+  if (stored && report.end_offset >= manifest.end && serves) co_return;
+  tell(topic,
+       takes_over ? "the store was not taken over, because the original had stricter rules for its "
+                    "newer records"
+                  : kWaitsForRules,
+       steps.to_go_on);
+}
+
+void RuleCheck::tell(const metadata::Topic& topic, std::string_view why,
+                     const std::set<std::string>& steps) {
+  for (const std::string& step : steps) {
+    if (!told.insert(step).second) continue;
+    job->alarm(word::kStore, "topic " + topic.name.value(),
+               fmt::format("{}. First {}; you can undo that afterwards", why, step));
+  }
 }
 
 // A restore would leave out a topic that the original has deleted, although this cluster has it.
@@ -76,7 +115,7 @@ rt::Task<Outcome<void>> drop_notes_of_own_topics(Job* job) {
 
 }  // namespace
 
-rt::Task<Outcome<void>> take_over_store(Job* job) {
+rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
   job->begin_phase("taking over the store");
   const tiering::Tier& tier = tier_of_job(*job);
   const broker::EraChain eras(*job->node(), job->limit());
@@ -91,7 +130,17 @@ rt::Task<Outcome<void>> take_over_store(Job* job) {
     const bool doubted = barred || tier.tenure().is_copy || tier.tenure().is_held;
     if (!doubted && problem.empty()) co_return co_await drop_notes_of_own_topics(job);
     if (!doubted) continue;
-    if (!CO_TRY(co_await keeps_what_original_kept(job))) co_return Outcome<void>();
+    // The era as a copy comes first: the brokers note in it which rules they have inherited.
+    if (sides.parted()) {
+      if (const auto parted = co_await eras.begin(sides, true); !parted) {
+        problem = parted.error().message;
+      }
+      continue;
+    }
+    RuleCheck check{.job = job, .rules = rules, .takes_over = true, .limit = job->limit()};
+    CO_TRY(co_await check.run());
+    if (!check.told.empty()) co_return Outcome<void>();
+    job->begin_phase("taking over the store");
     const auto begun = co_await (barred ? eras.begin(sides, false) : eras.confirm(sides.own));
     if (begun) {
       job->audit(barred ? "took over the store, in a new era" : "took over the store");
@@ -105,6 +154,14 @@ rt::Task<Outcome<void>> take_over_store(Job* job) {
     problem = begun.error().message;
   } while (co_await job->pause(deadline));
   co_return std::unexpected(problem);
+}
+
+rt::Task<> tell_waiting_topics(Job* job, OlderRules* rules) {
+  if (!tier_of_job(*job).read_trouble().empty()) co_return;
+  RuleCheck check{.job = job, .rules = rules, .limit = job->limit()};
+  if (const auto done = co_await check.run(); !done) {
+    job->alarm(word::kStore, "the original's rules", done.error());
+  }
 }
 
 bool tell_tenure(Job& job) {

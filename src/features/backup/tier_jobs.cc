@@ -9,6 +9,7 @@
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
 #include "backup/job.h"
+#include "backup/older_rules.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
 #include "config/audit_topic.h"
@@ -98,18 +99,28 @@ std::optional<Refusal> check_job(const ApiContext& shard, const RequestContext& 
 class TierJobs final : public broker::Feature {
  public:
   explicit TierJobs(broker::BrokerServices& node)
-      : node_(&node), writer_(node), changed_(node.loop0()), scope_(node.loop0()) {}
+      : node_(&node), writer_(node), rules_(node), changed_(node.loop0()), scope_(node.loop0()) {}
 
   void add_apis(broker::ApiTable& table) override;
-  void began_serving() override { writer_.image_applied(); }
-  void image_applied() override { writer_.image_applied(); }
+  rt::Task<std::expected<void, std::string>> start() override {
+    co_await rules_.start();
+    co_return {};
+  }
+  void caught_up() override { rules_.image_applied(); }
+  void began_serving() override { image_applied(); }
+  void image_applied() override {
+    writer_.image_applied();
+    rules_.image_applied();
+  }
   void stop() override {
     writer_.stop();
+    rules_.stop();
     scope_.stop();
   }
   rt::Task<> join() override {
     co_await scope_.join();
     co_await writer_.join();
+    co_await rules_.join();
   }
   void check_health(broker::Health& health) const override { writer_.check_health(health); }
   rt::Task<broker::MetricFamilies> metrics() override { co_return writer_.metrics(); }
@@ -132,6 +143,7 @@ class TierJobs final : public broker::Feature {
 
   broker::BrokerServices* node_;
   BackupWriter writer_;
+  OlderRules rules_;
   std::map<Key, Running> jobs_;
   rt::Signal changed_;
   rt::Scope scope_;  // last: its frames use the members above
@@ -142,7 +154,7 @@ rt::Task<> TierJobs::run(Job* job) {
   Outcome<void> outcome;
   switch (static_cast<TierCommand>(request.command)) {
     case TierCommand::kStatus:
-      outcome = co_await tell_status(job);
+      outcome = co_await tell_status(job, &rules_);
       break;
     case TierCommand::kListClusters:
       outcome = co_await list_clusters(job);
@@ -152,7 +164,7 @@ rt::Task<> TierJobs::run(Job* job) {
       break;
     case TierCommand::kSync:
       job->audit("began a sync of the tier");
-      outcome = co_await sync_cluster(job, &writer_);
+      outcome = co_await sync_cluster(job, &writer_, &rules_);
       break;
     case TierCommand::kRestore:
       outcome = co_await restore_cluster(job);

@@ -19,6 +19,7 @@
 #include "rt/sync.h"
 #include "tiering/archive.h"
 #include "tiering/downloads.h"
+#include "tiering/original.h"
 #include "tiering/pace.h"
 
 namespace moldau::tiering {
@@ -100,6 +101,11 @@ class Tier {
   // Returns when the broker has judged the store for the first time, at the latest at the deadline.
   [[nodiscard]] rt::Task<> wait_judged(base::Instant deadline, rt::StopToken token);
   void update(config::TierSettings settings, Trouble trouble);
+  // Since its start the broker has seen in the store whether its disks have gone back.
+  [[nodiscard]] bool has_compared() const { return has_compared_; }
+  // Null where nobody reads backups.
+  [[nodiscard]] Original* original() const { return original_; }
+  void set_original(Original* original) { original_ = original; }
 
   [[nodiscard]] Downloads& downloads() { return downloads_; }
   [[nodiscard]] Pace& copy_pace() const { return *parts_.copy_pace; }
@@ -111,6 +117,8 @@ class Tier {
   rt::Loop* loop_;
   Parts parts_;
   Trouble trouble_;
+  bool has_compared_ = false;
+  Original* original_ = nullptr;
   std::unique_ptr<objects::Store> gate_;
   rt::Signal judged_;
   rt::Semaphore visits_;

@@ -29,6 +29,17 @@ bool is_of_earlier_era(const tier::Manifest& manifest, const Facts& facts) {
   return config::begins_between(facts.era_epoch, manifest.leader_epoch, facts.epoch);
 }
 
+// Before a take-over, a log is compacted and cut by the settings of the older disks.
+rt::Task<Result<bool>> may_have_deleted_too_much(const Tier* tier, base::TopicId topic,
+                                                 Copies copies) {
+  const tier::Manifest* stored = copies.manifest;
+  const bool has_deleted =
+      stored->start < copies.log->log_start_offset() || is_cleaner_than(*copies.log, *stored);
+  if (!has_deleted || tier->original() == nullptr) co_return false;
+  co_return co_await tier->original()->has_kept_more(
+      &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}});
+}
+
 // Garbage that is due by this time may go.
 base::Timestamp garbage_time(const rt::Loop& loop) {
   return loop.may_expire() ? loop.wall_now() : base::kNoTimestamp;
@@ -406,6 +417,10 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
       tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
   const bool gone_back = is_of_earlier_era(stored, visit->facts);
   const Copies copies{&tier_->loop(), log_, &visit->store(), &stored};
+  if (gone_back && CO_TRY(co_await may_have_deleted_too_much(tier_, id_.topic_id, copies))) {
+    CO_TRY(co_await set_aside(visit, stored, stored.start,
+                              "the settings of older disks may have deleted some from its leader"));
+  }
   base::Offset common = CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back));
   if (common >= stored.end) co_return stored;
   // A replica that has copied a cleaned log lacks the epochs of which no batch was left.
@@ -571,8 +586,11 @@ rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
       const base::Offset by_epochs =
           tier::common_end(manifest(), log_->epochs().entries(), log_->end_offset());
       const Copies copies{&tier_->loop(), log_, &visit->store(), &manifest()};
-      const base::Offset common = CO_TRY(co_await replaceable_upto(
-          copies, by_epochs, is_of_earlier_era(manifest(), visit->facts)));
+      const bool gone_back = is_of_earlier_era(manifest(), visit->facts);
+      base::Offset common = CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back));
+      if (gone_back && CO_TRY(co_await may_have_deleted_too_much(tier_, id_.topic_id, copies))) {
+        common = manifest().start;
+      }
       CO_TRY(co_await set_aside(visit, manifest(), common,
                                 "its tier is off, but they may have been written after that"));
     }

@@ -100,6 +100,14 @@ rt::Task<Result<void>> drop_other_history(Copies copies, bool may_have_gone_back
   co_return Result<void>();
 }
 
+// Only here do records that are newer than its disks get into a copy.
+rt::Task<Result<void>> check_rules_of_original(const Tier* tier, base::TopicId topic,
+                                               const tier::Manifest* stored) {
+  if (tier->original() == nullptr) co_return Result<void>();
+  co_return co_await tier->original()->check_rules(
+      &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}});
+}
+
 bool can_begin_from(const Stored& stored, const Facts& facts) {
   const tier::State state = stored.manifest.state;
   return stored.version && !is_of_removed_tier(stored.manifest, facts.switches.value_or(0)) &&
@@ -176,6 +184,7 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool begins = usable && (partial || has_less);
   if (begins) {
     *look = Look::kMust;
+    CO_TRY(co_await check_rules_of_original(tier_, id_.topic_id, &found));
     const bool gone_back = acknowledged || visit->facts.era_epoch > base::LeaderEpoch(0);
     if (!partial) CO_TRY(co_await drop_other_history(copies, gone_back));
     CO_TRY(co_await begin_from(visit, found));
