@@ -235,6 +235,7 @@ void add_schema(CLI::App& app, Action& action) {
   add_schema_readers(*schema, action);
   add_schema_writers(*schema, action);
   add_schema_settings(*schema, action);
+  add_schema_import(*schema, action);
 }
 
 }  // namespace moldau::cmd

@@ -49,6 +49,7 @@ SchemaCommand add_schema_command(CLI::App& parent, const char* name, const char*
                                  SchemaTask task, Action& action);
 // `schema compatibility` and `schema mode`.
 void add_schema_settings(CLI::App& parent, Action& action);
+void add_schema_import(CLI::App& parent, Action& action);
 
 rt::Task<schema_client::Result<boost::json::value>> ask_registry(schema_client::Registry* registry,
                                                                  const char* method,

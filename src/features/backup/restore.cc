@@ -25,6 +25,15 @@ std::string why_nothing_follows(const OldCluster& old) {
   return text + " and " + std::to_string(old.topics.size() - kUnguardedTopicsNamed) + " more";
 }
 
+void tell_rescued_schemas(Job& job, const RestoredTopics& topics) {
+  for (const auto& [id, topic] : topics) {
+    if (!topic.name.view().starts_with("_schemas.rescued-")) continue;
+    job.remark(word::kNote, "topic " + topic.name.value(),
+               "the registry does not read it. Run `moldau schema import " + topic.name.value() +
+                   "`, so that records with its ids can be decoded");
+  }
+}
+
 }  // namespace
 
 rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(
@@ -78,6 +87,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
   }
   const RestoredTopics topics = CO_TRY(co_await restore_topics(job, old));
   if (!job->stopped()) co_await restore_missing_objects(job, &topics);
+  tell_rescued_schemas(*job, topics);
   if (!job->stopped()) co_await restore_offsets(job, &old->backup, &topics);
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
   if (whole && request.take_over && !job->stopped()) co_await tell_debts_of(job, old);

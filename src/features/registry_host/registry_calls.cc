@@ -155,6 +155,7 @@ rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
       }
       // Once it is appended, a change that its caller has given up on is made later.
       if (std::string lack = lack_of_replicas(); !lack.empty()) co_return not_done(std::move(lack));
+      if (may_be_behind_store() && !std::exchange(change_waits_, true)) changed_.notify_all();
       if (ids_need_record()) co_return not_done("The topic _schemas takes no records at present.");
       const auto appended = append(outcome.records);
       if (!appended) co_return append_refused(appended.error());

@@ -11,6 +11,7 @@
 #include "record/builder.h"
 #include "replication/replica_manager.h"
 #include "rt/call.h"
+#include "tiering/tier.h"
 
 namespace moldau::broker {
 namespace {
@@ -163,7 +164,10 @@ rt::Task<std::expected<void, std::string>> RegistryLeader::follow(std::uint64_t 
     if (!lasts(term)) break;
     replayed_ = at;
     load_error_.clear();
-    if (at == partition_->replica()->log_end() && ids_need_record()) record_ids();
+    // A log that has a record of its own no longer goes on from the store.
+    const bool defers =
+        may_be_behind_store() && !change_waits_ && seen_.doubt == IdsSeen::Doubt::kCopied;
+    if (at == partition_->replica()->log_end() && ids_need_record() && !defers) record_ids();
     report();
     progress_.notify_all();
     if (!lasts(term) || at < partition_->replica()->high_watermark()) continue;
@@ -263,7 +267,17 @@ std::string_view RegistryLeader::reason_to_skip() const {
   if (ends_in_earlier_era(*partition_, *replicas_->image()))
     return "was restored, or has gone back";
   if (seen_.highest > state_->ids().highest) return "ends below an id that this broker has seen";
+  const bool has_skipped = skipped_to_ > 0 && state_->ids().highest >= skipped_to_;
+  if (change_waits_ && !has_skipped && may_be_behind_store()) {
+    return "has not been compared with the store since this broker's start";
+  }
   return {};
+}
+
+// Only the store shows that the disks are an older snapshot.
+bool RegistryLeader::may_be_behind_store() const {
+  const tiering::Tier* tier = replicas_->tier();
+  return tier != nullptr && !tier->has_compared() && metadata::era_of(*replicas_->image());
 }
 
 bool RegistryLeader::ids_need_record() const {

@@ -83,6 +83,7 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   [[nodiscard]] std::string read_only() const;
   [[nodiscard]] std::string promotion() const;
   [[nodiscard]] std::string_view reason_to_skip() const;
+  [[nodiscard]] bool may_be_behind_store() const;
   [[nodiscard]] bool ids_need_record() const;
   void record_ids();
   [[nodiscard]] std::expected<base::Offset, wire::ErrorCode> append(
@@ -113,6 +114,7 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   bool elected_uncleanly_ = false;  // until the witness has it
   IdsSeen seen_;                    // its doubt ends when the state has reached skipped_to_
   std::int32_t skipped_to_ = 0;
+  bool change_waits_ = false;  // one was asked for while may_be_behind_store()
   rt::Signal changed_;
   rt::Signal progress_;
   rt::Semaphore readers_;
