@@ -109,10 +109,6 @@ std::vector<metadata::Record> rebalance_leaders(const View& view, std::size_t co
 std::vector<metadata::Record> elect_unclean_leaders(const View& view, std::size_t count_max);
 
 // --- restores.cc ---
-// A broker that has partitions and no metadata log may have given up metadata that is newer than
-// the controller's. Its logs then have leader epochs that the partitions must not get again.
-void skip_leader_epochs(const View& view, base::BrokerId broker,
-                        std::vector<metadata::Record>& records);
 // An unclean election that also takes a replica on a restored disk. The partition exists, and has
 // no leader.
 ApiError elect_designated(const View& view, const metadata::Topic& topic,

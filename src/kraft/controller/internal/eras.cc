@@ -1,6 +1,7 @@
 #include "controller/internal/eras.h"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +13,9 @@
 
 namespace moldau::controller {
 namespace {
+
+// More elections than a partition has between a backup and its restore.
+constexpr std::int32_t kLeaderEpochsSkipped = 100'000;
 
 metadata::Record era_record(const View& view, std::string_view key,
                             std::optional<std::string> text) {
@@ -29,20 +33,35 @@ void set_doubt(const View& view, std::string_view doubt, std::vector<metadata::R
   records.push_back(era_record(view, metadata::kDoubtKey, std::move(text)));
 }
 
+// A PartitionChangeRecord raises the leader epoch by one only.
+metadata::Record jump_to_epoch(const View& view, const base::TopicIdPartition& id,
+                               base::LeaderEpoch epoch) {
+  metadata::Partition partition = *view.image().partition(id);
+  partition.leader_epoch = epoch;
+  partition.partition_epoch += 1;
+  return view.record(metadata::to_record(partition, id.topic_id, id.partition, view.version()));
+}
+
 void raise_leader_epochs(const View& view, base::LeaderEpoch epoch,
                          std::vector<metadata::Record>& records) {
   for (const auto& [id, topic] : view.image().topics()) {
     for (const auto& [index, before] : topic->partitions) {
-      if (before.leader_epoch >= epoch) continue;
-      metadata::Partition partition = before;
-      partition.leader_epoch = epoch;
-      partition.partition_epoch += 1;
-      records.push_back(view.record(metadata::to_record(partition, id, index, view.version())));
+      if (before.leader_epoch < epoch) records.push_back(jump_to_epoch(view, {id, index}, epoch));
     }
   }
 }
 
 }  // namespace
+
+void skip_leader_epochs(const View& view, base::BrokerId broker,
+                        std::vector<metadata::Record>& records) {
+  for (const base::TopicIdPartition& id : partitions_with_replica(view, broker)) {
+    const base::LeaderEpoch epoch = view.image().partition(id)->leader_epoch;
+    // The upper half is left for elections.
+    if (epoch.value() > std::numeric_limits<std::int32_t>::max() / 2) continue;
+    records.push_back(jump_to_epoch(view, id, epoch + kLeaderEpochsSkipped));
+  }
+}
 
 wire::ErrorCode change_era(const View& view, std::string_view change,
                            std::vector<metadata::Record>& records) {

@@ -13,6 +13,10 @@ namespace moldau::controller {
 // `change` is the content of config::kEraChangeTag.
 [[nodiscard]] wire::ErrorCode change_era(const View& view, std::string_view change,
                                          std::vector<metadata::Record>& records);
+// A broker that has partitions and no metadata log may have given up metadata that is newer than
+// the controller's. Its logs then have leader epochs that the partitions must not get again.
+void skip_leader_epochs(const View& view, base::BrokerId broker,
+                        std::vector<metadata::Record>& records);
 // Before a broker's registration is replaced. Disks of release 0.7.0 have no other sign of a move.
 void doubt_new_addresses(const View& view, const wire::RegisterBrokerRecord& next,
                          std::vector<metadata::Record>& records);
