@@ -74,7 +74,7 @@ def test_a_cluster_with_an_era_rolls_back_and_stays_the_owner(folder):
 @since(0, 7)
 @before(0, 8)
 @guards("upgrade")
-def test_partitions_lead_during_an_upgrade_that_a_copy_has_rehearsed(folder):
+def test_partitions_lead_during_an_upgrade_after_a_copy_has_taken_over(folder):
     roles = ["broker,controller", "broker"]
     with Site(folder, "site", roles, start=False) as site, twin(folder, site, roles) as copy:
         start_released(site)
@@ -84,7 +84,7 @@ def test_partitions_lead_during_an_upgrade_that_a_copy_has_rehearsed(folder):
         copy_disks(site, copy)
         copy.start()
         copy.run("cluster", "features", "upgrade", "moldau.version=6")
-        copy.tier("sync")
+        copy.take_over()
         copy.lose()
         site[1].command[0] = MOLDAU
         site.start(site[1])

@@ -1,0 +1,134 @@
+"""A cluster that may be a copy of a stopped one goes on with its backup, and deletes no record."""
+
+import shutil
+
+from harness import expect, guards
+from sites import Site, found, moved_away
+from test_eras import HISTORY, copy_disks, fill, go_back, stop, twin, wait_until_read_only
+
+TIER = "remote.log.storage.system.enable"
+
+
+def is_held(site):
+    return "--take-over" in "".join(found(site.tier("sync"), "owed"))
+
+
+def refuses_downgrade(site):
+    refused = site.run("cluster", "features", "downgrade", "moldau.version=5", status=1)
+    expect("--take-over" in refused.stderr, refused.stderr)
+
+
+def stop_at_level_5(site):
+    """For a cluster whose tier was off, and is on from its next start."""
+    site.run("cluster", "features", "upgrade", "moldau.version=5")
+    site.create_topic("plain", 1)
+    stop(site)
+    site[1].settings[TIER] = "true"
+
+
+@guards("one-owner")
+def test_an_original_loses_nothing_to_a_copy_at_its_own_place(folder):
+    topics = ("deleted", "expired", "trimmed", "off")
+    with Site(folder, "main") as site, twin(folder, site) as original:
+        site.tiered("table", 1, "cleanup.policy=compact")
+        site.write("table", ["key:precious"], "-K", ":")
+        fill(site, *topics, "emptied")
+        stop(site)
+        site[1].data.rename(folder / "disk")
+        shutil.copytree(folder / "disk", site[1].data)
+        copy_disks(site, original)
+        site.start()
+        site.run("topic", "delete", "deleted")
+        site.run("config", "set", "topic", "expired", "retention.ms=1")
+        site.run("topic", "trim", "trimmed", "--before", "end", "--execute")
+        site.run("config", "set", "topic", "off", "remote.storage.enable=false",
+                 "remote.log.delete.on.disable=true")
+        site.run("config", "set", "topic", "emptied", "remote.storage.enable=false",
+                 "remote.log.delete.on.disable=true")
+        site.run("config", "set", "topic", "emptied", "remote.storage.enable=true")
+        site.write("table", ["key:other"], "-K", ":")
+        site.tier("sync")
+        owed = site.tier("check")
+        go_back(site, original)
+        wait_until_read_only(site)
+        site.take_over()
+        for topic in topics:
+            expect(site.read(topic) == HISTORY, f"the original has lost records of {topic}")
+        expect(all(found(owed, "owed", topic) for topic in ("deleted", "trimmed", "off")), owed)
+        expect(any(b"precious" in path.read_bytes() for path in site[1].data.glob("table-0.*")
+                   if path.is_file()), "the value that the copy has replaced")
+        site.tier("restore", "--from", f"{site.id}.rescued")
+        [rescued] = [topic for topic in site.topics() if topic.startswith("emptied.rescued")]
+        expect(site.read(rescued) == HISTORY, "the records that were set aside")
+
+
+@guards("one-owner")
+def test_a_snapshot_at_another_place_deletes_only_after_a_take_over(folder):
+    with Site(folder, "main") as main, twin(folder, main) as moved:
+        fill(main, "orders")
+        stop(main)
+        objects = main.objects("*.log")
+        moved[1].data.parent.mkdir(parents=True, exist_ok=True)
+        main[1].data.rename(moved[1].data)
+        moved.start()
+        moved.run("topic", "delete", "orders")
+        fill(moved, "later")
+        refuses_downgrade(moved)
+        stop(moved)
+        moved.start()
+        expect(is_held(moved), "a restart has ended the hold")
+        expect("--take-over" in moved.run("check", status=None).stdout, "moldau check says so")
+        expect(all(path.exists() for path in objects), "the snapshot has deleted objects")
+        expect(not found(moved.take_over(), "owed"), "the hold goes on")
+        moved.wait("the objects are gone", lambda: not any(path.exists() for path in objects))
+        expect(not moved.objects("0002-*"), "the cluster has begun a second life")
+
+
+def test_a_broker_that_has_not_moved_ends_the_hold(folder):
+    with Site(folder, "main", ["broker,controller", "broker"]) as site:
+        site.tiered("orders")
+        site.wait("both write", lambda: all(node.metric("moldau_tier_usable") for node in site))
+        stop(site)
+        site[1].settings["log.dirs"] = site[1].data.rename(folder / "moved")
+        site.start(site[1])
+        site.wait("the log says so", lambda: "on hold" in site[1].log.read_text())
+        site.start()
+        site.wait("the hold ends", lambda: not is_held(site))
+
+
+@guards("one-owner")
+def test_a_copy_that_has_never_seen_the_store_keeps_its_level(folder):
+    with Site(folder, "main") as main, twin(folder, main) as copy:
+        main.tier("sync")
+        stop(main)
+        copy_disks(main, copy)
+        with moved_away(main.store):
+            copy.start()
+            copy.wait("it has looked", lambda: "cannot be used" in copy[1].log.read_text())
+            refuses_downgrade(copy)
+
+
+@guards("one-owner")
+def test_a_copy_is_read_only_at_level_5(folder):
+    with Site(folder, "main", 1, {TIER: "false"}) as main, twin(folder, main) as copy:
+        stop_at_level_5(main)
+        main.start()
+        fill(main, "orders")
+        stop(main)
+        copy_disks(main, copy)
+        copy.start()
+        copy.tier("sync", status=1)
+        wait_until_read_only(copy)
+
+
+@guards("one-owner")
+def test_a_copy_that_reaches_level_6_first_leaves_the_store_to_its_original(folder):
+    with Site(folder, "main", 1, {TIER: "false"}) as main, twin(folder, main) as copy:
+        stop_at_level_5(main)
+        copy_disks(main, copy)
+        copy.start()
+        copy.run("cluster", "features", "upgrade", "moldau.version=6")
+        copy.tier("sync")
+        main.start()
+        expect(not is_held(main), "the original is in doubt")
+        wait_until_read_only(copy)
