@@ -40,6 +40,16 @@ rt::Task<Result<bool>> may_have_deleted_too_much(const Tier* tier, base::TopicId
       &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}});
 }
 
+// The first offset whose objects `next` gives up, other than by a merge.
+std::optional<base::Offset> given_up_from(const tier::Manifest& stored,
+                                          const tier::Manifest& next) {
+  if (next.garbage.size() <= stored.garbage.size()) return std::nullopt;
+  if (next.start != stored.start) return stored.start;
+  if (next.end < stored.end) return next.end;
+  if (next.end == stored.end && next.bytes() == stored.bytes()) return std::nullopt;
+  return stored.start;
+}
+
 // Garbage that is due by this time may go.
 base::Timestamp garbage_time(const rt::Loop& loop) {
   return loop.may_expire() ? loop.wall_now() : base::kNoTimestamp;
@@ -121,7 +131,8 @@ Status TieredLog::status() const {
   status.copying_disabled = leading.copying_disabled;
   base::Timestamp whole_at = leading.since;
   if (const auto& stored = leading.manifest; stored != nullptr && leading.version) {
-    status.confirmed = leading.confirmed && !leading.stale && stored->start >= status.log_start &&
+    status.confirmed = leading.confirmed && !leading.stale &&
+                       (stored->start >= status.log_start || tier_->tenure().is_held) &&
                        !is_of_removed_tier(*stored, leading.switches);
     status.copied_upto = stored->end;
     status.stored_bytes = stored->bytes();
@@ -361,6 +372,13 @@ TieredLog::Done TieredLog::check_is_ours(const tier::Manifest& stored, base::Lea
 }
 
 rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
+  if (tier_->tenure().is_held && leading_.version && manifest().state == tier::State::kLive) {
+    // The original would drop these records from its disks, and the store has never had them.
+    if (manifest().end < std::min(next.start, opened_end_)) co_return refusal(kHeldStore);
+    if (const auto from = given_up_from(manifest(), next)) {
+      CO_TRY(co_await set_aside(visit, manifest(), *from, kHeldStore));
+    }
+  }
   next.leader_epoch = visit->facts.epoch;
   next.topic = visit->facts.topic;
   next.partitions = visit->facts.partitions;
@@ -508,7 +526,9 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
         .now = tier_->loop().wall_now(),
         .garbage_due = garbage_due(*visit)};
   };
-  if (tier::Expiry(manifest(), terms()).is_due(manifest())) {
+  // Copying cannot go on behind a gap.
+  const bool waits = tier_->tenure().is_held && log_->log_start_offset() <= manifest().end;
+  if (!waits && tier::Expiry(manifest(), terms()).is_due(manifest())) {
     CO_TRY(co_await claim(visit));
     // What is known of the uncopied bytes of a log that is not loaded may be too much.
     if (manifest().end < log_->end_offset()) CO_TRY(of_log(co_await access_.load()));
@@ -572,7 +592,7 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
 }
 
 rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
-  if (!leading_.winds_down) co_return Done();
+  if (!leading_.winds_down || tier_->tenure().is_held) co_return Done();
   CO_TRY(open_archive(*visit, true));
   CO_TRY(co_await look_again(visit));
   CO_TRY(co_await load(visit));

@@ -88,9 +88,11 @@ rt::Task<Result<void>> drop_other_history(Copies copies, bool may_have_gone_back
   }
   from = std::max(from, log->local_log_start_offset());
   if (from >= end) {
-    // Compaction may have taken the batch that would differ.
+    // Compaction may have taken the batch that would differ. Or the later records are those of a
+    // held copy, and are about to replace these.
     const bool unproven = may_have_gone_back && !log->lost_from() &&
-                          log->local_log_start_offset() < end && end <= stored->compacted_upto;
+                          log->local_log_start_offset() < end &&
+                          (end <= stored->compacted_upto || is_backup(*log));
     if (unproven) CO_TRY(of_log(co_await log->set_aside(storage::Keep::kUnconfirmed)));
     co_return Result<void>();
   }
