@@ -29,10 +29,12 @@ def expect_it_goes_on(site):
     site.tier("check", "--read-all")
 
 
-def expect_it_opens(folder, commit):
+def expect_it_opens(folder, commit, has_era=False):
     with Site(folder, "old", 1, SETTINGS, start=False) as site:
         unpack(folder, commit)
         site.start()
+        if has_era:  # The unpacked disk is a copy.
+            site.tier("sync", "--take-over")
         expect_it_goes_on(site)
 
 
@@ -71,3 +73,13 @@ def test_a_node_of_4e1cc0ea_opens_with_its_store(folder):
 @guards("upgrade", "restore")
 def test_a_store_of_4e1cc0ea_is_restored(folder):
     expect_it_is_restored(folder, "4e1cc0ea")
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_0d8c2718_opens_with_its_store(folder):
+    expect_it_opens(folder, "0d8c2718", has_era=True)
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_0d8c2718_is_restored(folder):
+    expect_it_is_restored(folder, "0d8c2718")
