@@ -56,3 +56,28 @@ def test_without_synced_writes_and_leader_epochs(folder):
 @guards("damaged-replica")
 def test_the_leader_epochs_are_lost_later(folder):
     expect_other_replica_to_keep_all(folder, "ack", [FIRST_SEGMENT], [EPOCHS])
+
+
+@guards("damaged-replica")
+def test_a_new_replica_of_a_leader_without_any_record(folder):
+    with Cluster(folder, [*ROLES, "broker"], settings={"min.insync.replicas": 1}) as cluster:
+        cluster.create_topic("a", 1, "--replication-factor", 2)
+        damaged, intact = (cluster[each] for each in cluster.partitions("a")[0]["replicas"])
+        cluster.run("produce", "a", text="a\nb\n")
+        intact.stop()
+        damaged.stop()
+        (damaged.data / "a-0" / FIRST_SEGMENT).unlink()
+        (damaged.data / "a-0" / f"{2:020}.log").touch()
+        cluster.start(damaged)
+        cluster.wait("the loss is accepted", lambda: cluster.run(
+            "consume", "a", "--from", "beginning", "--exit").stdout == "")
+        cluster.run("topic", "alter", "a", "--replication-factor", 3)
+        cluster.wait("the new replica joins", lambda: len(cluster.partitions("a")[0]["isr"]) == 2)
+        damaged.stop()
+        new = cluster.leader("a")
+        cluster.start(intact)
+        cluster.wait("the intact one joins", lambda: intact.id in cluster.partitions("a")[0]["isr"])
+        cluster.run("produce", "a", text="c\n")
+        new.stop()
+        read = cluster.run("consume", "a", "--from", "beginning", "--exit").stdout
+        expect(read == "a\nb\nc\n", f"the intact replica has {read!r}")

@@ -135,6 +135,12 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   }
   records_lost(*log_);
   CO_TRY(co_await log_->wait_durable(log_->end_offset()));
+  // As in append_fetched(), for a leader that has no record left to send.
+  if (!log_->latest_epoch() &&
+      missing_on_leader_.overlaps(base::Offset(0), log_->log_start_offset())) {
+    log_->assign_epoch_start(base::LeaderEpoch(0), missing_on_leader_.from);
+    CO_TRY(co_await log_->flush());
+  }
   // A truncation leaves the note behind.
   if (!log_->unshared_from()) CO_TRY(co_await log_->end_unshared());
   // This replica led an epoch without records. The leader may send more of the epoch before it.
