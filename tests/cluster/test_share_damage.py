@@ -36,8 +36,8 @@ def work(queue, first, last, verdict=ACCEPT):
 
 @guards("different-damage")
 def test_a_queue_goes_on_and_gets_lost_jobs_later(folder):
-    with Cluster(folder, ["controller", "broker", "broker"], settings=SETTINGS) as cluster:
-        last, other = cluster[2], cluster[3]
+    with Cluster(folder, ["broker", "broker", "controller"], settings=SETTINGS) as cluster:
+        last, other = cluster[1], cluster[2]
         queues = back, gone, rejected, headless = [
             Queue(cluster, name, 1, "share.partition.max.record.locks=100",
                   "errors.deadletterqueue.topic.name=dlq.all",

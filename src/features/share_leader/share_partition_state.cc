@@ -134,6 +134,9 @@ rt::Task<> SharePartition::load() {
     const bool failed = ready.error() == wire::ErrorCode::kKafkaStorageError;
     co_return fail_load({failed ? ready.error() : wire::ErrorCode::kNotLeaderOrFollower});
   }
+  // This does not wait. A log that only retention has loaded would drop its epochs again, which
+  // tell follow_log() of missing segments.
+  static_cast<void>(co_await (*ready)->log()->prepare());
   leader_epoch_ = (*ready)->replica()->leader_epoch();
   leadership_ = leadership_of(**ready);
   settings_ = shares_->settings(key_.group);
