@@ -164,6 +164,12 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kOrphansKept, "tier", "stays orphaned"}));
 
 INSTANTIATE_TEST_SUITE_P(
+    OfEras, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kCopyChangesStore, "eras", "does not own the store"},
+                      Plant{PlantedBug::kLaterProducersKept, "eras", "acknowledged, and nowhere"},
+                      Plant{PlantedBug::kErasedKeyStays, "eras", "deleted, and back"}));
+
+INSTANTIATE_TEST_SUITE_P(
     OfLookups, PlantedBugs,
     ::testing::Values(Plant{PlantedBug::kLookupSeesAborted, "lookups", "is not committed"},
                       Plant{PlantedBug::kLookupIgnoresTruncation, "lookups", "misses version"}));
