@@ -18,8 +18,9 @@ namespace moldau::sim {
 namespace {
 
 constexpr std::uint64_t kKeysOfPartition = 3;
-constexpr client::ProducerOptions kDeskProducer{.delivery_timeout = std::chrono::seconds(5),
-                                                .request_timeout = std::chrono::seconds(4)};
+client::ProducerOptions desk_producer() {
+  return {.delivery_timeout = std::chrono::seconds(5), .request_timeout = std::chrono::seconds(4)};
+}
 
 client::ClusterOptions brief_options(const Regions& world, std::size_t region) {
   client::ClusterOptions options = world.client_options(region);
@@ -160,7 +161,7 @@ rt::Task<> OperatorDesk::write(client::Cluster* cluster, std::string topic,
                                std::vector<SentRecord>* records, base::Duration gap,
                                const bool* stop) {
   rt::Loop& loop = cluster->loop();
-  client::Producer producer(*cluster, kDeskProducer, [&](const client::Delivery& delivery) {
+  client::Producer producer(*cluster, desk_producer(), [&](const client::Delivery& delivery) {
     for (std::size_t i = 0; i < delivery.tags.size(); ++i) {
       SentRecord& one = (*records)[delivery.tags[i]];
       if (delivery.base_offset) {
@@ -195,7 +196,7 @@ void OperatorDesk::begin_transaction(const TopicAt& place, const std::vector<Sen
       *world_, place.region,
       client::TransactionOptions{.id = base::TransactionalId("teller"),
                                  .timeout = std::chrono::minutes(10)},
-      kDeskProducer);
+      desk_producer());
   bool usable = world_->run(open->role.init()).has_value();
   for (const SentRecord& one : records) {
     usable = usable && world_->run(open->role.send(base::TopicName(place.topic),
