@@ -12,7 +12,7 @@ def unpack(folder, commit):
         archive.extractall(folder)
 
 
-def expect_it_goes_on(site):
+def expect_it_goes_on(site, *sync_options):
     def taken(*options):
         return site.run("consume", "orders", "--exit", *options).stdout.splitlines()
 
@@ -25,17 +25,15 @@ def expect_it_goes_on(site):
     site.write("payments", ["new"], "--transactional-id", "payer")
     site.wait("read_committed gives the committed payments", lambda: site.read(
         "payments", "--isolation", "read_committed") == ["committed", "." * 900, "new"])
-    site.tier("sync")
+    site.tier("sync", *sync_options)
     site.tier("check", "--read-all")
 
 
-def expect_it_opens(folder, commit, has_era=False):
+def expect_it_opens(folder, commit, *sync_options):
     with Site(folder, "old", 1, SETTINGS, start=False) as site:
         unpack(folder, commit)
         site.start()
-        if has_era:  # The unpacked disk is a copy.
-            site.tier("sync", "--take-over")
-        expect_it_goes_on(site)
+        expect_it_goes_on(site, *sync_options)
 
 
 def expect_it_is_restored(folder, commit):
@@ -77,7 +75,8 @@ def test_a_store_of_4e1cc0ea_is_restored(folder):
 
 @guards("upgrade", "tier")
 def test_a_node_of_0d8c2718_opens_with_its_store(folder):
-    expect_it_opens(folder, "0d8c2718", has_era=True)
+    # The unpacked disk is a copy, which releases from 0.8.0 on can tell.
+    expect_it_opens(folder, "0d8c2718", "--take-over")
 
 
 @guards("upgrade", "restore")
