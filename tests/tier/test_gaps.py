@@ -98,13 +98,17 @@ def test_check_names_records_that_damage_took_before_their_copy(folder):
 
 
 def test_check_waits_for_the_leaders_of_a_fresh_copy(folder):
-    with Site(folder, "main") as main:
+    with Site(folder, "main") as main, twin(folder, main) as copy:
         main.tiered("t", 4)
         store_each(main, "a")
-    with twin(folder, main) as copy:
+        main[1].stop()
         copy_disks(main, copy)
+        main.start()
+        store_each(main, "b")
         copy.start()
-        copy.tier("check")
+        result = copy.tier("check", status=None)
+        alarms = {each["subject"] for each in result["findings"] if not each["safe"]}
+        expect(alarms <= {"backup"}, f"a copy lacks only a backup of its own: {result}")
 
 
 @guards("restore")
