@@ -87,7 +87,8 @@ def test_an_older_compaction_takes_nothing_that_the_original_kept(folder):
         site.tier("sync")
         site[1].settings["log.cleaner.enable"] = "true"
         go_back(site, older)
-        site.wait("the copy has compacted", lambda: served(site, "same") == ["2"])
+        site.write("same", ["other:rolls"], "-K", ":")
+        site.wait("the copy has compacted", lambda: served(site, "same") == ["2", "rolls"])
         told = steps(site, "sync", "--take-over")
         for topic in ("grown", "same"):
             expect(f"topic {topic} cleanup.policy=delete`" in told, told)
@@ -133,7 +134,7 @@ def test_later_schemas_are_served_when_the_store_is_back(folder):
         snapshot(site, older)
         later = add_schema(site, "later", "long")
         site.tier("sync")
-        site.lose()
+        site[1].kill()
         with moved_away(site.store):
             go_back(site, older)
             site.wait("the registry serves", lambda: schema_with_id(site, first))
@@ -155,7 +156,7 @@ def test_schemas_that_are_set_aside_keep_their_ids_and_come_back(folder):
                 add_schema(site, "bet", bet, "--reference", "Money=money:1")]
         site.run("schema", "delete", "gone")
         site.tier("sync")
-        site.lose()
+        site[1].kill()
         with moved_away(site.store):
             go_back(site, older)
             expect(add_schema(site, "money", "string") not in lost, "an id is given again")
