@@ -132,3 +132,22 @@ def test_a_copy_that_reaches_level_6_first_leaves_the_store_to_its_original(fold
         main.start()
         expect(not is_held(main), "the original is in doubt")
         wait_until_read_only(copy)
+
+
+@guards("one-owner")
+def test_a_trim_in_a_copy_takes_no_record_that_the_store_never_had(folder):
+    with Site(folder, "main") as site, twin(folder, site) as original:
+        site.tiered("orders", 1, "remote.copy.lag.ms=3600000", "remote.copy.lag.bytes=1000000")
+        site.write("orders", ["stored"])
+        site.tier("sync")
+        site.write("orders", ["local"])
+        stop(site)
+        copy_disks(site, original)
+        site[1].data.rename(folder / "disk")
+        copy_disks(original, site)
+        site.start()
+        site.run("topic", "trim", "orders", "--before", "end", "--execute")
+        site.tier("sync", "--timeout", 2, status=None)
+        go_back(site, original)
+        site.take_over()
+        expect(site.read("orders") == ["stored", "local"], "the original has lost records")

@@ -7,7 +7,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tier"))
 
 from harness import MOLDAU, expect, guards
 from releases import RELEASED, before, since
-from sites import Site
+from sites import Site, found
 from test_eras import copy_disks, stop, twin, wait_until_read_only
 
 
@@ -91,3 +91,35 @@ def test_partitions_lead_during_an_upgrade_after_a_copy_has_taken_over(folder):
         wait_until_read_only(site)
         site.write("orders", ["order"])
         expect(site.read("orders") == ["order"], "the partition serves")
+
+
+@since(0, 7)
+@guards("upgrade")
+def test_a_cluster_at_level_5_rolls_both_ways_after_a_copy_has_reached_level_6(folder):
+    tier = "remote.log.storage.system.enable"
+    roles = ["broker,controller", "broker"]
+    with Site(folder, "site", roles, {tier: "false"}, start=False) as site, \
+            twin(folder, site, roles) as copy:
+        start_released(site)
+        site.run("cluster", "features", "upgrade", "moldau.version=5")
+        stop(site)
+        for node in site:
+            node.settings[tier] = "true"
+        site.start()
+        site.tiered("orders", 1, "min.insync.replicas=1")
+        site.wait("both write", lambda: all(node.metric("moldau_tier_usable") for node in site))
+        stop(site)
+        copy_disks(site, copy)
+        copy.start()
+        copy.run("cluster", "features", "upgrade", "moldau.version=6")
+        copy.tier("sync", status=None)
+        copy.lose()
+        site.start()
+        for binary in (MOLDAU, RELEASED):
+            for node in reversed(list(site)):
+                node.stop()
+                node.command[0] = binary
+                site.start(node)
+                site.write("orders", ["order"])
+                expect(not found(site.tier("sync"), "owed"), "deletions are on hold")
+        expect(len(site.objects("eras/[!.]*")) == 1, "the cluster has one chain")
