@@ -68,6 +68,16 @@ std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
   return upto == chunk.size();
 }
 
+// How far a manifest that ends below the local start has this log's records. A transaction that is
+// open at its end may have been aborted later.
+base::Offset sure_upto(const storage::Log& log, const tier::Manifest& stored, bool committed) {
+  base::Offset sure = tier::common_end(stored, log.epochs().entries(), log.end_offset());
+  for (const tier::OpenTxn& txn : stored.open) {
+    if (committed && !txn.aborted) sure = std::min(sure, txn.first_offset);
+  }
+  return sure;
+}
+
 // For offsets up to the local start that have no object. A consumer passes them only with a batch,
 // and the disk may have none for it.
 storage::ReadResult over_gap(const storage::Log& log, const tier::Manifest& stored,
@@ -261,7 +271,16 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest 
                                                            base::Offset local_start,
                                                            bool committed) {
   // A manifest that reaches the local start has the late aborts of all markers below it.
-  TRY(cover({request.from, local_start}));
+  const Step<void> covered = cover({request.from, local_start});
+  if (!covered) {
+    // A store that has gone back still has the records before its end.
+    if (covered.error().empty() || covered.error() != last_lack_ || manifest_ == nullptr)
+      return std::unexpected(covered.error());
+    const base::Offset sure = sure_upto(*log_, *manifest_, committed);
+    if (request.from < manifest_->start || request.from >= sure)
+      return std::unexpected(covered.error());
+    request.upto = std::min(request.upto, sure);
+  }
   if (tier_->tenure().is_copy && request.from < log_->local_log_start_offset()) {
     const base::Offset common =
         tier::common_end(*manifest_, log_->epochs().entries(), log_->end_offset());
@@ -273,6 +292,7 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest 
     request.upto = std::min(request.upto, common);
   }
   const SegmentRef segment = TRY(segment_at(request.from));
+  if (segment == nullptr && !covered) return std::unexpected(covered.error());
   if (segment == nullptr) return over_gap(*log_, *manifest_, request, local_start);
   Downloads& downloads = tier_->downloads();
   const Downloads::Asker self = shared_from_this();
