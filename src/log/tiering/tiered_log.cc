@@ -379,6 +379,10 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
       CO_TRY(co_await set_aside(visit, manifest(), *from, kHeldStore));
     }
   }
+  if (leading_.version) {
+    CO_TRY(co_await check_has_manifest(&tier_->store(), visit->store().prefix(),
+                                       {.token = visit->token()}));
+  }
   next.leader_epoch = visit->facts.epoch;
   next.topic = visit->facts.topic;
   next.partitions = visit->facts.partitions;

@@ -98,6 +98,8 @@ rt::Task<TieredLog::Done> TieredLog::copy(Visit* visit, base::Offset expired) {
   if (manifest().end >= stable_end()) leading_.caught_up = tier_->loop().wall_now();
   if (!is_due_for_rewrite() && plan(*visit, expired).full_upto <= manifest().end) co_return Done();
   CO_TRY(co_await claim(visit));
+  CO_TRY(co_await check_has_manifest(&tier_->store(), visit->store().prefix(),
+                                     {.token = visit->token()}));
   const HeldCompaction held(access_);
   co_await access_.hold_compaction(visit->token());
   CO_TRY(of_log(co_await access_.load()));
