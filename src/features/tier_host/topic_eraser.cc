@@ -1,12 +1,15 @@
 #include "tier_host/topic_eraser.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <optional>
 #include <utility>
 
+#include "apis/era_chain.h"
 #include "apis/forward.h"
 #include "base/result.h"
+#include "metadata/era_of.h"
 #include "replication/replica_manager.h"
 #include "tier/names.h"
 #include "tiering/archive.h"
@@ -23,6 +26,15 @@ constexpr std::size_t kUnnotedRemovalsMax = 64;
 // Since its last object. A client creates the topic within minutes of that, or never.
 constexpr base::Milliseconds64 kForkFailedAfter = std::chrono::hours(24);
 constexpr base::Duration kForksLookEvery = std::chrono::minutes(10);
+
+// Disks from before a deletion must find that they are a copy: only a new era lets their leaders
+// use a manifest that says "deleted".
+rt::Task<objects::Result<void>> step_before_erasing(BrokerServices* node, objects::Limit limit) {
+  const ImagePtr image = node->image();
+  if (!metadata::takes_era_steps(*image)) co_return objects::Result<void>();
+  const EraChain eras(*node, limit);
+  co_return co_await eras.step_beyond(metadata::era_of(*image).value_or(config::Era()).step);
+}
 
 }  // namespace
 
@@ -161,6 +173,10 @@ rt::Task<objects::Result<void>> TopicEraser::erase() {
   if (outcome) outcome = co_await note_failed_forks();
   std::map<base::TopicId, base::Instant> still_noted;
   const auto topics = CO_TRY(co_await noted());
+  if (!std::ranges::all_of(topics, [this](const auto& id) { return erased_.contains(id); })) {
+    has_unerased_ = true;
+    CO_TRY(co_await step_before_erasing(broker_, limit_));
+  }
   has_unerased_ = false;
   for (const base::TopicId& topic : topics) {
     const auto first = erased_.find(topic);
