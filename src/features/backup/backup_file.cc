@@ -12,6 +12,7 @@
 #include "config/table.h"
 #include "config/topic_config.h"
 #include "metadata/access_item.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/era_of.h"
 #include "wire/link_commands.h"
 
@@ -167,6 +168,12 @@ wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& l
                              .settings = settings_of(own)});
   }
   if (previous != nullptr) keep_deleted_topics(image, *previous, backup.deleted_topics);
+  // No backup may have listed these, and the store may go back to before their erasure.
+  std::vector<base::TopicId> noted;
+  for (const auto& note : metadata::deleted_topic_notes(image)) {
+    if (image.topic(note.id) == nullptr) noted.push_back(note.id);
+  }
+  add_deleted_topics(backup, {noted.rbegin(), noted.rend()});
   add_resources(image, backup);
   using enum metadata::AccessKind;
   for (const metadata::AccessKind kind : {kUsers, kQuotas, kAcls}) {
