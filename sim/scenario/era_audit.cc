@@ -1,7 +1,6 @@
 #include "sim/scenario/era_audit.h"
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 
 #include <fmt/core.h>
@@ -13,15 +12,6 @@
 namespace moldau::sim {
 namespace {
 
-// The flags of `moldau tier restore`.
-struct RestoreFlags {
-  std::string from;
-  std::int32_t life = -1;
-  std::string topic = {};
-
-  friend bool operator==(const RestoreFlags&, const RestoreFlags&) = default;
-};
-
 class EraAudit {
  public:
   EraAudit(EraWorld& world, EraOperator& person, const RecordSet& torn)
@@ -30,7 +20,7 @@ class EraAudit {
   bool run() {
     EraLedger& ledger = world_->ledger();
     missing_ = ledger.owed() - owner_->history.held - owner_->set_aside();
-    count_torn(*owner_);
+    missing_ = missing_ - (world_->read(*owner_, false).records() & *torn_);
     const std::int32_t own_life = find_places();
     if (!restore_own(own_life)) return false;
     // A restore may name further places.
@@ -48,16 +38,6 @@ class EraAudit {
   }
 
  private:
-  struct Restored {
-    Served served;
-    std::string alarms;
-  };
-
-  void count_torn(const EraSite& site) {
-    if ((missing_ & *torn_).empty()) return;
-    missing_ = missing_ - (world_->read(site, false).records() & *torn_);
-  }
-
   void add_place(const RestoreFlags& place) {
     if (std::ranges::count(places_, place) == 0) places_.push_back(place);
   }
@@ -93,20 +73,11 @@ class EraAudit {
     return own_life;
   }
 
-  std::optional<Restored> restore(const RestoreFlags& place) {
-    EraSite& spare = world_->add_stranger("spare", &world_->store());
-    if (!world_->start(spare) || !world_->run_for(std::chrono::seconds(1))) return std::nullopt;
-    wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kRestore);
-    request.from = place.from;
-    request.life = place.life;
-    if (!place.topic.empty()) request.topics.emplace_back(place.topic);
-    world_->note(fmt::format("life {} is restored {}", place.life, place.topic));
-    const wire::ManageTierResponse response = person_->run(spare, request);
-    add_named_places(response, place);
-    Restored restored{.served = world_->read(spare), .alarms = alarms_of(response)};
-    missing_ = missing_ - restored.served.records();
-    count_torn(spare);
-    world_->discard(spare);
+  std::optional<EraRestore> restore(const RestoreFlags& place) {
+    std::optional<EraRestore> restored = person_->restore(place);
+    if (!restored) return restored;
+    add_named_places(restored->response, place);
+    missing_ = missing_ - restored->served.records() - (restored->with_aborted & *torn_);
     return restored;
   }
 
@@ -121,10 +92,11 @@ class EraAudit {
     }
     // Without a tiered topic a cluster writes no backup.
     if (life < 0 && tiered.empty()) return true;
-    const std::optional<Restored> restored = restore({.from = world_->cluster_id(), .life = life});
+    const std::optional<EraRestore> restored =
+        restore({.from = world_->cluster_id(), .life = life});
     if (!restored) return false;
     const RecordSet lacking = (history.held & tiered & ledger.owed()) - restored->served.records();
-    std::string wrong = restored->alarms + restored->served.obstacle +
+    std::string wrong = alarms_of(restored->response) + restored->served.obstacle +
                         ledger.wrongly_served(restored->served, history.deleted, history.replaced);
     if (!lacking.empty()) wrong += " it lacks " + ledger.text_of(lacking);
     return wrong.empty() || world_->fail("a restore after a good check: " + wrong);

@@ -122,6 +122,7 @@ void EraLedger::empty_store(History& history, const std::string& topic) {
 void EraLedger::take_over(History& history) {
   history.owns_store = true;
   for (const std::string& topic : std::exchange(history.emptied, {})) empty_store(history, topic);
+  for (const std::string& topic : history.deleted_topics) empty_store(history, topic);
   release(history.given_up);
 }
 

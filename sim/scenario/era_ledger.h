@@ -43,9 +43,10 @@ struct History {
   RecordSet held;
   RecordSet given_up;  // by its operator's commands and settings
   RecordSet deleted;
-  RecordSet replaced;             // of those given up: by a later record of their key
-  RecordSet brought;              // their bytes were on the disks that it began with
-  std::set<std::string> emptied;  // topics whose objects go when it takes over
+  RecordSet replaced;                    // of those given up: by a later record of their key
+  RecordSet brought;                     // their bytes were on the disks that it began with
+  std::set<std::string> emptied;         // topics whose objects go when it takes over
+  std::set<std::string> deleted_topics;  // likewise, at each take-over
 };
 
 // What a consumer of committed records gets.

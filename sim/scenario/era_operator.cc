@@ -10,6 +10,7 @@
 #include "client/tier_admin.h"
 #include "config/link_settings.h"
 #include "metadata/era_of.h"
+#include "tier/names.h"
 #include "tiering/era_gate.h"
 
 namespace moldau::sim {
@@ -87,6 +88,7 @@ bool EraOperator::delete_topic(EraSite& site, const std::string& topic) {
   EraLedger& ledger = world_->ledger();
   ledger.erase(site.history, site.history.held & ledger.of_topic(topic));
   ledger.empty_store(site.history, topic);
+  site.history.deleted_topics.insert(topic);
   return world_->run_for(kMetadataSpreads);
 }
 
@@ -144,8 +146,30 @@ bool EraOperator::follow_settings(EraSite& site, const wire::ManageTierResponse&
   return true;
 }
 
-bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& response,
-                               const Served& served) {
+std::optional<EraRestore> EraOperator::restore(const RestoreFlags& flags) {
+  EraSite& spare = world_->add_stranger("spare", &world_->store());
+  if (!world_->start(spare) || !world_->run_for(1s)) return std::nullopt;
+  wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kRestore);
+  request.from = flags.from;
+  request.life = flags.life;
+  if (!flags.topic.empty()) request.topics.emplace_back(flags.topic);
+  world_->note(fmt::format("life {} is restored {}", flags.life, flags.topic));
+  EraRestore restored{.response = run(spare, request),
+                      .served = world_->read(spare),
+                      .with_aborted = world_->read(spare, false).records()};
+  world_->discard(spare);
+  return restored;
+}
+
+// They stay owed: the restore leaves them in the rescue folder.
+bool EraOperator::save_orphans(const wire::ManageTierResponse& response) {
+  const std::string folder = tier::rescue_folder(world_->cluster_id());
+  const auto names_it = [&folder](const auto& finding) { return finding.text.contains(folder); };
+  return std::ranges::none_of(response.findings, names_it) || restore({.from = folder}).has_value();
+}
+
+bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& response) {
+  std::optional<RecordSet> saved;
   for (const auto& finding : response.findings) {
     if (!finding.text.contains("`moldau topic trim`")) continue;
     if (!may_have_holes) return world_->fail("a hole without a cause: " + alarms_of(response));
@@ -156,10 +180,14 @@ bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& re
     const auto below = config::whole_number_of(words.empty() ? "" : words.front());
     if (!index || !below) continue;
     world_->mark("trimmed as a finding advises");
+    if (!saved) {
+      if (!save_orphans(response)) return false;
+      saved = world_->read(site, false).records();
+    }
     trim(site,
          {base::TopicName(finding.subject.substr(0, dash)),
           base::PartitionIndex(static_cast<std::int32_t>(*index))},
-         base::Offset(*below), served.records());
+         base::Offset(*below), *saved);
   }
   return true;
 }
@@ -171,7 +199,8 @@ bool EraOperator::take_over(EraSite& site) {
   for (int round = 1;; ++round) {
     const wire::ManageTierResponse response = run(site, request);
     const auto era = metadata::era_of(*site.image());
-    if (era && !era->is_copy && !alarms_of(response).contains("not taken over")) break;
+    const bool refused = !response.done || alarms_of(response).contains("not taken over");
+    if (era && !era->is_copy && !refused) break;
     if (round == kAdviceRoundsMax) return world_->fail("no take-over: " + alarms_of(response));
     if (!follow_settings(site, response) || !world_->run_for(1s)) return false;
   }
@@ -188,7 +217,7 @@ bool EraOperator::make_safe(EraSite& site) {
   std::string alarms;
   for (int round = 0; round < kAdviceRoundsMax; ++round) {
     Served served;
-    const wire::ManageTierResponse checked = run(site, check);
+    wire::ManageTierResponse checked = run(site, check);
     if (!world_->verify(site, &served)) return false;
     if (client::is_safe(checked) && !served.obstacle.empty()) {
       return world_->fail("the check passes, and a consumer fails: " + served.obstacle);
@@ -203,9 +232,8 @@ bool EraOperator::make_safe(EraSite& site) {
       return true;
     }
     // The brokers get one round to mend what they can.
-    if (round > 0 && !(follow_trims(site, checked, served) && follow_trims(site, synced, served))) {
-      return false;
-    }
+    checked.findings.insert(checked.findings.end(), synced.findings.begin(), synced.findings.end());
+    if (round > 0 && !follow_trims(site, checked)) return false;
     if (!world_->run_for(2s)) return false;
   }
   return world_->fail(site.name() + " does not become safe: " + alarms);

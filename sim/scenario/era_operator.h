@@ -3,6 +3,8 @@
 // from outside the loops.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +14,21 @@
 #include "wire/manage_tier_response.h"
 
 namespace moldau::sim {
+
+// The flags of `moldau tier restore`.
+struct RestoreFlags {
+  std::string from;
+  std::int32_t life = -1;
+  std::string topic = {};
+
+  friend bool operator==(const RestoreFlags&, const RestoreFlags&) = default;
+};
+
+struct EraRestore {
+  wire::ManageTierResponse response;
+  Served served;
+  RecordSet with_aborted;
+};
 
 class EraOperator {
  public:
@@ -28,6 +45,8 @@ class EraOperator {
   // A job of `moldau tier`. One that fails has that as an unsafe finding.
   [[nodiscard]] wire::ManageTierResponse run(const EraSite& site,
                                              const wire::ManageTierRequest& request);
+  // Into a new cluster, which is read and discarded.
+  [[nodiscard]] std::optional<EraRestore> restore(const RestoreFlags& flags);
   [[nodiscard]] bool take_over(EraSite& site);
   // Until `moldau tier check` and `sync` pass at the owner. Whenever the check does, all is served.
   [[nodiscard]] bool make_safe(EraSite& site);
@@ -37,8 +56,8 @@ class EraOperator {
 
  private:
   [[nodiscard]] bool follow_settings(EraSite& site, const wire::ManageTierResponse& response);
-  [[nodiscard]] bool follow_trims(EraSite& site, const wire::ManageTierResponse& response,
-                                  const Served& served);
+  [[nodiscard]] bool follow_trims(EraSite& site, const wire::ManageTierResponse& response);
+  [[nodiscard]] bool save_orphans(const wire::ManageTierResponse& response);
 
   EraWorld* world_;
 };
