@@ -141,10 +141,10 @@ def test_what_a_broker_takes_beside_a_restored_controller_is_kept_or_named(folde
     settings = {"min.insync.replicas": 1, "broker.session.timeout.ms": 4000}
     with Cluster(folder, ["controller", "broker", "broker"], settings=settings) as cluster:
         controller, newer, older = cluster
-        cluster.create_topic("orders", 1)
-        cluster.run("produce", "orders", text="kept\n")
+        for topic in ("orders", "waiting"):
+            cluster.create_topic(topic, 1)
+            cluster.run("produce", topic, text="kept\n")
         older.stop()
-        cluster.create_topic("alone", 1, "--replication-factor", 1)
         controller.pause()
         shutil.copytree(controller.data, folder / "backup")
         controller.resume()
@@ -154,27 +154,30 @@ def test_what_a_broker_takes_beside_a_restored_controller_is_kept_or_named(folde
         cluster.create_topic("unknown", 1, "--replication-factor", 1)
         cluster.run("produce", "orders", text="since the backup\n")
         controller.kill()
-        for topic in ("orders", "alone", "unknown"):
+        for topic in ("orders", "waiting", "unknown"):
             cluster.run("produce", topic, text="meanwhile\n")
         controller.erase()
         shutil.move(folder / "backup", controller.data)
-        cluster.start(controller, older)
+        controller.launch()
         expect_end(newer, "committed metadata")
+        cluster.start(older)
         cluster.wait("the fencing", lambda: newer.id not in cluster.brokers())
-        cluster.run("cluster", "elect", "--execute", status=None)
-        cluster.run("produce", "orders", text="a\nb\nc\n")
+        cluster.run("cluster", "elect", "--topic", "orders", "--without", newer.id, "--execute")
+        # Both logs now end at the same epoch and offset.
+        cluster.run("produce", "orders", text="a\nb\n")
 
         shutil.move(newer.data / "__cluster_metadata-0", folder / "given-up")
         newer.format("--new-metadata-log")
         cluster.start(newer)
-        cluster.wait_for_full_isr("orders", "alone")
+        cluster.wait_for_full_isr("orders", "waiting")
         dropped = dump_of(cluster, newer.data.glob("orders-0.*.dropped"))
         expect("since the backup" in dropped and "meanwhile" in dropped, f"set aside: {dropped!r}")
         cluster.wait_for_equal_replicas("orders")
         expect("meanwhile" in dump_of(cluster, newer.data.glob("unknown-0*-stray/*.log")),
                "the topic that the backup lacks is not set aside")
-        read = cluster.run("consume", "alone", "--from", "beginning", "--exit").stdout
-        expect(read == "meanwhile\n", f"alone holds {read!r}")
+        read = cluster.run("consume", "waiting", "--from", "beginning", "--exit").stdout
+        expect(read == "kept\nmeanwhile\n", f"waiting holds {read!r}")
+        expect(not list(older.data.glob("waiting-0.*")), "equal records were set aside")
         for name in ("orders-0.", "unknown-0."):
             cluster.wait(f"`moldau check` names {name}",
                          lambda name=name: name in cluster.run("check", status=None).stdout)
