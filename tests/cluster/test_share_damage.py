@@ -50,12 +50,17 @@ def test_a_queue_goes_on_and_gets_lost_jobs_later(folder):
             work(queue, 0, 0)
             queue.append(batch(b"precious" * 70_000))
         work(rejected, 1, 1, REJECT)
+        recent = Queue(cluster, "recent", 1, "share.auto.offset.reset=by_duration:PT1H")
+        recent.produce(1, age=7_200_000)
+        recent.append(batch(b"precious"))
+        queues.append(recent)
         for queue in queues:
             queue.produce(100, size=6000)
         other.stop()
         last.stop()
-        for node, queue in (last, back), (last, gone), (other, gone), (last, rejected):
-            damage(node, queue)
+        for queue in back, gone, rejected, recent:
+            damage(last, queue)
+        damage(other, gone)
         first_segment(last, headless).unlink()
         cluster.start(last)
         cluster.create_topic("dlq.all", 1, "-r", 1,
@@ -68,7 +73,8 @@ def test_a_queue_goes_on_and_gets_lost_jobs_later(folder):
             queue.produce(1)
             work(queue, 102, 102)
         cluster.start(other)
-        expect(b"precious" in work(back, 1, 1), "the lost job came without its record")
+        for queue in back, recent:
+            expect(b"precious" in work(queue, 1, 1), "the lost job came without its record")
         work(gone, 1, 1, GAP)
 
         def letters():
