@@ -59,5 +59,21 @@ TEST(Orphans, OneStaysWhoseRecordsTheManifestHasInALostObject) {
   EXPECT_EQ(world.rescued().front().bytes(), world.manifest().segments.front().bytes());
 }
 
+TEST(Orphans, AHeldClusterDeletesNone) {
+  World world;
+  Replica replica(world);
+  replica.fill(3);
+  ASSERT_TRUE(replica.sync());
+  const std::string key = tier::object_key(World::prefix(), {.nonce = 7}, tier::kBatchesSuffix);
+  const base::SharedBytes bytes = world.bucket.objects().at(world.keys(".log").front()).bytes;
+  world.bucket.objects()[key].bytes = bytes;
+  world.simulation.run_for(11min);
+  for (const bool held : {true, false}) {
+    replica.tier().update(replica.tier().settings(), {.judged = true, .tenure = {.is_held = held}});
+    ASSERT_TRUE(replica.visit());
+    EXPECT_EQ(world.bucket.objects().contains(key), held);
+  }
+}
+
 }  // namespace
 }  // namespace moldau::tiering::testing

@@ -564,8 +564,10 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
     return now != base::kNoTimestamp && garbage.due > latest + 2 * rt::kClockErrorMax.count();
   };
   const base::Instant began = tier_->loop().now();
-  const bool sweeps = began >= leading_.sweep_at ||
-                      (leading_.sweep_above && log_->log_start_offset() > *leading_.sweep_above);
+  // A held cluster deletes no record in the store, and an orphan may be the last copy of some.
+  const bool sweeps = !tier_->tenure().is_held &&
+                      (began >= leading_.sweep_at ||
+                       (leading_.sweep_above && log_->log_start_offset() > *leading_.sweep_above));
   if (!sweeps && std::ranges::none_of(manifest().garbage, is_due) &&
       std::ranges::none_of(manifest().garbage, is_late)) {
     co_return Done();
