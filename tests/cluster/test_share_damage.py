@@ -48,14 +48,15 @@ def test_a_queue_goes_on_and_gets_lost_jobs_later(folder):
         for queue in queues:
             queue.produce(1)
             work(queue, 0, 0)
-            queue.append(batch(b"precious" * 70_000))
+            size = SEGMENT_BYTES - 1000 if queue is headless else 0  # The next batch does not fit.
+            cluster.run("produce", queue.name, text="precious".ljust(size) + "\n")
         work(rejected, 1, 1, REJECT)
         recent = Queue(cluster, "recent", 1, "share.auto.offset.reset=by_duration:PT1H")
         recent.produce(1, age=7_200_000)
         recent.append(batch(b"precious"))
         queues.append(recent)
         for queue in queues:
-            queue.produce(100, size=6000)
+            queue.produce(100, size=10)
         other.stop()
         last.stop()
         for queue in back, gone, rejected, recent:
