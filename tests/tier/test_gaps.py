@@ -5,6 +5,7 @@ import shutil
 from harness import expect, guards
 from sites import Site, found, moved_away
 from test_eras import copy_disks, twin
+from test_restore import open_transaction
 
 COLD = ("local.retention.ms=1", "segment.ms=100", "file.delete.delay.ms=0")
 
@@ -55,6 +56,26 @@ def test_orphans_come_back_without_their_manifest_and_their_cluster(folder):
         result = new.restore(old, status=1)
         expect(rescued(new, old) == [["a", "b"]], "the records")
         expect(f"--from {old.id}.rescued" in found(result, "orphaned", "t-0")[0], result)
+
+
+@guards("restore")
+def test_an_orphan_whose_abort_is_damaged_commits_no_aborted_record(folder):
+    with Site(folder, "old") as old:
+        old.tiered("t")
+        with open_transaction(old, "t", "aborted") as producer:
+            producer.kill()
+        old.write("t", ["committed"], "--transactional-id", "aborted")
+        old.tier("sync")
+    old.objects("manifest")[0].unlink()
+    abort = b"\x08\0\0\0\0\x0c"  # the marker's key, between two lengths
+    for path in old.objects("*.log"):
+        path.write_bytes(path.read_bytes().replace(abort, b"broken"))
+    with Site(folder, "new") as new:
+        for run in ("first", "second"):
+            new.tier("restore", "--from", f"{old.id}.rescued", status=1)
+            values = [value for topic in new.topics()
+                      for value in new.read(topic, "--isolation", "read_committed")]
+            expect(values == ["committed"], f"the {run} run: {values}")
 
 
 @guards("tier")

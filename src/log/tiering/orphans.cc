@@ -60,6 +60,9 @@ rt::Task<Result<Orphan>> read_orphan(const Archive* archive, tier::ObjectId id) 
       orphan.batches.push_back(*batch);
     } else {
       orphan.is_damaged = true;
+      if (orphan.breaks.empty() || orphan.breaks.back() < orphan.batches.size()) {
+        orphan.breaks.push_back(orphan.batches.size());
+      }
     }
   }
   orphan.is_damaged = orphan.is_damaged || iterator.remaining() > 0;

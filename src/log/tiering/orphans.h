@@ -13,6 +13,7 @@ namespace moldau::tiering {
 struct Orphan {
   tier::ObjectId id;
   std::vector<record::BatchView> batches;  // the intact ones, ascending
+  std::vector<std::size_t> breaks;         // the places of those that follow a damaged one
   bool is_damaged = false;
 
   [[nodiscard]] base::Offset end() const {

@@ -105,6 +105,9 @@ bool goes_on_with(const tier::Manifest& manifest, const Orphan& orphan, base::Of
   const auto first = std::ranges::upper_bound(
       orphan.batches, from, {}, [](const auto& batch) { return batch.header().next_offset(); });
   ASSERT(first != orphan.batches.end());
+  const bool skips =
+      first != orphan.batches.begin() && (first - 1)->header().next_offset() > manifest.end;
+  if (skips) return false;
   return manifest.state == tier::State::kLive && first->header().base_offset >= manifest.end &&
          (manifest.epochs.empty() ||
           first->header().partition_leader_epoch >= manifest.epochs.back().epoch);
@@ -163,7 +166,25 @@ rt::Task<Result<void>> OrphanRescue::append(Range* range, const Orphan* orphan,
   co_return Result<void>();
 }
 
+// A topic ends where a batch is missing. That may have been an abort, and the producer's next
+// commit would then cover the aborted records too.
 rt::Task<Result<void>> OrphanRescue::add(const Orphan* orphan, base::Offset from) {
+  std::vector<Orphan> parts{{.id = orphan->id}};
+  for (std::size_t i = 0; i < orphan->batches.size(); ++i) {
+    if (std::ranges::binary_search(orphan->breaks, i)) {
+      parts.push_back({.id = orphan->id});
+      parts.back().id.base = orphan->batches[i].header().base_offset;
+    }
+    parts.back().batches.push_back(orphan->batches[i]);
+  }
+  for (const Orphan& part : parts) {
+    const base::Offset first = std::max(from, part.id.base);
+    if (first < part.end()) CO_TRY(co_await add_unbroken(&part, first));
+  }
+  co_return Result<void>();
+}
+
+rt::Task<Result<void>> OrphanRescue::add_unbroken(const Orphan* orphan, base::Offset from) {
   std::erase_if(ranges_,
                 [orphan](const Range& one) { return one.stored.manifest.end < orphan->id.base; });
   for (const Range& range : ranges_) {

@@ -40,6 +40,7 @@ class OrphanRescue {
     Stored stored;
   };
 
+  rt::Task<Result<void>> add_unbroken(const Orphan* orphan, base::Offset from);
   rt::Task<Result<void>> append(Range* range, const Orphan* orphan, base::Offset from) const;
 
   Terms terms_;
