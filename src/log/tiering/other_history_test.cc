@@ -122,6 +122,26 @@ TEST(TieredLog, SetsAsideACompactedHistoryThatPartsWithinOneEpoch) {
   }
 }
 
+// Guards: set-aside
+TEST(TieredLog, SetsAsideACommittedKeyBesideAnAbortedOne) {
+  World world;
+  world.config.cleanup_compact = true;
+  Replica first(world);
+  Replica second(world);
+  for (const bool commits : {false, true}) {
+    const base::ProducerId producer(commits ? 1 : 2);
+    first.append(
+        {.key = "own", .value = "v", .producer = producer, .sequence = 0, .transactional = true});
+    first.end_transaction(producer, commits);
+  }
+  ASSERT_TRUE(first.sync());
+  second.fill(40);
+  world.simulation.run_for(2min);
+  ASSERT_TRUE(second.sync());
+  ASSERT_EQ(world.rescued().size(), 1U);
+  EXPECT_EQ(world.rescued().front().end, Offset(4));
+}
+
 TEST(TieredLog, SetsNothingAsideThatItsOwnCompactionHasRemoved) {
   for (const bool purges : {false, true}) {
     World world;

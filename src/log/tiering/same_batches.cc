@@ -18,7 +18,8 @@ namespace {
 
 // A compacted batch that unpacks to more is no witness.
 constexpr std::size_t kComparedBytesMax = std::size_t{8} << 20;
-constexpr std::size_t kDoubtedKeysMax = 50'000;
+// More keys than these are not looked up, and count as another history's.
+constexpr std::size_t kDoubtedKeysMax = 200'000;
 
 struct Witness {
   storage::OffsetRange offsets;
@@ -36,7 +37,7 @@ struct ComparisonRules {
 struct StoredChunk {
   base::Offset from{0};
   base::SharedBytes batches;
-  bool may_have_aborted = false;
+  tier::Segment segment;
 };
 
 // The offset of a key's last record, by the key's hash.
@@ -149,8 +150,7 @@ rt::Task<Result<StoredChunk>> last_chunk_within(Copies copies, storage::OffsetRa
   co_return StoredChunk{
       .from = std::max(range.from, index == 0 ? segment->id.base : chunks[index - 1].end),
       .batches = batches.value_or(base::SharedBytes()),
-      .may_have_aborted =
-          segment->has_aborted || !stored.late_aborts.empty() || !stored.open.empty()};
+      .segment = *segment};
 }
 
 // The next local batches, behind which it moves rest->from.
@@ -240,11 +240,41 @@ void for_each_key(const record::BatchView& batch, record::CodecContexts& context
   }
 }
 
-KeyOffsets with_keys_of(KeyOffsets keys, const StoredChunk& chunk, base::Offset upto) {
+// The first offset of each transaction, by its producer and its last offset.
+using TxnStarts = std::map<std::pair<base::ProducerId, base::Offset>, base::Offset>;
+
+// Those that are aborted or open. A lost index explains no record.
+rt::Task<Result<TxnStarts>> uncommitted_in(Copies copies, tier::Segment segment) {
+  TxnStarts starts;
+  const auto add = [&starts](const std::vector<logstate::AbortedTxn>& aborted) {
+    for (const auto& txn : aborted) starts[{txn.producer_id, txn.last_offset}] = txn.first_offset;
+  };
+  if (segment.has_aborted) {
+    auto index = co_await copies.archive->read_index(segment);
+    // The first download may be what is damaged.
+    if (!index && is_loss(index.error())) index = co_await copies.archive->read_index(segment);
+    if (!index && !is_loss(index.error())) co_return std::unexpected(index.error());
+    if (index) add(index->aborted);
+  }
+  add(copies.manifest->late_aborts);
+  for (const tier::OpenTxn& txn : copies.manifest->open) {
+    starts[{txn.producer_id, copies.manifest->end}] = txn.first_offset;
+  }
+  co_return starts;
+}
+
+bool is_part_of(const record::BatchHeader& batch, const TxnStarts& txns) {
+  const auto txn = txns.lower_bound({batch.producer_id, batch.base_offset});
+  return batch.attributes.transactional() && txn != txns.end() &&
+         txn->first.first == batch.producer_id && txn->second <= batch.last_offset();
+}
+
+KeyOffsets with_keys_of(KeyOffsets keys, const StoredChunk& chunk, base::Offset upto,
+                        const TxnStarts& uncommitted) {
   record::CodecContexts contexts;
   for (const record::BatchView& batch : batches_within(chunk.batches, {chunk.from, upto})) {
     // Compaction removes an aborted record without a successor.
-    if (chunk.may_have_aborted && batch.header().attributes.transactional()) continue;
+    if (is_part_of(batch.header(), uncommitted)) continue;
     for_each_key(batch, contexts, [&](std::size_t key, base::Offset offset) {
       if (keys.size() < kDoubtedKeysMax) keys[key] = std::max(keys[key], offset);
     });
@@ -268,12 +298,14 @@ rt::Task<Result<bool>> has_foreign_key(Copies copies, storage::OffsetRange range
   KeyOffsets keys;
   while (range.from < range.upto && keys.size() < kDoubtedKeysMax) {
     const StoredChunk chunk = CO_TRY(co_await last_chunk_within(copies, range));
-    auto add = [keys = std::move(keys), chunk, range]() mutable {
-      return with_keys_of(std::move(keys), chunk, range.upto);
+    const TxnStarts uncommitted = CO_TRY(co_await uncommitted_in(copies, chunk.segment));
+    auto add = [keys = std::move(keys), chunk, range, uncommitted]() mutable {
+      return with_keys_of(std::move(keys), chunk, range.upto, uncommitted);
     };
     keys = co_await rt::run_work(*copies.loop, std::move(add));
     range.upto = chunk.from;
   }
+  if (keys.size() == kDoubtedKeysMax) co_return !log->lost_from();
   // The cleaner goes on meanwhile, so a successor may lie behind the present end.
   storage::OffsetRange rest{range.from, base::Offset(INT64_MAX)};
   while (!keys.empty() && rest.from < rest.upto) {
