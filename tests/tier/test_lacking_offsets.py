@@ -5,6 +5,7 @@ import shutil
 from harness import expect, guards
 from sites import Site, found
 from test_eras import HISTORY, fill, snapshot, twin, wait_until_read_only
+from test_queues import QUEUES, set_group
 
 
 def write_cold(site, value):
@@ -38,8 +39,9 @@ def test_readers_reach_the_end_when_an_original_has_taken_its_store_back(folder)
 
 
 def test_readers_are_told_of_offsets_that_an_older_store_lacks(folder):
-    with Site(folder, "main") as site:
+    with Site(folder, "main", 1, QUEUES) as site:
         fill(site, "orders")
+        set_group(site, "workers")
         manifest = site.objects("*.log")[0].with_name("manifest")
         shutil.copy(manifest, folder / "older")
         write_cold(site, "later")
@@ -48,6 +50,7 @@ def test_readers_are_told_of_offsets_that_an_older_store_lacks(folder):
         (folder / "older").replace(manifest)
         site.start()
         for command in (("consume", "orders", "--from", "beginning", "--exit"),
+                        ("consume", "orders", "--share-group", "workers", "--exit"),
                         ("sql", "select value from orders")):
             done = site.run(*command, status=1)
             expect("moldau tier check" in done.stderr, done.stderr)

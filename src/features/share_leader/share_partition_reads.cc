@@ -22,6 +22,11 @@ Problem problem_of_read(wire::ErrorCode error) {
   using enum wire::ErrorCode;
   if (error == kOffsetOutOfRange) return {};  // The log's start has moved, and look() follows it.
   if (error == kCorruptMessage || error == kOffsetNotAvailable) return {error};
+  if (error == kUnknownServerError) {
+    return {error,
+            "the leader cannot read the next records. If the topic is tiered, the store may lack "
+            "them: see `moldau tier check`"};
+  }
   const bool moved = error == kNotLeaderOrFollower || error == kFencedLeaderEpoch ||
                      error == kUnknownLeaderEpoch || error == kLeaderNotAvailable;
   return {moved ? kNotLeaderOrFollower : kKafkaStorageError};

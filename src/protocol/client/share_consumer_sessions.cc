@@ -59,10 +59,11 @@ ClientResult<Response> unless_session_refused(ClientResult<Response> response,
 
 bool may_fetch_again(const ClientError& error) {
   using enum wire::ErrorCode;
+  // Records that the store has lost have the code that Kafka gives to passing faults.
+  if (error.code == kUnknownServerError) return !error.message.contains("moldau tier check");
   return Cluster::worth_retrying(error) || error.code == kShareSessionNotFound ||
          error.code == kInvalidShareSessionEpoch || error.code == kShareSessionLimitReached ||
-         error.code == kFencedStateEpoch || error.code == kGroupIdNotFound ||
-         error.code == kUnknownServerError;
+         error.code == kFencedStateEpoch || error.code == kGroupIdNotFound;
 }
 
 }  // namespace
