@@ -107,6 +107,30 @@ def test_a_compacted_key_is_owed_until_it_has_left_the_store(folder):
 
 
 @guards("deletion")
+def test_a_key_that_comes_back_with_a_backup_goes_without_another_write(folder):
+    with Site(folder, "main", 1, SOON) as site:
+        site.tiered("users", 1, "cleanup.policy=compact", "segment.ms=100",
+                    "min.cleanable.dirty.ratio=0.01")
+        site.write("users", ["bob:precious"], "-K", ":")
+        site.write("users", [f"alice:{SECRET}"], "-K", ":")
+        site.tier("sync")
+        site.run("config", "set", "topic", "users", "remote.log.copy.disable=true")
+        site.write("users", ["alice:"], "-K", ":", "--null")
+        site.wait("the disk is rid of it", lambda: site.write("users", ["carol:1"], "-K", ":")
+                  or not holders(site[1].data))
+        site[1].stop()
+        segment = site[1].data / "users-0" / f"{0:020}.log"
+        segment.write_bytes(segment.read_bytes().replace(b"precious", b"spoiled!"))
+        site.start()
+        expect("precious" not in site.read("users"), "the leader has met the damage")
+        site.run("config", "unset", "topic", "users", "remote.log.copy.disable", "segment.ms")
+        site[1].stop()
+        site.start()
+        expect("precious" in site.read("users"), "the backup is read back")
+        site.wait("no file has the key", lambda: not holders(site.store, site[1].data))
+
+
+@guards("deletion")
 def test_a_broker_that_was_away_pays_what_it_has_missed(folder):
     with Site(folder, "main", ["controller", "broker", "broker"], FORGETFUL) as site:
         away, witness = site[2], site[3]

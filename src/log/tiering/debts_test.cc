@@ -189,7 +189,6 @@ TEST(TierDebts, ALeaderThatHasLostRecordsOwesAnErasedKeyUntilItHasReadThemBack) 
   EXPECT_TRUE(replica.tiered().status().owed.contains("compaction"));
   replica.restart(true);
   ASSERT_TRUE(replica.run(replica.tiered().catch_up(replica.facts(), Look::kTry)));
-  replica.fill(25);
   world.simulation.run_for(6min);
   expect_paid(world, replica);
   EXPECT_EQ(replica.read_all().value()[Offset(0)], "precious");

@@ -93,7 +93,7 @@ rt::Task<Result<void>> drop_other_history(Copies copies, bool may_have_gone_back
     const bool unproven = may_have_gone_back && !log->lost_from() &&
                           log->local_log_start_offset() < end &&
                           (end <= stored->compacted_upto || is_backup(*log));
-    if (unproven) CO_TRY(of_log(co_await log->set_aside(storage::Keep::kUnconfirmed)));
+    if (unproven) CO_TRY(of_log(co_await log->set_aside(storage::Keep::kCommitted)));
     co_return Result<void>();
   }
   const bool committed = may_have_gone_back || from < log->high_watermark();
@@ -319,6 +319,7 @@ rt::Task<Result<storage::Seed>> TieredLog::seed_from(base::Offset leader_local_s
 rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest stored) {
   const storage::CompactionMarks marks{.compacted_upto = stored.compacted_upto,
                                        .purged_upto = stored.purged_upto};
+  const bool revives_keys = is_compacted_further(*log_, stored);
   CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(stored.start)));
   for (base::Offset from = stored.start; from < stored.end;) {
     if (visit->stop->stop_requested()) co_return stopped();
@@ -353,7 +354,8 @@ rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest store
     from = part.next_offset;
   }
   log_->set_high_watermark(log_->end_offset());
-  co_return Done();
+  // The cleaner has to remove them again, and never takes the active segment.
+  co_return revives_keys && log_->prepared() ? of_log(log_->roll()) : Done();
 }
 
 rt::Task<bool> TieredLog::cut_back(Facts facts, base::Offset end) {
