@@ -218,6 +218,25 @@ TEST(Lineage, AReplicaTakesTheHistoryWithTheSnapshot) {
   EXPECT_EQ(quorum.at(4).disk.committed.trimmed, quorum.at(1).disk.committed.trimmed);
 }
 
+TEST(Lineage, ASnapshotReplacesOnlyALogThatItsHistoryReaches) {
+  for (const std::size_t missed : {kEpochSpansMax - 1, kEpochSpansMax}) {
+    DiskSwap quorum(1);
+    for (std::size_t epoch = 0; epoch < missed; ++epoch) {
+      quorum.crash_all();
+      for (const int id : {1, 2, 3}) quorum.start(id);
+      ASSERT_TRUE(quorum.commits(std::to_string(epoch), {1, 2, 3}));
+    }
+    for (const int id : {1, 2, 3}) quorum.snapshot(id);
+    if (missed == kEpochSpansMax) {
+      quorum.expect_to_end_unchanged(4);
+      quorum.crash(4);
+      quorum.replace_disk(4);
+    }
+    quorum.start(4);
+    EXPECT_TRUE(quorum.commits("later", {1, 2, 3, 4})) << missed << quorum.describe();
+  }
+}
+
 TEST(Lineage, AnEpochThatWasLedTwiceIsNoticed) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) restore_a_majority(seed, true);
 }

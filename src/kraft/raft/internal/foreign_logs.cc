@@ -41,6 +41,13 @@ Response rejection_of(const Request& request) {
   return FetchSnapshotResponse{.error = kError};
 }
 
+// A full history has lost its oldest epochs, and with them the place where two logs may have
+// parted.
+bool has_forgotten(const EpochHistory& history, OffsetAndEpoch end) {
+  return end.offset > base::Offset(0) && history.size() >= kEpochSpansMax &&
+         history.front().epoch > end.epoch;
+}
+
 }  // namespace
 
 Lineage Raft::lineage(base::LeaderEpoch marked) const {
@@ -165,8 +172,18 @@ bool Raft::reject_foreign(const input::PeerRequest& input) {
 
 bool Raft::reject_foreign(base::BrokerId from, const Response& response) {
   const Lineage* sender = sender_of(response);
-  if (sender == nullptr || !note_if_foreign(*sender)) return false;
+  if (sender == nullptr) return false;
   const auto* fetch = std::get_if<FetchResponse>(&response);
+  if (!note_if_foreign(*sender)) {
+    if (fetch == nullptr || !fetch->snapshot) return false;
+    if (!has_forgotten(sender->history, log_.committed().end)) return false;
+    out_.fatal = "this node has missed at least " + std::to_string(kEpochSpansMax) +
+                 " elections, so it cannot check that the leader's snapshot has its committed "
+                 "metadata. It stops and keeps that. Unless the voters were restored from a backup "
+                 "meanwhile, they have it all: give up this node's metadata as "
+                 "docs/operating/quorum-recovery.md says";
+    return true;
+  }
   const auto conflict = find_conflict(log_.history(), sender->history);
   // A restored quorum may have other voters than this log, so that too few of ours ever respond.
   // A broker that ran on would take records for topics that the cluster no longer has.
