@@ -258,7 +258,7 @@ rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
   followed = find(ticket);
   if (followed == nullptr) co_return;
   if (!prepared) co_return retry_later(*followed, prepared.error().message);
-  if (may_end_in_reused_epoch(*followed->partition)) {
+  if (may_end_in_reused_epoch(*replicas_, *followed->partition)) {
     if (!co_await rule_out_reused_epoch(ticket)) co_return;
     followed = find(ticket);
     if (followed == nullptr) co_return;
@@ -285,7 +285,8 @@ rt::Task<bool> ReplicaFetcher::rule_out_reused_epoch(Ticket ticket) {
     co_return false;
   }
   LOG_WARN(replicas_->loop().log(), "replication",
-           "broker {leader} has other records of {topic}-{partition} in the leader epoch that "
+           "broker {leader} has other records of {topic}-{partition}, or none to compare, in the "
+           "leader epoch that "
            "begins at offset {offset}, as after a restore of the controllers. This replica sets "
            "its own aside; `moldau check` names the files",
            leader_, followed->partition->topic(), ticket.id.partition, found.epoch_start);

@@ -5,7 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "rt/task.h"
 
@@ -15,7 +17,19 @@ class Partition;
 class ReplicaManager;
 
 // Of a follower whose log is prepared. A tiered log is compared with its store instead.
-[[nodiscard]] bool may_end_in_reused_epoch(Partition& partition);
+[[nodiscard]] bool may_end_in_reused_epoch(const ReplicaManager& replicas, Partition& partition);
+// `last`: of the follower's last record.
+[[nodiscard]] bool may_be_reused(base::LeaderEpoch last, base::LeaderEpoch current, bool in_sync);
+
+struct BatchComparison {
+  std::optional<bool> different;  // nothing: no intact batches share an offset
+  bool damaged = false;
+  std::optional<base::Offset> next;  // where both logs have to be read on
+};
+
+// Of what two logs have from the same offset on.
+[[nodiscard]] BatchComparison compare_batches(const base::SharedBytes& own,
+                                              const base::SharedBytes& theirs);
 
 struct EpochComparison {
   enum class Kind : std::uint8_t { kNoDifference, kDifferent, kAskAgain };
