@@ -76,6 +76,27 @@ TEST(Unreachable, WithTransactionsOneEndOfACutLinkYieldsUntilTheLinkIsBack) {
   EXPECT_TRUE(cluster.eventually([&] { return cluster.isr(2, "u") == Ids{1, 2, 3}; }, 45s));
 }
 
+TEST(Unreachable, TheEndThatIsNotReachedYieldsIfTheOtherReachesAThird) {
+  for (const std::string paths : {"21", "21 23"}) {
+    SCOPED_TRACE(paths);
+    TestCluster cluster(TestCluster::Settings{{"auto.leader.rebalance.enable", "true"},
+                                              {"leader.imbalance.check.interval.seconds", "1"}});
+    const std::string state = "__transaction_state";
+    cluster.create(state, {3, 2, 1});
+    create_topics(cluster);
+    block(cluster, paths);
+    cluster.world.run_for(9s);
+    const int leader = paths == "21" ? 3 : 1;
+    const auto has_moved = [&] {
+      return !cluster.leads(leader, "t") || !cluster.leads(2, "u") || !cluster.leads(3, state);
+    };
+    EXPECT_FALSE(cluster.eventually(has_moved, 40s));
+    EXPECT_EQ(cluster.produce(leader, "t", {}, -1, 2s), ErrorCode::kNone);
+    block(cluster, "");
+    EXPECT_TRUE(cluster.eventually([&] { return cluster.isr(1, "t") == Ids{1, 2, 3}; }, 45s));
+  }
+}
+
 TEST(Unreachable, NobodyYieldsToABrokerThatReachesNoOther) {
   TestCluster cluster;
   cluster.create("__transaction_state", {3, 2, 1});

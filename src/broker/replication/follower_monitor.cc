@@ -30,6 +30,43 @@ rt::Task<bool> apply_verdict_on(ReplicaManager* replicas, replica::ReachabilityV
   co_return replicas->partitions().apply_reachability(verdict);
 }
 
+// Without transactions and share groups, both ends of a cut link can lead.
+bool leaders_need_each_other(const metadata::Image& image) {
+  return image.topic(kTransactionsTopic) != nullptr || image.topic(kShareStateTopic) != nullptr;
+}
+
+// A follower that reaches nobody would make every leader yield, and that would help none.
+bool is_dropped_only_by(const metadata::Image& image, base::BrokerId follower,
+                        base::BrokerId self) {
+  bool dropped = false;
+  bool kept = false;
+  for (const auto& [id, topic] : image.topics()) {
+    for (const auto& [index, partition] : topic->partitions) {
+      if (partition.leader == follower || partition.leader == base::kNoBroker ||
+          !partition.replicas.contains(follower) || partition.adding_replicas.contains(follower)) {
+        continue;
+      }
+      const bool in_sync = partition.isr.contains(follower);
+      if (partition.leader != self && !in_sync) return false;
+      dropped = dropped || !in_sync;
+      kept = kept || partition.leader != self;
+    }
+  }
+  return dropped && kept;
+}
+
+// Of a link that is cut in one direction, the end that cannot be reached yields, because it can
+// still follow every leader.
+void yield_across_one_way_cuts(const metadata::Image& image, base::BrokerId self,
+                               replica::ReachabilityVerdict& verdict) {
+  for (const base::BrokerId id : verdict.successors) {
+    if (verdict.leave_isr.contains(id) && !verdict.yields_to.contains(id) &&
+        leaders_need_each_other(image) && is_dropped_only_by(image, id, self)) {
+      verdict.yields_to.insert(id);
+    }
+  }
+}
+
 }  // namespace
 
 FollowerMonitor::FollowerMonitor(std::vector<ReplicaManager*> managers,
@@ -99,10 +136,7 @@ void FollowerMonitor::read_metadata() {
     tally_.follow(*image, *self);
   }
   tally_.fill(round_);
-  // Without transactions and share groups, both ends of a cut link can lead.
-  if (image->topic(kTransactionsTopic) == nullptr && image->topic(kShareStateTopic) == nullptr) {
-    round_.dropped_by.clear();
-  }
+  if (!leaders_need_each_other(*image)) round_.dropped_by.clear();
 }
 
 void FollowerMonitor::send(base::BrokerId to, bool probe) {
@@ -150,11 +184,10 @@ void FollowerMonitor::log_changes(const replica::ReachabilityVerdict& verdict) c
   }
   for (const base::BrokerId id : verdict.yields_to) {
     if (applied_.yields_to.contains(id)) continue;
-    LOG_WARN(
-        scope_.loop().log(), "replication",
-        "broker {broker} and this broker cannot reach each other, which stops transactions; this "
-        "broker hands its partitions over until they can. Check the network between the two",
-        id);
+    LOG_WARN(scope_.loop().log(), "replication",
+             "broker {broker} cannot reach this broker, which stops transactions; this "
+             "broker hands its partitions over until it can. Check the network between the two",
+             id);
   }
   for (const base::BrokerId id : verdict.successors) {
     if (applied_.successors.contains(id)) continue;
@@ -168,7 +201,13 @@ void FollowerMonitor::log_changes(const replica::ReachabilityVerdict& verdict) c
 
 rt::Task<> FollowerMonitor::apply(replica::ReachabilityVerdict verdict) {
   const base::Instant now = scope_.loop().now();
+  // A handover removes its own grounds, so only a request of the other broker may end it.
+  for (const base::BrokerId id : applied_.yields_to) {
+    if (round_.followers.contains(id) && !verdict.connected.contains(id))
+      verdict.yields_to.insert(id);
+  }
   if (verdict == applied_ && now - applied_at_ < kVerdictRepeat) co_return;
+  yield_across_one_way_cuts(*managers_.front()->image(), managers_.front()->node_id(), verdict);
   log_changes(verdict);
   applied_ = verdict;
   applied_at_ = now;

@@ -47,7 +47,7 @@ void Partition::apply_reachability(const metadata::Image& image,
     handed_over_ = true;
     replicas_->loop().mark("unreachable leader handed over");
     withdraw(verdict.yields_to.empty() ? "none of its followers can reach this broker"
-                                       : "this broker and another leader cannot reach each other");
+                                       : "another broker cannot reach this one");
   } else if (!verdict.leave_isr.empty()) {
     apply(core().step(
         replica::FollowersSilent{.ids = {verdict.leave_isr.begin(), verdict.leave_isr.end()},
