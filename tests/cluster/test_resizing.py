@@ -6,6 +6,7 @@ import signal
 import subprocess
 
 from harness import COMBINED, MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
+from ports import free_ports
 from test_growth import SERVERS, join, voters
 
 SMALL = {"transaction.state.log.num.partitions": 2, "moldau.cores": 1}
@@ -49,13 +50,13 @@ def add_two_voters(cluster):
 
 
 @contextlib.contextmanager
-def copying(cluster, topic, *arguments):
+def copying(cluster, topic, *arguments, address=None):
     """The command copies `topic` during the whole block, and then gets Ctrl-C."""
     def is_moving():
         return topic in {each["topic"] for each in cluster.query("cluster", "moves")}
 
     command = [MOLDAU, "cluster", *arguments, "--execute", "--throttle", "1000", "-b",
-               cluster.bootstrap]
+               address or cluster.bootstrap]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
         try:
             cluster.wait(f"{topic} is moving", is_moving)
@@ -101,6 +102,31 @@ def test_a_grown_cluster_outlives_its_first_node(folder):
         expect(read(cluster, "orders", "--group", "billing") == ["second"], "offsets are lost")
         expect(read(cluster, "strict") == ["meanwhile", *BULK.split()], "records differ")
         expect(cluster.query("cluster")["can_lose_a_node"] is False, "safe with a dead node")
+
+
+@guards("moves")
+def test_an_interrupted_run_through_an_edge_restores_the_minimum(folder):
+    cluster = Cluster(folder, [COMBINED, "broker", "broker"], SMALL)
+    address, status, *links = (f"127.0.0.1:{port}" for port in free_ports(5))
+    for node, link in zip(cluster, links, strict=True):
+        node.settings["listeners"] += f",EDGES://{link}"
+        node.settings["listener.security.protocol.map"] += ",EDGES:PLAINTEXT"
+        node.settings["listener.name.edges.moldau.edge.principals"] = "User:ANONYMOUS"
+    file = folder / "edge.properties"
+    file.write_text(f"listeners=PLAINTEXT://{address}\nmoldau.http.listener={status}\n"
+                    f"cluster.bootstrap.servers={links[0]}\n")
+    with cluster, (folder / "edge.log").open("w") as log, subprocess.Popen(
+            [MOLDAU, "edge", "-c", file], stdout=log, stderr=log) as edge:
+        try:
+            cluster.create_topic("strict", 1, "--replication-factor", 1, "--config",
+                                 "min.insync.replicas=3")
+            cluster.run("produce", "strict", text=BULK)
+            cluster.wait("the edge", lambda: cluster.run("topic", "list", "-b", address))
+            with copying(cluster, "strict", "replicate", address=address):
+                cluster.wait("the lower minimum", lambda: min_isr(cluster, "strict") == 1)
+            cluster.wait("the former minimum", lambda: min_isr(cluster, "strict") == 3)
+        finally:
+            edge.kill()
 
 
 def test_later_topics_are_safe_whatever_the_files_say(folder):

@@ -63,13 +63,25 @@ rt::Task<client::ClientResult<void>> move_without_refusals(client::Cluster* clus
   bool lowers = !lower.empty();
   if (lowers) lowers = co_await any_broker_counts_added_replicas(cluster);
   if (!lowers) co_return co_await execute_plan(cluster, plan, request, interrupted);
+  // Beforehand, since a process that is killed says nothing.
+  for (const SettingStep& step : restore) {
+    print_error("min.insync.replicas is lowered for the copy; if this command is killed, run: " +
+                step.command());
+  }
   auto result = co_await apply_steps(cluster, lower);
   if (result) result = co_await execute_plan(cluster, plan, request, interrupted);
-  if (result) result = co_await apply_steps(cluster, restore);
-  if (result) co_return result;
-  for (const SettingStep& step : restore) {
-    print_error("min.insync.replicas may still be lowered for the copy; after the moves, run: " +
-                step.command());
+  // Also after an interruption: a later run cannot know the values.
+  if (const auto restored = co_await apply_steps(cluster, restore); !restored) {
+    for (const SettingStep& step : restore) {
+      print_error("min.insync.replicas may still be lowered for the copy; after the moves, run: " +
+                  step.command());
+    }
+    co_return result ? restored : result;
+  }
+  if (!result) {
+    print_error(
+        "min.insync.replicas is restored, so a leader of Apache Kafka may refuse acks=all "
+        "writes to these topics until their moves end or are cancelled");
   }
   co_return result;
 }
