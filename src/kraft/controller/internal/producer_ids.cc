@@ -8,6 +8,25 @@
 #include "wire/tier_commands.h"
 
 namespace moldau::controller {
+namespace {
+
+// No clock takes the ids much further, so half of them are left for counting.
+constexpr std::int64_t kClockedIdMax = std::int64_t{1} << 62;
+// In microseconds: two years, and two minutes.
+constexpr std::int64_t kClockedIdStride = std::int64_t{1} << 46;
+constexpr std::int64_t kClockedIdLeadMax = 120'000'000;
+
+// Ids that a wrong clock has taken ahead would only count on, and a restore would repeat them. So
+// they follow the clock again, by whole strides ahead of it.
+std::int64_t producer_id_by_clock(base::Timestamp time, std::int64_t next) {
+  if (time <= base::Timestamp(0) || next >= kClockedIdMax) return 0;
+  const std::int64_t id =
+      std::min(time.value(), kClockedIdMax / kProducerIdBlock) * kProducerIdBlock;
+  const std::int64_t lead = next - id - kClockedIdLeadMax;
+  return lead <= 0 ? id : id + (((lead / kClockedIdStride) + 1) * kClockedIdStride);
+}
+
+}  // namespace
 
 using wire::ErrorCode;
 
@@ -25,9 +44,10 @@ Decision<wire::AllocateProducerIdsResponse> allocate_producer_ids(
     decision.response.error_code = change_era(view, era->bytes.text(), decision.records);
     return decision;
   }
-  const std::int64_t first = std::max<std::int64_t>(
-      {view.image().producer_ids().next.value(), floor.value() * kProducerIdBlock,
-       wire::lowest_producer_id_in(request.unknown_tags).value(), 0});
+  const std::int64_t next = view.image().producer_ids().next.value();
+  const std::int64_t first =
+      std::max<std::int64_t>({next, producer_id_by_clock(floor, next),
+                              wire::lowest_producer_id_in(request.unknown_tags).value(), 0});
   if (first > std::numeric_limits<std::int64_t>::max() - kProducerIdBlock) {
     decision.response.error_code = ErrorCode::kUnknownServerError;
     return decision;

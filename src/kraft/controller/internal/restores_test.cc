@@ -57,12 +57,20 @@ class RestoreTest : public ReplicatedTest {
     epochs_.clear();
     activate();
   }
-  std::int64_t allocate(std::int64_t wall_ms) {
+  void restore(const std::vector<Record>& backup) {
+    std::destroy_at(&controller_);
+    std::construct_at(&controller_, settings());
+    next_ = base::Offset(0);
+    append(backup);
+    activate();
+  }
+  std::int64_t allocate(std::int64_t wall_ms, std::int64_t other_ahead_ms = 0) {
     wire::AllocateProducerIdsRequest request;
     request.broker_id = BrokerId(1);
     request.broker_epoch = epochs_[1];
     Context now = context();
     now.wall_now = base::Timestamp(wall_ms);
+    now.latest_clock_ahead = base::Milliseconds64(other_ahead_ms);
     const auto decision = controller_.decide(now, request);
     append(decision.records);
     return decision.response.producer_id_start.value();
@@ -186,19 +194,28 @@ TEST_F(RestoreTest, ProducerIdsFollowTheClockUnlessThisControllerBeganTheCluster
   constexpr std::int64_t kNow = 1'800'000'000'000;
   EXPECT_EQ(allocate(kNow), 0);
   const std::vector<Record> backup = std::exchange(log_, {});
-  const auto restore = [&] {
-    std::destroy_at(&controller_);
-    std::construct_at(&controller_, settings());
-    next_ = base::Offset(0);
-    append(backup);
-    activate();
-  };
-  restore();
+  restore(backup);
   const std::int64_t first = allocate(kNow);
   EXPECT_EQ(allocate(kNow - 60'000), first + 1000);
-  restore();
+  restore(backup);
   EXPECT_GE(allocate(kNow + 10), first + 2000);
   EXPECT_LT(first, std::int64_t{1} << 53);
+}
+
+TEST_F(RestoreTest, ProducerIdsFollowTheClockAgainAfterOneWasFarAhead) {
+  constexpr std::int64_t kNow = 1'800'000'000'000;
+  constexpr std::int64_t kYear2200 = 7'258'118'400'000;
+  restore(std::exchange(log_, {}));
+  EXPECT_EQ(allocate(kNow, kYear2200 - kNow), kYear2200 * 1000);
+  const std::vector<Record> backup = std::exchange(log_, {});
+  const std::int64_t first = allocate(kNow);
+  EXPECT_GT(first, kYear2200 * 1000);
+  EXPECT_LT(first, std::int64_t{1} << 53);
+  EXPECT_EQ(allocate(kNow), first + 1000);
+  restore(backup);
+  EXPECT_EQ(allocate(kNow + 10), first + 10'000);
+  EXPECT_LE(allocate(kNow, std::int64_t{1} << 62), std::int64_t{1} << 62);
+  EXPECT_GT(allocate(kNow), first);
 }
 
 }  // namespace

@@ -118,7 +118,8 @@ Decision<wire::CreateDelegationTokenResponse> create_token(
     return token_refused<Response>(ErrorCode::kPolicyViolation);
   }
   const config::TokenSettings& settings = view.settings.tokens;
-  token.issue_timestamp = context.stamp_time();
+  // Not by the latest clock: the nodes may never agree, and the token would never end.
+  token.issue_timestamp = context.wall_now;
   token.max_timestamp = token_time_after(
       token.issue_timestamp, token_period(request.max_lifetime_ms, settings.lifetime_max));
   token.expiration_timestamp =
@@ -152,8 +153,11 @@ Decision<wire::RenewDelegationTokenResponse> renew_token(
     return token_refused<Response>(ErrorCode::kDelegationTokenOwnerMismatch);
   }
   const auto period = token_period(request.renew_period_ms, view.settings.tokens.renewal);
-  return token_expiring<Response>(view, std::move(*token),
-                                  token_time_after(context.stamp_time(), period));
+  // While the clocks disagree, an expiry stays that either of them could justify.
+  const base::Timestamp expiry =
+      std::clamp(token->expiration_timestamp, token_time_after(context.wall_now, period),
+                 token_time_after(context.stamp_time(), period));
+  return token_expiring<Response>(view, std::move(*token), expiry);
 }
 
 Decision<wire::ExpireDelegationTokenResponse> expire_token(

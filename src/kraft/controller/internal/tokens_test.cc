@@ -1,4 +1,4 @@
-// The times of a delegation token that is issued before the nodes' clocks agree.
+// The times of a delegation token that is issued or renewed before the nodes' clocks agree.
 #include <chrono>
 
 #include "controller/internal/controller_fixture.h"
@@ -14,38 +14,55 @@ class TokenTimes : public ControllerTest {
 
   static Settings with_tokens() {
     Settings with = settings();
-    with.tokens.lifetime_max = with.tokens.renewal = with.tokens.sweep_interval = seconds(3600);
+    with.tokens.lifetime_max = seconds(7 * 3600);
+    with.tokens.renewal = with.tokens.sweep_interval = seconds(3600);
     with.tokens.secret = decltype(with.tokens.secret)("key");
     return with;
   }
   TokenTimes() : ControllerTest(with_tokens()) {}
 
-  base::Timestamp expiry_after_agreement_on(base::Timestamp time) {
-    Context doubting = context();
-    doubting.wall_now = kEarlier;
-    doubting.may_expire = false;
-    doubting.latest_clock_ahead = base::Milliseconds64(kLater - kEarlier);
+  Context doubting(base::Timestamp own) {
+    Context now = context();
+    now.wall_now = own;
+    now.may_expire = false;
+    now.latest_clock_ahead = base::Milliseconds64(kLater - own);
+    return now;
+  }
+  wire::CreateDelegationTokenResponse issue(base::Timestamp own) {
     SentBy<wire::CreateDelegationTokenRequest> request;
     request.principal = "User:a";
-    const auto issued = controller_.decide(doubting, request);
+    const auto issued = controller_.decide(doubting(own), request);
     append(issued.records);
-    Context agreed = context();
-    agreed.wall_now = time;
-    agreed.time_agreed = true;
-    append(controller_.tick(agreed).records);
-    const auto* token = controller_.image().tokens().find(issued.response.token_id);
-    if (token == nullptr) return base::kNoTimestamp;
-    EXPECT_EQ(token->max_timestamp, token->expiration_timestamp);
-    return token->expiration_timestamp;
+    return issued.response;
+  }
+  base::Timestamp renew(const wire::CreateDelegationTokenResponse& token, base::Timestamp own) {
+    SentBy<wire::RenewDelegationTokenRequest> request;
+    request.principal = "User:a";
+    request.hmac = token.hmac;
+    return controller_.decide(doubting(own), request).response.expiry_timestamp_ms;
   }
 };
 
-TEST_F(TokenTimes, DoNotEndEarlyWhenTheControllerWasBehind) {
-  EXPECT_EQ(expiry_after_agreement_on(kLater), kLater + kLifeMs);
+TEST_F(TokenTimes, DoNotEndLateWhenAnotherNodeIsAhead) {
+  const auto token = issue(kEarlier);
+  EXPECT_EQ(token.expiry_timestamp_ms, kEarlier + kLifeMs);
+  EXPECT_EQ(renew(token, kEarlier + 5), kEarlier + 5 + kLifeMs);
 }
 
-TEST_F(TokenTimes, DoNotEndLateWhenAnotherNodeWasAhead) {
-  EXPECT_EQ(expiry_after_agreement_on(kEarlier), kEarlier + kLifeMs);
+TEST_F(TokenTimes, AreNotShortenedByARenewalWhenTheControllerIsBehind) {
+  EXPECT_EQ(renew(issue(kLater), kEarlier), kLater + kLifeMs);
+}
+
+TEST_F(TokenTimes, AreDatedBackWhenTheControllerWasAhead) {
+  const auto issued = issue(kLater);
+  Context agreed = context();
+  agreed.wall_now = kEarlier;
+  agreed.time_agreed = true;
+  append(controller_.tick(agreed).records);
+  const auto* token = controller_.image().tokens().find(issued.token_id);
+  ASSERT_NE(token, nullptr);
+  EXPECT_EQ(token->expiration_timestamp, kEarlier + kLifeMs);
+  EXPECT_EQ(token->max_timestamp, kEarlier + 7 * kLifeMs);
 }
 
 }  // namespace
