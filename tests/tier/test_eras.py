@@ -209,3 +209,17 @@ def test_an_era_and_a_restore_keep_later_topics_and_skip_schema_ids(folder):
         new.restore(site, "--life", 1, "--topic", "invoices", "--topic", "_schemas")
         expect(new.read("invoices") == HISTORY, "the later topic")
         expect(add_schema(new, "float") > lost, "the restore gives an id again")
+
+
+def test_brokers_that_move_one_by_one_cause_no_hold(folder):
+    with Site(folder, "main", 3) as site:
+        def all_write():
+            return all(node.metric("moldau_tier_usable") for node in site)
+
+        site.wait("all write", all_write)
+        for node in site:
+            node.stop()
+            node.settings["log.dirs"] = node.data.rename(folder / f"moved-{node.id}")
+            site.start(node)
+        site.wait("all write again", all_write)
+        expect(not found(site.tier("sync"), "owed"), "deletions are on hold")

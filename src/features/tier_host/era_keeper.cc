@@ -52,8 +52,8 @@ EraChain EraKeeper::chain(rt::StopToken token) const {
 
 bool EraKeeper::is_outdated() const {
   const ImagePtr image = broker_->image();
-  return (started_ &&
-          (metadata::takes_era_steps(*image) != takes_steps_ || is_held(*broker_) != held_)) ||
+  return (started_ && (metadata::takes_era_steps(*image) != takes_steps_ ||
+                       metadata::doubt_of(*image) != doubt_)) ||
          metadata::era_epoch_of(*image) != tenure_.era.value_or(config::Era()).first_epoch;
 }
 
@@ -151,11 +151,12 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
     std::ignore = co_await eras.set_doubt(sides_.own, metadata::kNoDoubt);
   }
   const bool may_own = next.barred.empty();
-  held_ = is_held(*broker_);
+  doubt_ = metadata::doubt_of(*broker_->image());
   proven_ = proven_ && !next.is_copy;
   next.era = sides_.own;
   next.is_parting = sides_.parted();
-  next.is_held = next.is_held || held_;
+  next.is_held = next.is_held || is_held(*broker_);
+  next.is_unread = !sides;
   if (may_own && takes_steps_ && !proven_) next.barred = kNotProven;
   tenure_ = std::move(next);
   co_return may_own;
@@ -183,7 +184,9 @@ rt::Task<> EraKeeper::step(rt::StopToken token) {
   const std::int64_t now = step_in(*broker_->image());
   if (std::exchange(last_step_, now) != now) step_due_ = loop.now() + kEraStepTime;
   const bool takes_over = sides_.stored && sides_.own && sides_.stored->era.id != sides_.own->id;
-  if (proven_ && !takes_over && loop.now() < step_due_) co_return;
+  // A broker that has moved waits for this step, and this broker may be the next to move.
+  const bool awaited = metadata::doubt_of(*broker_->image()) == metadata::kOpenDoubt;
+  if (proven_ && !takes_over && !awaited && loop.now() < step_due_) co_return;
   const EraChain eras = chain(token);
   const EraChain::Done done = co_await eras.step_beyond(proven_ ? now : step_at_start_);
   // Once it is proven, a broker goes on copying while the controller is away.

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "apis/era_chain.h"
 #include "tier_host/home.h"
@@ -20,7 +21,7 @@ class EraKeeper {
   explicit EraKeeper(BrokerServices& broker);
 
   [[nodiscard]] const tiering::Tenure& tenure() const { return tenure_; }
-  // The metadata has another era, level or hold than at the last compare().
+  // The metadata has another era, level or doubt than at the last compare().
   [[nodiscard]] bool is_outdated() const;
 
   // Each look begins so, also while the store is away: the controller must know of a move before
@@ -50,7 +51,7 @@ class EraKeeper {
   std::int64_t last_step_ = 0;
   base::Instant step_due_;
   bool takes_steps_ = false;
-  bool held_ = false;  // by the metadata
+  std::string doubt_;  // in the metadata
   bool proven_ = false;
   EraChain::Sides sides_;
   tiering::Tenure tenure_;

@@ -66,7 +66,8 @@ void Tier::update(config::TierSettings settings, Trouble trouble) {
   if (base::planted(base::PlantedBug::kCopyChangesStore) && trouble_.tenure.is_copy) {
     trouble_.writing = trouble_.reading;
   }
-  has_compared_ = has_compared_ || (trouble_.reading.empty() && !trouble_.tenure.is_parting);
+  has_compared_ = has_compared_ || (trouble_.reading.empty() && !trouble_.tenure.is_unread &&
+                                    !trouble_.tenure.is_parting);
   judged_.notify_all();
 }
 

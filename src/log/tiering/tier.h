@@ -51,6 +51,7 @@ inline constexpr const char* kHeldStore =
 struct Tenure {
   std::optional<config::Era> era;
   std::string barred;       // why not, as a clause; empty when it may
+  bool is_unread = false;   // the store has not yielded its mark
   bool is_parting = false;  // the store is ahead of the metadata, and a new era has not begun yet
   bool is_copy = false;     // the store belongs to another cluster
   bool is_held = false;     // it may belong to another: this one adds records, and gives up none
