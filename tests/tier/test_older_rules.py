@@ -1,8 +1,14 @@
 """A copy of the disks applies none of its older rules and schemas to the store's newer records."""
 
 import json
+import pathlib
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "sasl"))
 
 from harness import expect, guards
+from place import PLAIN_USERS
+from raw import EXPIRE_TOKEN, Connection
 from sites import ACLS, Site, found, moved_away
 from test_eras import go_back, snapshot, stop, twin, wait_until_read_only
 
@@ -70,6 +76,69 @@ def test_newer_records_wait_for_the_rules_of_the_original(folder):
             site.run(*mend)
         site.wait("all serve", lambda: all(served(site, topic) == ["secret"] for topic in guarded))
         site.take_over()
+
+
+@guards("one-owner", "access")
+def test_newer_records_wait_while_somebody_can_log_in_as_a_reader(folder):
+    with Site(folder, "main", 1, ACLS, start=False) as site, twin(folder, site) as older:
+        address, settings = older[1].bootstrap, site[1].settings
+        settings["listeners"] += f",LOGIN://{address}"
+        settings["listener.security.protocol.map"] += ",LOGIN:SASL_PLAINTEXT"
+        settings.update({"sasl.enabled.mechanisms": "PLAIN", "delegation.token.secret.key": "key",
+                         "listener.name.login.plain.sasl.jaas.config": PLAIN_USERS})
+        site.format()
+        site.start()
+        site.tiered("orders")
+        rights = [("ann", "create-tokens", "user:User:alice"), ("bob", "alter-configs", "cluster")]
+        for right in (*rights, ("alice", "read", "topic:orders")):
+            site.run("acl", "allow", *right)
+        _, token, mac = Connection(address).plain("alice", "alice-secret").create_token()
+
+        def shut_out():
+            for right in rights:
+                site.run("acl", "remove", *right)
+            alice = Connection(address).plain("alice", "alice-secret")
+            expect(alice.change_token(EXPIRE_TOKEN, mac, 0) == 0, "the token has not expired")
+
+        site.tier("sync")
+        snapshot(site, older)
+        shut_out()
+        site.write("orders", ["secret"])
+        site.tier("sync")
+        go_back(site, older)
+        told = steps(site, "sync", "--take-over")
+        expect(all(step in told for step in (token, "User:ann", "User:bob")), told)
+        shut_out()
+        site.wait("it serves", lambda: served(site, "orders") == ["secret"])
+        site.take_over()
+
+
+@guards("one-owner", "access")
+def test_a_damaged_mark_or_backup_proves_nothing(folder):
+    with Site(folder, "main", 1, REGISTRY) as site, twin(folder, site) as older:
+        add_schema(site, "first", "int")
+        site.tiered("orders")
+        site.tier("sync")
+        snapshot(site, older)
+        (older[1].data / "moldau.schema-ids").unlink()
+        site.write("orders", ["secret"])
+        site.tier("sync")
+        site.run("config", "set", "topic", "_schemas", "remote.log.copy.disable=true")
+        lost = add_schema(site, "later", "long")
+        site[1].kill()
+        [mark], backup = site.objects("eras/[!.]*"), site.objects("backups/0*")[-1]
+        backup.write_bytes(b"damaged")
+        with moved_away(mark):
+            mark.write_bytes(b"damaged")
+            go_back(site, older)
+            expect(add_schema(site, "other", "string") != lost, "an id is given again")
+        wait_until_read_only(site)
+        refused = site.run("tier", "sync", "--take-over", status=1)
+        expect(backup.name in refused.stdout + refused.stderr, refused)
+        expect(not served(site, "orders"), "the topic is served under unknown rules")
+        backup.unlink()
+        site.take_over()
+        expect(site.read("orders") == ["secret"], "the newer record")
 
 
 @guards("one-owner", "restore")

@@ -184,7 +184,8 @@ wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& l
   backup.tokens = static_cast<std::int32_t>(image.tokens().size());
   if (backup.tokens > 0) backup.resources.push_back({.type = kTokensResourceType});
   for (const auto& [id, token] : image.tokens()) {
-    backup.resources.back().left_out.push_back(token_digest(id));
+    backup.resources.back().settings.push_back(
+        {.name = token_digest(id), .value = std::to_string(token.expiration_timestamp.value())});
   }
   return backup;
 }

@@ -24,7 +24,7 @@ using Settings = std::vector<wire::TierBackup::Setting>;
 // A backup remembers so many deleted topics, whose markers may not have reached the store.
 inline constexpr std::size_t kDeletedTopicsMax = 10'000;
 
-// The resource whose `left_out` has a digest of the id of each delegation token (frozen).
+// The resource whose settings give each delegation token's expiry, by a digest of its id (frozen).
 inline constexpr std::int8_t kTokensResourceType = 0;
 [[nodiscard]] std::string token_digest(std::string_view id);
 

@@ -68,7 +68,7 @@ rt::Task<Outcome<void>> step_beyond(broker::BrokerServices* node, broker::ImageP
 bool restores_alike(const metadata::Image& a, const metadata::Image& b) {
   return a.topic_names().same_as(b.topic_names()) && a.partition_count() == b.partition_count() &&
          same_settings(a, b) && a.acls().same_as(b.acls()) && a.scram().same_as(b.scram()) &&
-         a.quotas().same_as(b.quotas());
+         a.quotas().same_as(b.quotas()) && a.tokens().same_as(b.tokens());
 }
 
 // Yields the partitions that did not respond.

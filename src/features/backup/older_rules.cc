@@ -130,7 +130,14 @@ rt::Task<Outcome<void>> OlderRules::read_original(Shelf* shelf) {
     NewestBackup last = CO_TRY(co_await shelf->newest(life));
     const broker::ImagePtr image = node_->image();
     const auto is_here = [&](const auto& topic) { return image->topic(topic.topic_id) != nullptr; };
-    if (!last.backup || std::ranges::none_of(last.backup->topics, is_here)) continue;
+    if (last.backup && std::ranges::none_of(last.backup->topics, is_here)) continue;
+    if (!last.damaged.empty() && present_era(*node_).is_copy) {
+      co_return std::unexpected(
+          last.damaged.front() +
+          ". It may have stricter rules than these disks. Put it back, or check the ACLs, users "
+          "and retention yourself and move it out of its folder");
+    }
+    if (!last.backup) continue;
     // A copy of a stopped cluster is in its original's era until it takes over.
     const bool doubted = tenure_at(*node_).is_copy || tenure_at(*node_).is_held;
     if (!doubted && continues(*last.backup, *image, node_->image_offset())) continue;

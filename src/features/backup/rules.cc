@@ -110,6 +110,12 @@ const wire::UserScramCredentialRecord* credential_in(const Rules& rules,
   return nullptr;
 }
 
+// 0 for a token that is not there.
+base::Timestamp expiry_in(const config::Values& tokens, std::string_view id) {
+  return base::Timestamp(
+      config::whole_number_of(config::text_at(tokens, token_digest(id))).value_or(0));
+}
+
 void compare_logins(const RuleSides& sides, const std::vector<Grants>& ways, Steps& steps) {
   const auto may_read = [&](const std::string& principal) {
     return (sides.policy && std::ranges::count(sides.policy->super_users, principal) > 0) ||
@@ -127,9 +133,10 @@ void compare_logins(const RuleSides& sides, const std::vector<Grants>& ways, Ste
   }
   if (!sides.inherited->tokens || !sides.original->tokens) return;
   for (const auto& [id, token] : sides.here->tokens()) {
-    if (sides.inherited->tokens->contains(token_digest(id)) &&
-        !sides.original->tokens->contains(token_digest(id)) &&
-        base::Timestamp(token.expiration_timestamp) > sides.now && may_read(token.owner)) {
+    // An expired token stays in the metadata until the controller's next sweep.
+    const base::Timestamp there = expiry_in(*sides.original->tokens, id);
+    if (expiry_in(*sides.inherited->tokens, id) > there &&
+        token.expiration_timestamp > std::max(there, sides.now) && may_read(token.owner)) {
       steps.insert("expire the delegation token " + id + " of " + token.owner);
     }
   }
@@ -177,6 +184,9 @@ Rules Rules::of(const wire::TierBackup& backup) {
     if (!item) continue;
     const auto* acl = std::get_if<Acl>(&*item);
     if (acl != nullptr && !rules.acls.contains(*acl)) rules.acls.add(*acl, {});
+    if (acl != nullptr && acl->target.type == AclResource::kUser) {
+      rules.user_resources.insert(acl->target.name);
+    }
     if (const auto* user = std::get_if<metadata::UserItem>(&*item)) rules.users[user->name] = *user;
   }
   for (const auto& topic : backup.topics) {
@@ -186,7 +196,7 @@ Rules Rules::of(const wire::TierBackup& backup) {
   if (backup.tokens == 0) rules.tokens.emplace();
   for (const auto& resource : backup.resources) {
     if (resource.type == kTokensResourceType) {
-      rules.tokens.emplace(resource.left_out.begin(), resource.left_out.end());
+      rules.tokens = values_of(resource.settings);
     } else if (resource.type == std::to_underlying(metadata::ResourceType::kBroker)) {
       rules.bindings[resource.name] =
           config::text_at(values_of(resource.settings), config::kRegionBindingsKey);
@@ -231,12 +241,21 @@ Steps steps_to_guard(const RuleSides& sides, const metadata::Topic& topic,
                     config::Residency::of_topic(sides.original->settings_of(topic.id)), steps);
   const metadata::AclTarget cluster{.type = AclResource::kCluster,
                                     .name = std::string(metadata::kAclCluster)};
-  // A client can also fetch as a follower, or give itself the right.
-  compare_logins(sides,
-                 {compare_acls(sides, {.name = topic.name.value()}, AclOperation::kRead, steps),
-                  compare_acls(sides, cluster, AclOperation::kClusterAction, steps),
-                  compare_acls(sides, cluster, AclOperation::kAlter, steps)},
-                 steps);
+  std::vector<Grants> ways;
+  ways.push_back(compare_acls(sides, {.name = topic.name.value()}, AclOperation::kRead, steps));
+  // A client can also fetch as a follower, give itself the right, change the brokers' logins, or
+  // log in with a token of another user.
+  for (const AclOperation operation :
+       {AclOperation::kClusterAction, AclOperation::kAlter, AclOperation::kAlterConfigs}) {
+    ways.push_back(compare_acls(sides, cluster, operation, steps));
+  }
+  std::set<std::string> users = sides.inherited->user_resources;
+  users.insert(sides.original->user_resources.begin(), sides.original->user_resources.end());
+  for (const std::string& user : users) {
+    ways.push_back(compare_acls(sides, {.type = AclResource::kUser, .name = user},
+                                AclOperation::kCreateTokens, steps));
+  }
+  compare_logins(sides, ways, steps);
   return steps;
 }
 

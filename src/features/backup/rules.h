@@ -21,8 +21,9 @@ struct Rules {
   [[nodiscard]] config::Values settings_of(const base::TopicId& topic) const;
 
   metadata::AclSet acls;
+  std::set<std::string> user_resources;  // that those name
   std::map<std::string, metadata::UserItem> users;
-  std::optional<std::set<std::string>> tokens;  // token_digest(); an older backup has only a count
+  std::optional<config::Values> tokens;  // expiries by token_digest(); not in an older backup
   std::map<base::TopicId, config::Values> topics;  // their own settings, and those in force
   config::Values bindings;                         // of principals to regions, by broker
 };
