@@ -70,9 +70,10 @@ void Log::set_options(const LogOptions& options) {
   state_->cleaning_due = base::Timestamp(0);
   state_->cleaning_put_off = {};
   state_->uncleanable = false;
-  if (log_start_offset() > start && state_->listener != nullptr) {
-    state_->listener->log_start_moved(*this, log_start_offset());
-  }
+  if (log_start_offset() <= start) return;
+  if (state_->prepared && state_->epochs.truncate_from_start(log_start_offset()))
+    ++state_->epochs_version;
+  if (state_->listener != nullptr) state_->listener->log_start_moved(*this, log_start_offset());
 }
 
 bool Log::prepared() const {

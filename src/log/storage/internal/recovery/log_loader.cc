@@ -46,6 +46,26 @@ bool may_lack_first_files(const LogState& log) {
          log.log_start > base::Offset(0) && log.segments.front()->base_offset == log.log_start;
 }
 
+// The epochs of a log whose tier is off may still reach back to records that only the store had.
+// Those are given up, and not missing.
+rt::Task<Result<void>> drop_epochs_of_removed_tier(LogState* log) {
+  const base::Offset first = log->segments.front()->base_offset;
+  const base::Offset earliest =
+      log->epochs.earliest().value_or(logstate::EpochEntry()).start_offset;
+  if (log->is_metadata || log->options->tiered || log->epochs.entries().empty() ||
+      earliest >= first)
+    co_return Result<void>();
+  const std::string path = log->path + "/" + std::string(kTierNoteName);
+  const auto content = co_await rt::read_file(disk_of(*log), path);
+  if (!content && content.error().code == rt::IoErrorCode::kNotFound) co_return Result<void>();
+  if (!content) co_return io_error("read", path, content.error());
+  const std::optional<TierNote> note = parse_tier_note(content->text());
+  if (!note || note->start == kNoRemoteStart || note->start < earliest) co_return Result<void>();
+  const base::Offset start = note->relies_on_store ? first : std::min(first, note->start);
+  if (log->epochs.truncate_from_start(start)) ++log->epochs_version;
+  co_return Result<void>();
+}
+
 }  // namespace
 
 FoundPartition found_as_left(const LogState& log) {
@@ -79,6 +99,7 @@ rt::Task<Result<void>> LogLoader::load() {
   if (log.segments.empty()) {
     CO_TRY(check_not_lost());
   } else {
+    CO_TRY(co_await drop_epochs_of_removed_tier(log_));
     const base::Offset noted_start = log.log_start;
     const bool lacks_segments = report_missing_segments();
     if (lacks_segments) CO_TRY(co_await remember_loss(&log, noted_start));
