@@ -40,6 +40,20 @@ rt::Task<Result<bool>> may_have_deleted_too_much(const Tier* tier, base::TopicId
       &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}});
 }
 
+// Where the transactions begin that are open at the offset, and that this log has not committed.
+// Another history from there on may have.
+rt::Task<Result<base::Offset>> with_uncommitted(storage::Log* log, base::Offset offset) {
+  const storage::TierAccess access(*log);
+  CO_TRY(of_log(co_await access.load()));
+  base::Offset from = offset;
+  for (const auto& [first, producer] : log->producers().open_transactions())
+    from = std::min(from, first);
+  if (offset < log->local_log_start_offset() || offset >= log->end_offset()) co_return from;
+  const auto aborted = CO_TRY(of_log(co_await access.aborted({offset, offset + 1})));
+  for (const logstate::AbortedTxn& txn : aborted) from = std::min(from, txn.first_offset);
+  co_return from;
+}
+
 // The first offset whose objects `next` gives up, other than by a merge.
 std::optional<base::Offset> given_up_from(const tier::Manifest& stored,
                                           const tier::Manifest& next) {
@@ -439,11 +453,16 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
       tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
   const bool gone_back = is_of_earlier_era(stored, visit->facts);
   const Copies copies{&tier_->loop(), log_, &visit->store(), &stored};
-  if (gone_back && CO_TRY(co_await may_have_deleted_too_much(tier_, id_.topic_id, copies))) {
-    CO_TRY(co_await set_aside(visit, stored, stored.start,
-                              "the settings of older disks may have deleted some from its leader"));
-  }
   base::Offset common = CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back));
+  // The histories may part below the log start, where this cluster has deleted other records.
+  const bool unproven = stored.start < common && common <= log_->log_start_offset();
+  if (gone_back &&
+      (unproven || CO_TRY(co_await may_have_deleted_too_much(tier_, id_.topic_id, copies)))) {
+    CO_TRY(co_await set_aside(
+        visit, stored, stored.start,
+        unproven ? "its leader has deleted their offsets, and may have had other records there"
+                 : "the settings of older disks may have deleted some from its leader"));
+  }
   if (common >= stored.end) co_return stored;
   // A replica that has copied a cleaned log lacks the epochs of which no batch was left.
   const bool cleaned_away = (is_backup(*log_) || is_cleaner_than(*log_, stored)) &&
@@ -458,7 +477,8 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
         log_->log_start_offset() == log_->local_log_start_offset()) {
       common = std::min(common, stored.start);
     }
-    CO_TRY(co_await set_aside(visit, stored, common,
+    const base::Offset from = CO_TRY(co_await with_uncommitted(log_, common));
+    CO_TRY(co_await set_aside(visit, stored, from,
                               "its leader lacks them, as after an unclean election"));
   }
   tier_->loop().mark("manifest cut by a new leader");

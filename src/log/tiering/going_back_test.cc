@@ -1,0 +1,98 @@
+// A store that goes back, and a leader whose history parts from the store's.
+#include "tiering/replica_test.h"
+
+namespace moldau::tiering::testing {
+namespace {
+
+// Guards: tier
+TEST(TieredLog, ServesWhatAnOlderStoreHasBeforeTheGap) {
+  World world;
+  Replica replica(world);
+  replica.fill(20);
+  ASSERT_TRUE(replica.sync());
+  const sim::Bucket::Objects older = world.bucket.objects();
+  replica.fill(40);
+  ASSERT_TRUE(replica.sync());
+  world.bucket.objects() = older;
+  replica.restart(true);
+  const auto read = [&](Offset from) {
+    return replica.run(replica.log().read({.from = from, .upto = Offset(60), .bytes_max = 1}));
+  };
+  EXPECT_EQ(read(Offset(19)).value().next_offset, Offset(20));
+  EXPECT_FALSE(read(Offset(20)).has_value());
+}
+
+// Guards: tier
+TEST(TieredLog, CopiesAllAgainIntoAStoreFromBeforeItsManifest) {
+  for (const bool if_match_creates : {false, true}) {
+    World world;
+    world.bucket.if_match_creates = if_match_creates;
+    world.config.local_retention_bytes = -1;
+    const sim::Bucket::Objects older = world.bucket.objects();
+    Replica replica(world);
+    replica.fill(20);
+    ASSERT_TRUE(replica.sync());
+    world.bucket.objects() = older;
+    replica.fill(1);
+    EXPECT_FALSE(replica.sync());
+    ASSERT_TRUE(replica.sync());
+    EXPECT_EQ(world.manifest().end, Offset(21));
+    EXPECT_EQ(world.manifest().segment_count(), world.keys(".log").size());
+  }
+}
+
+TEST(TieredLog, HasLostNothingAtACrashAfterItsTierWasTurnedOff) {
+  World world;
+  Replica replica(world);
+  replica.fill(45);
+  ASSERT_TRUE(replica.sync());
+  replica.restart(true);
+  replica.fill(20);
+  ASSERT_TRUE(replica.sync());
+  world.config.remote_storage = false;
+  replica.restart(false);
+  ASSERT_TRUE(replica.run(replica.log().prepare()).has_value());
+  EXPECT_EQ(replica.log().lost_from(), std::nullopt);
+  EXPECT_EQ(replica.log().epochs().entries().front().start_offset, replica.local_start());
+}
+
+// Guards: set-aside
+TEST(TieredLog, SetsAsideAllOfATransactionThatOnlyTheStoreHasCommitted) {
+  World world;
+  Replica first(world);
+  Replica second(world);
+  const base::ProducerId producer(7);
+  first.fill(2);
+  first.append(
+      {.key = "k", .value = "v", .producer = producer, .sequence = 0, .transactional = true});
+  second.follow(first, Offset(3));
+  first.end_transaction(producer, true);
+  ASSERT_TRUE(first.sync());
+  second.epoch = LeaderEpoch(1);
+  second.end_transaction(producer, false);
+  ASSERT_TRUE(second.sync());
+  EXPECT_EQ(world.rescued().at(0).start, Offset(2));
+}
+
+// Guards: set-aside
+TEST(TieredLog, SetsAsideTheOriginalsRecordsAtOffsetsThatACopyHasTrimmed) {
+  World world;
+  Replica original(world);
+  Replica copy(world);
+  original.fill(6);
+  copy.follow(original, Offset(2));
+  ASSERT_TRUE(original.sync());
+  copy.epoch = LeaderEpoch(1'000'000);
+  copy.fill(6);
+  ASSERT_TRUE(copy.run(copy.log().delete_records_to(Offset(7))).has_value());
+  copy.tier().update(copy.tier().settings(),
+                     {.judged = true, .tenure = {.era = config::Era{.first_epoch = copy.epoch}}});
+  Facts facts = copy.facts();
+  facts.era_epoch = copy.epoch;
+  ASSERT_NE(copy.run(copy.tiered().visit(facts)), TieredLog::Outcome::kFailed);
+  EXPECT_LE(world.rescued().at(0).start, Offset(2));
+  EXPECT_EQ(world.rescued().at(0).end, Offset(6));
+}
+
+}  // namespace
+}  // namespace moldau::tiering::testing
