@@ -41,7 +41,8 @@ struct EraRecord {
 struct History {
   bool owns_store = false;
   RecordSet held;
-  RecordSet given_up;  // by its operator's commands and settings
+  RecordSet undecided;  // of transactions that were open when the disks were copied
+  RecordSet given_up;   // by its operator's commands and settings
   RecordSet deleted;
   RecordSet replaced;                    // of those given up: by a later record of their key
   RecordSet brought;                     // their bytes were on the disks that it began with
@@ -62,6 +63,10 @@ class EraLedger {
   [[nodiscard]] std::size_t add(EraRecord record);
   [[nodiscard]] EraRecord& at(std::size_t number) { return records_.at(number); }
   [[nodiscard]] RecordSet of_topic(std::string_view topic) const;
+  // All that a command about the topic concerns.
+  [[nodiscard]] RecordSet in_log(const History& history, std::string_view topic) const {
+    return (history.held + history.undecided) & of_topic(topic);
+  }
   [[nodiscard]] std::size_t acknowledged() const { return acknowledged_.size(); }
   // Each must be served, or be restored by a command.
   [[nodiscard]] RecordSet owed() const { return acknowledged_ - released_; }

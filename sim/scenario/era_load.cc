@@ -176,7 +176,7 @@ bool EraLoad::erase_keys(EraSite& site, const std::string& topic) {
 }
 
 bool EraLoad::trim(EraSite& site, const std::string& topic) {
-  const RecordSet held = site.history.held & ledger().of_topic(topic);
+  const RecordSet held = ledger().in_log(site.history, topic);
   if (held.empty()) return true;
   const auto place = static_cast<std::ptrdiff_t>(rng().below(held.size()));
   const EraRecord last = ledger().at(*std::next(held.begin(), place));
@@ -220,14 +220,14 @@ bool EraLoad::switch_policy(EraSite& site, const std::string& topic) {
                      {kEraLocalKey, local}})) {
     return false;
   }
-  apply_settings(site, topic, site.history.held & ledger().of_topic(topic));
+  apply_settings(site, topic, ledger().in_log(site.history, topic));
   return true;
 }
 
 bool EraLoad::switch_retention(EraSite& site, const std::string& topic) {
   const char* bytes = keeps_little(site, topic) ? "-1" : kEraShortRetention;
   if (!person_->set(site, topic, {{"retention.bytes", bytes}})) return false;
-  apply_settings(site, topic, site.history.held & ledger().of_topic(topic));
+  apply_settings(site, topic, ledger().in_log(site.history, topic));
   return true;
 }
 

@@ -86,7 +86,7 @@ bool EraOperator::delete_topic(EraSite& site, const std::string& topic) {
   const auto done = world_->ask(site, &delete_era_topic, base::TopicName(topic));
   if (!done) return world_->fail(what + ": " + done.error().message);
   EraLedger& ledger = world_->ledger();
-  ledger.erase(site.history, site.history.held & ledger.of_topic(topic));
+  ledger.erase(site.history, ledger.in_log(site.history, topic));
   ledger.empty_store(site.history, topic);
   site.history.deleted_topics.insert(topic);
   return world_->run_for(kMetadataSpreads);

@@ -72,6 +72,10 @@ class EraScript {
   }
 
   bool end() {
+    // Compaction removes what is aborted.
+    for (const std::size_t number : torn_ - world_.owner()->history.held) {
+      if (ledger().at(number).compactable) ledger().release({number});
+    }
     EraSite& owner = *world_.owner();
     return person_.make_safe(owner) && load_.end(owner) && discard_copies() &&
            person_.make_safe(owner) && audit_eras(world_, person_, torn_);
@@ -144,7 +148,7 @@ class EraScript {
       disks_.push_back({site.back_up(), site.history, now.value_or(era)});
     };
     const auto in_transaction = [&](const RecordSet& open) {
-      torn_ += open;
+      site.history.undecided += open;
       world_.simulation().after(base::Duration(0), copy);
     };
     const std::uint64_t way = rng().below(4);
@@ -175,10 +179,6 @@ class EraScript {
   void note_torn_transactions(const History& surviving) {
     for (const std::size_t number : ledger().owed() - ledger().synced.held - surviving.held) {
       if (ledger().at(number).transactional) torn_.insert(number);
-    }
-    // Compaction removes what is aborted.
-    for (const std::size_t number : torn_) {
-      if (ledger().at(number).compactable) ledger().release({number});
     }
   }
 
