@@ -51,7 +51,6 @@ def test_nodes_of_two_releases_share_a_store(folder):
 
 
 @since(0, 6)
-@before(0, 8)
 @guards("upgrade")
 def test_a_cluster_with_an_era_rolls_back_and_stays_the_owner(folder):
     with Site(folder, "site", start=False) as site:
@@ -73,7 +72,6 @@ def test_a_cluster_with_an_era_rolls_back_and_stays_the_owner(folder):
 
 @since(0, 7)
 @before(0, 8)
-@guards("upgrade")
 def test_partitions_lead_during_an_upgrade_after_a_copy_has_taken_over(folder):
     roles = ["broker,controller", "broker"]
     with Site(folder, "site", roles, start=False) as site, twin(folder, site, roles) as copy:
