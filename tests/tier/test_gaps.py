@@ -61,7 +61,7 @@ def test_orphans_come_back_without_their_manifest_and_their_cluster(folder):
 @guards("restore")
 def test_an_orphan_whose_abort_is_damaged_commits_no_aborted_record(folder):
     with Site(folder, "old") as old:
-        old.tiered("t")
+        old.tiered("t", 1, "remote.copy.lag.ms=3600000", "remote.copy.lag.bytes=1000000")
         with open_transaction(old, "t", "aborted") as producer:
             producer.kill()
         old.write("t", ["committed"], "--transactional-id", "aborted")
