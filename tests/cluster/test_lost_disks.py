@@ -181,3 +181,35 @@ def test_what_a_broker_takes_beside_a_restored_controller_is_kept_or_named(folde
         for name in ("orders-0.", "unknown-0."):
             cluster.wait(f"`moldau check` names {name}",
                          lambda name=name: name in cluster.run("check", status=None).stdout)
+
+
+@guards("lost-quorum")
+def test_an_epoch_that_the_leader_has_compacted_away_is_set_aside_at_a_leap(folder):
+    settings = {"min.insync.replicas": 1, "log.cleaner.backoff.ms": 100}
+    with Cluster(folder, ["controller", "broker", "broker"], settings=settings) as cluster:
+        _, leader, away = cluster
+        cluster.create_topic("table", 1, "--config", "cleanup.policy=compact", "--config",
+                             "segment.ms=100", "--config", "min.cleanable.dirty.ratio=0")
+        cluster.run("produce", "table", "-K", ":", text="key:doubtful\n")
+        away.stop()
+
+        def is_compacted():
+            cluster.run("produce", "table", "-K", ":", text="key:later\n")
+            read = cluster.run("consume", "table", "--from", "beginning", "--exit").stdout
+            return "doubtful" not in read
+
+        cluster.wait("the compaction", is_compacted)
+        shutil.move(away.data / "__cluster_metadata-0", folder / "given-up")
+        away.format("--new-metadata-log")
+        cluster.start(away)
+        cluster.wait_for_full_isr("table")
+        aside = set(away.data.glob("table-0.*"))
+        expect("doubtful" in dump_of(cluster, aside), f"set aside: {aside}")
+
+        cluster.run("produce", "table", "-K", ":", text="other:after the leap\n")
+        for node in (away, leader):
+            node.stop()
+            cluster.start(node)
+            cluster.wait_for_full_isr("table")
+        found = {file for node in (away, leader) for file in node.data.glob("table-0.*")}
+        expect(found == aside, f"equal records were set aside: {found}")
