@@ -84,6 +84,31 @@ def test_a_snapshot_at_another_place_deletes_only_after_a_take_over(folder):
         expect(not moved.objects("0002-*"), "the cluster has begun a second life")
 
 
+@guards("one-owner", "restore")
+def test_a_hold_keeps_the_earlier_backups_and_is_named_afterwards(folder):
+    with Site(folder, "main") as site, twin(folder, site) as original, Site(folder, "new") as new:
+        fill(site, "deleted", "orders")
+        stop(site)
+        earlier = set(site.objects("backups/0*"))
+        copy_disks(site, original)
+        site[1].data.rename(folder / "disk")
+        copy_disks(original, site)
+        site.start()
+        site.run("topic", "delete", "deleted")
+        for _ in range(25):
+            site.tier("sync")
+        go_back(site, original)
+        wait_until_read_only(site)
+        for told in (site.tier("status", status=1), new.restore(site)):
+            expect("on hold" in "".join(found(told, "note")), told)
+        backups = set(site.objects("backups/0*"))
+        expect(earlier <= backups and len(backups) <= 25, backups)
+        for path in backups - earlier:
+            path.unlink()
+        new.restore(site, "--topic", "deleted")
+        expect(new.read("deleted") == HISTORY, "the topic that the copy has deleted")
+
+
 def test_a_broker_that_has_not_moved_ends_the_hold(folder):
     with Site(folder, "main", ["broker,controller", "broker"]) as site:
         site.tiered("orders")

@@ -124,6 +124,14 @@ std::string token_digest(std::string_view id) {
   return std::to_string(base::crc32c(base::as_bytes(id)));
 }
 
+bool was_held(const wire::TierBackup& backup) {
+  return std::ranges::any_of(backup.resources, [](const auto& resource) {
+    return resource.type == config::kEraResourceType &&
+           config::text_at(values_of(resource.settings), metadata::kDoubtKey) ==
+               metadata::kHeldDoubt;
+  });
+}
+
 config::Values values_of(const Settings& settings) {
   config::Values values;
   for (const auto& setting : settings) values[setting.name] = setting.value;

@@ -28,6 +28,9 @@ inline constexpr std::size_t kDeletedTopicsMax = 10'000;
 inline constexpr std::int8_t kTokensResourceType = 0;
 [[nodiscard]] std::string token_digest(std::string_view id);
 
+// Whether its cluster had deletions on hold.
+[[nodiscard]] bool was_held(const wire::TierBackup& backup);
+
 // Without the groups, and without what says when and by whom. `layers` are the broker's.
 [[nodiscard]] wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& layers,
                                          const wire::TierBackup* previous);

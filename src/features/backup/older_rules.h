@@ -40,6 +40,7 @@ class OlderRules final : public tiering::Original {
   // Reads the original's last backup, for steps_for().
   rt::Task<Outcome<void>> look(objects::Limit limit);
   [[nodiscard]] Steps steps_for(const Topic& topic) const;
+  [[nodiscard]] bool original_was_held() const { return original_.deletions_held; }
 
   rt::Task<objects::Result<void>> check_rules(rt::Loop* loop, Topic topic) override;
   rt::Task<objects::Result<bool>> has_kept_more(rt::Loop* loop, Topic topic) override;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "apis/forward.h"
+#include "backup/backup_file.h"
 #include "backup/check_debts.h"
 #include "backup/restore_orphans.h"
 #include "backup/tiered.h"
@@ -88,6 +89,11 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
   const RestoredTopics topics = CO_TRY(co_await restore_topics(job, old));
   if (!job->stopped()) co_await restore_missing_objects(job, &topics);
   tell_rescued_schemas(*job, topics);
+  if (was_held(old->backup)) {
+    job->remark(word::kNote, "cluster " + request.from,
+                "its deletions were on hold, so records that it trimmed meanwhile may be back. "
+                "Trim them again");
+  }
   if (!job->stopped()) co_await restore_offsets(job, &old->backup, &topics);
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
   if (whole && request.take_over && !job->stopped()) co_await tell_debts_of(job, old);

@@ -179,6 +179,7 @@ void compare_residency(const RuleSides& sides, const metadata::Topic& topic,
 
 Rules Rules::of(const wire::TierBackup& backup) {
   Rules rules;
+  rules.deletions_held = was_held(backup);
   for (const base::SharedBytes& bytes : backup.access) {
     const auto item = metadata::decode_item(bytes.text());
     if (!item) continue;

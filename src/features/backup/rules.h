@@ -26,6 +26,7 @@ struct Rules {
   std::optional<config::Values> tokens;  // expiries by token_digest(); not in an older backup
   std::map<base::TopicId, config::Values> topics;  // their own settings, and those in force
   config::Values bindings;                         // of principals to regions, by broker
+  bool deletions_held = false;
 };
 
 // The values of `there` that `here` needs in order to delete no more. Both have those in force.

@@ -40,6 +40,12 @@ struct RuleCheck {
 
 rt::Task<Outcome<void>> RuleCheck::run() {
   CO_TRY(co_await rules->look(limit));
+  if (rules->original_was_held() && tier_of_job(*job).tenure().is_copy) {
+    job->remark(
+        word::kNote, job->store()->url(),
+        "the cluster that wrote it last had deletions on hold, and may have been a copy. Tiered "
+        "topics go on with the records that it has added; the brokers' logs have their offsets");
+  }
   image = job->node()->image();
   std::vector<base::TopicId> topics;
   for (const auto& [name, id] : image->topic_names()) {
