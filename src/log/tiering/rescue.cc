@@ -139,6 +139,23 @@ rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
   co_return CO_TRY(co_await target.commit({.manifest = std::move(manifest)})).manifest.topic;
 }
 
+rt::Task<Result<void>> rescue_last_uploads(Tier* tier, base::TopicIdPartition id,
+                                           tier::Manifest manifest, rt::StopToken token) {
+  const Archive archive = tier->archive(id, {.token = token});
+  OrphanRescue uploads({.loop = &tier->loop(),
+                        .store = &tier->store(),
+                        .limit = {.token = token},
+                        .cluster_id = tier->cluster_id(),
+                        .partition = id.partition,
+                        .source = &manifest});
+  const std::vector<std::string> keys = CO_TRY(co_await archive.list_orphans(manifest));
+  for (const tier::ObjectId& object : segments_among(keys)) {
+    const Orphan orphan = CO_TRY(co_await read_orphan(&archive, object));
+    CO_TRY(co_await uploads.add(&orphan, manifest.end));
+  }
+  co_return Result<void>();
+}
+
 // An upload may lack its index, so the markers say what was aborted.
 rt::Task<Result<void>> OrphanRescue::append(Range* range, const Orphan* orphan,
                                             base::Offset from) const {

@@ -17,6 +17,11 @@ namespace moldau::tiering {
                                                        tier::Manifest manifest, base::Offset from,
                                                        rt::StopToken token);
 
+// The same for what orphans have behind the manifest's end.
+[[nodiscard]] rt::Task<Result<void>> rescue_last_uploads(Tier* tier, base::TopicIdPartition id,
+                                                         tier::Manifest manifest,
+                                                         rt::StopToken token);
+
 // Sets the records of one partition's orphans aside, each once. Those that follow each other become
 // one topic. A repeated run finds what an earlier one has made. After an error it is of no use.
 class OrphanRescue {

@@ -639,6 +639,7 @@ rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
       }
       CO_TRY(co_await set_aside(visit, manifest(), common,
                                 "its tier is off, but they may have been written after that"));
+      if (gone_back) CO_TRY(co_await rescue_last_uploads(tier_, id_, manifest(), visit->token()));
     }
     tier::Manifest next = manifest();
     next.state = tier::State::kOff;
