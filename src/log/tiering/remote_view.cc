@@ -71,6 +71,9 @@ std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
 // How far a manifest that ends below the local start has this log's records. A transaction that is
 // open at its end may have been aborted later.
 base::Offset sure_upto(const storage::Log& log, const tier::Manifest& stored, bool committed) {
+  // It may have values that records in the gap have erased.
+  if (std::max(log.cleaned_upto(), log.compaction_marks().compacted_upto) > stored.end)
+    return stored.start;
   base::Offset sure = tier::common_end(stored, log.epochs().entries(), log.end_offset());
   for (const tier::OpenTxn& txn : stored.open) {
     if (committed && !txn.aborted) sure = std::min(sure, txn.first_offset);
