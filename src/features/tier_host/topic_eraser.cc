@@ -65,7 +65,14 @@ rt::Task<objects::Result<std::vector<base::TopicId>>> TopicEraser::noted() {
   std::vector<base::TopicId> topics;
   for (const objects::Entry& entry : page.entries) {
     const std::optional<base::Uuid> id = base::Uuid::parse(entry.key.substr(prefix.size()));
-    if (id && broker_->image()->topic(base::TopicId(*id)) == nullptr) topics.emplace_back(*id);
+    if (!id) continue;
+    const auto exists = [&] { return broker_->image()->topic(base::TopicId(*id)) != nullptr; };
+    if (!exists()) {
+      topics.emplace_back(*id);
+    } else if (co_await catch_up(broker_) && exists()) {
+      // Of an earlier era, in a store that has gone back. A restore would leave the topic out.
+      CO_TRY(co_await store().remove(entry.key, limit_));
+    }
   }
   co_return topics;
 }
