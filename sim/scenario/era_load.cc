@@ -17,7 +17,6 @@ using namespace std::chrono_literals;
 constexpr const char* kEraTierKey = "remote.storage.enable";
 constexpr const char* kEraLocalKey = "local.retention.bytes";
 constexpr const char* kEraShortRetention = "1500";
-constexpr const char* kEraLink = "source";
 constexpr std::uint64_t kEraKeys = 6;
 // So many records close a segment.
 constexpr std::size_t kEraSegmentRecords = 6;
@@ -242,15 +241,9 @@ bool EraLoad::begin_mirror(EraSite& original) {
           *source_, {.name = base::TopicName(kEraMirror), .partitions = 1, .configs = settings})) {
     return false;
   }
-  // The source's retention may overtake a mirror that has gone back.
-  auto resume = client::link_request(wire::LinkCommand::kResume, kEraLink);
-  resume.settings.push_back({.name = std::string(wire::link_setting::kSkipLost), .value = "true"});
   const auto create =
       new_link(kEraLink, source_->machines(), {{"mode", "mirror"}, {"topics", kEraMirror}});
-  for (const wire::ManageLinkRequest& request : {create, resume}) {
-    const auto done = world_->ask(original, &client::manage_link, request);
-    if (!done) return world_->fail("the link cannot be made: " + done.error().message);
-  }
+  if (!person_->command_link(original, create) || !person_->resume_link(original)) return false;
   const auto absent = [&] {
     return original.image()->topic(kEraMirror) == nullptr ? "absent" : "";
   };

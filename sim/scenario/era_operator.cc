@@ -118,6 +118,21 @@ void EraOperator::trim(EraSite& site, const base::TopicPartition& partition, bas
   done ? ledger.erase(site.history, records) : ledger.give_up(site.history, records);
 }
 
+bool EraOperator::command_link(const EraSite& site, const wire::ManageLinkRequest& request) {
+  const std::string what =
+      fmt::format("{} gives its link the command {}", site.name(), request.command);
+  world_->note(what);
+  const auto done = world_->ask(site, &client::manage_link, request);
+  return done.has_value() || world_->fail(what + ": " + done.error().message);
+}
+
+// The source's retention may overtake a mirror that has gone back.
+bool EraOperator::resume_link(const EraSite& site) {
+  auto request = client::link_request(wire::LinkCommand::kResume, kEraLink);
+  request.settings.push_back({.name = std::string(wire::link_setting::kSkipLost), .value = "true"});
+  return command_link(site, request);
+}
+
 wire::ManageTierResponse EraOperator::run(const EraSite& site,
                                           const wire::ManageTierRequest& request) {
   world_->note(fmt::format("{} runs job {} of moldau tier{} {}", site.name(), request.command,
@@ -140,6 +155,11 @@ bool EraOperator::follow_settings(EraSite& site, const wire::ManageTierResponse&
     for (const std::string& word : words) {
       const std::size_t sign = word.find('=');
       if (sign != word.npos) changes.push_back({word.substr(0, sign), word.substr(sign + 1)});
+    }
+    if (finding.text.contains("link is paused")) {
+      paused_link_ = true;
+      if (!command_link(site, client::link_request(wire::LinkCommand::kPause, kEraLink)))
+        return false;
     }
     if (!set(site, words.front(), std::move(changes))) return false;
   }
@@ -168,6 +188,22 @@ bool EraOperator::save_orphans(const wire::ManageTierResponse& response) {
   return std::ranges::none_of(response.findings, names_it) || restore({.from = folder}).has_value();
 }
 
+// Before a gap a leader does not serve what it has compacted since, but a restore does.
+bool EraOperator::save_compacted(EraSite& site) {
+  EraLedger& ledger = world_->ledger();
+  RecordSet unserved = (site.history.held & ledger.owed()) - world_->read(site, false).records();
+  std::erase_if(unserved, [&](std::size_t number) { return !ledger.at(number).compactable; });
+  if (unserved.empty()) return true;
+  const auto listed = run(site, client::tier_request(wire::TierCommand::kListClusters));
+  for (const auto& backup : listed.backups) {
+    if (!backup.own) continue;
+    const auto restored = restore({.from = backup.cluster_id, .life = backup.life});
+    if (!restored) return false;
+    ledger.release(unserved & restored->with_aborted);
+  }
+  return true;
+}
+
 bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& response) {
   std::optional<RecordSet> saved;
   for (const auto& finding : response.findings) {
@@ -181,7 +217,7 @@ bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& re
     if (!index || !below) continue;
     world_->mark("trimmed as a finding advises");
     if (!saved) {
-      if (!save_orphans(response)) return false;
+      if (!save_orphans(response) || !save_compacted(site)) return false;
       saved = world_->read(site, false).records();
     }
     trim(site,
@@ -208,7 +244,7 @@ bool EraOperator::take_over(EraSite& site) {
   if (EraSite* former = world_->owner()) former->history.owns_store = false;
   world_->ledger().take_over(site.history);
   world_->contender = nullptr;
-  return true;
+  return !std::exchange(paused_link_, false) || resume_link(site);
 }
 
 bool EraOperator::make_safe(EraSite& site) {

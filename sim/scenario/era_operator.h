@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/link_admin.h"
 #include "client/settings_admin.h"
 #include "sim/scenario/era_world.h"
 #include "wire/manage_tier_request.h"
@@ -42,6 +43,9 @@ class EraOperator {
   void trim(EraSite& site, const base::TopicPartition& partition, base::Offset below,
             const RecordSet& known);
 
+  [[nodiscard]] bool command_link(const EraSite& site, const wire::ManageLinkRequest& request);
+  [[nodiscard]] bool resume_link(const EraSite& site);
+
   // A job of `moldau tier`. One that fails has that as an unsafe finding.
   [[nodiscard]] wire::ManageTierResponse run(const EraSite& site,
                                              const wire::ManageTierRequest& request);
@@ -57,9 +61,11 @@ class EraOperator {
  private:
   [[nodiscard]] bool follow_settings(EraSite& site, const wire::ManageTierResponse& response);
   [[nodiscard]] bool follow_trims(EraSite& site, const wire::ManageTierResponse& response);
+  [[nodiscard]] bool save_compacted(EraSite& site);
   [[nodiscard]] bool save_orphans(const wire::ManageTierResponse& response);
 
   EraWorld* world_;
+  bool paused_link_ = false;
 };
 
 // Its unsafe findings; empty without one.

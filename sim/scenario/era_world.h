@@ -19,6 +19,7 @@ namespace moldau::sim {
 
 // The topic that a link brings from a cluster without a tier.
 inline constexpr const char* kEraMirror = "mirrored";
+inline constexpr const char* kEraLink = "source";
 
 class EraWorld {
  public:
