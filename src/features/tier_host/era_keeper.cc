@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "config/link_settings.h"
 #include "metadata/era_of.h"
 #include "objects/stores.h"
 #include "rt/sleep.h"
@@ -41,6 +42,24 @@ bool has_other_active_broker(const BrokerServices& node) {
   return false;
 }
 
+// Of a tiered topic, or among the defaults.
+bool retention_differs(const metadata::Image& before, const metadata::Image& after) {
+  using enum metadata::ResourceType;
+  if (before.configs().same_as(after.configs())) return false;
+  if (before.configs(kBroker, "") != after.configs(kBroker, "")) return true;
+  for (const auto& [resource, values] : after.configs()) {
+    if (resource.type != kTopic || !values->contains("remote.storage.enable") ||
+        before.topic(resource.name) == nullptr)
+      continue;
+    const config::Values& old = before.configs(kTopic, resource.name);
+    for (const char* key :
+         {"retention.ms", "retention.bytes", "cleanup.policy", "remote.storage.enable"}) {
+      if (config::text_at(old, key) != config::text_at(*values, key)) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 EraKeeper::EraKeeper(BrokerServices& broker)
@@ -55,6 +74,13 @@ bool EraKeeper::is_outdated() const {
   return (started_ && (metadata::takes_era_steps(*image) != takes_steps_ ||
                        metadata::doubt_of(*image) != doubt_)) ||
          metadata::era_epoch_of(*image) != tenure_.era.value_or(config::Era()).first_epoch;
+}
+
+bool EraKeeper::take_settings() {
+  const ImagePtr before = std::exchange(seen_, broker_->image());
+  const bool differs = takes_steps_ && before != nullptr && retention_differs(*before, *seen_);
+  owes_step_ = owes_step_ || differs;
+  return differs;
 }
 
 rt::Task<> EraKeeper::open_doubt(rt::StopToken token) const {
@@ -186,11 +212,13 @@ rt::Task<> EraKeeper::step(rt::StopToken token) {
   const bool takes_over = sides_.stored && sides_.own && sides_.stored->era.id != sides_.own->id;
   // A broker that has moved waits for this step, and this broker may be the next to move.
   const bool awaited = metadata::doubt_of(*broker_->image()) == metadata::kOpenDoubt;
-  if (proven_ && !takes_over && !awaited && loop.now() < step_due_) co_return;
+  const bool owed = proven_ && std::exchange(owes_step_, false);
+  if (proven_ && !takes_over && !awaited && !owed && loop.now() < step_due_) co_return;
   const EraChain eras = chain(token);
   const EraChain::Done done = co_await eras.step_beyond(proven_ ? now : step_at_start_);
   // Once it is proven, a broker goes on copying while the controller is away.
   if (!done) {
+    owes_step_ = owes_step_ || owed;
     if (!proven_) tenure_.barred = done.error().message;
     if (done.error().kind == objects::Error::Kind::kFull) allow_without_step();
     co_return;

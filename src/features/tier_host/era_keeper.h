@@ -23,6 +23,9 @@ class EraKeeper {
   [[nodiscard]] const tiering::Tenure& tenure() const { return tenure_; }
   // The metadata has another era, level or doubt than at the last compare().
   [[nodiscard]] bool is_outdated() const;
+  // After each new image. True when it changes what topics keep, so that a step is due at once:
+  // disks with the former settings must not pass for the original.
+  [[nodiscard]] bool take_settings();
 
   // Each look begins so, also while the store is away: the controller must know of a move before
   // anybody lowers moldau.version.
@@ -53,6 +56,8 @@ class EraKeeper {
   bool takes_steps_ = false;
   std::string doubt_;  // in the metadata
   bool proven_ = false;
+  ImagePtr seen_;  // by take_settings()
+  bool owes_step_ = false;
   EraChain::Sides sides_;
   tiering::Tenure tenure_;
 };

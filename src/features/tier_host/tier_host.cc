@@ -100,7 +100,7 @@ class TierHost final : public Feature {
     // Apart from prove(), which a store that stalls holds up.
     if (config::resolve_tier(broker_->publisher().layers()) != settings_)
       scope_.spawn(tell_loops());
-    if (proof_.wanted_id() != proven_id_ || eras_.is_outdated()) {
+    if (eras_.take_settings() || proof_.wanted_id() != proven_id_ || eras_.is_outdated()) {
       outdated_ = true;
       changed_.notify_all();
     }
