@@ -85,11 +85,7 @@ class EraAudit {
   bool restore_own(std::int32_t life) {
     const EraLedger& ledger = world_->ledger();
     const History& history = owner_->history;
-    RecordSet tiered;
-    for (const std::string& topic : owner_->topics()) {
-      if (owner_->setting(topic, "remote.storage.enable") == "true")
-        tiered += ledger.of_topic(topic);
-    }
+    const RecordSet tiered = world_->tiered_at(*owner_);
     // Without a tiered topic a cluster writes no backup.
     if (life < 0 && tiered.empty()) return true;
     const std::optional<EraRestore> restored =

@@ -263,6 +263,7 @@ bool EraOperator::make_safe(EraSite& site) {
     if (alarms.empty()) {
       EraLedger& ledger = world_->ledger();
       ledger.synced = site.history;
+      ledger.synced.held = site.history.held & world_->tiered_at(site);
       // A link may bring them again.
       ledger.synced.deleted = site.history.deleted - ledger.of_topic(kEraMirror);
       return true;

@@ -119,6 +119,14 @@ bool EraWorld::await(const std::function<std::string()>& missing, const std::str
 
 // --- Records
 
+RecordSet EraWorld::tiered_at(const EraSite& site) const {
+  RecordSet tiered;
+  for (const std::string& topic : site.topics()) {
+    if (site.setting(topic, "remote.storage.enable") == "true") tiered += ledger_.of_topic(topic);
+  }
+  return tiered;
+}
+
 Served EraWorld::read(const EraSite& site, bool read_committed) {
   Served served;
   for (const std::string& topic : site.topics()) {
@@ -152,7 +160,8 @@ RecordSet EraWorld::in_object(const std::string& key) {
 RecordSet EraWorld::kept() {
   RecordSet found;
   for (const auto& [key, object] : store_.objects()) found += in_object(key);
-  for (const EraSite* site : twins_) found += site->in_files({".log"}) + site->set_aside();
+  for (const EraSite* site : twins_)
+    found += site->in_files({".log", ".log.swap"}) + site->set_aside();
   return found;
 }
 

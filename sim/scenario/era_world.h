@@ -59,6 +59,8 @@ class EraWorld {
     return result;
   }
 
+  // All records of the topics that the site has as tiered.
+  [[nodiscard]] RecordSet tiered_at(const EraSite& site) const;
   [[nodiscard]] Served read(const EraSite& site, bool read_committed = true);
   // Reads all topics of a twin, and holds them against the ledger.
   [[nodiscard]] bool verify(EraSite& site, Served* into = nullptr);
