@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "client/reassignment_admin.h"
 #include "client/tier_admin.h"
 #include "config/link_settings.h"
 #include "metadata/era_of.h"
@@ -49,6 +50,16 @@ rt::Task<client::ClientResult<base::Offset>> trim_era_topic(client::Cluster* clu
   client::Admin admin(*cluster);
   const client::TopicInfo topic = CO_TRY(co_await cluster->topic(id.topic));
   co_return (co_await admin.delete_records(topic, {{id.partition, below}})).at(id.partition);
+}
+
+rt::Task<client::ReassignmentAdmin::Rejected> elect_next_replica(client::Cluster* cluster,
+                                                                 base::TopicPartition id) {
+  const client::TopicInfo topic = CO_TRY(co_await cluster->topic(id.topic));
+  auto replicas = topic.partitions.at(static_cast<std::size_t>(id.partition.value())).replicas;
+  std::ranges::rotate(replicas, replicas.begin() + 1);
+  client::ReassignmentAdmin admin(cluster);
+  CO_TRY(co_await admin.alter({{id, replicas}}));
+  co_return co_await admin.elect_leaders({id});
 }
 
 }  // namespace
@@ -206,6 +217,7 @@ bool EraOperator::save_compacted(EraSite& site) {
 
 bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& response) {
   std::optional<RecordSet> saved;
+  std::set<std::string> seen;
   for (const auto& finding : response.findings) {
     if (!finding.text.contains("`moldau topic trim`")) continue;
     if (!may_have_holes) return world_->fail("a hole without a cause: " + alarms_of(response));
@@ -220,10 +232,20 @@ bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& re
       if (!save_orphans(response) || !save_compacted(site)) return false;
       saved = world_->read(site, false).records();
     }
-    trim(site,
-         {base::TopicName(finding.subject.substr(0, dash)),
-          base::PartitionIndex(static_cast<std::int32_t>(*index))},
-         base::Offset(*below), *saved);
+    const base::TopicPartition id{base::TopicName(finding.subject.substr(0, dash)),
+                                  base::PartitionIndex(static_cast<std::int32_t>(*index))};
+    if (!seen.insert(finding.subject).second) continue;
+    const bool rotates =
+        site.shape().nodes > 1 && finding.text.contains("let each other replica lead");
+    for (std::size_t turn = 0; rotates && turn < site.shape().nodes; ++turn) {
+      const auto elected = world_->ask(site, &elect_next_replica, id);
+      if (!elected) return world_->fail("no election: " + elected.error().message);
+      if (!world_->run_for(2s)) return false;
+      const Served served = world_->read(site, false);
+      if (served.obstacle.empty()) world_->mark("another replica has what the store lost");
+      *saved += served.records();
+    }
+    trim(site, id, base::Offset(*below), *saved);
   }
   return true;
 }

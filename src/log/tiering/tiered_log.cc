@@ -75,7 +75,8 @@ std::unexpected<objects::Error> lacks(std::string what, base::Offset local_start
   return refusal(std::move(what) + ", and this replica has only the offsets from " +
                  text(local_start) +
                  " on. Put the objects back, or give up the older records with `moldau topic "
-                 "trim`; first see whether `moldau tier check` finds orphans to restore");
+                 "trim`; first see whether `moldau tier check` finds orphans to restore, and let "
+                 "each other replica lead");
 }
 
 }  // namespace
