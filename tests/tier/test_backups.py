@@ -174,7 +174,8 @@ def test_a_take_over_that_has_failed_goes_on_without_a_lost_object(folder):
             result = new.restore(old, "--take-over", status=1)
             expect(found(result, "not-restored", "orders"), result)
             proxy.heal()
-            new.restore(old, "--take-over")
+            result = new.restore(old, "--take-over", status=1)
+            expect(found(result, "missing", "orders-1"), result)
             expect(new.read("orders", "-p", 0) == ["0"], "the other records")
             expect(found(new.tier("check", status=1), "missing", "orders-1"), "the loss is named")
 

@@ -55,8 +55,9 @@ def test_an_original_loses_nothing_to_a_copy_at_its_own_place(folder):
         for topic in topics:
             expect(site.read(topic) == HISTORY, f"the original has lost records of {topic}")
         expect(all(found(owed, "owed", topic) for topic in ("deleted", "trimmed", "off")), owed)
-        expect(any(b"precious" in path.read_bytes() for path in site[1].data.glob("table-0.*.dropped")
-                   if path.is_file()), "the value that the copy has replaced")
+        dropped = site[1].data.glob("table-0.*.dropped")
+        expect(any(b"precious" in path.read_bytes() for path in dropped),
+               "the value that the copy has replaced")
         site.tier("restore", "--from", f"{site.id}.rescued")
         [rescued] = [topic for topic in site.topics() if topic.startswith("emptied.rescued")]
         expect(site.read(rescued) == HISTORY, "the records that were set aside")
