@@ -157,9 +157,14 @@ RecordSet EraWorld::in_object(const std::string& key) {
   return records_in(found->second.bytes.text());
 }
 
-RecordSet EraWorld::kept() {
+RecordSet EraWorld::in_store() {
   RecordSet found;
   for (const auto& [key, object] : store_.objects()) found += in_object(key);
+  return found;
+}
+
+RecordSet EraWorld::kept() {
+  RecordSet found = in_store();
   for (const EraSite* site : twins_)
     found += site->in_files({".log", ".log.swap"}) + site->set_aside();
   return found;

@@ -67,6 +67,9 @@ class EraWorld {
   [[nodiscard]] bool verify_all();
   // The records of which the fault takes the last copy are owed no more.
   void destroy(const std::function<void()>& fault);
+  [[nodiscard]] RecordSet in_store();
+  // There, or on the disks of a twin.
+  [[nodiscard]] RecordSet kept();
   // Which files and objects have the record.
   [[nodiscard]] std::string places_of(std::size_t number);
 
@@ -76,7 +79,7 @@ class EraWorld {
 
  private:
   [[nodiscard]] RecordSet in_object(const std::string& key);
-  [[nodiscard]] RecordSet kept();
+
   void check_writer(const rt::Loop& loop, const std::string& key);
 
   Problems problems_;

@@ -20,10 +20,15 @@ using namespace std::chrono_literals;
 // Within this time a broker looks at the store again, and acts on what it finds.
 constexpr base::Duration kEraNoticeTime = 4s;
 
+// From the note in the journal to the removal of the files.
+constexpr base::Duration kEraFreeingTime = 100ms;
+
 struct DisksCopy {
   std::vector<Backup> disks;
   History history;
   config::Era era;
+  // Left to the store in that moment: the journal may say so, and a start removes their files.
+  RecordSet being_freed = {};
 };
 
 struct StoreCopy {
@@ -146,6 +151,10 @@ class EraScript {
       world_.note(fmt::format("copy {} of the disks is made at {}", number, site.name()));
       const auto now = site.process(0).running() ? metadata::era_of(*site.image()) : std::nullopt;
       disks_.push_back({site.back_up(), site.history, now.value_or(era)});
+      const RecordSet in_both = site.in_files({".log"}) & ledger().ever_stored;
+      world_.simulation().after(kEraFreeingTime, [this, &site, number, in_both] {
+        disks_[number].being_freed = in_both - site.in_files({".log"});
+      });
     };
     const auto in_transaction = [&](const RecordSet& open) {
       site.history.undecided += open;
@@ -191,6 +200,7 @@ class EraScript {
     site.history.owns_store = false;
     site.history.brought = site.in_files({""});
     note_torn_transactions(site.history);
+    only_in_freed_files_ = copy.being_freed - world_.in_store();
     return copy;
   }
 
@@ -205,8 +215,11 @@ class EraScript {
   }
 
   bool start_copy(EraSite& site) {
-    return (rng().chance(3, 4) || set_store_away(true)) && world_.start(site) &&
-           world_.run_for(kEraNoticeTime);
+    if (!(rng().chance(3, 4) || set_store_away(true)) || !world_.start(site)) return false;
+    const RecordSet freed = only_in_freed_files_ - world_.kept();
+    if (!freed.empty()) world_.note("the start ends the freeing of " + ledger().text_of(freed));
+    ledger().release(freed);
+    return world_.run_for(kEraNoticeTime);
   }
 
   bool copy_beside() {
@@ -265,6 +278,7 @@ class EraScript {
   std::vector<DisksCopy> disks_;
   std::vector<StoreCopy> stores_;
   RecordSet torn_;
+  RecordSet only_in_freed_files_;  // of the disks that were last put in
 };
 
 }  // namespace
