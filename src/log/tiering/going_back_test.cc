@@ -56,42 +56,100 @@ TEST(TieredLog, HasLostNothingAtACrashAfterItsTierWasTurnedOff) {
   EXPECT_EQ(replica.log().epochs().entries().front().start_offset, replica.local_start());
 }
 
-// Guards: set-aside
-TEST(TieredLog, SetsAsideAllOfATransactionThatOnlyTheStoreHasCommitted) {
-  World world;
-  Replica first(world);
-  Replica second(world);
-  const base::ProducerId producer(7);
-  first.fill(2);
-  first.append(
-      {.key = "k", .value = "v", .producer = producer, .sequence = 0, .transactional = true});
-  second.follow(first, Offset(3));
-  first.end_transaction(producer, true);
-  ASSERT_TRUE(first.sync());
-  second.epoch = LeaderEpoch(1);
-  second.end_transaction(producer, false);
-  ASSERT_TRUE(second.sync());
-  EXPECT_EQ(world.rescued().at(0).start, Offset(2));
+void turn_tier_off(World& world) {
+  world.config.remote_storage = false;
+  world.config.remote_delete_on_disable = true;
 }
 
-// Guards: set-aside
-TEST(TieredLog, SetsAsideTheOriginalsRecordsAtOffsetsThatACopyHasTrimmed) {
-  World world;
-  Replica original(world);
-  Replica copy(world);
-  original.fill(6);
-  copy.follow(original, Offset(2));
-  ASSERT_TRUE(original.sync());
-  copy.epoch = LeaderEpoch(1'000'000);
-  copy.fill(6);
-  ASSERT_TRUE(copy.run(copy.log().delete_records_to(Offset(7))).has_value());
+void visit_in_new_era(Replica& copy) {
   copy.tier().update(copy.tier().settings(),
                      {.judged = true, .tenure = {.era = config::Era{.first_epoch = copy.epoch}}});
   Facts facts = copy.facts();
   facts.era_epoch = copy.epoch;
   ASSERT_NE(copy.run(copy.tiered().visit(facts)), TieredLog::Outcome::kFailed);
-  EXPECT_LE(world.rescued().at(0).start, Offset(2));
-  EXPECT_EQ(world.rescued().at(0).end, Offset(6));
+}
+
+// The manifest has the offsets below 2, and an orphan those from there to 6.
+void die_before_commit(World& world, Replica& original) {
+  original.fill(2);
+  ASSERT_TRUE(original.sync());
+  const std::string key = tier::manifest_key(World::prefix());
+  const auto older = world.bucket.objects().at(key);
+  original.fill(4);
+  ASSERT_TRUE(original.sync());
+  world.bucket.objects().at(key) = older;
+}
+
+// Guards: set-aside
+TEST(TieredLog, SetsAsideAllOfATransactionThatOnlyTheStoreHasCommitted) {
+  for (const bool off : {false, true}) {
+    World world;
+    Replica first(world);
+    Replica second(world);
+    const base::ProducerId producer(7);
+    first.fill(2);
+    first.append(
+        {.key = "k", .value = "v", .producer = producer, .sequence = 0, .transactional = true});
+    second.follow(first, Offset(3));
+    first.end_transaction(producer, true);
+    ASSERT_TRUE(first.sync());
+    second.epoch = LeaderEpoch(1);
+    second.end_transaction(producer, false);
+    if (off) turn_tier_off(world);
+    ASSERT_TRUE(second.sync());
+    EXPECT_EQ(world.rescued().at(0).start, Offset(2));
+  }
+}
+
+// Guards: set-aside
+TEST(TieredLog, SetsAsideTheOriginalsRecordsAtOffsetsThatACopyHasTrimmed) {
+  for (const bool off : {false, true}) {
+    World world;
+    Replica original(world);
+    Replica copy(world);
+    original.fill(6);
+    copy.follow(original, Offset(2));
+    ASSERT_TRUE(original.sync());
+    copy.epoch = LeaderEpoch(1'000'000);
+    copy.fill(6);
+    ASSERT_TRUE(copy.run(copy.log().delete_records_to(Offset(7))).has_value());
+    if (off) turn_tier_off(world);
+    visit_in_new_era(copy);
+    EXPECT_LE(world.rescued().at(0).start, Offset(2));
+    EXPECT_EQ(world.rescued().at(0).end, Offset(6));
+  }
+}
+
+// Guards: set-aside
+TEST(TieredLog, SetsAsideTheOriginalsLastUploads) {
+  for (const bool off : {false, true}) {
+    World world;
+    world.config.local_retention_bytes = -1;
+    Replica original(world);
+    Replica copy(world);
+    die_before_commit(world, original);
+    copy.follow(original, Offset(2));
+    copy.epoch = LeaderEpoch(1'000'000);
+    copy.fill(6);
+    if (off) turn_tier_off(world);
+    visit_in_new_era(copy);
+    EXPECT_EQ(world.rescued().at(0).start, Offset(2));
+    EXPECT_EQ(world.rescued().at(0).end, Offset(6));
+  }
+}
+
+TEST(TieredLog, SetsAsideOnlyTheUploadsThatAHeldClusterLacks) {
+  for (const bool lacks : {false, true}) {
+    World world;
+    world.config.local_retention_bytes = -1;
+    Replica original(world);
+    Replica moved(world);
+    die_before_commit(world, original);
+    moved.follow(original, Offset(lacks ? 5 : 6));
+    moved.tier().update(moved.tier().settings(), {.judged = true, .tenure = {.is_held = true}});
+    ASSERT_TRUE(moved.sync());
+    EXPECT_EQ(world.rescued().size(), lacks ? 1U : 0U);
+  }
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "record/control.h"
 #include "rt/scope.h"
 #include "tier/names.h"
+#include "tiering/tiered_log.h"
 
 namespace moldau::tiering {
 namespace {
@@ -113,6 +114,19 @@ bool goes_on_with(const tier::Manifest& manifest, const Orphan& orphan, base::Of
           first->header().partition_leader_epoch >= manifest.epochs.back().epoch);
 }
 
+// Two histories do not meet again, so a log with the last batch has had the others too.
+rt::Task<Result<bool>> has_last_batch_of(storage::Log* log, const Orphan* orphan) {
+  const record::BatchHeader last = orphan->batches.back().header();
+  if (last.base_offset < log->local_log_start_offset() || last.next_offset() > log->end_offset()) {
+    co_return false;
+  }
+  const storage::TierAccess access(*log);
+  const storage::ReadResult part = CO_TRY(of_log(
+      co_await access.read({.from = last.base_offset, .upto = log->end_offset(), .bytes_max = 1})));
+  const auto own = record::BatchView::parse(part.batches.flatten());
+  co_return own.has_value() && own->header().crc == last.crc;
+}
+
 }  // namespace
 
 rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
@@ -139,7 +153,7 @@ rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
   co_return CO_TRY(co_await target.commit({.manifest = std::move(manifest)})).manifest.topic;
 }
 
-rt::Task<Result<void>> rescue_last_uploads(Tier* tier, base::TopicIdPartition id,
+rt::Task<Result<void>> rescue_last_uploads(Tier* tier, base::TopicIdPartition id, storage::Log* log,
                                            tier::Manifest manifest, rt::StopToken token) {
   const Archive archive = tier->archive(id, {.token = token});
   OrphanRescue uploads({.loop = &tier->loop(),
@@ -151,7 +165,15 @@ rt::Task<Result<void>> rescue_last_uploads(Tier* tier, base::TopicIdPartition id
   const std::vector<std::string> keys = CO_TRY(co_await archive.list_orphans(manifest));
   for (const tier::ObjectId& object : segments_among(keys)) {
     const Orphan orphan = CO_TRY(co_await read_orphan(&archive, object));
+    if (orphan.batches.empty() || orphan.end() <= manifest.end) continue;
+    if (CO_TRY(co_await has_last_batch_of(log, &orphan))) continue;
     CO_TRY(co_await uploads.add(&orphan, manifest.end));
+    LOG_ERROR(tier->loop().log(), "tier",
+              "the store's records of {topic}-{partition} from offset {offset} to {end} are set "
+              "aside: no manifest names them, and its leader lacks them. `moldau tier restore "
+              "--from {folder}` brings them back",
+              manifest.topic, id.partition, std::max(object.base, manifest.end), orphan.end(),
+              tier::rescue_folder(tier->cluster_id()));
   }
   co_return Result<void>();
 }

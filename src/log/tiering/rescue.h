@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/log.h"
 #include "tiering/orphans.h"
 #include "tiering/tier.h"
 
@@ -17,9 +18,9 @@ namespace moldau::tiering {
                                                        tier::Manifest manifest, base::Offset from,
                                                        rt::StopToken token);
 
-// The same for what orphans have behind the manifest's end.
+// The same for what orphans have behind the manifest's end, unless the log has it too.
 [[nodiscard]] rt::Task<Result<void>> rescue_last_uploads(Tier* tier, base::TopicIdPartition id,
-                                                         tier::Manifest manifest,
+                                                         storage::Log* log, tier::Manifest manifest,
                                                          rt::StopToken token);
 
 // Sets the records of one partition's orphans aside, each once. Those that follow each other become

@@ -9,6 +9,7 @@
 #include "config/residency.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
+#include "tiering/lost_objects.h"
 #include "tiering/precious_objects.h"
 #include "tiering/rescue.h"
 #include "tiering/same_batches.h"
@@ -29,15 +30,21 @@ bool is_of_earlier_era(const tier::Manifest& manifest, const Facts& facts) {
   return config::begins_between(facts.era_epoch, manifest.leader_epoch, facts.epoch);
 }
 
-// Before a take-over, a log is compacted and cut by the settings of the older disks.
-rt::Task<Result<bool>> may_have_deleted_too_much(const Tier* tier, base::TopicId topic,
-                                                 Copies copies) {
+// Why a log of a later era may lack stored records below `common` that nobody has given up.
+// Empty if it cannot.
+rt::Task<Result<std::string>> doubt_below(const Tier* tier, base::TopicId topic, Copies copies,
+                                          base::Offset common) {
   const tier::Manifest* stored = copies.manifest;
-  const bool has_deleted =
-      stored->start < copies.log->log_start_offset() || is_cleaner_than(*copies.log, *stored);
-  if (!has_deleted || tier->original() == nullptr) co_return false;
-  co_return co_await tier->original()->has_kept_more(
-      &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}});
+  const base::Offset start = copies.log->log_start_offset();
+  if (stored->start < common && common <= start) {
+    co_return "its leader has deleted their offsets, and may have had other records there";
+  }
+  // Before a take-over, a log is compacted and cut by the settings of the older disks.
+  const bool has_deleted = stored->start < start || is_cleaner_than(*copies.log, *stored);
+  if (!has_deleted || tier->original() == nullptr) co_return "";
+  const bool kept_more = CO_TRY(co_await tier->original()->has_kept_more(
+      &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}}));
+  co_return kept_more ? "the settings of older disks may have deleted some from its leader" : "";
 }
 
 // Where the transactions begin that are open at the offset, and that this log has not committed.
@@ -394,6 +401,15 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
       CO_TRY(co_await set_aside(visit, manifest(), *from, kHeldStore));
     }
   }
+  // A sweep goes by this log's start, which says nothing about the records of another cluster.
+  const bool succeeds_other =
+      is_of_earlier_era(manifest(), visit->facts) || (tier_->tenure().is_held && !leading_.claimed);
+  if (succeeds_other && leading_.version && manifest().state == tier::State::kLive &&
+      !is_of_removed_tier(manifest(), visit->facts.switches.value_or(0))) {
+    const Done kept = co_await rescue_last_uploads(tier_, id_, log_, manifest(), visit->token());
+    // A lost page must not end the copying. It fails each sweep too.
+    if (!kept && !is_loss(kept.error())) co_return kept;
+  }
   if (leading_.version) {
     CO_TRY(co_await check_has_manifest(&tier_->store(), visit->store().prefix(),
                                        {.token = visit->token()}));
@@ -455,14 +471,9 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
   const bool gone_back = is_of_earlier_era(stored, visit->facts);
   const Copies copies{&tier_->loop(), log_, &visit->store(), &stored};
   base::Offset common = CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back));
-  // The histories may part below the log start, where this cluster has deleted other records.
-  const bool unproven = stored.start < common && common <= log_->log_start_offset();
-  if (gone_back &&
-      (unproven || CO_TRY(co_await may_have_deleted_too_much(tier_, id_.topic_id, copies)))) {
-    CO_TRY(co_await set_aside(
-        visit, stored, stored.start,
-        unproven ? "its leader has deleted their offsets, and may have had other records there"
-                 : "the settings of older disks may have deleted some from its leader"));
+  if (gone_back) {
+    const std::string doubt = CO_TRY(co_await doubt_below(tier_, id_.topic_id, copies, common));
+    if (!doubt.empty()) CO_TRY(co_await set_aside(visit, stored, stored.start, doubt));
   }
   if (common >= stored.end) co_return stored;
   // A replica that has copied a cleaned log lacks the epochs of which no batch was left.
@@ -635,12 +646,12 @@ rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
       const Copies copies{&tier_->loop(), log_, &visit->store(), &manifest()};
       const bool gone_back = is_of_earlier_era(manifest(), visit->facts);
       base::Offset common = CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back));
-      if (gone_back && CO_TRY(co_await may_have_deleted_too_much(tier_, id_.topic_id, copies))) {
+      if (gone_back && !CO_TRY(co_await doubt_below(tier_, id_.topic_id, copies, common)).empty()) {
         common = manifest().start;
       }
+      if (common < manifest().end) common = CO_TRY(co_await with_uncommitted(log_, common));
       CO_TRY(co_await set_aside(visit, manifest(), common,
                                 "its tier is off, but they may have been written after that"));
-      if (gone_back) CO_TRY(co_await rescue_last_uploads(tier_, id_, manifest(), visit->token()));
     }
     tier::Manifest next = manifest();
     next.state = tier::State::kOff;
