@@ -69,6 +69,7 @@ class EraScript {
     if (!work(2) || !copy_disks() || !work(2)) return false;
     if (!store_first) copy_store();
     if (!work(5) || !world_.run_for(up_to(rng(), 6s)) || !world_.verify_all()) return false;
+    known_to_owner_ = world_.owner()->history.held + world_.owner()->history.deleted;
     using Fault = bool (EraScript::*)();
     const auto fault =
         one_of<Fault>(rng(), {&EraScript::copy_beside, &EraScript::copy_after,
@@ -201,6 +202,10 @@ class EraScript {
     site.history.brought = site.in_files({""});
     note_torn_transactions(site.history);
     only_in_freed_files_ = copy.being_freed - world_.in_store();
+    // They have left records to the store that were given up since. An owner with another history
+    // has no log start that could tell them so.
+    const RecordSet gone = site.history.held - world_.kept() - ledger().owed();
+    if (!(gone - known_to_owner_).empty()) person_.may_have_holes = true;
     return copy;
   }
 
@@ -278,6 +283,7 @@ class EraScript {
   std::vector<DisksCopy> disks_;
   std::vector<StoreCopy> stores_;
   RecordSet torn_;
+  RecordSet known_to_owner_;       // before the last fault
   RecordSet only_in_freed_files_;  // of the disks that were last put in
 };
 
