@@ -66,7 +66,9 @@ void visit_in_new_era(Replica& copy) {
                      {.judged = true, .tenure = {.era = config::Era{.first_epoch = copy.epoch}}});
   Facts facts = copy.facts();
   facts.era_epoch = copy.epoch;
-  ASSERT_NE(copy.run(copy.tiered().visit(facts)), TieredLog::Outcome::kFailed);
+  auto outcome = TieredLog::Outcome::kMore;
+  while (outcome == TieredLog::Outcome::kMore) outcome = copy.run(copy.tiered().visit(facts));
+  ASSERT_EQ(outcome, TieredLog::Outcome::kDone);
 }
 
 // The manifest has the offsets below 2, and an orphan those from there to 6.
@@ -150,6 +152,35 @@ TEST(TieredLog, SetsAsideOnlyTheUploadsThatAHeldClusterLacks) {
     ASSERT_TRUE(moved.sync());
     EXPECT_EQ(world.rescued().size(), lacks ? 1U : 0U);
   }
+}
+
+// Guards: deletion
+TEST(TieredLog, AnOriginalGetsNoErasedKeyBackFromItsCopy) {
+  World world;
+  Replica copy(world);
+  world.config.cleanup_compact = true;
+  world.config.min_cleanable_dirty_ratio = 0.01;
+  Replica original(world);
+  original.append({.key = "alice", .value = "secret"});
+  copy.follow(original, Offset(1));
+  original.append({.key = "alice"});
+  original.fill(30);
+  world.simulation.run_for(1min);
+  world.config.cleanup_compact = false;
+  original.configure();
+  ASSERT_TRUE(original.sync());
+  ASSERT_GT(original.local_start(), Offset(2));
+  ASSERT_FALSE(original.read_all().value().contains(Offset(0)));
+  copy.epoch = LeaderEpoch(1'000'000);
+  copy.fill(60);
+  visit_in_new_era(copy);
+
+  original.restart(true);
+  original.tier().update(original.tier().settings(), {.judged = true, .tenure = {.is_copy = true}});
+  EXPECT_FALSE(original.run(original.log().read({.from = Offset(0), .upto = Offset(1)})));
+  original.epoch = LeaderEpoch(2'000'000);
+  visit_in_new_era(original);
+  EXPECT_FALSE(original.read_all().value().contains(Offset(0)));
 }
 
 }  // namespace

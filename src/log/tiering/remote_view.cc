@@ -287,7 +287,9 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest 
   if (tier_->tenure().is_copy && request.from < log_->local_log_start_offset()) {
     const base::Offset common =
         tier::common_end(*manifest_, log_->epochs().entries(), log_->end_offset());
-    if (request.from >= common) {
+    // The owner may have copied values again that this log's own records have erased.
+    const bool revives = common < manifest_->end && log_->cleaned_upto() > common;
+    if (request.from >= common || revives) {
       return reload("the cluster that owns the store has other records from offset " +
                     std::to_string(common.value()) + " on; look for this cluster's in the folder " +
                     tier::rescue_folder(tier_->cluster_id()));

@@ -61,6 +61,14 @@ rt::Task<Result<base::Offset>> with_uncommitted(storage::Log* log, base::Offset 
   co_return from;
 }
 
+// Another cluster has replaced the objects that this log was freed to. They may have values whose
+// successors lie in the gap behind them, or whose tombstones are purged.
+bool may_revive_values(const storage::Log& log, const tier::Manifest& stored) {
+  if (stored.start >= stored.end || log.cleaned_upto() <= stored.end) return false;
+  if (stored.end < log.local_log_start_offset()) return stored.was_cut;
+  return log.compaction_marks().purged_upto > stored.end;
+}
+
 // The first offset whose objects `next` gives up, other than by a merge.
 std::optional<base::Offset> given_up_from(const tier::Manifest& stored,
                                           const tier::Manifest& next) {
@@ -452,6 +460,11 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     co_return stored;
   }
   stored = CO_TRY(co_await cut_to_own(visit, std::move(stored)));
+  if (needs_store && is_of_earlier_era(stored, visit->facts) && may_revive_values(*log_, stored)) {
+    CO_TRY(co_await set_aside(visit, manifest(), base::Offset(0),
+                              "they may have values that its leader's compaction has removed"));
+    tier::discard_all(stored, local_start, garbage_due(*visit));
+  }
   if (stored.end >= local_start || log_->log_start_offset() >= local_start) co_return stored;
   if (needs_store && !stored.was_cut) {
     co_return lacks("the manifest ends at offset " + text(stored.end), local_start);
