@@ -1,0 +1,81 @@
+"""The store learns of a deletion or a retention in time, and may forget it without harm."""
+
+import itertools
+import shutil
+import time
+
+from harness import expect, guards
+from sites import Site
+from test_eras import COLD, HISTORY, go_back, snapshot, twin, wait_until_read_only
+
+STEP_SECONDS = 5
+
+
+@guards("one-owner")
+def test_disks_from_just_before_a_deletion_are_a_copy(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        site.tiered("orders")
+        site.write("orders", HISTORY)
+        site.tier("sync")
+        snapshot(site, older)
+        site.run("topic", "delete", "orders")
+        site.wait("its objects are gone", lambda: not site.objects("*.log"))
+        go_back(site, older)
+        wait_until_read_only(site)
+        site.take_over()
+        expect(site.objects("*.log"), "the topic has no backup")
+
+
+@guards("one-owner")
+def test_each_change_of_a_retention_brings_a_step(folder):
+    with Site(folder, "main") as site:
+        site.tiered("orders")
+        site.tier("sync")
+        [mark] = site.objects("eras/[!.]*")
+        sizes = itertools.count(1 << 30)
+
+        def outruns_the_timer():
+            """The timer and a backup explain two steps. A slow machine tries again."""
+            began = time.monotonic()
+            for size in itertools.islice(sizes, 3):
+                before = mark.read_bytes()
+                site.run("config", "set", "topic", "orders", f"retention.bytes={size}")
+                site.wait("a step", lambda before=before: mark.read_bytes() != before)
+            return time.monotonic() - began < STEP_SECONDS
+
+        site.wait("the changes bring steps", outruns_the_timer)
+
+
+@guards("restore")
+def test_a_deleted_topic_that_no_backup_has_listed_stays_deleted(folder):
+    with Site(folder, "main") as site:
+        site.tiered("kept")
+        site.tier("sync")
+        site.tiered("brief", 1, *COLD)
+        site.write("brief", HISTORY)
+        site.wait_until_cold("brief")
+        objects = site.objects("*.log")[0].parent
+        older = shutil.copytree(objects, folder / "older", ignore=shutil.ignore_patterns(".*"))
+        site.run("topic", "delete", "brief")
+        site.wait("its objects are gone", lambda: not site.objects("*.log"))
+        site.tier("sync")
+    shutil.copytree(older, objects, dirs_exist_ok=True)
+    shutil.rmtree(site.store / site.id / "deleted")
+    with Site(folder, "new") as new:
+        new.restore(site)
+        expect(new.topics() == {"kept"}, new.topics())
+
+
+@guards("restore")
+def test_an_older_note_of_its_deletion_does_not_hide_a_topic(folder):
+    with Site(folder, "main") as site:
+        site.tiered("orders")
+        site.write("orders", HISTORY)
+        site.tier("sync")
+        note = site.store / site.id / "deleted" / site.objects("*.log")[0].parents[1].name
+        note.parent.mkdir(exist_ok=True)
+        note.write_text("deleted\n")
+        site.wait("the note is gone", lambda: not note.exists())
+    with Site(folder, "new") as new:
+        new.restore(site)
+        expect(new.read("orders") == HISTORY, "the topic is left out")
