@@ -59,6 +59,33 @@ TEST(TierDebts, ATierThatIsOnAgainIsEmptiedOnceByAReplicaThatWasAway) {
   EXPECT_EQ(std::ssize(replica.read_all().value()), Offset(105) - local_start);
 }
 
+// Guards: tier
+TEST(TierDebts, AStoreFromBeforeTheTierWasOnAgainDoesNotRaiseTheLogStart) {
+  for (const bool was_emptied : {false, true}) {
+    World world;
+    Replica replica(world);
+    store_a_secret(world, replica);
+    sim::Bucket::Objects older = world.bucket.objects();
+    world.switches = 1;
+    world.config.remote_storage = false;
+    replica.restart(true);
+    expect_paid(world, replica);
+    if (was_emptied) older = world.bucket.objects();
+    world.config.remote_storage = true;
+    replica.restart(true);
+    replica.fill(50);
+    ASSERT_TRUE(replica.sync());
+    const Values all = replica.read_all().value();
+    const sim::Bucket::Objects newer = std::exchange(world.bucket.objects(), older);
+    replica.restart(true);
+    EXPECT_FALSE(replica.sync());
+    world.bucket.objects() = newer;
+    replica.restart(true);
+    ASSERT_TRUE(replica.sync());
+    EXPECT_EQ(replica.read_all(), all);
+  }
+}
+
 TEST(TierDebts, AFollowerLeavesNoSegmentToARemovedTier) {
   World world;
   Replica leader(world);

@@ -455,6 +455,12 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
   }
   if (!leading_.version || stored.state == tier::State::kOff ||
       is_of_removed_tier(stored, visit->facts.switches.value_or(0))) {
+    // A replica that was away meanwhile has freed only what that tier had. One that has freed more
+    // did so under a later manifest, and the store has gone back.
+    if (needs_store && stored.end < local_start && !stored.was_cut &&
+        switches_of(stored) <= visit->facts.switches.value_or(-1)) {
+      co_return lacks("the manifest is from before the tier was turned on again", local_start);
+    }
     stored.state = tier::State::kLive;
     tier::discard_all(stored, local_start, garbage_due(*visit));
     co_return stored;
