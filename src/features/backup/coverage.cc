@@ -84,7 +84,8 @@ void Coverage::finish() {
                  "neither the manifest nor the leader's disk has them, as when the store has gone "
                  "back to an older copy. Put the newer manifest and objects back. Or restore the "
                  "orphans, if any are listed, let each other replica lead, since its disk may "
-                 "still have them, and only then");
+                 "still have them, save the older records, by a restore into another cluster if "
+                 "consumers do not get them, and only then");
   } else if (!tells_disk && (!leader.known || covered_ < leader.copied_offset)) {
     job_->alarm(word::kUnknown, goal_->name,
                 fmt::format("the store ends at offset {}, and no leader has confirmed that it has "
