@@ -199,11 +199,14 @@ bool EraOperator::save_orphans(const wire::ManageTierResponse& response) {
   return std::ranges::none_of(response.findings, names_it) || restore({.from = folder}).has_value();
 }
 
-// Before a gap a leader does not serve what it has compacted since, but a restore does.
+// Before a gap a leader does not serve what it or its source has compacted, but a restore does.
 bool EraOperator::save_compacted(EraSite& site) {
   EraLedger& ledger = world_->ledger();
   RecordSet unserved = (site.history.held & ledger.owed()) - world_->read(site, false).records();
-  std::erase_if(unserved, [&](std::size_t number) { return !ledger.at(number).compactable; });
+  std::erase_if(unserved, [&](std::size_t number) {
+    const EraRecord& one = ledger.at(number);
+    return !(one.topic == kEraMirror ? source_has_compacted : one.compactable);
+  });
   if (unserved.empty()) return true;
   const auto listed = run(site, client::tier_request(wire::TierCommand::kListClusters));
   for (const auto& backup : listed.backups) {

@@ -57,6 +57,7 @@ class EraOperator {
 
   // Else no finding may advise to give records up.
   bool may_have_holes = false;
+  bool source_has_compacted = false;  // the mirror's
 
  private:
   [[nodiscard]] bool follow_settings(EraSite& site, const wire::ManageTierResponse& response);

@@ -172,14 +172,16 @@ RecordSet EraWorld::kept() {
 
 void EraWorld::destroy(const std::function<void()>& fault) {
   // A copy may have deleted the last copy itself, as its operator asked.
-  const auto accounted = [this] {
-    RecordSet found = kept();
+  const auto given_up = [this] {
+    RecordSet found;
     for (const EraSite* site : twins_) found += site->history.given_up;
     return found;
   };
-  const RecordSet before = accounted();
+  const RecordSet kept_before = kept();
+  const RecordSet given_up_before = given_up();
   fault();
-  const RecordSet destroyed = (before - accounted()) & ledger_.owed();
+  const RecordSet destroyed =
+      (kept_before + (given_up_before - given_up()) - kept()) & ledger_.owed();
   note("the fault destroys " + ledger_.text_of(destroyed));
   ledger_.release(destroyed);
 }
