@@ -160,7 +160,7 @@ def test_an_older_compaction_takes_nothing_that_the_original_kept(folder):
         site.wait("the copy has compacted", lambda: served(site, "same") == ["2", "rolls"])
         told = steps(site, "sync", "--take-over")
         for topic in ("grown", "same"):
-            expect(f"topic {topic} cleanup.policy=delete`" in told, told)
+            expect(f"topic {topic} cleanup.policy=delete retention.ms=-1`" in told, told)
             site.run("config", "set", "topic", topic, "cleanup.policy=delete")
         site.wait("it has all", lambda: served(site, "grown") == ["1", "2", "3", "4"])
         site.take_over()

@@ -57,6 +57,14 @@ bool deletes_without_store(const config::Layers& layers, const config::Values& s
   return topic.cleanup_compact || topic.remote_copy_disabled || !topic.remote_storage;
 }
 
+// The end of compaction must put no retention in force that deletes what only this cluster has.
+config::Values sparing_own_records(const config::Values& here, config::Values needed) {
+  config::Values then = needed;
+  then.insert(here.begin(), here.end());
+  for (const auto& [key, value] : settings_that_keep(then, here)) needed[key] = value;
+  return needed;
+}
+
 std::string step_to_set(const metadata::Topic& topic, const config::Values& needed, bool mirror) {
   std::string text = "run `moldau config set topic " + topic.name.value();
   for (const auto& [key, value] : needed) text += fmt::format(" {}={}", key, value);
@@ -205,7 +213,7 @@ OlderRules::Steps OlderRules::steps_for(const Topic& topic) const {
       });
   // What a link has brought since is newer than the backup.
   const bool mirror = config::is_copying(config::topic_link_of(own).state);
-  const std::string step = step_to_set(*found, needed, mirror);
+  const std::string step = step_to_set(*found, sparing_own_records(here, needed), mirror);
   if (older || !mirror) steps.to_take_over.insert(step);
   if (older && config::resolve_topic(layers, own).cleanup_compact) steps.to_go_on.insert(step);
   return steps;
