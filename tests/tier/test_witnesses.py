@@ -58,6 +58,8 @@ def test_a_deleted_topic_that_no_backup_has_listed_stays_deleted(folder):
         older = shutil.copytree(objects, folder / "older", ignore=shutil.ignore_patterns(".*"))
         site.run("topic", "delete", "brief")
         site.wait("its objects are gone", lambda: not site.objects("*.log"))
+        site[1].kill()
+        site.start()
         site.tier("sync")
     shutil.copytree(older, objects, dirs_exist_ok=True)
     shutil.rmtree(site.store / site.id / "deleted")
