@@ -118,8 +118,9 @@ rt::Task<Result<ReadResult>> Log::read_any(ReadRequest request, bool committed) 
     // the remote part before.
     std::vector<logstate::AbortedTxn> local;
     const base::Offset local_start = state_->log_start;
+    // The remote part needs the leader epochs, to tell another history's records from this log's.
+    CO_TRY(co_await prepare());
     if (committed) {
-      CO_TRY(co_await prepare());
       local = CO_TRY(co_await TierAccess(*this).aborted({local_start, local_start}));
     }
     const auto remote = CO_TRY(remote_of(*state_));

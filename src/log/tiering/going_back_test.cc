@@ -183,5 +183,31 @@ TEST(TieredLog, AnOriginalGetsNoErasedKeyBackFromItsCopy) {
   EXPECT_FALSE(original.read_all().value().contains(Offset(0)));
 }
 
+// Guards: deletion
+TEST(TieredLog, ALogThatBeganFromTheStoreServesNoErasedKeyOfAnOlderOne) {
+  World world;
+  Replica later(world);
+  world.config.cleanup_compact = true;
+  world.config.min_cleanable_dirty_ratio = 0.01;
+  Replica first(world);
+  const auto compact_and_sync = [&] {
+    first.fill(30);
+    world.simulation.run_for(6min);
+    ASSERT_TRUE(first.sync());
+  };
+  first.append({.key = "alice", .value = "secret"});
+  compact_and_sync();
+  const sim::Bucket::Objects older = world.bucket.objects();
+  first.append({.key = "alice"});
+  compact_and_sync();
+  world.config.cleanup_compact = false;
+  later.epoch = LeaderEpoch(1);
+  ASSERT_TRUE(later.run(later.tiered().catch_up(later.facts(), Look::kMust)));
+  ASSERT_FALSE(later.read_all().value().contains(Offset(0)));
+  world.bucket.objects() = older;
+  later.restart(true);
+  EXPECT_FALSE(later.run(later.log().read({.from = Offset(0), .upto = Offset(1)})));
+}
+
 }  // namespace
 }  // namespace moldau::tiering::testing

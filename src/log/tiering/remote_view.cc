@@ -68,12 +68,21 @@ std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
   return upto == chunk.size();
 }
 
+// A log that has begun from the store does not know how far compaction got before that.
+bool may_be_compacted_beyond(const storage::Log& log, const tier::Manifest& stored) {
+  const base::Offset known = log.compaction_marks().compacted_upto;
+  if (known > base::Offset(0)) return known > stored.end;
+  return stored.compacted_upto > stored.start ||
+         std::ranges::any_of(stored.settings, [](const auto& setting) {
+           return setting.first == "cleanup.policy" && setting.second.contains("compact");
+         });
+}
+
 // How far a manifest that ends below the local start has this log's records. A transaction that is
 // open at its end may have been aborted later.
 base::Offset sure_upto(const storage::Log& log, const tier::Manifest& stored, bool committed) {
   // It may have values that records in the gap have erased.
-  if (std::max(log.cleaned_upto(), log.compaction_marks().compacted_upto) > stored.end)
-    return stored.start;
+  if (may_be_compacted_beyond(log, stored)) return stored.start;
   base::Offset sure = tier::common_end(stored, log.epochs().entries(), log.end_offset());
   for (const tier::OpenTxn& txn : stored.open) {
     if (committed && !txn.aborted) sure = std::min(sure, txn.first_offset);
