@@ -123,6 +123,27 @@ TEST(TieredLog, SetsAsideTheOriginalsRecordsAtOffsetsThatACopyHasTrimmed) {
 }
 
 // Guards: set-aside
+TEST(TieredLog, KeepsACopysRecordsAtOffsetsThatTheOriginalHasTrimmed) {
+  for (const Offset start : {Offset(5), Offset(6)}) {
+    World world;
+    Replica original(world);
+    Replica copy(world);
+    original.fill(6);
+    copy.follow(original, Offset(2));
+    ASSERT_TRUE(original.run(original.log().delete_records_to(start)).has_value());
+    ASSERT_TRUE(original.sync());
+    copy.epoch = LeaderEpoch(1'000'000);
+    copy.fill(6);
+    Facts facts = copy.facts();
+    facts.sole = false;
+    facts.era_epoch = copy.epoch;
+    ASSERT_TRUE(copy.run(copy.tiered().catch_up(facts, Look::kMust)));
+    visit_in_new_era(copy);
+    EXPECT_EQ(copy.read_all().value().size(), 8U);
+  }
+}
+
+// Guards: set-aside
 TEST(TieredLog, SetsAsideTheOriginalsLastUploads) {
   for (const bool off : {false, true}) {
     World world;

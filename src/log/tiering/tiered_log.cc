@@ -494,7 +494,8 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
     const std::string doubt = CO_TRY(co_await doubt_below(tier_, id_.topic_id, copies, common));
     if (!doubt.empty()) CO_TRY(co_await set_aside(visit, stored, stored.start, doubt));
   }
-  if (common >= stored.end) co_return stored;
+  // An empty manifest has no batch to show that the records below its start were this log's.
+  if (common >= stored.end && !(gone_back && stored.start >= stored.end)) co_return stored;
   // A replica that has copied a cleaned log lacks the epochs of which no batch was left.
   const bool cleaned_away = (is_backup(*log_) || is_cleaner_than(*log_, stored)) &&
                             common == by_epochs && log_->end_offset() >= stored.end &&

@@ -110,6 +110,11 @@ rt::Task<Result<void>> check_rules_of_original(const Tier* tier, base::TopicId t
       &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}});
 }
 
+bool may_be_foreign(const Tier& tier, const tier::Manifest& stored, const Facts& facts) {
+  return tier.tenure().is_copy ||
+         config::begins_between(facts.era_epoch, stored.leader_epoch, facts.epoch);
+}
+
 bool can_begin_from(const Stored& stored, const Facts& facts) {
   const tier::State state = stored.manifest.state;
   return stored.version && !is_of_removed_tier(stored.manifest, facts.switches.value_or(0)) &&
@@ -198,7 +203,7 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   }
   // The manifest may be of another history, whose start says nothing about this log's records.
   const bool waits_for_claim =
-      acknowledged || log_->end_offset() < found.end || tier_->tenure().is_copy;
+      acknowledged || log_->end_offset() < found.end || may_be_foreign(*tier_, found, visit->facts);
   const base::Offset bound =
       waits_for_claim ? log_->local_log_start_offset() : log_->high_watermark();
   if (usable) CO_TRY(of_log(co_await access_.raise_start(std::min(found.start, bound))));
@@ -273,7 +278,13 @@ rt::Task<TieredLog::Done> TieredLog::keep_what_is_lost(Visit* visit, tier::Manif
   const base::Offset common =
       tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
   log_->set_high_watermark(std::max(log_->high_watermark(), std::min(common, log_->durable_end())));
-  if (log_->end_offset() >= stored.end) {
+  bool shares_start = log_->end_offset() >= stored.end;
+  if (shares_start && stored.start > log_->local_log_start_offset() &&
+      may_be_foreign(*tier_, stored, visit->facts)) {
+    const Copies copies{&tier_->loop(), log_, &visit->store(), &stored};
+    shares_start = CO_TRY(co_await same_upto(copies, common)) > stored.start;
+  }
+  if (shares_start) {
     CO_TRY(of_log(co_await access_.raise_start(std::min(stored.start, log_->high_watermark()))));
   }
   const Done covered = co_await cover_loss(visit);
