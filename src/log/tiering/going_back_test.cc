@@ -230,5 +230,23 @@ TEST(TieredLog, ALogThatBeganFromTheStoreServesNoErasedKeyOfAnOlderOne) {
   EXPECT_FALSE(later.run(later.log().read({.from = Offset(0), .upto = Offset(1)})));
 }
 
+TEST(TieredLog, WhatTheOriginalHasDeletedIsNoGapInItsCopy) {
+  World world;
+  Replica original(world);
+  Replica copy(world);
+  original.fill(6);
+  ASSERT_TRUE(original.sync());
+  ASSERT_TRUE(copy.run(copy.tiered().catch_up(copy.facts(), Look::kMust)));
+  original.epoch = LeaderEpoch(1);
+  original.fill(6);
+  ASSERT_TRUE(original.sync());
+  ASSERT_TRUE(original.run(original.log().delete_records_to(Offset(8))).has_value());
+  ASSERT_TRUE(original.sync());
+  copy.epoch = LeaderEpoch(1'000'000);
+  visit_in_new_era(copy);
+  EXPECT_EQ(world.manifest().start, Offset(6));
+  EXPECT_EQ(world.rescued().at(0).start, Offset(8));
+}
+
 }  // namespace
 }  // namespace moldau::tiering::testing

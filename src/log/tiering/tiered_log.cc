@@ -514,11 +514,12 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
                               "its leader lacks them, as after an unclean election"));
   }
   tier_->loop().mark("manifest cut by a new leader");
-  // With no batch in common, the manifest's start is not this log's either.
+  // With no batch in common, the manifest's start is not this log's either. But what the log has
+  // freed below that start has expired, and is no gap.
+  const base::Offset local_start = log_->local_log_start_offset();
+  if (common <= stored.start && local_start <= stored.start) common = local_start;
   const CutTerms terms{
-      .end = common > stored.start ? common : std::min(common, log_->local_log_start_offset()),
-      .writer = visit->facts.epoch,
-      .garbage_due = garbage_due(*visit)};
+      .end = common, .writer = visit->facts.epoch, .garbage_due = garbage_due(*visit)};
   co_return co_await visit->store().cut(std::move(stored), terms);
 }
 
