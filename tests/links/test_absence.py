@@ -78,6 +78,32 @@ def test_a_former_writer_of_a_table_stops_if_it_has_missed_tombstones(folder):
 
 
 @guards("link-source")
+def test_a_tiered_mirror_stops_if_it_may_have_missed_a_marker(folder):
+    tier = {"remote.log.storage.system.enable": "true", "moldau.tier.url": f"file://{folder}/store"}
+    with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us", settings=tier) as us:
+        create_barred(eu)
+        eu.run("config", "set", "topic", "barred", "cleanup.policy=delete")
+        us.link_from(eu, "barred")
+        us.wait_for_no_lag("eu", "barred")
+        us.run("config", "set", "topic", "barred", "remote.storage.enable=true")
+        teller = (*KEYED, "--transactional-id", "teller")
+        with subprocess.Popen([MOLDAU, "produce", "barred", *teller, "-b", eu.bootstrap],
+                              stdin=subprocess.PIPE, text=True) as producer:
+            try:
+                print("eve:aborted", file=producer.stdin, flush=True)
+                us.wait("the open transaction is copied", lambda: "aborted" in us.values("barred"))
+            finally:
+                producer.kill()
+        us.run("link", "pause", "eu")
+        eu.write("barred", ["joe:committed"], *teller)
+        eu.run("config", "set", "topic", "barred", "cleanup.policy=compact")
+        delete_without_trace(eu, "barred", "ann")
+        us.run("link", "resume", "eu")
+        expect(stops(us, "eu", "barred")[0][1] == "compacted", us.link("eu"))
+        expect("aborted" not in us.values("barred", *COMMITTED), "an aborted record is served")
+
+
+@guards("link-source")
 def test_a_mirror_of_a_mirror_has_missed_the_same_tombstones(folder):
     with (Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us,
           Region(folder, "ap") as ap):

@@ -42,7 +42,10 @@ bool Puller::may_have_missed_tombstones(Pull& pull, const broker::Partition& par
   const links::Skip accepted = pull.target.stored.note.compaction_accepted();
   const base::Timestamp complete_at =
       std::max({pull.complete_at, pull.target.synced, accepted.time});
-  if (!partition.config().cleanup_compact || link_.settings.empty() ||
+  // A tiered mirror cannot become compacted with its source, whose markers go like tombstones.
+  const bool awaits_marker =
+      partition.config().remote_storage && !log.producers().open_transactions().empty();
+  if ((!partition.config().cleanup_compact && !awaits_marker) || link_.settings.empty() ||
       now - complete_at <= window.count()) {
     return false;
   }
