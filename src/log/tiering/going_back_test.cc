@@ -248,5 +248,26 @@ TEST(TieredLog, WhatTheOriginalHasDeletedIsNoGapInItsCopy) {
   EXPECT_EQ(world.rescued().at(0).start, Offset(8));
 }
 
+// Guards: set-aside
+TEST(TieredLog, ACopyThatHasTrimmedAllDoesNotTrimTheOriginalsRecords) {
+  World world;
+  Replica original(world);
+  Replica copy(world);
+  original.fill(8);
+  copy.follow(original, Offset(2));
+  ASSERT_TRUE(original.sync());
+  copy.append({.key = "k", .value = "own"});
+  ASSERT_TRUE(copy.run(copy.log().delete_records_to(Offset(3))).has_value());
+  copy.restart(true);
+  copy.epoch = LeaderEpoch(1'000'000);
+  Facts facts = copy.facts();
+  facts.era_epoch = copy.epoch;
+  ASSERT_TRUE(copy.run(copy.tiered().catch_up(facts, Look::kTry)));
+  visit_in_new_era(copy);
+  EXPECT_TRUE(std::ranges::any_of(world.rescued(), [](const tier::Manifest& one) {
+    return one.start <= Offset(2) && one.end == Offset(8);
+  }));
+}
+
 }  // namespace
 }  // namespace moldau::tiering::testing

@@ -115,6 +115,14 @@ bool may_be_foreign(const Tier& tier, const tier::Manifest& stored, const Facts&
          config::begins_between(facts.era_epoch, stored.leader_epoch, facts.epoch);
 }
 
+// A copy that has trimmed all its records has no batch to show whose they were. If it went on from
+// the store, its log start would delete the original's records at those offsets.
+bool has_trimmed_its_witnesses(const storage::Log& log, const tier::Manifest& stored,
+                               const Facts& facts) {
+  return config::begins_between(facts.era_epoch, stored.leader_epoch, facts.epoch) &&
+         log.log_start_offset() == log.end_offset() && stored.start < log.log_start_offset();
+}
+
 bool can_begin_from(const Stored& stored, const Facts& facts) {
   const tier::State state = stored.manifest.state;
   return stored.version && !is_of_removed_tier(stored.manifest, facts.switches.value_or(0)) &&
@@ -183,7 +191,8 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool shorter = usable && log_->end_offset() < found.end;
   if (shorter) *look = Look::kMust;
   // It has taken records since its start, while the store was away: they are nowhere else.
-  const bool went_on = shorter && clean && log_->end_offset() > opened_end_;
+  const bool has_grown = shorter && clean && log_->end_offset() > opened_end_;
+  const bool went_on = has_grown || has_trimmed_its_witnesses(*log_, found, visit->facts);
   const bool acknowledged = clean || visit->facts.sole;
   const Copies copies{&tier_->loop(), log_, &visit->store(), &found};
   bool has_less = false;
