@@ -124,6 +124,8 @@ void EraLedger::take_over(History& history) {
   for (const std::string& topic : std::exchange(history.emptied, {})) empty_store(history, topic);
   for (const std::string& topic : history.deleted_topics) empty_store(history, topic);
   release(history.given_up);
+  // The new owner has to copy these into the store, whatever the former one had deleted.
+  synced.deleted = synced.deleted - history.held;
 }
 
 std::string EraLedger::wrongly_served(const Served& served, const RecordSet& deleted,
