@@ -74,7 +74,7 @@ class EraScript {
     const auto fault =
         one_of<Fault>(rng(), {&EraScript::copy_beside, &EraScript::copy_after,
                               &EraScript::cluster_goes_back, &EraScript::store_goes_back});
-    return (this->*fault)() && world_.verify_all() && work(6) && choose_owner();
+    return (this->*fault)() && look_again() && work(6) && choose_owner();
   }
 
   bool end() {
@@ -102,10 +102,23 @@ class EraScript {
     return true;
   }
 
+  // A log may have gone on from the store, and aborted a torn transaction. Its operator's trims
+  // and settings concern those records too.
+  bool look_again() {
+    if (!world_.verify_all()) return false;
+    if (world_.store_is_away) return true;
+    for (EraSite* site : world_.twins()) {
+      const RecordSet unseen = (torn_ & ledger().owed() & world_.in_store()) - site->history.held -
+                               site->history.undecided;
+      if (!unseen.empty()) site->history.undecided += unseen & world_.read(*site, false).records();
+    }
+    return true;
+  }
+
   bool set_store_away(bool away) {
     if (std::exchange(world_.store_is_away, away) == away) return true;
     world_.note(away ? "the store is away" : "the store is back");
-    return away || (world_.run_for(kEraNoticeTime) && world_.verify_all());
+    return away || (world_.run_for(kEraNoticeTime) && look_again());
   }
 
   bool restart(EraSite& site) {
