@@ -256,7 +256,9 @@ std::string TierWatch::behind() const {
 
 // A leader keeps an orphan whose records it lacks, since that may be their last copy.
 bool TierWatch::is_of_lost_tail(const base::TopicIdPartition& id, const std::string& key) const {
-  tier::ObjectId last = tier::parse_object_key(key).value();
+  const auto object = tier::parse_object_key(key);
+  if (!object) return false;
+  tier::ObjectId last = *object;
   const auto batches =
       bucket_->objects().find(tier::object_key(folder_of_key(key), last, tier::kBatchesSuffix));
   if (batches == bucket_->objects().end()) return false;
