@@ -1,5 +1,6 @@
 """What a mirror has missed while it was away: markers in a gap, and tombstones."""
 
+import contextlib
 import subprocess
 
 from harness import MOLDAU, expect, guards
@@ -77,6 +78,21 @@ def test_a_former_writer_of_a_table_stops_if_it_has_missed_tombstones(folder):
         eu.wait("the tables agree", lambda: eu.table("barred") == us.table("barred"))
 
 
+@contextlib.contextmanager
+def open_transaction(source, mirror, name, line):
+    """Yields the producer once the mirror has its record, and kills it afterwards."""
+    command = [MOLDAU, "produce", "barred", *KEYED, "--transactional-id", name]
+    with subprocess.Popen([*command, "-b", source.bootstrap],
+                          stdin=subprocess.PIPE, text=True) as producer:
+        try:
+            print(line, file=producer.stdin, flush=True)
+            mirror.wait("the open transaction is copied",
+                        lambda: line.split(":")[1] in mirror.values("barred"))
+            yield producer
+        finally:
+            producer.kill()
+
+
 @guards("link-source")
 def test_a_tiered_mirror_stops_if_it_may_have_missed_a_marker(folder):
     tier = {"remote.log.storage.system.enable": "true", "moldau.tier.url": f"file://{folder}/store"}
@@ -86,21 +102,29 @@ def test_a_tiered_mirror_stops_if_it_may_have_missed_a_marker(folder):
         us.link_from(eu, "barred")
         us.wait_for_no_lag("eu", "barred")
         us.run("config", "set", "topic", "barred", "remote.storage.enable=true")
-        teller = (*KEYED, "--transactional-id", "teller")
-        with subprocess.Popen([MOLDAU, "produce", "barred", *teller, "-b", eu.bootstrap],
-                              stdin=subprocess.PIPE, text=True) as producer:
-            try:
-                print("eve:aborted", file=producer.stdin, flush=True)
-                us.wait("the open transaction is copied", lambda: "aborted" in us.values("barred"))
-            finally:
-                producer.kill()
-        us.run("link", "pause", "eu")
-        eu.write("barred", ["joe:committed"], *teller)
+        # The teller commits later, the idler only aborts, and the clerk commits what is open.
+        with (open_transaction(eu, us, "teller", "eve:aborted"),
+              open_transaction(eu, us, "idler", "ida:abandoned"),
+              open_transaction(eu, us, "clerk", "kim:kept") as clerk):
+            us.run("link", "pause", "eu")
+            eu.write("barred", ["filler:x"], *KEYED)
+            clerk.stdin.close()
+            expect(clerk.wait() == 0, "the clerk has not committed")
+        eu.write("barred", ["joe:committed"], *KEYED, "--transactional-id", "teller")
+        eu.run("produce", "barred", "--transactional-id", "idler", text="")
         eu.run("config", "set", "topic", "barred", "cleanup.policy=compact")
         delete_without_trace(eu, "barred", "ann")
         us.run("link", "resume", "eu")
         expect(stops(us, "eu", "barred")[0][1] == "compacted", us.link("eu"))
         expect("aborted" not in us.values("barred", *COMMITTED), "an aborted record is served")
+        us.run("link", "resume", "eu", "--skip-lost")
+        us.wait_for_no_lag("eu", "barred")
+        us[1].kill()
+        us.start()
+        eu.write("barred", ["lea:last"], *KEYED)
+        us.wait("the last record is copied", lambda: "last" in us.values("barred"))
+        read = set(us.values("barred", *COMMITTED))
+        expect(read >= {"kept", "committed", "last"} and not read & {"aborted", "abandoned"}, read)
 
 
 @guards("link-source")

@@ -225,7 +225,9 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   if (!batches->empty() && !co_await wait_for_room(pull)) co_return retry(*pull);
   bool taken = false;
   if (kind_ == PullKind::kMirror) {
-    taken = take_mirrored(*pull, std::move(*batches), data.high_watermark);
+    const auto purged = co_await find_purged(pull, &*batches, data.log_start_offset);
+    if (!purged) co_return retry(*pull, "The source has yet to show which transactions it has.");
+    taken = take_mirrored(*pull, std::move(*batches), data.high_watermark, *purged);
     if (pull->new_start >= base::Offset(0)) co_await move_start(pull);
   } else {
     std::vector<links::AbortedFrom> aborted;

@@ -197,8 +197,19 @@ class Puller {
                                                 const links::Batches& batches) const;
   [[nodiscard]] bool abort_before_gap(Pull& pull, broker::Partition& partition,
                                       base::Offset gap_end);
-  [[nodiscard]] bool take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end);
+  [[nodiscard]] bool abort_purged(Pull& pull, const storage::Log& log,
+                                  const std::set<base::ProducerId>& purged,
+                                  std::vector<record::StoredBatch>& batches);
+  [[nodiscard]] bool take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end,
+                                   const std::set<base::ProducerId>& purged);
   rt::Task<> move_start(PullRef pull);
+
+  // puller_purged.cc
+  // Within an accepted range, the producers of whose open transaction the source has no copied
+  // batch left. Nothing on any trouble.
+  rt::Task<std::optional<std::set<base::ProducerId>>> find_purged(PullRef pull,
+                                                                  const links::Batches* batches,
+                                                                  base::Offset source_start);
 
   // puller_merge.cc
   void prepare_merge(Pull& pull, const broker::Partition& partition);

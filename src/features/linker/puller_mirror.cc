@@ -74,7 +74,20 @@ bool Puller::abort_before_gap(Pull& pull, broker::Partition& partition, base::Of
   return append(pull, partition, abort_markers(log.producers(), gap_end - open, loop_->wall_now()));
 }
 
-bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end) {
+bool Puller::abort_purged(Pull& pull, const storage::Log& log,
+                          const std::set<base::ProducerId>& purged,
+                          std::vector<record::StoredBatch>& batches) {
+  if (purged.empty() || insert_abort_markers(log.producers(), purged, log.end_offset(), batches))
+    return true;
+  halt(pull,
+       "The source has compacted away transactions that are open in the mirror, and has left too "
+       "few offsets to abort them all. Delete the mirror to copy it afresh, or keep it with moldau "
+       "link failover.");
+  return false;
+}
+
+bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset source_end,
+                           const std::set<base::ProducerId>& purged) {
   ASSERT(kind_ == PullKind::kMirror);
   broker::Partition* partition = writable(pull);
   if (partition == nullptr) {
@@ -130,6 +143,7 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
     stored.push_back(links::reset_batch(pull.cursor - 1, loop_->wall_now()));
   }
   if (stored.empty()) return true;
+  if (!abort_purged(pull, *partition->log(), purged, stored)) return false;
   if (!append(pull, *partition, std::move(stored))) return false;
   partition->log()->bound_fetched_gaps(source_end);
   if (end == base::Offset(0) && pull.cursor > end) pull.new_start = pull.cursor;
