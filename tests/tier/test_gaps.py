@@ -4,7 +4,7 @@ import shutil
 
 from harness import expect, guards
 from sites import Site, found, moved_away
-from test_eras import copy_disks, twin
+from test_eras import copy_disks, go_back, snapshot, twin
 from test_restore import open_transaction
 
 COLD = ("local.retention.ms=1", "segment.ms=100", "file.delete.delay.ms=0")
@@ -44,6 +44,25 @@ def test_orphans_come_back_after_their_manifest_went_back(folder):
         site.run("topic", "trim", "t", "--before", "end", "--execute")
         site.tier("sync")
         site.tier("check")
+
+
+@guards("restore")
+def test_first_uploads_come_back_to_disks_from_before_the_tier(folder):
+    with Site(folder, "site") as site, twin(folder, site) as older:
+        site.tiered("other")
+        site.create_topic("t", 1)
+        site.tier("sync")
+        others = set(site.objects("manifest"))
+        snapshot(site, older)
+        site.run("config", "set", "topic", "t", "remote.storage.enable=true")
+        site.tier("sync")
+        (manifest,) = set(site.objects("manifest")) - others
+        empty = manifest.read_bytes()
+        store_each(site, "a")
+        go_back(site, older)
+        manifest.write_bytes(empty)
+        site.take_over()
+        expect(rescued(site, site) == [["a"]], "the record")
 
 
 @guards("restore")

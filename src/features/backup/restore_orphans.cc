@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "metadata/deletion_debts.h"
+#include "metadata/kafka_tier.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
 #include "tiering/lost_objects.h"
@@ -80,6 +81,15 @@ rt::Task<Outcome<void>> OrphanGathering::learn_from_store() {
                                 .tiered = topic.tiered,
                                 .time = found.backup->time};
     }
+    for (const auto& note : found.backup->resources) {
+      if (note.type != metadata::kTierSwitchesResourceType) continue;
+      const auto at =
+          known_.find(base::TopicId(base::Uuid::parse(note.name).value_or(base::Uuid())));
+      if (at == known_.end()) continue;
+      const config::Values values = values_of(note.settings);
+      at->second.switches =
+          config::whole_number_of(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
+    }
     deleted_.insert(found.backup->deleted_topics.begin(), found.backup->deleted_topics.end());
   }
   const std::string prefix = tier::deletions_prefix(cluster_);
@@ -135,7 +145,13 @@ std::optional<tier::Manifest> OrphanGathering::manifest_in_use(base::TopicId top
   const Known& known = found->second;
   if (stored.version && tiering::is_of_removed_tier(manifest, known.switches)) return {};
   if (was_led && manifest.synced > known.time) return std::move(manifest);
-  if (!known.tiered) return {};
+  if (!known.tiered) {
+    // The tier was turned on later, or in another life. Without a count only the setting tells.
+    const bool turned_off =
+        known.switches == 0 &&
+        metadata::enables_tier(config::text_at(known.settings, "remote.log.delete.on.disable"));
+    return was_led && !turned_off ? std::optional(std::move(manifest)) : std::nullopt;
+  }
   // A residency rule that either of them has goes with the records.
   config::Values settings = known.settings;
   if (was_led) settings.insert(manifest.settings.begin(), manifest.settings.end());
