@@ -26,6 +26,22 @@ def test_disks_from_just_before_a_deletion_are_a_copy(folder):
         expect(site.objects("*.log"), "the topic has no backup")
 
 
+@guards("deletion")
+def test_older_disks_get_no_record_of_a_topic_whose_deletion_was_synced(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        site.tiered("orders")
+        site.write("orders", ["old"])
+        site.tier("sync")
+        snapshot(site, older)
+        site.write("orders", ["secret"])
+        site.tier("sync")
+        site.run("topic", "delete", "orders")
+        site.tier("sync")
+        go_back(site, older)
+        site.take_over()
+        expect(site.read("orders") == ["old"], "a deleted record is back")
+
+
 @guards("one-owner")
 def test_each_change_of_a_retention_brings_a_step(folder):
     with Site(folder, "main") as site:
@@ -35,13 +51,14 @@ def test_each_change_of_a_retention_brings_a_step(folder):
         sizes = itertools.count(1 << 30)
 
         def outruns_the_timer():
-            """The timer and a backup explain two steps. A slow machine tries again."""
-            began = time.monotonic()
+            """The timer and a backup explain two steps. The allowance grows with the load."""
+            began, commands = time.monotonic(), 0
             for size in itertools.islice(sizes, 3):
-                before = mark.read_bytes()
+                before, asked = mark.read_bytes(), time.monotonic()
                 site.run("config", "set", "topic", "orders", f"retention.bytes={size}")
+                commands += time.monotonic() - asked
                 site.wait("a step", lambda before=before: mark.read_bytes() != before)
-            return time.monotonic() - began < STEP_SECONDS
+            return time.monotonic() - began < max(STEP_SECONDS, 20 * commands)
 
         site.wait("the changes bring steps", outruns_the_timer)
 

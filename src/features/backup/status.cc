@@ -7,6 +7,7 @@
 
 #include "apis/forward.h"
 #include "backup/backup_file.h"
+#include "backup/check_debts.h"
 #include "backup/copies.h"
 #include "backup/job.h"
 #include "backup/take_over.h"
@@ -124,6 +125,7 @@ rt::Task<> await_offsets_in_transactions(Job* job) {
 rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
   job->begin_phase("backing up the metadata and the groups' offsets");
   const base::Instant deadline = job->loop().now() + job->patience();
+  const broker::ImagePtr before = job->node()->image();
   Outcome<std::vector<std::int32_t>> silent;
   do {
     silent = co_await writer->write(job->limit());
@@ -138,6 +140,9 @@ rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
   }
   if (auto told = co_await tell_backup(job); !told)
     job->alarm(word::kStore, "backup", told.error());
+  // Older disks go by the manifests, not by the backup.
+  if (!job->node()->shard(0).replicas().tier()->tenure().is_held)
+    co_await close_deleted_topics(job, before);
 }
 
 // A leader with nothing to copy goes by the manifest that it remembers.
