@@ -269,5 +269,55 @@ TEST(TieredLog, ACopyThatHasTrimmedAllDoesNotTrimTheOriginalsRecords) {
   }));
 }
 
+// Guards: deletion
+TEST(TieredLog, ALogThatBeganFromTheStoreGetsNoErasedKeyBackFromItsCopy) {
+  World world;
+  Replica later(world);
+  world.config.cleanup_compact = true;
+  world.config.min_cleanable_dirty_ratio = 0.01;
+  Replica copy(world);
+  Replica first(world);
+  first.append({.key = "alice", .value = "secret"});
+  copy.follow(first, Offset(1));
+  first.append({.key = "alice"});
+  first.fill(30);
+  copy.epoch = LeaderEpoch(1'000'000);
+  copy.fill(60);
+  world.simulation.run_for(1min);
+  ASSERT_TRUE(first.sync());
+  world.config.cleanup_compact = false;
+  ASSERT_TRUE(later.run(later.tiered().catch_up(later.facts(), Look::kMust)));
+  ASSERT_FALSE(later.read_all().value().contains(Offset(0)));
+  visit_in_new_era(copy);
+
+  later.restart(true);
+  later.tier().update(later.tier().settings(), {.judged = true, .tenure = {.is_copy = true}});
+  EXPECT_FALSE(later.run(later.log().read({.from = Offset(0), .upto = Offset(1)})));
+  later.epoch = LeaderEpoch(2'000'000);
+  visit_in_new_era(later);
+  EXPECT_FALSE(later.read_all().value().contains(Offset(0)));
+}
+
+// Guards: tier
+TEST(TieredLog, ARunningLeaderKeepsItsStartWhenTheStoreGoesBackToAnEarlierTier) {
+  World world;
+  world.config.local_retention_bytes = -1;
+  Replica replica(world);
+  replica.fill(55);
+  ASSERT_TRUE(replica.sync());
+  const sim::Bucket::Objects older = world.bucket.objects();
+  world.switches = 1;
+  world.config.local_retention_bytes = 1;
+  replica.restart(true);
+  ASSERT_TRUE(replica.sync());
+  ASSERT_GT(replica.local_start(), Offset(0));
+  const sim::Bucket::Objects newer = std::exchange(world.bucket.objects(), older);
+  replica.fill(1);
+  for (int visits = 0; visits < 3; ++visits) EXPECT_FALSE(replica.sync());
+  world.bucket.objects() = newer;
+  ASSERT_TRUE(replica.sync());
+  EXPECT_EQ(replica.read_all().value().size(), 56U);
+}
+
 }  // namespace
 }  // namespace moldau::tiering::testing

@@ -8,6 +8,7 @@
 #include "record/placeholder.h"
 #include "tier/names.h"
 #include "tier/policy.h"
+#include "tiering/same_batches.h"
 
 namespace moldau::tiering {
 namespace {
@@ -68,21 +69,11 @@ std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
   return upto == chunk.size();
 }
 
-// A log that has begun from the store does not know how far compaction got before that.
-bool may_be_compacted_beyond(const storage::Log& log, const tier::Manifest& stored) {
-  const base::Offset known = log.compaction_marks().compacted_upto;
-  if (known > base::Offset(0)) return known > stored.end;
-  return stored.compacted_upto > stored.start ||
-         std::ranges::any_of(stored.settings, [](const auto& setting) {
-           return setting.first == "cleanup.policy" && setting.second.contains("compact");
-         });
-}
-
 // How far a manifest that ends below the local start has this log's records. A transaction that is
 // open at its end may have been aborted later.
 base::Offset sure_upto(const storage::Log& log, const tier::Manifest& stored, bool committed) {
   // It may have values that records in the gap have erased.
-  if (may_be_compacted_beyond(log, stored)) return stored.start;
+  if (may_be_compacted_beyond(log, stored, stored.end)) return stored.start;
   base::Offset sure = tier::common_end(stored, log.epochs().entries(), log.end_offset());
   for (const tier::OpenTxn& txn : stored.open) {
     if (committed && !txn.aborted) sure = std::min(sure, txn.first_offset);
@@ -297,7 +288,8 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest 
     const base::Offset common =
         tier::common_end(*manifest_, log_->epochs().entries(), log_->end_offset());
     // The owner may have copied values again that this log's own records have erased.
-    const bool revives = common < manifest_->end && log_->cleaned_upto() > common;
+    const bool revives =
+        common < manifest_->end && may_be_compacted_beyond(*log_, *manifest_, common);
     if (request.from >= common || revives) {
       return reload("the cluster that owns the store has other records from offset " +
                     std::to_string(common.value()) + " on; look for this cluster's in the folder " +

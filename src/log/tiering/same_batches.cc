@@ -343,4 +343,15 @@ rt::Task<Result<base::Offset>> replaceable_upto(Copies copies, base::Offset upto
   co_return foreign ? proven : upto;
 }
 
+bool may_be_compacted_beyond(const storage::Log& log, const tier::Manifest& stored,
+                             base::Offset offset) {
+  const base::Offset known = log.compaction_marks().compacted_upto;
+  if (known > base::Offset(0)) return known > offset;
+  if (offset >= log.local_log_start_offset()) return false;
+  return stored.compacted_upto > stored.start ||
+         std::ranges::any_of(stored.settings, [](const auto& setting) {
+           return setting.first == "cleanup.policy" && setting.second.contains("compact");
+         });
+}
+
 }  // namespace moldau::tiering

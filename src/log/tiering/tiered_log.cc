@@ -20,6 +20,7 @@ namespace {
 constexpr std::int64_t kGarbageDelayMsMax = 365 * 86'400'000LL;
 constexpr std::size_t kExpiredPagesAtOnce = 8;
 constexpr std::size_t kGarbageAtOnce = 64;
+constexpr const char* kOfEarlierTier = "the manifest is from before the tier was turned on again";
 
 bool describes(const tier::Manifest& manifest, const Facts& facts) {
   return manifest.topic == facts.topic && manifest.partitions == facts.partitions &&
@@ -64,9 +65,21 @@ rt::Task<Result<base::Offset>> with_uncommitted(storage::Log* log, base::Offset 
 // Another cluster has replaced the objects that this log was freed to. They may have values whose
 // successors lie in the gap behind them, or whose tombstones are purged.
 bool may_revive_values(const storage::Log& log, const tier::Manifest& stored) {
-  if (stored.start >= stored.end || log.cleaned_upto() <= stored.end) return false;
+  if (stored.start >= stored.end || !may_be_compacted_beyond(log, stored, stored.end)) return false;
   if (stored.end < log.local_log_start_offset()) return stored.was_cut;
   return log.compaction_marks().purged_upto > stored.end;
+}
+
+// `seen` is of the present tier and has records that the log has freed; `found` is of an earlier
+// one.
+bool is_back_at_earlier_tier(const storage::Log& log, const tier::Manifest& seen,
+                             const tier::Manifest& found, const Facts& facts) {
+  const std::int64_t switches = facts.switches.value_or(0);
+  if (switches == 0 || seen.state != tier::State::kLive || switches_of(seen) != switches)
+    return false;
+  if (std::max(seen.start, log.log_start_offset()) >= log.local_log_start_offset()) return false;
+  return found.leader_epoch <= facts.epoch && switches_of(found) <= switches &&
+         (found.state == tier::State::kOff || is_of_removed_tier(found, switches));
 }
 
 // The first offset whose objects `next` gives up, other than by a merge.
@@ -357,6 +370,10 @@ rt::Task<TieredLog::Done> TieredLog::load(Visit* visit) {
   leading_.claimed = false;
   leading_.confirmed = false;
   Stored stored = CO_TRY(co_await visit->store().load());
+  if (stored.version && leading_.version &&
+      is_back_at_earlier_tier(*log_, manifest(), stored.manifest, visit->facts)) {
+    co_return lacks(kOfEarlierTier, log_->local_log_start_offset());
+  }
   // The cluster has gone back to a time before the deletion, so the topic needs a backup again.
   if (stored.manifest.state == tier::State::kDeleted &&
       is_of_earlier_era(stored.manifest, visit->facts)) {
@@ -459,7 +476,7 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     // did so under a later manifest, and the store has gone back.
     if (needs_store && stored.end < local_start && !stored.was_cut &&
         switches_of(stored) <= visit->facts.switches.value_or(-1)) {
-      co_return lacks("the manifest is from before the tier was turned on again", local_start);
+      co_return lacks(kOfEarlierTier, local_start);
     }
     stored.state = tier::State::kLive;
     tier::discard_all(stored, local_start, garbage_due(*visit));
