@@ -66,6 +66,7 @@ void visit_in_new_era(Replica& copy) {
                      {.judged = true, .tenure = {.era = config::Era{.first_epoch = copy.epoch}}});
   Facts facts = copy.facts();
   facts.era_epoch = copy.epoch;
+  if (copy.log().options().cleanup_compact) facts.settings = {{"cleanup.policy", "compact"}};
   auto outcome = TieredLog::Outcome::kMore;
   while (outcome == TieredLog::Outcome::kMore) outcome = copy.run(copy.tiered().visit(facts));
   ASSERT_EQ(outcome, TieredLog::Outcome::kDone);
