@@ -283,6 +283,7 @@ TEST(TieredLog, ALogThatBeganFromTheStoreGetsNoErasedKeyBackFromItsCopy) {
   first.append({.key = "alice"});
   first.fill(30);
   copy.epoch = LeaderEpoch(1'000'000);
+  copy.append({.key = "bob", .value = "stays"});
   copy.fill(60);
   world.simulation.run_for(1min);
   ASSERT_TRUE(first.sync());
