@@ -7,7 +7,7 @@
 
 #include "apis/forward.h"
 #include "backup/backup_file.h"
-#include "backup/check_debts.h"
+#include "backup/close_topics.h"
 #include "backup/copies.h"
 #include "backup/job.h"
 #include "backup/take_over.h"

@@ -69,6 +69,11 @@ std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
   return upto == chunk.size();
 }
 
+// The store's owner may have copied values again that this log's own records have erased.
+bool owner_may_revive(const storage::Log& log, const tier::Manifest& stored, base::Offset common) {
+  return common < stored.end && may_be_compacted_beyond(log, stored, common);
+}
+
 // How far a manifest that ends below the local start has this log's records. A transaction that is
 // open at its end may have been aborted later.
 base::Offset sure_upto(const storage::Log& log, const tier::Manifest& stored, bool committed) {
@@ -287,10 +292,7 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest 
   if (tier_->tenure().is_copy && request.from < log_->local_log_start_offset()) {
     const base::Offset common =
         tier::common_end(*manifest_, log_->epochs().entries(), log_->end_offset());
-    // The owner may have copied values again that this log's own records have erased.
-    const bool revives =
-        common < manifest_->end && may_be_compacted_beyond(*log_, *manifest_, common);
-    if (request.from >= common || revives) {
+    if (request.from >= common || owner_may_revive(*log_, *manifest_, common)) {
       return reload("the cluster that owns the store has other records from offset " +
                     std::to_string(common.value()) + " on; look for this cluster's in the folder " +
                     tier::rescue_folder(tier_->cluster_id()));
