@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "backup/copies.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "metadata/deletion_debts.h"
 #include "tier/names.h"
 #include "tier/policy.h"
 
