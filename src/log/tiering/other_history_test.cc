@@ -210,6 +210,13 @@ TEST(TieredLog, GivesAFetchAnotherErrorWhileAnObjectStaysLost) {
     ASSERT_FALSE(codes.empty());
     EXPECT_EQ(codes.front(), storage::ErrorCode::kKafkaStorageError);
     EXPECT_EQ(codes.back(), lost ? storage::ErrorCode::kUnknownServerError : codes.front());
+    // After a pause the time counts anew, whichever kind of read fails first.
+    world.simulation.run_for(2min);
+    EXPECT_FALSE(replica.run(replica.log().read({.upto = Offset(55), .bytes_max = 500})));
+    const auto later = replica.run(
+        replica.log().read({.upto = Offset(55), .bytes_max = 500, .waits_for_tier = false}));
+    ASSERT_FALSE(later);
+    EXPECT_EQ(later.error().code, storage::ErrorCode::kKafkaStorageError);
   }
 }
 

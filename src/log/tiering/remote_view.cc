@@ -139,6 +139,8 @@ std::unexpected<storage::Error> RemoteView::failed(std::string why) {
              id_.partition, id_.topic_id.to_string(), why);
   }
   last_error_ = why;
+  // Failures with a pause between them do not show that a lack has lasted.
+  if (tier_->loop().now() - last_error_at_ >= kLackLasts / 2) lacked_since_.clear();
   last_error_at_ = tier_->loop().now();
   return storage::error(storage::ErrorCode::kKafkaStorageError, std::move(why));
 }
@@ -151,7 +153,6 @@ std::unexpected<std::string> RemoteView::lacking(std::string why) {
 // Clients repeat a fetch after KAFKA_STORAGE_ERROR without a word. They report the other code.
 std::unexpected<storage::Error> RemoteView::failed_fetch(base::Offset from, std::string why) {
   const base::Instant now = tier_->loop().now();
-  if (now - last_error_at_ >= kErrorShown) lacked_since_.clear();
   auto failure = failed(std::move(why));
   if (last_error_ != last_lack_) return failure;
   if (lacked_since_.size() < kLackedOffsetsMax) lacked_since_.try_emplace(from, now);
