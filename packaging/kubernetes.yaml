@@ -66,7 +66,7 @@ spec:
                   matchLabels: {app: moldau}
       containers:
         - name: moldau
-          image: moldau:0.8.1
+          image: moldau:0.9.0
           env:
             - name: NAMESPACE
               valueFrom:

@@ -35,7 +35,7 @@ class EraChain {
   // Begins an era above both sides, of which at least one exists. It writes only the metadata.
   [[nodiscard]] rt::Task<Done> begin(Sides sides, bool as_copy) const;
   // Stores a text of metadata::doubt_of(), if the era is still that one. A controller before
-  // release 0.8.1 stores none, and that is no error.
+  // release 0.9.0 stores none, and that is no error.
   [[nodiscard]] rt::Task<Done> set_doubt(std::optional<config::Era> own,
                                          std::string_view doubt) const;
   // Makes a cluster that is only in doubt the owner, without a new era.

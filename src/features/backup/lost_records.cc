@@ -112,7 +112,7 @@ rt::Task<> check_uncopied(Job* job, base::TopicIdPartition id, const Goal* goal,
     }
     const bool responded = told.error_code == wire::ErrorCode::kNone;
     if (responded && told.scanned_upto == base::kNoOffset) {
-      job->remark(word::kNotRead, goal->name, unread("its leader runs a release before 0.8.1"));
+      job->remark(word::kNotRead, goal->name, unread("its leader runs a release before 0.9.0"));
       break;
     }
     if (responded && told.scanned_upto > from) {
