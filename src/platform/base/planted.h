@@ -88,6 +88,15 @@ enum class PlantedBug : std::uint8_t {
   kTombstonesNotHeld,    // compaction does not wait for the other regions
   kReplicasAnywhere,     // the controller takes replicas outside of a topic's regions
   kLinksFromAnywhere,    // a source does not look at the region of a link
+  // Of a region that fails over.
+  kMarkersNotHeld,       // a cut is taken between the markers of one transaction
+  kOffsetsAheadOfCut,    // a mirror takes the newest offsets of groups, whatever its cut has
+  kStableBeyondCut,      // a mirror serves committed records that a failover takes back
+  kCutNotRenewed,        // a mirror keeps its first cut
+  kEpochsNotRaised,      // a term goes on with the leader epochs of its mirror
+  kEpochEndsFromLog,     // a consumer is told where the epochs of the mirror have ended
+  kProducersReset,       // a promotion forgets the sequences of running producers
+  kFenceFailsProducers,  // a fenced topic gives an error that producers do not retry
 };
 
 #ifdef MOLDAU_PLANTED_BUGS
