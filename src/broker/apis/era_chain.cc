@@ -14,8 +14,6 @@
 namespace moldau::broker {
 namespace {
 
-// More than a partition gains between two steps, also when several brokers are replaced.
-constexpr std::int32_t kEpochsBetweenEras = 1'000'000;
 // A step takes up to three rounds, unless another broker takes one meanwhile.
 constexpr int kEraRoundsMax = 8;
 constexpr const char* kEraNeedsUpgrade =
@@ -172,12 +170,12 @@ rt::Task<EraChain::Done> EraChain::begin(Sides sides, bool as_copy) const {
     next.chain = sides.stored->era.chain;
     highest = std::max(highest, sides.stored->mark.highest_epoch);
   }
-  if (highest.value() > INT32_MAX - 2 * kEpochsBetweenEras) {
+  if (highest.value() > INT32_MAX - 2 * config::kEpochsBetweenEras) {
     co_return tiering::refusal(
         "the leader epochs are used up; mirror the topics into a new cluster");
   }
   next.id = draw();
-  next.first_epoch = highest + kEpochsBetweenEras;
+  next.first_epoch = highest + config::kEpochsBetweenEras;
   ++next.step;
   next.stamp = draw();
   next.is_copy = as_copy;

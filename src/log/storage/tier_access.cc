@@ -41,6 +41,7 @@ void TierAccess::attach(std::shared_ptr<RemotePart> remote) const {
 
 Standing TierAccess::standing() const { return log_->state_->tier->note.standing; }
 bool TierAccess::relies_on_store() const { return log_->state_->tier->note.relies_on_store; }
+TierBasis TierAccess::basis(const Log& log) { return log.state_->tier->basis; }
 bool TierAccess::is_saved() const { return log_->state_->tier->saved; }
 bool TierAccess::is_loaded() const { return log_->state_->prepared; }
 
@@ -122,13 +123,13 @@ rt::Task<Result<base::Offset>> TierAccess::locally_expired() const {
   }
 }
 
-rt::Task<Result<void>> TierAccess::offload(base::Offset offset) const {
+rt::Task<Result<void>> TierAccess::offload(base::Offset offset, TierBasis basis) const {
   const std::uint64_t past = log_->past_changes();
   CO_TRY(co_await load());
   internal::LogState& log = *log_->state_;
   const internal::UseOfLog use(log);
   log.wanted = true;
-  CO_TRY(co_await internal::change_tier_note(&log, {.relies_on_store = true}));
+  CO_TRY(co_await internal::change_tier_note(&log, {.relies_on_store = true, .basis = basis}));
   // Its caller has judged a log that is another one now.
   if (past != log.past_changes || log.changing_past() || log.closing() || !log.options->tiered) {
     co_return Result<void>();
@@ -151,8 +152,10 @@ rt::Task<Result<void>> TierAccess::begin_at(Seed seed) const {
   const internal::UseOfLog use(log);
   const base::Offset start = std::min(seed.log_start, seed.offset);
   const bool passes_over = start < seed.offset;
-  CO_TRY(co_await internal::change_tier_note(
-      &log, {.start = start, .standing = Standing::kPartial, .relies_on_store = passes_over}));
+  CO_TRY(co_await internal::change_tier_note(&log, {.start = start,
+                                                    .standing = Standing::kPartial,
+                                                    .relies_on_store = passes_over,
+                                                    .basis = seed.basis}));
   CO_TRY(co_await internal::restart_at(log, seed.offset));
   if (passes_over) CO_TRY(log.outage().checked(co_await plant_seed(&log, std::move(seed))));
   co_return co_await internal::change_tier_note(&log, {.standing = Standing::kBehind});

@@ -26,12 +26,22 @@ enum class Standing : std::uint8_t {
   kKnown = 3,
 };
 
+// Of the manifest that a log has last left records to. All is zero where nothing is known.
+struct TierBasis {
+  std::int64_t switches = 0;
+  CompactionMarks marks;
+  base::LeaderEpoch epoch{0};  // its highest; only with marks
+
+  friend bool operator==(const TierBasis&, const TierBasis&) = default;
+};
+
 // Where a log goes on, and what it has to know of the batches before.
 struct Seed {
   base::Offset log_start{0};
   base::Offset offset{0};
   std::vector<logstate::EpochEntry> epochs;
   base::SharedBytes producers;  // a snapshot at `offset`
+  TierBasis basis;
 };
 
 class TierAccess {
@@ -43,6 +53,7 @@ class TierAccess {
   [[nodiscard]] Standing standing() const;
   // It has given up or passed over records because a manifest had them.
   [[nodiscard]] bool relies_on_store() const;
+  [[nodiscard]] static TierBasis basis(const Log& log);
   [[nodiscard]] bool is_saved() const;
   [[nodiscard]] rt::Task<Result<void>> save(Standing standing) const;
 
@@ -67,7 +78,7 @@ class TierAccess {
   // to be above the local start.
   [[nodiscard]] rt::Task<Result<base::Offset>> locally_expired() const;
   // Raises the local start. The caller knows that the store has this log's batches below `offset`.
-  [[nodiscard]] rt::Task<Result<void>> offload(base::Offset offset) const;
+  [[nodiscard]] rt::Task<Result<void>> offload(base::Offset offset, TierBasis basis) const;
   // As Log::delete_records_to().
   [[nodiscard]] rt::Task<Result<void>> raise_start(base::Offset offset) const;
   // Drops all local records. The standing is kBehind afterwards.

@@ -270,8 +270,7 @@ TEST(TieredLog, ACopyThatHasTrimmedAllDoesNotTrimTheOriginalsRecords) {
   }));
 }
 
-// Guards: deletion
-TEST(TieredLog, ALogThatBeganFromTheStoreGetsNoErasedKeyBackFromItsCopy) {
+void expect_no_erased_key_from_copy(LeaderEpoch epoch_of_copy, const std::string& first_key) {
   World world;
   Replica later(world);
   world.config.cleanup_compact = true;
@@ -282,9 +281,10 @@ TEST(TieredLog, ALogThatBeganFromTheStoreGetsNoErasedKeyBackFromItsCopy) {
   copy.follow(first, Offset(1));
   first.append({.key = "alice"});
   first.fill(30);
-  copy.epoch = LeaderEpoch(1'000'000);
-  copy.append({.key = "bob", .value = "stays"});
+  copy.epoch = epoch_of_copy;
+  if (!first_key.empty()) copy.append({.key = first_key, .value = "stays"});
   copy.fill(60);
+  copy.epoch = LeaderEpoch(1'000'000);
   world.simulation.run_for(1min);
   ASSERT_TRUE(first.sync());
   world.config.cleanup_compact = false;
@@ -300,8 +300,17 @@ TEST(TieredLog, ALogThatBeganFromTheStoreGetsNoErasedKeyBackFromItsCopy) {
   EXPECT_FALSE(later.read_all().value().contains(Offset(0)));
 }
 
+// Guards: deletion
+TEST(TieredLog, ALogThatBeganFromTheStoreGetsNoErasedKeyBackFromItsCopy) {
+  expect_no_erased_key_from_copy(LeaderEpoch(1'000'000), "bob");
+  // Compaction takes the first batches of the copy's epoch.
+  expect_no_erased_key_from_copy(LeaderEpoch(1'000'000), "");
+  // The copy goes on in its original's epoch.
+  expect_no_erased_key_from_copy(LeaderEpoch(0), "bob");
+}
+
 // Guards: tier
-TEST(TieredLog, ARunningLeaderKeepsItsStartWhenTheStoreGoesBackToAnEarlierTier) {
+TEST(TieredLog, ALeaderKeepsItsStartWhenTheStoreGoesBackToAnEarlierTier) {
   World world;
   world.config.local_retention_bytes = -1;
   Replica replica(world);
@@ -316,6 +325,10 @@ TEST(TieredLog, ARunningLeaderKeepsItsStartWhenTheStoreGoesBackToAnEarlierTier) 
   const sim::Bucket::Objects newer = std::exchange(world.bucket.objects(), older);
   replica.fill(1);
   for (int visits = 0; visits < 3; ++visits) EXPECT_FALSE(replica.sync());
+  replica.restart(false);
+  replica.epoch = LeaderEpoch(1);
+  EXPECT_FALSE(replica.sync());
+  EXPECT_EQ(replica.log().log_start_offset(), Offset(0));
   world.bucket.objects() = newer;
   ASSERT_TRUE(replica.sync());
   EXPECT_EQ(replica.read_all().value().size(), 56U);

@@ -8,6 +8,7 @@
 #include "record/placeholder.h"
 #include "tier/names.h"
 #include "tier/policy.h"
+#include "tiering/basis.h"
 #include "tiering/same_batches.h"
 
 namespace moldau::tiering {
@@ -71,7 +72,8 @@ std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
 
 // The store's owner may have copied values again that this log's own records have erased.
 bool owner_may_revive(const storage::Log& log, const tier::Manifest& stored, base::Offset common) {
-  return common < stored.end && may_be_compacted_beyond(log, stored, common);
+  return (common < stored.end && may_be_compacted_beyond(log, stored, common)) ||
+         is_rewritten_by_other(storage::TierAccess::basis(log), stored);
 }
 
 // How far a manifest that ends below the local start has this log's records. A transaction that is

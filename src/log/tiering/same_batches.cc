@@ -345,7 +345,8 @@ rt::Task<Result<base::Offset>> replaceable_upto(Copies copies, base::Offset upto
 
 bool may_be_compacted_beyond(const storage::Log& log, const tier::Manifest& stored,
                              base::Offset offset) {
-  const base::Offset known = log.compaction_marks().compacted_upto;
+  const base::Offset known = std::max(log.compaction_marks().compacted_upto,
+                                      storage::TierAccess::basis(log).marks.compacted_upto);
   if (known > base::Offset(0)) return known > offset;
   if (offset >= log.local_log_start_offset()) return false;
   return stored.compacted_upto > stored.start ||

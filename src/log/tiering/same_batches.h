@@ -25,8 +25,8 @@ struct Copies {
 [[nodiscard]] rt::Task<Result<base::Offset>> replaceable_upto(Copies copies, base::Offset upto,
                                                               bool gone_back);
 
-// A log that has begun from the store does not know how far compaction got before that, and goes by
-// whether the manifest's topic was compacted at all.
+// A log that a release before 0.9.0 has begun from the store does not know how far compaction got
+// before that, and goes by whether the manifest's topic was compacted at all.
 [[nodiscard]] bool may_be_compacted_beyond(const storage::Log& log, const tier::Manifest& stored,
                                            base::Offset offset);
 

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "config/residency.h"
 #include "tier/names.h"
+#include "tiering/basis.h"
 #include "tiering/debts.h"
 #include "tiering/lost_objects.h"
 #include "tiering/precious_objects.h"
@@ -68,18 +69,6 @@ bool may_revive_values(const storage::Log& log, const tier::Manifest& stored) {
   if (stored.start >= stored.end || !may_be_compacted_beyond(log, stored, stored.end)) return false;
   if (stored.end < log.local_log_start_offset()) return stored.was_cut;
   return log.compaction_marks().purged_upto > stored.end;
-}
-
-// `seen` is of the present tier and has records that the log has freed; `found` is of an earlier
-// one.
-bool is_back_at_earlier_tier(const storage::Log& log, const tier::Manifest& seen,
-                             const tier::Manifest& found, const Facts& facts) {
-  const std::int64_t switches = facts.switches.value_or(0);
-  if (switches == 0 || seen.state != tier::State::kLive || switches_of(seen) != switches)
-    return false;
-  if (std::max(seen.start, log.log_start_offset()) >= log.local_log_start_offset()) return false;
-  return found.leader_epoch <= facts.epoch && switches_of(found) <= switches &&
-         (found.state == tier::State::kOff || is_of_removed_tier(found, switches));
 }
 
 // The first offset whose objects `next` gives up, other than by a merge.
@@ -370,8 +359,10 @@ rt::Task<TieredLog::Done> TieredLog::load(Visit* visit) {
   leading_.claimed = false;
   leading_.confirmed = false;
   Stored stored = CO_TRY(co_await visit->store().load());
-  if (stored.version && leading_.version &&
-      is_back_at_earlier_tier(*log_, manifest(), stored.manifest, visit->facts)) {
+  if (stored.version && stored.manifest.leader_epoch <= visit->facts.epoch &&
+      log_->log_start_offset() < log_->local_log_start_offset() &&
+      is_back_at_earlier_tier(storage::TierAccess::basis(*log_), stored.manifest,
+                              visit->facts.switches.value_or(0))) {
     co_return lacks(kOfEarlierTier, log_->local_log_start_offset());
   }
   // The cluster has gone back to a time before the deletion, so the topic needs a backup again.
@@ -482,8 +473,10 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     tier::discard_all(stored, local_start, garbage_due(*visit));
     co_return stored;
   }
+  const bool rewritten = is_rewritten_by_other(storage::TierAccess::basis(*log_), stored);
   stored = CO_TRY(co_await cut_to_own(visit, std::move(stored)));
-  if (needs_store && is_of_earlier_era(stored, visit->facts) && may_revive_values(*log_, stored)) {
+  if (needs_store && is_of_earlier_era(stored, visit->facts) &&
+      (rewritten || may_revive_values(*log_, stored))) {
     CO_TRY(co_await set_aside(visit, manifest(), base::Offset(0),
                               "they may have values that its leader's compaction has removed"));
     tier::discard_all(stored, local_start, garbage_due(*visit));
@@ -571,8 +564,8 @@ rt::Task<TieredLog::Done> TieredLog::claim(Visit* visit) {
   CO_TRY(co_await commit(visit, std::move(next)));
   const base::Offset local_start = log_->local_log_start_offset();
   if (manifest().start < local_start && log_->log_start_offset() < local_start &&
-      !access_.relies_on_store()) {
-    CO_TRY(of_log(co_await access_.offload(local_start)));
+      (!access_.relies_on_store() || storage::TierAccess::basis(*log_) != basis_of(manifest()))) {
+    CO_TRY(of_log(co_await access_.offload(local_start, basis_of(manifest()))));
   }
   leading_.claimed = true;
   leading_.confirmed = true;

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "rt/sleep.h"
 #include "storage/encode_producers.h"
+#include "tiering/basis.h"
 #include "tiering/debts.h"
 #include "tiering/inherited_producers.h"
 #include "tiering/lost_objects.h"
@@ -308,8 +309,9 @@ rt::Task<Result<storage::Seed>> TieredLog::seed_at(Visit* visit, tier::Manifest 
   // yet.
   co_return storage::Seed{.log_start = std::max(stored.start, log_->log_start_offset()),
                           .offset = border.offset,
-                          .epochs = std::move(stored.epochs),
-                          .producers = storage::encode_producers(border.producers, tier_->loop())};
+                          .epochs = stored.epochs,
+                          .producers = storage::encode_producers(border.producers, tier_->loop()),
+                          .basis = basis_of(stored)};
 }
 
 rt::Task<Result<storage::Seed>> TieredLog::seed_of_leader(Visit* visit, base::Offset least) {

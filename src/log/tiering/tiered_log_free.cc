@@ -6,6 +6,7 @@
 #include "base/planted.h"
 #include "base/result.h"
 #include "tier/names.h"
+#include "tiering/basis.h"
 #include "tiering/debts.h"
 #include "tiering/precious_objects.h"
 #include "tiering/same_batches.h"
@@ -188,7 +189,7 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   if (past != log_->past_changes()) co_return Done();
   view_->publish(fresh);
   tier_->loop().mark("local segments left to the store");
-  co_return of_log(co_await access_.offload(upto));
+  co_return of_log(co_await access_.offload(upto, basis_of(*fresh)));
 }
 
 // A leader has lost local records that no other replica has. Readers get them from the store,

@@ -758,7 +758,7 @@ TEST(TieredLog, ReportsAGapBetweenTheManifestAndItsLocalStart) {
   replica.fill(55);
   ASSERT_TRUE(replica.sync());
   replica.fill(30);
-  ASSERT_TRUE(replica.run(storage::TierAccess(replica.log()).offload(Offset(70))));
+  ASSERT_TRUE(replica.run(storage::TierAccess(replica.log()).offload(Offset(70), {})));
   EXPECT_FALSE(replica.sync());
   EXPECT_TRUE(replica.tiered().status().error.contains("offset 55"));
 }

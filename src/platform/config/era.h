@@ -44,6 +44,9 @@ enum class EraOrder : std::uint8_t {
 };
 [[nodiscard]] EraOrder compare_eras(const Era& in_store, const Era& in_metadata);
 
+// More than a partition gains between two steps, also when several brokers are replaced.
+inline constexpr std::int32_t kEpochsBetweenEras = 1'000'000;
+
 // Whether an era or a fork with that first epoch begins between the two leader epochs.
 [[nodiscard]] constexpr bool begins_between(base::LeaderEpoch first, base::LeaderEpoch before,
                                             base::LeaderEpoch now) {

@@ -11,6 +11,7 @@
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/tier_basis.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/own_file.h"
@@ -333,6 +334,8 @@ rt::Task<Result<void>> LogMove::copy_rest() {
   if (log.tier != nullptr && log.tier->saved) {
     CO_TRY(co_await write_small(std::string(kTierNoteName),
                                 base::SharedBytes::copy_of(tier_note_text(log.tier->note))));
+    CO_TRY(co_await write_small(std::string(kTierBasisName),
+                                base::SharedBytes::copy_of(tier_basis_text(log.tier->basis))));
   }
   CO_TRY(co_await remove_outdated());
   const auto synced = co_await disk_of(log).sync_directory(path_);

@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/result.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/tier_basis.h"
 #include "storage/internal/store_state.h"
 #include "storage/internal/text.h"
 
@@ -26,20 +27,37 @@ rt::Task<Result<void>> make_room_for_note(LogState* log) {
   co_return made;
 }
 
-rt::Task<Result<void>> write_tier_note(LogState* log, TierNote note) {
+rt::Task<Result<void>> write_tier_file(LogState* log, std::string name, std::string text) {
+  const std::string path = log->path + "/" + name;
+  const auto written =
+      co_await rt::replace_file(disk_of(*log), path, base::SharedBytes::copy_of(text));
+  if (!written) co_return io_error("write", path, written.error());
+  co_return Result<void>();
+}
+
+rt::Task<Result<TierBasis>> read_tier_basis(LogState* log) {
+  const std::string path = log->path + "/" + std::string(kTierBasisName);
+  const auto content = co_await rt::read_file(disk_of(*log), path);
+  if (content) co_return parse_tier_basis(content->text()).value_or(TierBasis());
+  if (content.error().code == rt::IoErrorCode::kNotFound) co_return TierBasis();
+  co_return io_error("read", path, content.error());
+}
+
+rt::Task<Result<void>> write_tier_note(LogState* log, TierNote note, TierBasis basis) {
   CO_TRY(co_await make_room_for_note(log));
   co_await log->gate.enter();
   const Gate::Pass pass(log->gate);
   if (log->closing()) {
     co_return error(ErrorCode::kKafkaStorageError, log->path + " is being closed or moved");
   }
-  const std::string path = log->path + "/" + std::string(kTierNoteName);
-  const auto written = co_await rt::replace_file(disk_of(*log), path,
-                                                 base::SharedBytes::copy_of(tier_note_text(note)));
-  if (!written) co_return io_error("write", path, written.error());
+  if (basis != log->tier->basis) {
+    CO_TRY(co_await write_tier_file(log, std::string(kTierBasisName), tier_basis_text(basis)));
+  }
+  CO_TRY(co_await write_tier_file(log, std::string(kTierNoteName), tier_note_text(note)));
   CO_TRY(co_await sync_directory_of(*log));
   // Inside the gate, since a move takes the note from memory.
   if (log->options->tiered) log->tier->note = note;
+  log->tier->basis = basis;
   log->tier->saved = log->options->tiered;
   co_return Result<void>();
 }
@@ -92,6 +110,7 @@ rt::Task<Result<void>> read_tier_note(LogState* log) {
   tier.note = note.value_or(TierNote{.start = stays_local ? kNoRemoteStart : base::Offset(0),
                                      .standing = Standing::kUnknown});
   tier.saved = note.has_value();
+  if (tier.note.relies_on_store) tier.basis = CO_TRY(co_await read_tier_basis(log));
   co_return Result<void>();
 }
 
@@ -113,8 +132,9 @@ rt::Task<Result<void>> change_tier_note(LogState* log, NoteChange change) {
     note.start = note.start == kNoRemoteStart ? log->log_start : note.start;
     note.start = std::max(note.start, change.start_at_least.value_or(note.start));
   }
-  if (tier.saved && note == tier.note) co_return Result<void>();
-  co_return log->outage().checked(co_await write_tier_note(log, note));
+  const TierBasis basis = change.basis.value_or(tier.basis);
+  if (tier.saved && note == tier.note && basis == tier.basis) co_return Result<void>();
+  co_return log->outage().checked(co_await write_tier_note(log, note, basis));
 }
 
 }  // namespace moldau::storage::internal

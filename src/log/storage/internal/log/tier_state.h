@@ -34,6 +34,7 @@ struct TierState {
   explicit TierState(rt::Loop& loop) : note_mutex(loop) {}
 
   TierNote note;
+  TierBasis basis;
   bool saved = false;
   bool lent = false;  // TierAccess has loaded the log
   bool holds_compaction = false;
@@ -66,6 +67,7 @@ struct NoteChange {
   std::optional<base::Offset> start_at_least;
   std::optional<Standing> standing;
   bool relies_on_store = false;
+  std::optional<TierBasis> basis;
 };
 [[nodiscard]] rt::Task<Result<void>> change_tier_note(LogState* log, NoteChange change);
 

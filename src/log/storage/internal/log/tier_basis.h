@@ -1,0 +1,18 @@
+// The file that keeps a log's TierBasis. It is not part of the tier's note, because older releases
+// take a longer note for damaged. The log's loop.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "storage/tier_access.h"
+
+namespace moldau::storage::internal {
+
+inline constexpr std::string_view kTierBasisName = "moldau.tier-basis";
+
+[[nodiscard]] std::string tier_basis_text(const TierBasis& basis);
+[[nodiscard]] std::optional<TierBasis> parse_tier_basis(std::string_view text);
+
+}  // namespace moldau::storage::internal
