@@ -15,6 +15,7 @@
 #include "replica/uncounted_tag.h"
 #include "survey/min_isr.h"
 #include "wire/api_versions_request.h"
+#include "wire/tag_content.h"
 
 namespace moldau::cmd {
 namespace {
@@ -31,7 +32,7 @@ rt::Task<bool> any_broker_counts_added_replicas(client::Cluster* cluster) {
   for (const client::BrokerInfo& broker : cluster->brokers()) {
     const auto response = co_await cluster->call_broker<wire::ApiVersionsResponse>(
         broker.id, request, kApiVersionsWithTags);
-    if (response && !replica::has_uncounted_tag(response->unknown_tags)) co_return true;
+    if (response && !wire::has_tag(response->unknown_tags, replica::kUncountedTag)) co_return true;
   }
   co_return false;
 }

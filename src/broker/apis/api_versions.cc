@@ -10,6 +10,7 @@
 #include "metadata/metadata_version.h"
 #include "replica/uncounted_tag.h"
 #include "wire/own_apis.h"
+#include "wire/tag_content.h"
 
 namespace moldau::broker {
 namespace {
@@ -114,7 +115,7 @@ rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request) {
     list_apis(response, context.listener->kind,
               ours ? shard.apis().all() : shard.apis().of_kafka());
     list_features(response, shard.broker(), context.api_version);
-    if (replica::has_uncounted_tag(message.unknown_tags)) {
+    if (wire::has_tag(message.unknown_tags, replica::kUncountedTag)) {
       response.unknown_tags.push_back({.tag = replica::kUncountedTag, .bytes = {}});
     }
   }

@@ -2,18 +2,11 @@
 // log has lost records, which another replica may still have. Pure; any loop.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
-
-#include "wire/unknown_tag.h"
 
 namespace moldau::replica {
 
 // Frozen. The field has no content.
 inline constexpr std::uint32_t kIncompleteTag = 19'987;
-
-[[nodiscard]] inline bool has_incomplete_tag(const wire::UnknownTags& tags) {
-  return std::ranges::find(tags, kIncompleteTag, &wire::UnknownTag::tag) != tags.end();
-}
 
 }  // namespace moldau::replica

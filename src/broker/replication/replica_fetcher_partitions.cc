@@ -18,6 +18,7 @@
 #include "wire/compaction_tag.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
+#include "wire/tag_content.h"
 
 namespace moldau::broker {
 namespace {
@@ -161,7 +162,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     return false;
   }
   partition.matched_leader();
-  partition.note_incomplete(leader_, replica::has_incomplete_tag(data.unknown_tags));
+  partition.note_incomplete(leader_, wire::has_tag(data.unknown_tags, replica::kIncompleteTag));
   followed.leader_start = data.log_start_offset;
   const bool has_records = data.records && !data.records->empty();
   if (has_records && !follows_compaction(*replicas_, partition, data)) {

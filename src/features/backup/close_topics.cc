@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "metadata/deletion_debts.h"
 #include "tier/names.h"
-#include "tier/policy.h"
+#include "tiering/debts.h"
 
 namespace moldau::backup {
 namespace {
@@ -29,16 +29,9 @@ rt::Task<objects::Result<void>> TopicClosing::close_partition(base::TopicId topi
   if (!stored.version || stored.manifest.state != tier::State::kLive)
     co_return objects::Result<void>();
   // Brokers take a deleted manifest as proof that the store has had this note.
-  const std::string key = tier::deletions_prefix(job->node()->cluster_id()) + topic.to_string();
-  const auto noted = co_await job->store()->put_if(key, base::SharedBytes::copy_of("deleted\n"),
-                                                   std::nullopt, job->limit());
-  if (!noted && noted.error().kind != objects::Error::Kind::kConditionFailed) {
-    co_return std::unexpected(noted.error());
-  }
-  stored.manifest.state = tier::State::kDeleted;
-  stored.manifest.settings.clear();
-  tier::discard_all(stored.manifest, stored.manifest.end, job->loop().wall_now());
-  CO_TRY(co_await archive.commit(std::move(stored)));
+  CO_TRY(co_await tiering::note_deletion(job->store(), job->node()->cluster_id(), topic,
+                                         job->limit()));
+  CO_TRY(co_await archive.close(std::move(stored)));
   co_return objects::Result<void>();
 }
 

@@ -80,11 +80,7 @@ rt::Task<objects::Result<std::vector<base::TopicId>>> TopicEraser::noted() {
 rt::Task<objects::Result<void>> TopicEraser::note(base::TopicId topic) {
   // A cluster that has gone back to older metadata has the topic again.
   if (broker_->image()->topic(topic) != nullptr) co_return objects::Result<void>();
-  const auto put = co_await store().put_if(note_of(topic), base::SharedBytes::copy_of("deleted\n"),
-                                           std::nullopt, limit_);
-  if (!put && put.error().kind != objects::Error::Kind::kConditionFailed) {
-    co_return std::unexpected(put.error());
-  }
+  CO_TRY(co_await tiering::note_deletion(&store(), broker_->cluster_id(), topic, limit_));
   has_unerased_ = true;
   co_return objects::Result<void>();
 }

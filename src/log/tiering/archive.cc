@@ -471,14 +471,18 @@ rt::Task<Result<void>> Archive::remove_orphans(std::vector<std::string> keys) co
   co_return Result<void>();
 }
 
+rt::Task<Result<Stored>> Archive::close(Stored stored) const {
+  stored.manifest.state = tier::State::kDeleted;
+  stored.manifest.settings.clear();
+  tier::discard_all(stored.manifest, stored.manifest.end, loop_->wall_now());
+  co_return co_await commit(std::move(stored));
+}
+
 rt::Task<Result<void>> Archive::erase() const {
   Stored stored = CO_TRY(co_await load());
   if (stored.manifest.state == tier::State::kTakenOver) co_return Result<void>();
   if (stored.manifest.state != tier::State::kDeleted) {
-    stored.manifest.state = tier::State::kDeleted;
-    stored.manifest.settings.clear();
-    tier::discard_all(stored.manifest, stored.manifest.end, loop_->wall_now());
-    stored = CO_TRY(co_await commit(std::move(stored)));
+    stored = CO_TRY(co_await close(std::move(stored)));
   }
   // Only the manifest knows of objects under other prefixes.
   CO_TRY(co_await remove(stored.manifest.garbage));

@@ -93,6 +93,8 @@ class Archive {
   // Only for those listed right after a commit, with no write under way, and none of a later
   // leader.
   [[nodiscard]] rt::Task<Result<void>> remove_orphans(std::vector<std::string> keys) const;
+  // For a deleted topic: commits a manifest that says so, in which all objects are garbage.
+  [[nodiscard]] rt::Task<Result<Stored>> close(Stored stored) const;
   // For a deleted topic: deletes all, and leaves a manifest that says so. It leaves alone what was
   // taken over. Several brokers may do this at once.
   [[nodiscard]] rt::Task<Result<void>> erase() const;

@@ -79,4 +79,13 @@ rt::Task<Result<bool>> has_only_manifests(objects::Store* store, std::string pre
   co_return true;
 }
 
+rt::Task<Result<void>> note_deletion(objects::Store* store, std::string cluster_id,
+                                     base::TopicId topic, objects::Limit limit) {
+  const auto put =
+      co_await store->put_if(tier::deletions_prefix(cluster_id) + topic.to_string(),
+                             base::SharedBytes::copy_of("deleted\n"), std::nullopt, limit);
+  if (put || put.error().kind == objects::Error::Kind::kConditionFailed) co_return Result<void>();
+  co_return std::unexpected(put.error());
+}
+
 }  // namespace moldau::tiering

@@ -38,4 +38,8 @@ void raise_switches(tier::Manifest& manifest, std::int64_t switches);
 [[nodiscard]] rt::Task<Result<bool>> has_only_manifests(objects::Store* store, std::string prefix,
                                                         objects::Limit limit);
 
+// The note stays in the store until all objects of the topic are erased.
+[[nodiscard]] rt::Task<Result<void>> note_deletion(objects::Store* store, std::string cluster_id,
+                                                   base::TopicId topic, objects::Limit limit);
+
 }  // namespace moldau::tiering

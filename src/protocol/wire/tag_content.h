@@ -1,4 +1,4 @@
-// Writes and finds tagged fields of our own that hold several values. Pure; any loop.
+// Writes and finds tagged fields of our own. Pure; any loop.
 #pragma once
 
 #include <algorithm>
@@ -15,6 +15,10 @@ namespace moldau::wire {
   auto bytes = content.finish();
   ASSERT(bytes.has_value());
   return {.tag = tag, .bytes = bytes->flatten()};
+}
+
+[[nodiscard]] inline bool has_tag(const UnknownTags& tags, std::uint32_t tag) {
+  return std::ranges::find(tags, tag, &UnknownTag::tag) != tags.end();
 }
 
 // Empty when the field is absent.

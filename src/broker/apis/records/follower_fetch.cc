@@ -13,6 +13,7 @@
 #include "rt/call.h"
 #include "rt/scope.h"
 #include "wire/follower_probe.h"
+#include "wire/tag_content.h"
 
 namespace moldau::broker {
 namespace {
@@ -112,7 +113,7 @@ class FollowerFetchOperation {
     for (const auto& topic : request.topics) {
       for (const auto& partition : topic.partitions) {
         auto claim = replica::claim_in(partition.unknown_tags);
-        const bool incomplete = replica::has_incomplete_tag(partition.unknown_tags);
+        const bool incomplete = wire::has_tag(partition.unknown_tags, replica::kIncompleteTag);
         if (!claim && !incomplete) continue;
         const base::TopicIdPartition id{topic.topic_id, partition.partition};
         FollowerFetch& fetch = by_loop_[loop_of(id, by_loop_.size())];
