@@ -143,10 +143,12 @@ std::expected<InputRecord, std::string> JsonRecordReader::parse(std::string_view
   // Files that were joined with `cat` have a mark each.
   if (line.starts_with("\xef\xbb\xbf")) line.remove_prefix(3);
   document_.reset();
-  memory_.release();
+  parser_.reset();
+  // A resource that is only released doubles its next block each time.
+  memory_.emplace(buffer_.data(), buffer_.size());
   decoded_.clear();
   headers_.clear();
-  parser_.reset(&memory_);
+  parser_.reset(&*memory_);
   boost::system::error_code error;
   parser_.write(line, error);
   if (error) return std::unexpected("not JSON: " + error.message());

@@ -62,7 +62,7 @@ class JsonRecordReader {
   Encoded encoded_{false, false};
   // Of a document; what does not fit comes from the heap.
   std::array<unsigned char, std::size_t{16} << 10> buffer_;
-  boost::json::monotonic_resource memory_{buffer_.data(), buffer_.size()};
+  std::optional<boost::json::monotonic_resource> memory_;
   boost::json::parser parser_;
   std::optional<boost::json::value> document_;
   std::vector<std::vector<std::byte>> decoded_;

@@ -120,6 +120,17 @@ TEST(RecordJson, WhatIsWrittenIsReadAsTheSameRecord) {
   }
 }
 
+TEST(RecordJson, ReadsManyLargeRecords) {
+  JsonRecordReader reader;
+  const std::string value(20'000, 'v');
+  for (int line = 0; line < 200; ++line) {
+    EXPECT_FALSE(reader.parse(R"({"value": ")" + value + R"(", })"));
+    const auto read = reader.parse(R"({"value": ")" + value + R"("})");
+    ASSERT_TRUE(read);
+    EXPECT_EQ(base::as_text(read->record.value.value_or(base::Bytes())), value);
+  }
+}
+
 TEST(RecordJson, ReadsWhatPeopleWrite) {
   JsonRecordReader reader;
   const auto read = reader.parse(R"({"value": "v", "headers": {"type": "new"}})");
