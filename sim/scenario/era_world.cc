@@ -7,11 +7,22 @@
 
 #include "sim/scenario/era_clients.h"
 #include "sim/scenario/plan.h"
+#include "tier/manifest.h"
 #include "tier/names.h"
 
 namespace moldau::sim {
 
 using namespace std::chrono_literals;
+
+namespace {
+
+base::Offset start_of_manifest_beside(Bucket& store, const std::string& key) {
+  const auto found = store.objects().find(tier::manifest_key(key.substr(0, key.rfind('/') + 1)));
+  if (found == store.objects().end()) return base::Offset(0);
+  return tier::decode<tier::Manifest>(found->second.bytes.span()).value_or(tier::Manifest()).start;
+}
+
+}  // namespace
 
 EraWorld::EraWorld(const WorldOptions& options)
     : simulation_({.seed = options.seed,
@@ -164,7 +175,18 @@ RecordSet EraWorld::in_store() {
 }
 
 RecordSet EraWorld::kept() {
-  RecordSet found = in_store();
+  RecordSet found;
+  for (const auto& [key, object] : store_.objects()) {
+    RecordSet records = in_object(key);
+    if (key.starts_with(tier::rescue_folder(cluster_id_))) {
+      // An object is copied whole, also if only its last records are set aside.
+      const base::Offset start = start_of_manifest_beside(store_, key);
+      std::erase_if(records, [&](std::size_t number) {
+        return ledger_.at(number).offset != base::kNoOffset && ledger_.at(number).offset < start;
+      });
+    }
+    found += records;
+  }
   for (const EraSite* site : twins_)
     found += site->in_files({".log", ".log.swap"}) + site->set_aside();
   return found;
