@@ -124,7 +124,7 @@ bool is_charged_elsewhere(wire::ApiKey key) {
       kBrokerRegistration, kBrokerHeartbeat, kAllocateProducerIds, kControllerRegistration,
       kAssignReplicasToDirs, kUpdateRaftVoter, kInitializeShareGroupState, kReadShareGroupState,
       kWriteShareGroupState, kDeleteShareGroupState, kReadShareGroupStateSummary, kChangeLinks,
-      kReportLinks, kReportTier};
+      kReportLinks, kReportTier, kStepCut};
   return std::ranges::find(kKeys, key) != kKeys.end();
 }
 
@@ -195,6 +195,8 @@ std::optional<std::size_t> bytes_from_others(ApiContext& shard, const Request& r
       return std::min(sizes.groups() / 8 * kListedPartitionBytes,
                       sizes.with_repeats(sizes.topics())) +
              (sizes.body() / 4 * kListedPartitionBytes);
+    case kTakeCut:
+      return sizes.topics() + sizes.groups();
     case kReadSource:
       return kSourceReadBytes;
     case kReadSchemas:
