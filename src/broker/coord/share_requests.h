@@ -38,6 +38,7 @@ struct ShareWork {
 // AlterShareGroupOffsets. It makes the group if there is none.
 struct ShareReset {
   std::vector<ShareStart> starts;  // of partitions that exist, each once
+  bool by_link = false;            // the group may have members
 };
 // DeleteShareGroupOffsets, or what comes before a DeleteGroups.
 struct ShareRemoval {

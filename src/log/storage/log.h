@@ -87,6 +87,8 @@ struct ReadRequest {
   std::size_t first_bytes_max = SIZE_MAX;
   // When false, a read below the local start only begins the download that it needs.
   bool waits_for_tier = true;
+  // What the files have is read from them, also while the tail cache has it: that finds damage.
+  bool from_files = false;
 };
 struct ReadResult {
   base::ByteChain batches;      // whole batches; the first may begin before `from`

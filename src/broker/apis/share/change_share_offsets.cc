@@ -10,6 +10,7 @@
 #include "apis/share/share_offsets.h"
 #include "apis/share/share_work.h"
 #include "controller_server/admin_changes.h"
+#include "wire/copied_offsets.h"
 
 namespace moldau::broker {
 namespace {
@@ -74,6 +75,14 @@ coord::ShareReset checked_reset(ApiContext& shard, const RequestContext& context
   return reset;
 }
 
+// A link copies start offsets every second, so the audit trail leaves them out.
+bool is_by_link(const ApiContext& shard, const RequestContext& context,
+                const wire::UnknownTags& tags) {
+  return wire::marks_copied_offsets(tags) &&
+         shard.authorizer().allows(context, Operation::kClusterAction, ResourceType::kCluster,
+                                   kClusterResource);
+}
+
 // Null when all partitions of the topic were done.
 const ShareStateResult* failure_in(const ShareChange& change, const base::TopicId& topic) {
   const auto found =
@@ -89,8 +98,11 @@ rt::Task<wire::AlterShareGroupOffsetsResponse> handle_alter_share_offsets(
   wire::AlterShareGroupOffsetsResponse response;
   const base::GroupId& group = request.group_id;
   if (refuses_share_change(*shard, context, Operation::kRead, group, response)) co_return response;
-  const ShareChange change = co_await change_share_group(
-      shard, {.group_id = group, .what = checked_reset(*shard, context, request, response)});
+  const bool by_link = is_by_link(*shard, context, request.unknown_tags);
+  coord::ShareReset reset = checked_reset(*shard, context, request, response);
+  reset.by_link = by_link;
+  const ShareChange change =
+      co_await change_share_group(shard, {.group_id = group, .what = std::move(reset)});
   std::map<base::TopicIdPartition, base::Offset> tried;
   for (const coord::ShareStart& start : change.outcome.work.to_initialize) {
     tried.emplace(start.place, start.offset);
@@ -115,7 +127,7 @@ rt::Task<wire::AlterShareGroupOffsetsResponse> handle_alter_share_offsets(
                  std::to_string(place.partition.value()) + "=" +
                  std::to_string(start->second.value());
     }
-    if (offsets.empty()) continue;
+    if (offsets.empty() || by_link) continue;
     changes.add("set the offsets of share group " + group.value() + ": " + offsets);
   }
   tell(shard->admin_log(), context, changes);

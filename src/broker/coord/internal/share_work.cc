@@ -1,6 +1,6 @@
 // The state of a share group's partitions, as its coordinator orders it: initialized for members
 // and by AlterShareGroupOffsets, and deleted. Initializing forgets what was acknowledged. So each
-// attempt has a new epoch, which fences the attempts before it, and only an administrator
+// attempt has a new epoch, which fences the attempts before it, and only an administrator or a link
 // initializes a partition that may have been assigned.
 #include <algorithm>
 #include <map>
@@ -65,8 +65,9 @@ std::expected<ShareTopics, GroupError> intent_to_initialize(const ShareStep& tur
   return next;
 }
 
-std::expected<void, GroupError> check_at_rest(const ShareStep& turn) {
-  if (!turn.group().members().empty()) {
+std::expected<void, GroupError> check_at_rest(const ShareStep& turn,
+                                              bool may_have_members = false) {
+  if (!may_have_members && !turn.group().members().empty()) {
     return std::unexpected(
         GroupError{.code = wire::ErrorCode::kNonEmptyGroup, .message = "The group is not empty."});
   }
@@ -101,7 +102,7 @@ ShareWork initialize_subscribed(ShareStep& turn, const Caller& caller) {
 
 ShareResult serve_share(ShareStep& turn, const Caller& caller, const ShareReset& reset) {
   TRY(turn.check_group(&caller));
-  TRY(check_at_rest(turn));
+  TRY(check_at_rest(turn, reset.by_link));
   ShareOutcome outcome;
   for (const ShareStart& start : reset.starts) {
     if (turn.shard().image->partition(start.place) == nullptr) continue;

@@ -517,6 +517,7 @@ std::optional<Result<ReadResult>> read_from_tail(const LogState& log, const Read
   if (log.failed() && request.from >= log.durable_end) return std::unexpected(*log.failure);
   const LogTail& tail = log.tail();
   if (tail.empty() || request.from < tail.front().base_offset) return std::nullopt;
+  if (request.from_files && request.from < log.written_end) return std::nullopt;
   for (std::uint64_t number = find_in_tail(tail, request.from); number < tail.end_number();
        ++number) {
     const TailBatch& batch = tail.at(number);
