@@ -205,7 +205,7 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
 }
 
 // Responses that overfill the budget brake the link for all clients. So a client whose last fetch
-// was large waits here for memory. If any other gets a large response for which there is no room,
+// was large waits here for memory. If a response is far larger than the last and finds no room,
 // the edge drops that and asks again in its turn. Within a fetch session the broker refuses the
 // repeat, and the client begins a new session. A ShareFetch cannot be repeated.
 rt::Task<broker::Answer> EdgeSession::relay_fetch(broker::Request* request) {
@@ -219,9 +219,9 @@ rt::Task<broker::Answer> EdgeSession::relay_fetch(broker::Request* request) {
   const std::size_t guess = turn_for(last_fetch_bytes_.value_or(0));
   broker::Answer answer = co_await relay(request, guess);
   const std::size_t bytes = size_of(answer);
-  const bool may_repeat = guess == 0 && request->context.api_key == wire::ApiKey::kFetch &&
+  const bool may_repeat = bytes > 2 * guess && request->context.api_key == wire::ApiKey::kFetch &&
                           !request->context.peer_gone.stop_requested();
-  if (may_repeat && turn_for(bytes) > 0 && budget.full() &&
+  if (may_repeat && turn_for(bytes) > 0 && budget.is_promised() &&
       !budget.try_reserves(bytes, request->recipient)) {
     answer = {};
     answer = co_await relay(request, turn_for(bytes));
@@ -238,6 +238,8 @@ rt::Task<broker::Answer> EdgeSession::relay(broker::Request* asked, std::size_t 
   if (turn > 0) {
     co_await edge_->answer_budget().wait_for_batch(&hold, turn, context.peer_gone,
                                                    request.recipient);
+    // The rest of a larger pass would count as room for others, and vanish with the response.
+    if (request.recipient != nullptr) request.recipient->pass.shrink_to(turn);
   }
   if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
     co_return hang_up();

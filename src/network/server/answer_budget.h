@@ -52,6 +52,8 @@ class AnswerBudget {
   [[nodiscard]] bool full() const { return used() > bytes_max_ + passed(); }
   // Responses whose size nobody knew have gone a quarter beyond that.
   [[nodiscard]] bool overfull() const { return used() > bytes_max_ + reserve_bytes() + passed(); }
+  // It will be full once the reads that have had their turn arrive.
+  [[nodiscard]] bool is_promised() const { return taken() > bytes_max_ + passed(); }
   // Small answers do not fill their reserve, however full the rest is.
   [[nodiscard]] bool has_reserve() const {
     return small_used_.load(std::memory_order_relaxed) < reserve_bytes();
