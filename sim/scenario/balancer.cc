@@ -28,12 +28,23 @@ rt::Task<> copy_until_end(rt::Connection* from, rt::Connection* to, rt::Scope* b
   both->stop();
 }
 
+std::vector<Balancer::Backend> backends_among(const Servers& servers) {
+  std::vector<Balancer::Backend> backends;
+  for (std::size_t i = 0; i < servers.brokers(); ++i) {
+    backends.push_back({.host = servers.machine(i).name(), .process = &servers.process(i)});
+  }
+  return backends;
+}
+
 }  // namespace
 
 Balancer::Balancer(Servers& servers, base::Rng rng)
-    : servers_(&servers),
+    : Balancer(servers.world(), [&servers] { return backends_among(servers); }, rng) {}
+
+Balancer::Balancer(Simulation& world, Backends backends, base::Rng rng)
+    : backends_(std::move(backends)),
       rng_(rng),
-      machine_(&servers.world().add_node({.name = std::string(kBalancerName), .loops = 1})),
+      machine_(&world.add_node({.name = std::string(kBalancerName), .loops = 1})),
       checks_health_(rng_.chance(1, 2)),
       scope_(machine_->loop(0)) {
   scope_.spawn(accept_all());
@@ -57,19 +68,19 @@ rt::Task<> Balancer::accept_all() {
 }
 
 // One that checks the health of servers takes the next that is ready, if any is.
-std::size_t Balancer::draw_server() {
-  const std::size_t first = rng_.below(servers_->brokers());
-  for (std::size_t i = 0; checks_health_ && i < servers_->brokers(); ++i) {
-    const std::size_t server = (first + i) % servers_->brokers();
-    const BrokerProcess& process = servers_->process(server);
-    if (process.serving() && process.broker().unready().empty()) return server;
+std::string Balancer::draw_server() {
+  const std::vector<Backend> backends = backends_();
+  const std::size_t first = rng_.below(backends.size());
+  for (std::size_t i = 0; checks_health_ && i < backends.size(); ++i) {
+    const auto& [host, process] = backends[(first + i) % backends.size()];
+    if (process->serving() && process->broker().unready().empty()) return host;
   }
-  return first;
+  return backends[first].host;
 }
 
 rt::Task<> Balancer::pass_on(rt::ConnectionPtr client) {
   rt::Loop& loop = scope_.loop();
-  const rt::Endpoint address{.host = servers_->machine(draw_server()).name(), .port = kRoutedPort};
+  const rt::Endpoint address{.host = draw_server(), .port = kRoutedPort};
   auto server = co_await loop.net().connect(address, kBalancerConnectTime, scope_.token());
   if (!server) co_return;
   rt::Scope both(loop);

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
+#include <functional>
+#include <string>
+#include <vector>
 
 #include "base/rng.h"
 #include "rt/net.h"
@@ -17,17 +19,26 @@ namespace moldau::sim {
 
 class Balancer {
  public:
+  struct Backend {
+    std::string host;
+    const BrokerProcess* process = nullptr;
+  };
+  using Backends = std::function<std::vector<Backend>()>;  // asked for each connection
+
+  Balancer(Simulation& world, Backends backends, base::Rng rng);
   Balancer(Servers& servers, base::Rng rng);
   Balancer(const Balancer&) = delete;
   Balancer& operator=(const Balancer&) = delete;
   ~Balancer();
 
+  [[nodiscard]] const Node& machine() const { return *machine_; }
+
  private:
   rt::Task<> accept_all();
   rt::Task<> pass_on(rt::ConnectionPtr client);
-  [[nodiscard]] std::size_t draw_server();
+  [[nodiscard]] std::string draw_server();
 
-  Servers* servers_;
+  Backends backends_;
   base::Rng rng_;
   Node* machine_;
   bool checks_health_;

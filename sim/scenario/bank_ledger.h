@@ -26,6 +26,7 @@ struct Posting {
   base::PartitionIndex account;
   base::Offset offset;
   std::string value;
+  base::LeaderEpoch epoch = base::kNoLeaderEpoch;  // of its batch
 };
 
 class BankLedger {

@@ -59,12 +59,21 @@ bool take_postings(const record::BatchView& batch, base::PartitionIndex account,
   while (reader && reader->next(view).value_or(false)) {
     postings.push_back({.account = account,
                         .offset = view.offset,
-                        .value = std::string(base::as_text(view.value.value_or(base::Bytes())))});
+                        .value = std::string(base::as_text(view.value.value_or(base::Bytes()))),
+                        .epoch = batch.header().partition_leader_epoch});
   }
   return reader.has_value();
 }
 
-// Nothing when a batch cannot be read.
+client::ClusterOptions bank_client(const Simulation& world, std::string name) {
+  client::ClusterOptions options = patient_client(world, std::move(name));
+  // A request waits for several commits in a row, and at times for the markers before them.
+  options.channel.request_timeout = std::chrono::seconds(1);
+  return options;
+}
+
+}  // namespace
+
 std::optional<Statement> statement_of(wire::FetchResponse::PartitionData data, base::Offset from,
                                       record::CodecContexts& codecs) {
   Statement statement{
@@ -91,18 +100,10 @@ std::optional<Statement> statement_of(wire::FetchResponse::PartitionData data, b
       return std::nullopt;
     }
     statement.next = header.next_offset();
+    statement.last_epoch = header.partition_leader_epoch;
   }
   return statement;
 }
-
-client::ClusterOptions bank_client(const Simulation& world, std::string name) {
-  client::ClusterOptions options = patient_client(world, std::move(name));
-  // A request waits for several commits in a row, and at times for the markers before them.
-  options.channel.request_timeout = std::chrono::seconds(1);
-  return options;
-}
-
-}  // namespace
 
 BankLine::BankLine(rt::Loop& loop, const Simulation& world, std::string name)
     : cluster_(loop, bank_client(world, std::move(name))) {}

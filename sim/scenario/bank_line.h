@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <expected>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "sim/scenario/bank_ledger.h"
 #include "txn/transaction.h"
 #include "wire/error_code.h"
+#include "wire/fetch_response.h"
 
 namespace moldau::sim {
 
@@ -57,7 +59,13 @@ struct Statement {
   base::Offset next;
   base::Offset last_stable;
   base::Offset high_watermark;
+  base::LeaderEpoch last_epoch = base::kNoLeaderEpoch;  // of the batch before `next`
 };
+
+// Nothing when a batch cannot be read.
+[[nodiscard]] std::optional<Statement> statement_of(wire::FetchResponse::PartitionData data,
+                                                    base::Offset from,
+                                                    record::CodecContexts& codecs);
 
 class BankLine {
  public:

@@ -19,6 +19,14 @@ inline constexpr std::array<std::string_view, 4> kMirrorMarks = {
     "mirror verified", "mirror begun above offset 0", "transaction aborted by a promotion",
     "divergent tail cut"};
 
+// Clients keep running behind one address while it is turned between two regions, for switchovers,
+// failovers or a restore. The rules are in failover_ledger.h.
+[[nodiscard]] WorldReport run_failover(const WorldOptions& options);
+inline constexpr std::array<std::string_view, 7> kFailoverMarks = {
+    "failover: switched over", "failover: failed over",        "failover: restored",
+    "failover: turned early",  "failover: consumer went back", "transaction aborted by a promotion",
+    "divergent tail cut"};
+
 // All regions write a log and a compacted table. Each record of the log comes to each region once,
 // in the order of its producer. The tables converge, and a write wins over all that its region had
 // seen, whatever the clocks say.

@@ -69,7 +69,8 @@ rt::Task<std::optional<ReplicaLog>> read_replica_log(broker::Shard* shard,
 
 }  // namespace
 
-Regions::Regions(const WorldOptions& options, const std::array<std::size_t, kRegions>& nodes)
+Regions::Regions(const WorldOptions& options, const std::array<std::size_t, kRegions>& nodes,
+                 const Adjust& adjust)
     : rng_(options.seed ^ kRegionsStream),
       world_({.seed = options.seed,
               .scheduling = {.steps_max = options.steps_max},
@@ -77,7 +78,7 @@ Regions::Regions(const WorldOptions& options, const std::array<std::size_t, kReg
       clients_(&world_.add_node({.name = "clients", .loops = 1})),
       scope_(std::make_unique<rt::Scope>(loop())) {
   for (std::size_t region = 0; region < kRegions; ++region) {
-    if (nodes.at(region) > 0) add_region(region, nodes.at(region), false);
+    if (nodes.at(region) > 0) add_region(region, nodes.at(region), false, adjust);
   }
 }
 
@@ -95,7 +96,7 @@ Regions::~Regions() {
   scope_.reset();
 }
 
-void Regions::add_region(std::size_t region, std::size_t nodes, bool stray) {
+void Regions::add_region(std::size_t region, std::size_t nodes, bool stray, const Adjust& adjust) {
   Region& made = regions_.at(region);
   config::Properties properties = region_properties(region, nodes, rng_);
   const std::string cluster_id = base::Uuid::random(rng_).to_string();
@@ -108,6 +109,7 @@ void Regions::add_region(std::size_t region, std::size_t nodes, bool stray) {
     set_region_node(properties, region, i, nodes);
     properties.set("broker.rack",
                    fmt::format("{}/{}", kRegionNames.at(stray && i == 2 ? 2 : region), i));
+    if (adjust) adjust(properties, host);
     made.machines.push_back(&machine);
     made.processes.push_back(
         std::make_unique<BrokerProcess>(world_, machine, valid_config(properties)));
@@ -121,6 +123,7 @@ void Regions::add_region(std::size_t region, std::size_t nodes, bool stray) {
 client::ClusterOptions Regions::client_options(std::size_t region) const {
   client::ClusterOptions options = patient_client(world_, "client");
   options.channel.request_timeout = std::chrono::seconds(1);
+  options.bootstrap.clear();
   for (const Node* machine : machines(region)) {
     options.bootstrap.push_back({.host = machine->name(), .port = kServerPort});
   }

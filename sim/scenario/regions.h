@@ -27,11 +27,14 @@ namespace moldau::sim {
 class Regions {
  public:
   using Settings = RegionSettings;
+  // Has the last word on the settings of the node with this host name.
+  using Adjust = std::function<void(config::Properties&, const std::string& host)>;
 
   // `stray`: the third node of the first region stands in the last region.
   explicit Regions(const WorldOptions& options, bool stray = false);
   // With so many nodes. Of two, the first is the only controller, and one replica is enough.
-  Regions(const WorldOptions& options, const std::array<std::size_t, kRegions>& nodes);
+  Regions(const WorldOptions& options, const std::array<std::size_t, kRegions>& nodes,
+          const Adjust& adjust = {});
   Regions(const Regions&) = delete;
   Regions& operator=(const Regions&) = delete;
   ~Regions();
@@ -43,6 +46,9 @@ class Regions {
   [[nodiscard]] client::ClusterOptions client_options(std::size_t region) const;
   [[nodiscard]] const std::vector<Node*>& machines(std::size_t region) const {
     return regions_.at(region).machines;
+  }
+  [[nodiscard]] BrokerProcess& process(std::size_t region, std::size_t node) const {
+    return *regions_.at(region).processes.at(node);
   }
   // Always false, for `return fail(...)`.
   bool fail(std::string problem);
@@ -111,7 +117,7 @@ class Regions {
     std::unique_ptr<client::Cluster> client;
   };
 
-  void add_region(std::size_t region, std::size_t nodes, bool stray);
+  void add_region(std::size_t region, std::size_t nodes, bool stray, const Adjust& adjust = {});
   void strike();
   [[nodiscard]] std::string unsettled() const;
   [[nodiscard]] bool none_has_failed();

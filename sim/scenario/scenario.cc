@@ -156,7 +156,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
 }
 
 // The comment above a scenario names the promises of docs/guarantees.md that it checks.
-constexpr std::array<Scenario, 44> kScenarios = {{
+constexpr std::array<Scenario, 45> kScenarios = {{
     // Guards: crash
     {.name = "produce-consume",
      .unit = "batches",
@@ -244,6 +244,8 @@ constexpr std::array<Scenario, 44> kScenarios = {{
     of_cluster("unclean-election", run_unclean_election, kUncleanMarks, 5),
     // Guards: links
     of_regions("mirror", run_mirror, kMirrorMarks),
+    // Guards: links, restore
+    of_regions("failover", run_failover, kFailoverMarks),
     // Guards: links
     of_regions("merge", run_merge, kMergeMarks),
     // Guards: residency
