@@ -7,6 +7,7 @@
 
 #include "sim/scenario/era_clients.h"
 #include "sim/scenario/plan.h"
+#include "tier/era_mark.h"
 #include "tier/manifest.h"
 #include "tier/names.h"
 
@@ -126,6 +127,16 @@ bool EraWorld::await(const std::function<std::string()>& missing, const std::str
     if (!run_for(200ms)) return false;
   }
   return problems_.empty();
+}
+
+std::optional<config::Era> EraWorld::stored_era() {
+  const std::string prefix = tier::eras_prefix(cluster_id_);
+  for (const auto& [key, object] : store_.objects()) {
+    if (!key.starts_with(prefix)) continue;
+    const auto stored = tier::decode<tier::EraMark>(object.bytes.span());
+    if (stored) return config::Era::parse(stored->era);
+  }
+  return std::nullopt;
 }
 
 // --- Records

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/era.h"
 #include "sim/runtime/run_task.h"
 #include "sim/scenario/era_site.h"
 #include "sim/scenario/ledger.h"
@@ -30,6 +31,7 @@ class EraWorld {
   [[nodiscard]] Bucket& store() { return store_; }
   [[nodiscard]] EraLedger& ledger() { return ledger_; }
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+  [[nodiscard]] std::optional<config::Era> stored_era();
   void note(const std::string& text);
   void mark(std::string_view name) { clients_->loop(0).mark(name); }
   // Always false, for `return fail(...)`.

@@ -10,7 +10,6 @@
 #include "sim/scenario/era_audit.h"
 #include "sim/scenario/era_load.h"
 #include "sim/scenario/plan.h"
-#include "tier/era_mark.h"
 
 namespace moldau::sim {
 namespace {
@@ -57,7 +56,7 @@ class EraScript {
   bool begin() {
     EraSite& original = world_.add_twin(nodes_);
     original.history.owns_store = true;
-    const auto no_mark = [this] { return stored_era() ? "" : "it has no mark"; };
+    const auto no_mark = [this] { return world_.stored_era() ? "" : "it has no mark"; };
     return world_.start(original) && world_.await(no_mark, "the store is not used") &&
            load_.begin(original);
   }
@@ -186,16 +185,6 @@ class EraScript {
     return rng().chance(2, 3) ? count - 1 : rng().below(count);
   }
 
-  std::optional<config::Era> stored_era() {
-    const std::string prefix = tier::eras_prefix(world_.cluster_id());
-    for (const auto& [key, object] : world_.store().objects()) {
-      if (!key.starts_with(prefix)) continue;
-      const auto mark = tier::decode<tier::EraMark>(object.bytes.span());
-      if (mark) return config::Era::parse(mark->era);
-    }
-    return std::nullopt;
-  }
-
   // --- Faults
 
   // A transaction counts as whole in the store only from the next sync on.
@@ -272,7 +261,7 @@ class EraScript {
       own = put_disks_into(*site).era;
     });
     // The disks may have one step that was not applied yet.
-    const config::Era stored = stored_era().value_or(config::Era());
+    const config::Era stored = world_.stored_era().value_or(config::Era());
     const bool close = stored.id == own.id && stored.step == own.step + 1;
     if (!close && config::compare_eras(stored, own) == config::EraOrder::kParted)
       return start_copy(*site);

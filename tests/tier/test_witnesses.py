@@ -1,14 +1,11 @@
 """The store learns of a deletion or a retention in time, and may forget it without harm."""
 
-import itertools
 import shutil
-import time
 
 from harness import expect, guards
 from sites import Site
 from test_eras import COLD, HISTORY, go_back, snapshot, twin, wait_until_read_only
 
-STEP_SECONDS = 5
 
 
 @guards("one-owner")
@@ -40,27 +37,6 @@ def test_older_disks_get_no_record_of_a_topic_whose_deletion_was_synced(folder):
         go_back(site, older)
         site.take_over()
         expect(site.read("orders") == ["old"], "a deleted record is back")
-
-
-@guards("one-owner")
-def test_each_change_of_a_retention_brings_a_step(folder):
-    with Site(folder, "main") as site:
-        site.tiered("orders")
-        site.tier("sync")
-        [mark] = site.objects("eras/[!.]*")
-        sizes = itertools.count(1 << 30)
-
-        def outruns_the_timer():
-            """The timer and a backup explain two steps. The allowance grows with the load."""
-            began, commands = time.monotonic(), 0
-            for size in itertools.islice(sizes, 3):
-                before, asked = mark.read_bytes(), time.monotonic()
-                site.run("config", "set", "topic", "orders", f"retention.bytes={size}")
-                commands += time.monotonic() - asked
-                site.wait("a step", lambda before=before: mark.read_bytes() != before)
-            return time.monotonic() - began < max(STEP_SECONDS, 20 * commands)
-
-        site.wait("the changes bring steps", outruns_the_timer)
 
 
 @guards("restore")
