@@ -76,6 +76,7 @@ class StubRaft final : public RaftDriver {
   std::vector<base::BrokerId> earlier_voters() const override { return {}; }
   base::Offset durably_committed_end() const override { return told_offset(); }
   base::Offset told_offset() const override { return base::Offset(0); }
+  const raft::LogSummary& log_summary() const override { return summary_; }
   const raft::VoterSet& voters() const override { return voters_; }
   raft::KRaftVersion kraft_version() const override { return raft::kKRaftVersion1; }
   const std::optional<std::string>& failed() const override { return failed_; }
@@ -123,6 +124,7 @@ class StubRaft final : public RaftDriver {
   bool lost_ = false;
   std::vector<rt::TimedEvent*> waiting_;
   base::Offset next_{0};
+  raft::LogSummary summary_;
   raft::VoterSet voters_;
   std::optional<std::string> failed_;
 };

@@ -56,6 +56,7 @@ class LoopRaftDriver final : public RaftDriver {
   base::Offset durably_committed_end() const override {
     return core_.durably_committed().end.offset;
   }
+  const raft::LogSummary& log_summary() const override { return core_.log(); }
   const raft::VoterSet& voters() const override { return core_.voters(); }
   std::vector<base::BrokerId> earlier_voters() const override { return earlier_voters_; }
   raft::KRaftVersion kraft_version() const override { return core_.log().kraft_version(); }

@@ -138,6 +138,7 @@ class RaftDriver {
   [[nodiscard]] virtual base::Offset told_offset() const = 0;
   // No crash and no truncation leaves the log on this disk shorter.
   [[nodiscard]] virtual base::Offset durably_committed_end() const = 0;
+  [[nodiscard]] virtual const raft::LogSummary& log_summary() const = 0;
   [[nodiscard]] virtual const raft::VoterSet& voters() const = 0;
   // The fixed voters that quorum-state named when it was opened; empty with kraft.version 1.
   [[nodiscard]] virtual std::vector<base::BrokerId> earlier_voters() const = 0;

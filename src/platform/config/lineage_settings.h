@@ -41,18 +41,23 @@ struct DeletionNote {
   std::string topic_id;
   std::int64_t number = 0;  // a later note has a higher one
   std::string term;         // that the topic was written in; empty for a mirror
+  // The terms before it, with commas between, if a third cluster has mirrored the topic.
+  std::string earlier_terms = {};
 
-  [[nodiscard]] std::string value() const { return std::to_string(number) + ";" + term; }
+  [[nodiscard]] std::string value() const {
+    return std::to_string(number) + ";" + term + (earlier_terms.empty() ? "" : ";" + earlier_terms);
+  }
 };
 
 [[nodiscard]] inline std::vector<DeletionNote> deletion_notes_of(const Values& resource) {
   std::vector<DeletionNote> notes;
   for (const auto& [id, value] : resource) {
     std::vector<std::string_view> fields = fields_of(value, ';');
-    fields.resize(2);
+    fields.resize(3);
     notes.push_back({.topic_id = id,
                      .number = whole_number_of(fields[0]).value_or(0),
-                     .term = std::string(fields[1])});
+                     .term = std::string(fields[1]),
+                     .earlier_terms = std::string(fields[2])});
   }
   return notes;
 }

@@ -162,6 +162,12 @@ void Cluster::mark_stale(const base::TopicName& name) {
   if (known != topics_.end()) known->second.stale = true;
 }
 
+void Cluster::accept_older_epochs(const base::TopicName& name) {
+  const auto known = topics_.find(name);
+  if (known == topics_.end()) return;
+  known->second.older_epochs_since = loop_->now() - kOlderEpochsIgnoredMax;
+}
+
 std::vector<BrokerInfo> Cluster::brokers() const {
   std::vector<BrokerInfo> list;
   for (const auto& [id, node] : nodes_) {

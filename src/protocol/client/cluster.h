@@ -89,6 +89,9 @@ class Cluster {
   [[nodiscard]] const TopicInfo* fresh_topic(const base::TopicName& name) const;
   // The next topic() asks again: some answer said that a leader moved.
   void mark_stale(const base::TopicName& name);
+  // The next metadata of the topic counts even if its leader epochs are lower, as after a restore.
+  // It is for callers that can tell a deposed leader by themselves.
+  void accept_older_epochs(const base::TopicName& name);
   // As ClusterOptions::create_topics, for the holder of a client that somebody else has made.
   void allow_topic_creation() { options_.create_topics = true; }
   [[nodiscard]] std::vector<BrokerInfo> brokers() const;

@@ -19,6 +19,9 @@ TEST(Cluster, KeepsANewerLeaderUnlessTheTopicIsAnother) {
   EXPECT_EQ(after_being_told(5), 5);
   EXPECT_EQ(after_being_told(4), 5);
   EXPECT_EQ(after_being_told(6), 6);
+  cluster.accept_older_epochs(base::TopicName("t"));
+  EXPECT_EQ(after_being_told(3), 3);
+  EXPECT_EQ(after_being_told(2), 3);
   topic.id = base::TopicId(base::Uuid{.msb = 77, .lsb = 78});
   EXPECT_EQ(after_being_told(0), 0);
   sim::run_task(world.world, world.loop, cluster.close());

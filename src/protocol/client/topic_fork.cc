@@ -15,6 +15,7 @@
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
 #include "wire/fork_receipts.h"
+#include "wire/fork_source.h"
 #include "wire/plan_fork_request.h"
 #include "wire/plan_fork_response.h"
 #include "wire/stage_fork_request.h"
@@ -372,6 +373,7 @@ wire::CreateTopicsRequest TopicFork::creation(bool validate_only) const {
     receipts.insert(receipts.end(), stager.receipts.begin(), stager.receipts.end());
   }
   if (!receipts.empty()) topic.unknown_tags.push_back(wire::fork_receipts_tag(receipts));
+  topic.unknown_tags.push_back(wire::fork_source_tag(source_id_));
   return request;
 }
 

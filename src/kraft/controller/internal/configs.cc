@@ -274,6 +274,9 @@ void add_records(const View& view, const ConfigResource& resource, const Changed
     record.name = key;
     record.value = value;
     records.push_back(view.record(std::move(record)));
+    if (resource.type == ResourceType::kTopic && key == "cleanup.policy") {
+      note_end_of_compaction(view, resource.name, value, records);
+    }
     min_isr_changed = min_isr_changed || key == kMinIsr;
   }
   if (!min_isr_changed || !view.image().elr_enabled()) return;

@@ -8,6 +8,8 @@
 #include <variant>
 
 #include "config/lineage_settings.h"
+#include "config/link_history.h"
+#include "config/restored_merge.h"
 #include "config/topic_config.h"
 #include "metadata/moldau_version.h"
 
@@ -16,6 +18,9 @@ namespace {
 
 constexpr auto kDeletionResource =
     static_cast<metadata::ResourceType>(config::kDeletionResourceType);
+
+// In each list of a fork.
+constexpr std::size_t kForkedIdsMax = 200;
 
 struct NamedNote {
   std::string topic;
@@ -44,6 +49,54 @@ std::vector<NamedNote> stored_notes(const metadata::Image& image) {
   return notes;
 }
 
+bool has_link_keys(const config::Values& settings) {
+  const auto first = settings.lower_bound(config::kLinkKeyPrefix);
+  return first != settings.end() && config::is_link_key(first->first);
+}
+
+struct StoredTerm {
+  std::string_view id;
+  std::string_view writer;
+};
+
+// links/lineage.cc writes the text. The oldest term comes first.
+std::vector<StoredTerm> terms_at(const config::Values& settings, std::string_view key) {
+  std::vector<StoredTerm> terms;
+  for (const std::string_view term : config::fields_of(config::text_at(settings, key), '|')) {
+    const std::vector<std::string_view> fields = config::fields_of(term, ';');
+    if (fields.size() > 1) terms.push_back({.id = fields[0], .writer = fields[1]});
+  }
+  return terms;
+}
+
+// An earlier writer may fail back to a third cluster's mirror, and so get the deleted records.
+// Without such a mirror the deletion takes back a failover, and that writer may be mirrored again.
+std::string earlier_terms_of(const config::Values& settings) {
+  std::vector<StoredTerm> terms = terms_at(settings, config::kLineageTermsKey);
+  if (terms.empty()) return {};
+  terms.pop_back();
+  const std::vector<config::LinkReader> readers = config::link_readers_of(settings);
+  std::string list;
+  for (const StoredTerm& term : terms) {
+    const bool by_third = std::ranges::any_of(readers, [&](const config::LinkReader& reader) {
+      return !reader.merges && reader.cluster_id != term.writer;
+    });
+    if (by_third) list.append(list.empty() ? "" : ",").append(term.id);
+  }
+  return list;
+}
+
+// Of a term's id it keeps the topic's.
+void add_forked_ids(config::Values& fork, std::string_view key, std::string_view ids) {
+  for (std::string_view id : config::fields_of(ids, ',')) {
+    id = id.substr(0, id.find('/'));
+    if (id.empty()) continue;
+    std::string& list = fork[std::string(key)];
+    if (list.contains(id) || config::fields_of(list, ',').size() >= kForkedIdsMax) continue;
+    list.append(list.empty() ? "" : ",").append(id);
+  }
+}
+
 std::optional<config::DeletionNote> note_for(const metadata::Image& image,
                                              const metadata::Topic& topic) {
   const config::Values& settings = image.configs(metadata::ResourceType::kTopic, topic.name.view());
@@ -56,6 +109,7 @@ std::optional<config::DeletionNote> note_for(const metadata::Image& image,
   config::DeletionNote note{.topic_id = topic.id.to_string()};
   if (writes) note.term = config::text_at(settings, config::kLinkTermKey);
   if (writes && note.term.empty()) note.term = note.topic_id;
+  if (writes) note.earlier_terms = earlier_terms_of(settings);
   return note;
 }
 
@@ -111,6 +165,49 @@ void drop_lineage_state(const View& view, std::vector<metadata::Record>& records
       records.push_back(stored_key(view, resource.type, resource.name, key, std::nullopt));
     }
   }
+}
+
+void note_fork(const View& view, const base::TopicId& source_id, config::Values& fork) {
+  const metadata::Topic* topic = view.image().topic(source_id);
+  if (topic == nullptr) return;
+  const config::Values& source =
+      view.image().configs(metadata::ResourceType::kTopic, topic->name.view());
+  if (!has_link_keys(source)) return;
+  add_forked_ids(fork, config::kForkedIdsKey, source_id.to_string());
+  for (const std::string_view key : {config::kLinkTermKey, config::kLinkParentKey,
+                                     config::kForkedIdsKey, config::kRestoredIdsKey}) {
+    add_forked_ids(fork, config::kForkedIdsKey, config::text_at(source, key));
+  }
+  for (const std::string_view key : {config::kLineageTermsKey, config::kRestoredTermsKey}) {
+    for (const StoredTerm& term : terms_at(source, key)) {
+      add_forked_ids(fork, config::kForkedIdsKey, term.id);
+    }
+  }
+  for (const auto& [key, value] : source) {
+    if (key == config::kForkedPeersKey || key == config::kRestoredPeersKey) {
+      add_forked_ids(fork, config::kForkedPeersKey, value);
+    } else if (key.starts_with(config::kLinkPeerPrefix)) {
+      // "CLUSTER-ID;TOPIC-ID;CHECKPOINT"
+      const std::vector<std::string_view> fields = config::fields_of(value, ';');
+      if (fields.size() > 1) add_forked_ids(fork, config::kForkedPeersKey, fields[1]);
+    }
+  }
+}
+
+void note_end_of_compaction(const View& view, std::string_view topic,
+                            const std::optional<std::string>& policy,
+                            std::vector<metadata::Record>& records) {
+  const config::Values& before = view.image().configs(metadata::ResourceType::kTopic, topic);
+  if (!has_link_keys(before)) return;
+  config::Values next;
+  if (policy) next.emplace("cleanup.policy", *policy);
+  if (!config::resolve_topic(view.layers(), before).cleanup_compact ||
+      config::resolve_topic(view.layers(), next).cleanup_compact) {
+    return;
+  }
+  records.push_back(stored_key(view, metadata::ResourceType::kTopic, std::string(topic),
+                               std::string(config::kCompactedKey),
+                               std::string(config::kCompactedToEnd)));
 }
 
 ApiError check_merge_kind(const View& view, std::string_view topic, const config::Values& next,

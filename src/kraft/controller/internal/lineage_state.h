@@ -1,8 +1,11 @@
 // The controller's part in the lineage of linked topics: it notes their deletion, so that no link
-// brings them back, and keeps a merged topic of one kind. Pure; any loop.
+// brings them back, notes their forks and the end of their compaction, and keeps a merged topic of
+// one kind. Pure; any loop.
 #pragma once
 
 #include <cstddef>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,6 +23,14 @@ void drop_deletion_notes(const View& view, std::string_view topic,
                          std::vector<metadata::Record>& records);
 // Adds the records that remove all that needs moldau.version 3.
 void drop_lineage_state(const View& view, std::vector<metadata::Record>& records);
+
+// Adds to the settings of a new fork whose records it has, if its source is a linked topic.
+void note_fork(const View& view, const base::TopicId& source_id, config::Values& fork);
+// Adds a note if the topic is linked, and if that cleanup.policy turns its compaction off. Nothing
+// stands for the default.
+void note_end_of_compaction(const View& view, std::string_view topic,
+                            const std::optional<std::string>& policy,
+                            std::vector<metadata::Record>& records);
 
 // An error when the settings `next` switch compaction on or off while regions merge the topic.
 [[nodiscard]] ApiError check_merge_kind(const View& view, std::string_view topic,

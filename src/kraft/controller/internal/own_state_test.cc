@@ -311,6 +311,15 @@ TEST_F(OwnState, OfLinksFromAnEarlierReleaseWaitsForTheCommand) {
   EXPECT_EQ(own_level(), 3);
 }
 
+TEST_F(OwnState, OfADeletedTopicNamesTheWritersThatCouldFailBackToItsMirror) {
+  start_broker(1);
+  create("t", 1);
+  store_of("t", "moldau.link.reader.us", "mirror;eu;");
+  store_of("t", config::kLineageTermsKey, "1|a;uk;0;|b/1;us;1;5|c/1;eu;2;9");
+  delete_named("t");
+  EXPECT_EQ(notes_of("t").at(0).earlier_terms, "a");
+}
+
 TEST_F(OwnState, OfLineagesGoesWithItsLevel) {
   start_broker(1);
   delete_mirrored({"gone"});

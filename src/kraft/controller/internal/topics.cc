@@ -11,11 +11,13 @@
 #include "controller/broker_defaults.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/fork_isr.h"
+#include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
 #include "controller/internal/schemas_guard.h"
 #include "controller/topic_name.h"
 #include "metadata/schemas_topic.h"
 #include "security/fork_ticket.h"
+#include "wire/fork_source.h"
 
 namespace moldau::controller {
 namespace {
@@ -261,6 +263,7 @@ ApiError plan_fork(const View& view, const Context& context, const config::Layer
     return {.code = ErrorCode::kInvalidConfig,
             .message = "Only `moldau topic fork` can set moldau.fork.ticket."};
   }
+  note_fork(view, wire::fork_source_in(topic.unknown_tags), plan.configs);
   return narrow_fork_isr(
       view, context, {.ticket = *ticket, .receipts = wire::fork_receipts_in(topic.unknown_tags)},
       config::resolve_topic(layers, plan.configs).min_insync_replicas, plan.assignments);
