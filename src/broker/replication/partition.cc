@@ -228,6 +228,12 @@ void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
 }
 
+void Partition::cut_moved() {
+  log_->set_options(log_options());
+  wake_watches();
+  notify(&PartitionObserver::partition_changed);
+}
+
 void Partition::stop(wire::ErrorCode error) {
   state_.step(Event::kStop);
   notify(&PartitionObserver::setup_changed);
@@ -302,9 +308,8 @@ base::Offset Partition::readable_end(bool committed) const {
   if (!replica_) return base::kNoOffset;
   const auto isolation =
       committed ? replica::Isolation::kCommitted : replica::Isolation::kHighWatermark;
-  return replica_->fetchable_end(isolation, committed && log_->prepared()
-                                                ? log_->producers().first_unstable_offset()
-                                                : std::nullopt);
+  return replica_->fetchable_end(
+      isolation, committed && log_->prepared() ? log_->first_unstable_offset() : std::nullopt);
 }
 
 void Partition::watch(FetchWatch& watch) {
@@ -680,8 +685,8 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
   outcome.leader = replica_->leader();
   outcome.leader_epoch = replica_->leader_epoch();
   outcome.next_offset = terms.position.fetch_offset;
-  outcome.decision = replica_->check_fetch(terms.position, log_->epochs(),
-                                           log_->producers().first_unstable_offset());
+  outcome.decision =
+      replica_->check_fetch(terms.position, log_->epochs(), log_->first_unstable_offset());
   outcome.error = outcome.decision.error;
   if (outcome.error != wire::ErrorCode::kNone || outcome.decision.diverging) return std::nullopt;
   if (terms.position.replica >= base::BrokerId(0) &&

@@ -308,6 +308,8 @@ class Partition final : public storage::LogListener {
     }
     return nullptr;
   }
+  // The feature now gives the open log another cut.
+  void cut_moved();
   // The policy must live as long as the partition.
   void set_append_policy(AppendPolicy& policy) { policy_ = &policy; }
   // For the batches of clients. They stay until the partition goes.

@@ -254,6 +254,7 @@ std::optional<CompletedTxn> ProducerState::replay_control(
   ongoing_.erase(*first);
   const base::Offset last = header.base_offset;
   unreplicated_.emplace(*first, last);
+  if (marker->committed) commits_end_ = end_offset_;
   return CompletedTxn{
       .producer_id = header.producer_id,
       .first_offset = *first,
@@ -294,6 +295,7 @@ void ProducerState::clear(base::Offset end_offset) {
   producers_.clear();
   ongoing_.clear();
   unreplicated_.clear();
+  commits_end_ = base::Offset(0);
   end_offset_ = end_offset;
 }
 
@@ -310,6 +312,7 @@ void ProducerState::load(const std::vector<ProducerEntry>& entries, base::Offset
     if (entry.current_txn_first_offset) {
       ongoing_.emplace(*entry.current_txn_first_offset, entry.producer_id);
     }
+    if (entry.coordinator_epoch >= 0) commits_end_ = end_offset;
     entry_for(entry.producer_id) = entry;
   }
 }

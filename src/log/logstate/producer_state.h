@@ -140,6 +140,9 @@ class ProducerState {
   [[nodiscard]] bool has_unreplicated_marker_for(base::Offset offset) const {
     return !unreplicated_.empty() && unreplicated_.begin()->first <= offset;
   }
+  // No marker from here on has committed records; 0 when none is known. A snapshot does not tell
+  // where its markers lie, so one that knows of any counts with its end.
+  [[nodiscard]] base::Offset commits_end() const { return commits_end_; }
   [[nodiscard]] bool has_open_transactions() const { return !ongoing_.empty(); }
   // Each open transaction's first offset and producer, in offset order.
   [[nodiscard]] const std::map<base::Offset, base::ProducerId>& open_transactions() const
@@ -175,6 +178,7 @@ class ProducerState {
   // Decided, but their marker is not below the high watermark: first offset to last offset.
   std::map<base::Offset, base::Offset> unreplicated_;
   base::Offset end_offset_{0};
+  base::Offset commits_end_{0};
 };
 
 }  // namespace moldau::logstate

@@ -279,6 +279,7 @@ rt::Task<KeyIndex::Outcome<bool>> KeyIndex::counts(Search* search, base::Offset 
     if (co_await changes_before(search->question.deadline)) continue;
     co_return not_yet("the end of the key's newest transaction is not on all in-sync replicas yet");
   }
+  if (log_->held_for_cut().value_or(offset + 1) <= offset) co_return false;
   if (base::planted(base::PlantedBug::kLookupSeesAborted)) co_return true;
   CO_TRY(co_await catch_up(search->question.deadline));  // With its marker.
   co_return co_await is_committed(offset, id);

@@ -38,16 +38,35 @@ base::Offset Log::high_watermark() const { return state_->high_watermark; }
 void Log::set_high_watermark(base::Offset offset) {
   state_->high_watermark = std::clamp(offset, state_->log_start, state_->end);
   if (state_->producers != nullptr) state_->producers->advance_high_watermark(offset);
+  if (state_->options->cut_end.value() < INT64_MAX && state_->prepared && !held_for_cut()) {
+    state_->stable_before_hold = {last_stable_offset(), state_->truncations};
+  }
   if (!state_->awaited_from) return;
   state_->awaited_from = state_->high_watermark;
   state_->tail_cache().trim(state_->store->loop->now());
 }
 
 base::Offset Log::last_stable_offset() const {
-  if (state_->producers == nullptr) return state_->high_watermark;
-  const auto unstable = state_->producers->first_unstable_offset();
+  const auto unstable = first_unstable_offset();
   return unstable.has_value() ? std::min(*unstable, state_->high_watermark)
                               : state_->high_watermark;
+}
+
+std::optional<base::Offset> Log::first_unstable_offset() const {
+  if (state_->producers == nullptr) return std::nullopt;
+  const std::optional<base::Offset> unstable = state_->producers->first_unstable_offset();
+  const std::optional<base::Offset> held = held_for_cut();
+  return held ? std::min(*held, unstable.value_or(*held)) : unstable;
+}
+
+std::optional<base::Offset> Log::held_for_cut() const {
+  const internal::LogState& log = *state_;
+  if (log.producers == nullptr || log.producers->commits_end() <= log.options->cut_end) {
+    return std::nullopt;
+  }
+  const auto& [stable, truncations] = log.stable_before_hold;
+  return std::max({log.options->cut_stable, log_start_offset(),
+                   truncations == log.truncations ? stable : base::Offset(0)});
 }
 
 std::uint64_t Log::size_bytes() const { return state_->size_bytes(); }
@@ -65,6 +84,7 @@ void Log::set_options(const LogOptions& options) {
     tier.note = {};
     tier.saved = false;
   }
+  if (changed.cut_end < state_->options->cut_end) state_->stable_before_hold = {};
   state_->options = state_->store->share(changed);
   state_->retention_due = base::Timestamp(0);
   state_->cleaning_due = base::Timestamp(0);

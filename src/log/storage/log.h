@@ -149,8 +149,12 @@ class Log {
   [[nodiscard]] base::Offset high_watermark() const;
   // Bounds retention and is what the next checkpoint holds; never lowers below log start.
   void set_high_watermark(base::Offset offset);
-  // The smaller of the high watermark and the first offset of an open transaction.
+  // The smaller of the high watermark and first_unstable_offset().
   [[nodiscard]] base::Offset last_stable_offset() const;
+  // The smaller of the producers' and of held_for_cut().
+  [[nodiscard]] std::optional<base::Offset> first_unstable_offset() const;
+  // While the log has commits beyond LogOptions::cut_end: their records lie here or later.
+  [[nodiscard]] std::optional<base::Offset> held_for_cut() const;
   // Bytes of batches in [from, end_offset), or in the whole log.
   [[nodiscard]] std::uint64_t size_bytes() const;
   // Of all segments, also of a log that is not prepared: that one is looked at on disk, once.

@@ -182,7 +182,8 @@ bool Log::may_have_expired() const {
 
 rt::Task<Result<std::size_t>> Log::apply_retention() {
   internal::LogState& log = *state_;
-  if (log.producers != nullptr && log.store->loop->may_expire()) {
+  // After a restart only its producers show that a log has commits beyond its cut.
+  if (log.producers != nullptr && log.store->loop->may_expire() && !held_for_cut()) {
     log.producers->remove_expired(log.store->loop->wall_now(),
                                   log.options->producer_id_expiration.count());
     internal::checkpoint_replayed_producers(log);

@@ -36,6 +36,10 @@ struct LogOptions {
   base::Milliseconds64 max_compaction_lag{INT64_MAX};
   base::Milliseconds64 delete_retention{86'400'000};  // of tombstones
   base::Offset tombstones_kept_from{INT64_MAX};       // other regions may still need those
+  // Of a mirror: a failover undoes the commits from `cut_end` on, so their records are not stable.
+  // None of those records lies below `cut_stable`.
+  base::Offset cut_end{INT64_MAX};
+  base::Offset cut_stable{0};
   std::int64_t retention_bytes = -1;
   base::Milliseconds64 retention_time{604'800'000};
   base::Milliseconds64 file_delete_delay{60'000};

@@ -19,6 +19,7 @@ struct PromotionOrder {
   std::string link;
   std::vector<base::TopicName> topics;  // empty: all mirrors of the link
   base::Duration wait = std::chrono::seconds(60);
+  bool latest = false;  // a failover keeps all that was copied, and does not go back to the cut
 };
 
 struct TopicRemark {
@@ -109,6 +110,10 @@ struct FailedOverTopic {
   // `ends` reach and but for `groups_left_out`. Nothing: not known, or no groups are copied.
   std::optional<base::Milliseconds64> offsets_age;
   std::int32_t aborted_transactions = 0;
+  // Among the topics with this, each transaction is there with all its records and offsets or not
+  // at all, but for `groups_left_out`.
+  bool at_cut = false;
+  std::string side_topic;  // has what lay beyond the cut; empty when nothing did
 
   [[nodiscard]] std::int64_t lost_records() const;  // the sum of what is known
 };
@@ -125,6 +130,8 @@ struct FailoverClaims {
   std::vector<TopicRemark> doubts;
   // False when the link has not reached its source since its manager started.
   bool knows_source_topics = false;
+  // The topics that are `at_cut` have all that was committed this long before the command began.
+  std::optional<base::Milliseconds64> cut_age;
   bool copies_no_groups = false;  // by the link's settings
 };
 

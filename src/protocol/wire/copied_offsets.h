@@ -20,6 +20,16 @@ namespace moldau::wire {
 inline constexpr std::uint32_t kCopiedOffsetTag = 19'910;
 // Frozen. Empty in a group of OffsetFetch; each partition of the response then has its origin.
 inline constexpr std::uint32_t kOffsetOriginTag = 19'911;
+// Frozen, and without content. In a partition of a copy, and in its stored offset: a transaction
+// has committed the original. In a group of OffsetFetch it asks for this tag on each such
+// partition.
+inline constexpr std::uint32_t kTransactionalOffsetTag = 19'915;
+// Frozen, and without content. In OffsetCommit: these copies are a promotion's last.
+inline constexpr std::uint32_t kLastCopyTag = 19'916;
+
+[[nodiscard]] inline bool has_offset_tag(const UnknownTags& tags, std::uint32_t tag) {
+  return std::ranges::count(tags, tag, &UnknownTag::tag) > 0;
+}
 
 struct OffsetOrigin {
   base::Timestamp committed_at;

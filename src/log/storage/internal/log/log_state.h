@@ -205,6 +205,8 @@ struct LogState : TailOwner {
   std::shared_ptr<const DirtyRange> last_look;  // what the last one found, without the segments
   logstate::LeaderEpochCache epochs;
   std::unique_ptr<logstate::ProducerState> producers;
+  // The last stable offset before the first commit beyond the cut, and `truncations` at that time.
+  std::pair<base::Offset, std::uint64_t> stable_before_hold{0, 0};
   std::vector<base::Offset> producer_snapshots;      // files there are, ascending
   base::Offset unsynced_snapshot = base::kNoOffset;  // the newest one, while it may not be durable
   std::uint64_t bytes_since_checkpoint = 0;
