@@ -132,7 +132,10 @@ class Consumer {
     base::Offset end;             // when assigned, or by read_until()
     bool ends_there = false;      // by read_until()
     base::Offset high_watermark;  // as last told; with read_committed the last stable offset
-    base::LeaderEpoch fetched_epoch = base::kNoLeaderEpoch;  // of the leader that last sent records
+    std::string cluster_id;       // that has told the topic's id
+    base::LeaderEpoch asked_epoch = base::kNoLeaderEpoch;    // of the leader in the last fetch
+    base::LeaderEpoch fetched_epoch = base::kNoLeaderEpoch;  // in which fetch_from was last valid
+    bool has_fetched = false;                                // records
     std::optional<Backoff> backoff;
     base::Instant not_before{};
     bool fetching = false;

@@ -15,15 +15,8 @@ namespace {
 constexpr std::int16_t kFetchVersionWithNames = 12;
 constexpr std::int32_t kNearPartitionBytes = 1 << 20;
 constexpr std::int16_t kFetchVersionWithEpochs = 12;
-
-// A deposed leader with a shorter log would call the offset out of range, and the consumer would
-// reset itself. With the epoch in the request it gives an error that is retried (KIP-320).
-base::LeaderEpoch known_leader_epoch(const Cluster& cluster, const base::TopicPartition& id) {
-  const TopicInfo* info = cluster.cached_topic(id.topic);
-  const auto index = static_cast<std::size_t>(id.partition.value());
-  if (info == nullptr || index >= info->partitions.size()) return base::kNoLeaderEpoch;
-  return info->partitions[index].leader_epoch;
-}
+// More elections than a new topic has had.
+constexpr std::int64_t kEpochsOfRestoreMin = 500;
 
 // Below `count`, and without a period whatever the sizes of the batches are.
 std::ptrdiff_t scattered(base::Offset offset, std::size_t count) {
@@ -48,8 +41,14 @@ void Consumer::start_fetches() {
       postpone(id, partition);
       continue;
     }
+    partition.asked_epoch = info->partitions[index].leader_epoch;
     if (std::exchange(partition.topic_id, info->id) != info->id) {
-      partition.fetched_epoch = base::kNoLeaderEpoch;
+      // A topic that was created again has new epochs. A mirror or a restored topic continues them.
+      const bool turned =
+          std::exchange(partition.cluster_id, cluster_->cluster_id()) != cluster_->cluster_id();
+      const std::int64_t rise =
+          std::int64_t{partition.asked_epoch.value()} - partition.fetched_epoch.value();
+      if (!turned && rise < kEpochsOfRestoreMin) partition.fetched_epoch = base::kNoLeaderEpoch;
     }
     wanted[info->partitions[index].leader].push_back(id);
   }
@@ -60,7 +59,7 @@ void Consumer::start_fetches() {
     // Only the first partition with records may exceed the limits (KIP-74). A busy one that has no
     // end would keep another's large batch out for ever, so each comes first now and then.
     if (const Partition& first = partitions_[list.front()];
-        !first.ends_there && first.fetched_epoch != base::kNoLeaderEpoch) {
+        !first.ends_there && first.has_fetched) {
       std::ranges::rotate(list, list.begin() + scattered(first.fetch_from, list.size()));
     }
     for (const base::TopicPartition& id : list) partitions_[id].fetching = true;
@@ -89,9 +88,12 @@ rt::Task<ClientResult<wire::FetchResponse>> Consumer::ask(base::BrokerId leader,
       request.topics.push_back({.topic = id.topic, .topic_id = partition.topic_id});
       have_ids = have_ids && !partition.topic_id.is_zero();
     }
+    // A deposed leader with a shorter log would call the offset out of range, and the consumer
+    // would reset itself. With the epoch in the request it gives an error that is retried
+    // (KIP-320).
     request.topics.back().partitions.push_back(
         {.partition = id.partition,
-         .current_leader_epoch = known_leader_epoch(*cluster_, id),
+         .current_leader_epoch = partition.asked_epoch,
          .fetch_offset = partition.fetch_from,
          .last_fetched_epoch = with_epochs ? partition.fetched_epoch : base::kNoLeaderEpoch,
          .partition_max_bytes = partition_bytes});
@@ -155,6 +157,9 @@ void Consumer::take(const wire::FetchResponse& answer, const Wanted& wanted) {
 void Consumer::take_partition(const base::TopicPartition& id, Partition& partition,
                               const wire::FetchResponse::PartitionData& said) {
   partition.backoff.reset();
+  // Not a batch's own epoch: no checksum covers it, and a damaged one would pass for a
+  // truncation each time that the batch is read.
+  partition.fetched_epoch = partition.asked_epoch;
   partition.high_watermark =
       options_.read_committed ? said.last_stable_offset : said.high_watermark;
   if (!said.records || said.records->empty()) return;
@@ -167,9 +172,7 @@ void Consumer::take_partition(const base::TopicPartition& id, Partition& partiti
     if (!batch) break;  // Reported when it is taken.
     if (!*batch) break;
     partition.fetch_from = std::max(partition.fetch_from, (*batch)->header().next_offset());
-    // Not the batch's own epoch: no checksum covers it, and a damaged one would pass for a
-    // truncation each time that the batch is read.
-    partition.fetched_epoch = known_leader_epoch(*cluster_, id);
+    partition.has_fetched = true;
   }
   if (partition.fetch_from == from && batches.position() == 0 && batches.remaining() > 0) {
     fail_partition(
@@ -189,7 +192,9 @@ void Consumer::take_partition(const base::TopicPartition& id, Partition& partiti
 // The log may have grown again since, and then has other records at those offsets (KIP-320).
 void Consumer::take_truncation(const base::TopicPartition& id, Partition& partition,
                                base::Offset end) {
-  partition.fetched_epoch = base::kNoLeaderEpoch;
+  // A leader that disputes its own epoch must not be asked for ever.
+  const bool own = partition.fetched_epoch == partition.asked_epoch;
+  partition.fetched_epoch = own ? base::kNoLeaderEpoch : partition.asked_epoch;
   if (end >= partition.fetch_from) return;
   std::erase_if(buffered_, [&](const Buffered& one) {
     if (one.partition != id || one.error) return false;

@@ -150,7 +150,8 @@ rt::Task<ClientResult<bool>> LogWatch::was_truncated(const client::TopicInfo* to
          .leader_epoch = before.epoch});
   }
   for (auto& [leader, request] : requests) {
-    request.replica_id = base::kNoBroker;
+    // Kafka's id for tools. A consumer would be told of terms, and not of this very log.
+    request.replica_id = base::BrokerId(-2);
     const auto response = CO_TRY(co_await cluster_->call_broker<wire::OffsetForLeaderEpochResponse>(
         leader, std::move(request)));
     for (const auto& told : response.topics) {

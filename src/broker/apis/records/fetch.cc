@@ -15,6 +15,7 @@
 #include "apis/records/fetch_poll.h"
 #include "apis/records/follower_fetch.h"
 #include "apis/records/leader_hint.h"
+#include "apis/records/turned_consumers.h"
 #include "apis/security/residency_gate.h"
 #include "record/filter.h"
 #include "record/linked.h"
@@ -81,7 +82,7 @@ class FetchOperation {
     if (from_followers_ || !context.listener->routed) rack_ = request.rack_id;
     debugging_ = request.replica_id == kDebuggingReplica ||
                  request.replica_state.replica_id == kDebuggingReplica;
-    for_link_ = config::LinkCaller::of(context.client_id).has_value();
+    for_link_ = copies_log(context.client_id);
     const ImagePtr image = shard.image();
     items_.reserve(plan_.targets.size());
     const ResidencyGate gate(shard, context, *image);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "apis/api_context.h"
+#include "apis/records/turned_consumers.h"
 #include "record/placeholder.h"
 #include "tiering/tier.h"
 
@@ -71,13 +72,15 @@ class LoopReads {
         starved_ = urgent_ = true;
       }
       const std::uint32_t arrivals = partition->tier_arrivals();
-      auto outcome = partition->try_read(terms);
+      const bool turned = !terms_.for_link && may_be_turned(shard_, *partition, terms.position);
+      auto outcome = turned ? std::nullopt : partition->try_read(terms);
       if (!outcome) {
         const std::size_t batch = terms.at_least_one_batch
                                       ? std::min(first_bytes_max_, AnswerBudget::kBatchBytesUsual)
                                       : 0;
         hold_.set(bytes_read_ + std::max(terms.bytes_max, batch));
-        outcome = co_await partition->read(terms);
+        outcome = co_await (turned ? read_across_terms(&shard_, partition, &terms)
+                                   : partition->read(terms));
       }
       if (outcome->withheld_bytes > 0 && hold_.try_batch(outcome->withheld_bytes)) [[unlikely]] {
         outcome = co_await read_withheld(item.id, terms, outcome->withheld_bytes);

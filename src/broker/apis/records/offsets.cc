@@ -9,6 +9,7 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/on_partition.h"
+#include "apis/records/turned_consumers.h"
 #include "replication/topic_lookup.h"
 #include "tiering/tiered_log.h"
 
@@ -24,6 +25,7 @@ constexpr base::Timestamp kEarliestPendingUpload{-6};
 constexpr base::BrokerId kConsumer{-1};
 constexpr std::int16_t kOffsetNotAvailableVersion = 5;
 constexpr std::int16_t kLeaderEpochVersion = 4;
+constexpr std::int16_t kEpochEndReplicaVersion = 3;
 
 using ListedOffset = wire::ListOffsetsResponse::ListOffsetsPartitionResponse;
 
@@ -138,6 +140,7 @@ struct EpochTerms {
   base::LeaderEpoch current;
   base::LeaderEpoch requested;
   bool of_consumer = false;
+  bool of_this_log = false;  // the epoch cannot come from another cluster
 };
 
 rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, EpochTerms terms) {
@@ -160,6 +163,18 @@ rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, 
   if ((*ready)->replica()->may_yield()) {
     end.error_code = wire::ErrorCode::kOffsetNotAvailable;
     co_return end;
+  }
+  if (terms.of_consumer && !terms.of_this_log) {
+    const auto told = end_across_terms(shard, **ready, terms.requested);
+    if (!told) {
+      end.error_code = told.error();
+      co_return end;
+    }
+    if (const std::optional<base::Offset> by_terms = *told) {
+      end.leader_epoch = terms.requested;
+      end.end_offset = *by_terms;
+      co_return end;
+    }
   }
   const auto found = terms.of_consumer ? (*ready)->end_for_consumer(terms.requested)
                                        : (*ready)->replica()->end_offset_for(
@@ -240,6 +255,9 @@ rt::Task<wire::OffsetForLeaderEpochResponse> handle_offset_for_leader_epoch(
   const bool for_brokers = shard.authorizer().allows(context, Operation::kClusterAction,
                                                      ResourceType::kCluster, kClusterResource);
   const ImagePtr image = shard.image();
+  const bool of_this_log =
+      copies_log(context.client_id) ||
+      (context.api_version >= kEpochEndReplicaVersion && request.replica_id == kDebuggingReplica);
   std::vector<PartitionQuestion<EpochEnd, EpochTerms>> questions;
   for (const auto& topic : request.topics) {
     auto& answered = response.topics.emplace_back();
@@ -260,7 +278,8 @@ rt::Task<wire::OffsetForLeaderEpochResponse> handle_offset_for_leader_epoch(
         questions.push_back({.at = *located,
                              .terms = {.current = asked.current_leader_epoch,
                                        .requested = asked.leader_epoch,
-                                       .of_consumer = request.replica_id < base::BrokerId(0)},
+                                       .of_consumer = request.replica_id < base::BrokerId(0),
+                                       .of_this_log = of_this_log},
                              .topic = response.topics.size() - 1,
                              .partition = answered.partitions.size() - 1,
                              .answer = {}});

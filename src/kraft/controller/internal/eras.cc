@@ -33,15 +33,6 @@ void set_doubt(const View& view, std::string_view doubt, std::vector<metadata::R
   records.push_back(era_record(view, metadata::kDoubtKey, std::move(text)));
 }
 
-// A PartitionChangeRecord raises the leader epoch by one only.
-metadata::Record jump_to_epoch(const View& view, const base::TopicIdPartition& id,
-                               base::LeaderEpoch epoch) {
-  metadata::Partition partition = *view.image().partition(id);
-  partition.leader_epoch = epoch;
-  partition.partition_epoch += 1;
-  return view.record(metadata::to_record(partition, id.topic_id, id.partition, view.version()));
-}
-
 void raise_leader_epochs(const View& view, base::LeaderEpoch epoch,
                          std::vector<metadata::Record>& records) {
   for (const auto& [id, topic] : view.image().topics()) {
@@ -52,6 +43,14 @@ void raise_leader_epochs(const View& view, base::LeaderEpoch epoch,
 }
 
 }  // namespace
+
+metadata::Record jump_to_epoch(const View& view, const base::TopicIdPartition& id,
+                               base::LeaderEpoch epoch) {
+  metadata::Partition partition = *view.image().partition(id);
+  partition.leader_epoch = epoch;
+  partition.partition_epoch += 1;
+  return view.record(metadata::to_record(partition, id.topic_id, id.partition, view.version()));
+}
 
 void skip_leader_epochs(const View& view, base::BrokerId broker,
                         std::vector<metadata::Record>& records) {

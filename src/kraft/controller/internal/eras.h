@@ -13,6 +13,9 @@ namespace moldau::controller {
 // `change` is the content of config::kEraChangeTag.
 [[nodiscard]] wire::ErrorCode change_era(const View& view, std::string_view change,
                                          std::vector<metadata::Record>& records);
+// A PartitionChangeRecord raises the leader epoch by one only.
+[[nodiscard]] metadata::Record jump_to_epoch(const View& view, const base::TopicIdPartition& id,
+                                             base::LeaderEpoch epoch);
 // A broker that has partitions and no metadata log may have given up metadata that is newer than
 // the controller's. Its logs then have leader epochs that the partitions must not get again.
 void skip_leader_epochs(const View& view, base::BrokerId broker,

@@ -5,11 +5,14 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "config/term_epochs.h"
 #include "controller/internal/decisions.h"
+#include "controller/internal/eras.h"
 #include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
 #include "metadata/moldau_version.h"
@@ -96,6 +99,16 @@ LinkRecords records_or_refusal(Decision<Response>& decision, const Result& resul
   return std::unexpected(ApiError{.code = result.error_code, .message = result.error_message});
 }
 
+base::LeaderEpoch least_epoch_of(const LinkChange& change, base::PartitionIndex partition) {
+  const auto index = static_cast<std::size_t>(partition.value());
+  if (change.leader_epochs.empty()) return base::LeaderEpoch(0);
+  // The topic may have grown since the change was planned.
+  const base::LeaderEpoch least = index < change.leader_epochs.size()
+                                      ? change.leader_epochs[index]
+                                      : std::ranges::min(change.leader_epochs);
+  return std::min(least, config::kLinkedEpochMax);
+}
+
 LinkRecords create_linked_topic(const View& view, const Context& context,
                                 const LinkChange& change) {
   wire::CreateTopicsRequest request;
@@ -109,6 +122,11 @@ LinkRecords create_linked_topic(const View& view, const Context& context,
     topic.configs.back().value = setting.value;
   }
   auto decision = create_topics(view, context, request);
+  for (metadata::Record& record : decision.records) {
+    if (auto* made = std::get_if<wire::PartitionRecord>(&record.record)) {
+      made->leader_epoch = std::max(made->leader_epoch, least_epoch_of(change, made->partition_id));
+    }
+  }
   return records_or_refusal(decision, decision.response.topics.front());
 }
 
@@ -137,8 +155,21 @@ LinkRecords alter_linked_topic(const View& view, const Context& context, const L
   return records_or_refusal(decision, decision.response.responses.front());
 }
 
-LinkRecords change_linked_topic(const View& view, const Context& context,
-                                const LinkChange& change) {
+// Consumers check their positions only in a new epoch, so other terms begin one.
+void add_term_epochs(const View& view, LinkChange& change) {
+  const config::Values& stored = view.image().configs(metadata::ResourceType::kTopic, change.name);
+  if (change.leader_epochs.empty() ||
+      change.term_epochs == config::text_at(stored, config::kTermEpochsKey)) {
+    return;
+  }
+  auto& setting = change.settings.emplace_back();
+  setting.name = config::kTermEpochsKey;
+  setting.value = change.term_epochs.empty() ? std::nullopt : std::optional(change.term_epochs);
+  change.new_leader_epochs = true;
+}
+
+LinkRecords change_linked_topic(const View& view, const Context& context, LinkChange change) {
+  add_term_epochs(view, change);
   if (change.drops_deletion_notes) {
     std::vector<metadata::Record> records;
     drop_deletion_notes(view, change.name, records);
@@ -153,11 +184,15 @@ LinkRecords change_linked_topic(const View& view, const Context& context,
   }
   if (change.partitions > 0) return grow_linked_topic(view, context, change);
   LinkRecords records = alter_linked_topic(view, context, change);
-  if (!records || !change.new_leader_epochs) return records;
+  if (!records) return records;
   for (const auto& [index, partition] : topic->partitions) {
+    if (const auto least = least_epoch_of(change, index); least > partition.leader_epoch) {
+      records->push_back(jump_to_epoch(view, {topic->id, index}, least));
+      continue;
+    }
     // A record that names a leader begins an epoch. A partition without one gets that by its
     // election.
-    if (!partition.has_leader()) continue;
+    if (!change.new_leader_epochs || !partition.has_leader()) continue;
     wire::PartitionChangeRecord record;
     record.topic_id = topic->id;
     record.partition_id = index;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "config/own_topics.h"
+#include "config/term_epochs.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
@@ -258,13 +259,12 @@ Decision<wire::CreatePartitionsResponse> create_partitions(
     if (!error.failed()) {
       const metadata::Topic* topic = view.image().topic(wanted.name.view());
       const auto first = static_cast<std::int32_t>(topic->partitions.size());
-      // A log takes batches of earlier epochs for those that it shares with the source of a fork.
+      // Batches of earlier epochs would count as those of a fork's source, or of an earlier term.
       const auto& configs =
           view.image().configs(metadata::ResourceType::kTopic, wanted.name.view());
-      if (configs.contains("moldau.fork.epoch")) {
-        const base::LeaderEpoch epoch(config::resolve_topic(view.layers(), configs).fork_epoch);
-        for (Assignment& assignment : *assignments) assignment.leader_epoch = epoch;
-      }
+      const base::LeaderEpoch forked(config::resolve_topic(view.layers(), configs).fork_epoch);
+      const base::LeaderEpoch epoch = std::max(forked, config::term_epoch_of(configs));
+      for (Assignment& assignment : *assignments) assignment.leader_epoch = epoch;
       const std::size_t first_record = decision.records.size();
       for (auto& record :
            partition_records(view, topic->id, first, *assignments, view.min_isr(*topic))) {

@@ -1,0 +1,47 @@
+#include "replica/term_ends.h"
+
+#include <algorithm>
+
+#include "base/planted.h"
+
+namespace moldau::replica {
+namespace {
+
+base::Offset start_of_term(const logstate::EpochEntry& term, const TermFacts& facts,
+                           const logstate::LeaderEpochCache& log) {
+  const std::vector<logstate::EpochEntry>& epochs = log.entries();
+  const auto first = std::ranges::lower_bound(epochs, term.epoch, {}, &logstate::EpochEntry::epoch);
+  const base::Offset in_log = first == epochs.end() ? facts.log_end : first->start_offset;
+  if (term.start_offset == base::kNoOffset) return in_log;
+  // A mirror that has learned of the term late has given its records earlier epochs.
+  const base::Offset start =
+      first == epochs.begin() ? term.start_offset : std::max(term.start_offset, in_log);
+  // An unclean election may have moved the start back.
+  return facts.writes && term == facts.terms.back() ? std::min(start, in_log) : start;
+}
+
+}  // namespace
+
+std::optional<base::Offset> end_by_terms(base::LeaderEpoch requested, const TermFacts& facts,
+                                         const logstate::LeaderEpochCache& log) {
+  if (base::planted(base::PlantedBug::kEpochEndsFromLog)) return std::nullopt;
+  // A mirror may be promoted before it has reached the start of the term that it knows of.
+  base::Offset end = kOpenTermEnd;
+  for (const logstate::EpochEntry& term : facts.terms) {
+    if (requested < term.epoch && term.epoch <= facts.leader_epoch) {
+      end = std::min(end, start_of_term(term, facts, log));
+    }
+  }
+  const bool rewound = requested <= facts.rewound_epoch;
+  if (end != kOpenTermEnd) {
+    const base::Offset cut = log.end_offset_for(facts.rewound_epoch, facts.log_end).end_offset;
+    return rewound && cut != base::kNoOffset ? std::min(end, cut) : end;
+  }
+  if (!facts.writes) {
+    return rewound && requested < facts.leader_epoch ? std::nullopt : std::optional(end);
+  }
+  // A mirror has at least the epochs of its source, and more after elections of its own.
+  return requested > facts.leader_epoch ? std::optional(facts.log_end) : std::nullopt;
+}
+
+}  // namespace moldau::replica
