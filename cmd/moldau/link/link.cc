@@ -15,6 +15,7 @@
 #include "cmd/moldau/usage/value_checks.h"
 #include "rt/sleep.h"
 #include "survey/units.h"
+#include "wire/link_unreadable.h"
 
 namespace moldau::cmd {
 namespace {
@@ -191,6 +192,10 @@ rt::Task<int> decrypt_credentials(client::Cluster* cluster, const LinkOptions* o
 
 rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* options) {
   wire::ManageLinkRequest request = options->request(wire::LinkCommand::kForget);
+  if (options->name == wire::kForgetUnreadable) {
+    co_return co_await change_link(cluster, options, std::move(request), "forgot what was",
+                                   "had such settings, and go on without them.");
+  }
   co_return co_await change_link(cluster, options, std::move(request), "forgot cluster",
                                  "had a copy there, and no longer wait for it.");
 }
@@ -448,7 +453,8 @@ void add_link(CLI::App& app, Action& action) {
       "Example:\n  moldau link forget q1Sh-9_ISia_zwGINzRvyQ --topic orders");
   forget.command
       ->add_option("cluster", forget.options->name,
-                   "The other cluster's id, from: moldau residency report --all")
+                   "The other cluster's id, from: moldau residency report --all. Or unreadable, "
+                   "for the settings of links that stop a topic")
       ->required();
   forget.takes_topics();
 }

@@ -43,25 +43,23 @@ void refuse_visit(wire::VisitSourceResponse::Topic& answer, wire::ErrorCode erro
 
 // `change` is what the visit has stored on the topic, if anything.
 void tell_visit(Home& home, const broker::AdmittedVisit& visit,
-                const wire::VisitSourceRequest::Topic& asked, const links::Change* change) {
+                const wire::VisitSourceRequest::Topic& asked, const links::TopicState& before,
+                const links::TopicState& after) {
   const config::LinkReader& reader = visit.reader;
   const std::string link = "link " + reader.link + " of cluster " + reader.cluster_id;
   const std::string& topic = asked.name.value();
-  bool begins = asked.copies && std::ranges::count(asked.unknown_tags, wire::kCopyingBeginsTag,
-                                                   &wire::UnknownTag::tag) > 0;
+  const bool announced =
+      asked.copies &&
+      std::ranges::count(asked.unknown_tags, wire::kCopyingBeginsTag, &wire::UnknownTag::tag) > 0;
   broker::AdminChanges changes;
-  if (change != nullptr) {
-    for (const auto& setting : change->settings) {
-      begins = begins || setting.name == reader.key();
-      if (setting.name != config::kLinkFenceKey) continue;
-      changes.add(setting.value ? "fenced topic " + topic +
-                                      (asked.copies ? " for a switchover to "
-                                                    : " after a failover, as told by ") +
-                                      link
-                                : "lifted the fence of topic " + topic + " for " + link);
-    }
+  if (before.phase != after.phase) {
+    changes.add(
+        after.in<links::Fenced>()
+            ? "fenced topic " + topic +
+                  (asked.copies ? " for a switchover to " : " after a failover, as told by ") + link
+            : "lifted the fence of topic " + topic + " for " + link);
   }
-  if (begins) {
+  if (announced || before.readers != after.readers || before.merged != after.merged) {
     changes.add((reader.merges ? "began to merge topic " : "began to mirror topic ") + topic +
                 " by " + link + (reader.region.empty() ? "" : " in region " + reader.region));
   }
@@ -89,13 +87,15 @@ rt::Task<> store_visit(Home* home, const broker::AdmittedVisit* visit,
       changes.push_back(std::move(*change));
       places.push_back(i);
     } else {
-      tell_visit(*home, *visit, asked, nullptr);
+      tell_visit(*home, *visit, asked, {}, {});
     }
   }
   const std::vector<Home::Result> results = co_await home->store(changes);
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (results[i].error_code == wire::ErrorCode::kNone) {
-      tell_visit(*home, *visit, visit->topics[places[i]], &changes[i]);
+      const links::LocalTopic topic(*image, *image->topic(changes[i].topic_id));
+      tell_visit(*home, *visit, visit->topics[places[i]], topic.stored(),
+                 links::state_after(topic.settings(), changes[i]));
       continue;
     }
     refuse_visit(response->topics[places[i]],

@@ -13,8 +13,10 @@
 #include "linker/promotion_commands.h"
 #include "links/deletions.h"
 #include "links/stops.h"
+#include "links/unreadable.h"
 #include "metadata/moldau_version.h"
 #include "wire/link_commands.h"
+#include "wire/link_unreadable.h"
 
 namespace moldau::linker {
 namespace {
@@ -136,6 +138,13 @@ Planned<Intent> plan_forgetting_all(const metadata::Image& image,
   Intent intent;
   for (const links::LocalTopic& topic : links::linked_topics(image)) {
     if (!request.topics.empty() && std::ranges::count(request.topics, topic.topic().name) == 0) {
+      continue;
+    }
+    if (request.name == wire::kForgetUnreadable && !links::unreadable_problem(topic).empty()) {
+      for (links::Change& change : links::plan_forgetting_unreadable(image, topic)) {
+        intent.changes.push_back(std::move(change));
+      }
+      intent.topics.push_back(topic.topic().name);
       continue;
     }
     for (const links::Peer& peer : links::peers_of(topic.settings())) {

@@ -14,7 +14,7 @@ namespace moldau::linker {
 
 struct MirroredTopic {
   base::TopicId id;
-  base::Timestamp since;  // links::kMirrorSinceKey
+  base::Timestamp since;  // links::TopicState::since
   links::Offsets ends;    // -1 for a partition whose leader has not reported
   bool last = false;      // it is promoted after this copy
 

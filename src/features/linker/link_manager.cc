@@ -24,9 +24,8 @@ constexpr std::uint32_t kManagerLinesMax = 50;
 // In a round: a mirror's new partitions, then its source's settings, then those that keep all.
 constexpr int kChangeAttemptsMax = 3;
 
-bool is_derived(const config::Values& settings) {
-  return settings.contains(config::kLinkConflictsOfKey) ||
-         settings.contains(config::kLinkTailOfKey);
+bool is_derived(const links::TopicState& state) {
+  return !state.conflicts_of.empty() || state.tail_of;
 }
 
 // A former writer that has turned compaction off may have compacted for the sake of its tail
@@ -190,7 +189,7 @@ void LinkManager::plan(Round& round) {
   for (links::SourceTopic& topic : round.topics) {
     topic.cluster_id = source_->cluster_id();
     const auto local = links::LocalTopic::find(*round.image, topic.name.view());
-    if (link_.merges() && (is_derived(topic.linked) || (local && is_derived(local->settings())))) {
+    if (link_.merges() && (is_derived(topic.state) || (local && is_derived(local->stored())))) {
       round.plans.erase(topic.name);
     } else if (round.plans.contains(topic.name)) {
       continue;

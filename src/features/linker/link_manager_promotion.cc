@@ -73,13 +73,12 @@ MirroredTopics LinkManager::mirrored(const Round& round,
   for (const links::SourceTopic& source : round.topics) {
     const auto local = links::LocalTopic::find(*round.image, source.name.view());
     if (!local || !config::is_copying(local->state()) || local->link() != link_.name ||
-        local->get(config::kLinkSourceKey) != source.id.to_string()) {
+        !local->has_source(source.id) || !local->stored().unreadable.empty()) {
       continue;
     }
     MirroredTopic& topic = topics[source.name];
     topic.id = local->id();
-    topic.since =
-        base::Timestamp(config::whole_number_of(local->get(links::kMirrorSinceKey)).value_or(0));
+    topic.since = local->stored().since.value_or(base::Timestamp(0));
     for (std::size_t i = 0; i < local->partitions(); ++i) {
       const links::PartitionReport* report = round.reports.of(*local, i);
       topic.ends.push_back(report == nullptr ? base::kNoOffset : report->high_watermark);
@@ -125,8 +124,7 @@ void LinkManager::note_sources(const Round& round, links::LinkNote& note) const 
     if (source == sources.end() || planned == round.plans.end() || !local) continue;
     const config::Values& linked = source->second->linked;
     topic.source_is_kafka = is_apache_kafka(*source->second, planned->second);
-    const bool open =
-        !linked.empty() && config::topic_link_of(linked).state == config::LinkState::kOpen;
+    const bool open = !linked.empty() && source->second->state.in<links::Open>();
     if (open || topic.source_is_kafka) topic.open_source_step = local->step();
   }
 }

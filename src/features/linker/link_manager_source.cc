@@ -67,8 +67,9 @@ void take_visit(links::SourceTopic& topic, wire::VisitSourceResponse::Topic& tol
                 const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
                 bool merges) {
   for (auto& setting : told.settings) topic.linked[setting.name] = std::move(setting.value);
-  const links::Fence ours{own_cluster_id, asked.copy_id, asked.fence};
-  if (merges || links::Fence::of(topic.linked) == ours) topic.ends = std::move(told.ends);
+  topic.state = links::read_state(topic.linked);
+  const links::Phase ours = links::Fenced{{own_cluster_id, asked.copy_id, asked.fence}};
+  if (merges || topic.state.phase == ours) topic.ends = std::move(told.ends);
 }
 
 }  // namespace

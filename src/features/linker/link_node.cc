@@ -11,6 +11,7 @@
 #include "linker/commands.h"
 #include "links/filling_plan.h"
 #include "links/residency_plan.h"
+#include "links/unreadable.h"
 #include "objects/stores.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
@@ -28,7 +29,7 @@ constexpr base::Duration kFillingLookMax = std::chrono::milliseconds(500);
 std::vector<links::LocalTopic> topics_in_transition(const metadata::Image& image) {
   std::vector<links::LocalTopic> topics = links::linked_topics(image);
   std::erase_if(topics, [](const links::LocalTopic& topic) {
-    return !links::is_in_transition(topic.state());
+    return !links::is_in_transition(topic.state()) || !links::unreadable_problem(topic).empty();
   });
   return topics;
 }
@@ -79,11 +80,13 @@ void add_store_copies(broker::BrokerServices& broker, const config::Layers& laye
 
 // Groups move back before the truncation, so that a table stays whole while it waits for them. They
 // do so again after it, since a member may have joined and read the tail in between.
-bool waits_for_groups(const links::Change& change) {
-  return change.new_leader_epochs || std::ranges::any_of(change.settings, [](const auto& setting) {
-           return setting.name == config::kLinkStateKey &&
-                  setting.value == to_string(config::LinkState::kRewinding);
-         });
+std::optional<links::Offsets> boundary_for_groups(const links::LocalTopic& topic,
+                                                  const links::Change& change) {
+  const links::TopicState next = links::state_after(topic.settings(), change);
+  for (const links::TopicState* state : {&topic.stored(), &next}) {
+    if (const auto* rewinding = state->in<links::Rewinding>()) return rewinding->boundary;
+  }
+  return std::nullopt;
 }
 
 // Those whose step waits for groups, with the offsets at which their own history ends.
@@ -91,11 +94,12 @@ links::EndsByTopic rewound_by(const metadata::Image& image,
                               const std::vector<links::Change>& changes) {
   links::EndsByTopic ends;
   for (const links::Change& change : changes) {
-    if (!waits_for_groups(change)) continue;
+    if (change.topic_id.is_zero()) continue;
     const links::LocalTopic topic(image, *image.topic(change.topic_id));
-    links::Offsets& boundary = ends[topic.topic().name];
-    boundary = config::offsets_of(topic.get(config::kLinkEndsKey));
-    boundary.resize(topic.partitions());
+    std::optional<links::Offsets> boundary = boundary_for_groups(topic, change);
+    if (!boundary) continue;
+    boundary->resize(topic.partitions());
+    ends[topic.topic().name] = std::move(*boundary);
   }
   return ends;
 }

@@ -10,6 +10,7 @@
 #include "config/topic_config.h"
 #include "linker/abort_markers.h"
 #include "links/plan.h"
+#include "links/unreadable.h"
 #include "replication/route.h"
 
 namespace moldau::linker {
@@ -17,6 +18,7 @@ namespace {
 
 // A table has at least this part of the loop's keys: 10,000 of them, or fewer in a container.
 constexpr std::size_t kWindowPartsMax = 400;
+constexpr std::uint32_t kUnreadableLinesMax = 50;
 
 base::SipKey window_secret(rt::Loop& loop) {
   std::array<std::byte, 16> bytes{};
@@ -90,6 +92,7 @@ LoopLinks::LoopLinks(broker::ReplicaManager& replicas, Home& home, std::string c
       fetch_bytes_max_(fetch_bytes_max),
       window_keys_max_(window_keys_max),
       own_(replicas),
+      log_(replicas.loop(), "link", kUnreadableLinesMax),
       scope_(replicas.loop()) {}
 
 rt::Task<> LoopLinks::follow(broker::ImagePtr image, LinkRates rates) {
@@ -101,7 +104,16 @@ rt::Task<> LoopLinks::follow(broker::ImagePtr image, LinkRates rates) {
                 .rates = std::move(rates),
                 .left_out = &left_out_.get()};
   wanted.specs.push_back({.name = std::string(links::kOwnCluster)});
+  const std::set<base::TopicId> told = std::exchange(unreadable_, {});
   for (const links::LocalTopic& topic : links::linked_topics(*image)) {
+    if (const std::string problem = links::unreadable_problem(topic); !problem.empty()) {
+      unreadable_.insert(topic.id());
+      if (&loop() == &home_->loop() && !told.contains(topic.id())) {
+        log_.write(base::LogLevel::kError, "the links of topic {topic} are stopped. {error}",
+                   {topic.name(), problem});
+      }
+      continue;
+    }
     if (links::is_in_transition(topic.state())) take_step(topic);
     if (!links::replica_abroad(*image, topic).empty()) continue;
     if (config::is_copying(topic.state())) want_mirror(wanted, topic);
@@ -127,15 +139,15 @@ std::vector<PullTarget> LoopLinks::led_of(const links::LocalTopic& topic) const 
 }
 
 void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) const {
-  const std::string_view tail_of = topic.get(config::kLinkTailOfKey);
-  const links::Offsets boundary = config::offsets_of(topic.get(config::kLinkCutKey));
+  const links::TopicState& state = topic.stored();
+  const auto* mirror = state.in<links::Mirror>();
   for (PullTarget& target : led_of(topic)) {
-    target.source_id = links::topic_id_of(topic.get(config::kLinkSourceKey));
-    target.synced =
-        base::Timestamp(config::whole_number_of(topic.get(config::kLinkSyncedKey)).value_or(0));
-    if (topic.link() == links::kOwnCluster) {
-      target.source_name = base::TopicName(tail_of.substr(0, tail_of.find(';')));
-      target.from = links::offset_at(boundary, index_of(target));
+    target.source_id = state.source.value_or(base::TopicId());
+    target.synced = state.synced.value_or(base::Timestamp(0));
+    if (state.link == links::kOwnCluster) {
+      if (mirror == nullptr || !state.tail_of) return;
+      target.source_name = base::TopicName(state.tail_of->name);
+      target.from = links::offset_at(mirror->from, index_of(target));
     }
     give_note(target, topic);
     wanted.add(topic.link(), PullKind::kMirror, std::move(target));
@@ -218,14 +230,15 @@ rt::Task<> LoopLinks::load(base::TopicIdPartition id) {
 }
 
 void LoopLinks::take_step(const links::LocalTopic& topic) {
-  const links::Offsets cut = config::offsets_of(topic.get(config::kLinkCutKey));
+  const auto* rewinding = topic.stored().in<links::Rewinding>();
   for (const PullTarget& led : led_of(topic)) {
     broker::Partition* partition = ready(led.id);
     if (partition == nullptr || partition->config().link.step != topic.step()) continue;
     if (topic.state() == config::LinkState::kClosing) end_transactions(*partition);
-    const base::Offset end = links::offset_at(cut, index_of(led));
-    if (topic.state() == config::LinkState::kRewinding && partition->log()->end_offset() > end) {
-      scope_.spawn(rewind(led.id, topic.step(), end));
+    if (rewinding == nullptr) continue;
+    const std::optional<base::Offset> end = rewinding->end_of(index_of(led));
+    if (end && partition->log()->end_offset() > *end) {
+      scope_.spawn(rewind(led.id, topic.step(), *end));
     }
   }
 }

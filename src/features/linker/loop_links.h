@@ -12,6 +12,7 @@
 #include "linker/left_out.h"
 #include "linker/link_rates.h"
 #include "linker/puller.h"
+#include "server/paced_log.h"
 
 namespace moldau::linker {
 
@@ -63,6 +64,8 @@ class LoopLinks {
   std::map<PullerKey, std::unique_ptr<Puller>> pullers_;
   std::vector<std::unique_ptr<Puller>> retiring_;
   std::set<base::TopicIdPartition> loading_;
+  std::set<base::TopicId> unreadable_;  // the log has told of them
+  broker::PacedLog log_;
   rt::Scope scope_;  // last: its frames use the members above
 };
 

@@ -109,6 +109,10 @@ rt::Task<links::EndsByTopic> see_quiet_ends(client::Cluster* source,
       seen->topics[name].refusal =
           "Its ends still move at the source, or a transaction is open there. Apache Kafka cannot "
           "be fenced: stop its producers, and try again.";
+    } else if (!links::can_store(ends)) {
+      seen->topics[name].refusal =
+          "It has too many partitions to note where they end. Keep its producers stopped, and use "
+          "moldau link failover when the lag is 0.";
     }
   }
   co_return after;
@@ -151,7 +155,7 @@ rt::Task<Planned<SourceSight>> visit_for_a_look(Home* home, links::LinkSpec link
   for (const links::LocalTopic& topic : *mirrors) {
     if (topic.state() != config::LinkState::kMirror) continue;
     visit.topics.emplace_back().name = topic.topic().name;
-    visit.topics.back().topic_id = links::topic_id_of(topic.get(config::kLinkSourceKey));
+    visit.topics.back().topic_id = topic.source_id();
   }
   auto options = co_await home->options_for(link);
   if (!options) co_return refuse_command(options.error());
@@ -169,21 +173,20 @@ std::optional<links::Change> first_step(const links::LocalTopic& topic, wire::Li
                                         const SwitchoverFindings& findings) {
   const config::LinkState state = topic.state();
   if (command == wire::LinkCommand::kCancelSwitchover && state == config::LinkState::kDraining) {
-    return links::end_switchover(topic);
+    return topic.step_to(links::Mirror{});
   }
   if (command == wire::LinkCommand::kFailover && config::is_copying(state)) {
-    links::Change change = topic.step_to(config::LinkState::kSealing);
+    links::Change change = topic.step_to(links::Sealing{});
     links::record_promotion(change, topic, command);
     return change;
   }
   if (command != wire::LinkCommand::kSwitchover || state != config::LinkState::kMirror) {
     return std::nullopt;
   }
-  links::Change change = links::begin_switchover(topic, findings.id);
+  links::Draining draining{.switchover = findings.id};
   const auto ends = findings.quiet.find(topic.topic().name);
-  links::set(change, config::kLinkCutKey,
-             ends == findings.quiet.end() ? std::nullopt : config::offsets_text(ends->second));
-  return change;
+  if (ends != findings.quiet.end()) draining.quiet_ends = ends->second;
+  return topic.step_to(std::move(draining));
 }
 
 }  // namespace

@@ -298,10 +298,8 @@ broker::Partition* Puller::writable(const Pull& pull) const {
   }
   // A partition that has just been opened may lead by newer metadata than its settings are of.
   const broker::ImagePtr image = replicas_->image();
-  const std::string_view step =
-      config::text_at(image->configs(metadata::ResourceType::kTopic, partition->topic().view()),
-                      config::kLinkStepKey);
-  const bool current = config::whole_number_of(step).value_or(0) == link.step;
+  const bool current = links::step_of(image->configs(metadata::ResourceType::kTopic,
+                                                     partition->topic().view())) == link.step;
   return current && config::is_copying(link.state) ? partition : nullptr;
 }
 

@@ -287,7 +287,7 @@ rt::Task<bool> Puller::keep_losers(PullRef pull, std::vector<record::StoredBatch
   // Pulls go on whatever the manager plans, and anybody may create a topic of that name.
   const broker::ImagePtr image = replicas_->image();
   const config::Values& settings = image->configs(metadata::ResourceType::kTopic, name.view());
-  if (config::text_at(settings, config::kLinkConflictsOfKey) != pull->target.source_name.view()) {
+  if (links::read_state(settings).conflicts_of != pull->target.source_name.view()) {
     co_return refused("the link has not created it");
   }
   client::Cluster* cluster = own_->get();

@@ -74,9 +74,10 @@ rt::Task<links::EndsByTopic> ask_beginnings(client::Cluster* cluster,
       std::move(request), cluster->default_deadline());
   if (!told) co_return began;
   for (const auto& topic : told->topics) {
-    for (const auto& setting : topic.settings) {
-      if (setting.name == links::kBeganKey) began[topic.name] = config::offsets_of(setting.value);
-    }
+    config::Values settings;
+    for (const auto& setting : topic.settings) settings[setting.name] = setting.value;
+    links::TopicState state = links::read_state(settings);
+    if (!state.began.empty()) began[topic.name] = std::move(state.began);
   }
   co_return began;
 }

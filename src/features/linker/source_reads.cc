@@ -29,7 +29,7 @@ std::optional<base::TopicId> copied_id(const links::LocalTopic& topic,
     return peer->topic_id;
   }
   if (topic.link() != link.name || !config::is_copying(topic.state())) return std::nullopt;
-  return links::topic_id_of(topic.get(config::kLinkSourceKey));
+  return topic.source_id();
 }
 
 }  // namespace

@@ -26,14 +26,6 @@ struct TableCopy {
   links::Offsets ends;
 };
 
-// The value that the change gives the key; empty when it has none.
-std::string_view value_in(const links::Change& change, std::string_view key) {
-  for (const auto& setting : change.settings) {
-    if (setting.name == key && setting.value) return *setting.value;
-  }
-  return {};
-}
-
 rt::Task<bool> learn_edges(TableCopy* copy) {
   const std::vector<base::TopicName> names = {copy->name};
   if (!co_await copy->cluster->refresh(names, copy->cluster->default_deadline())) co_return false;
@@ -139,16 +131,14 @@ rt::Task<std::expected<links::Offsets, std::string>> shown_of_table(
 rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
                        const links::SourceTopic* source, links::LocalTopic local,
                        const links::Reports* reports, links::Plan* plan) {
-  if (plan->changes.empty() || value_in(plan->changes.front(), config::kLinkStateKey) !=
-                                   to_string(config::LinkState::kSaving)) {
-    co_return;
-  }
+  if (plan->changes.empty()) co_return;
+  links::TopicState next = links::state_after(local.settings(), plan->changes.front());
+  auto* saving = std::get_if<links::Saving>(&next.phase);
+  if (saving == nullptr) co_return;
   links::Change change = std::move(std::exchange(plan->changes, {}).front());
   // The search may take a while, and writes must end now.
   if (local.state() == config::LinkState::kOpen) {
-    plan->changes.push_back(local.step_to(config::LinkState::kFenced));
-    links::set(plan->changes.back(), config::kLinkFenceKey,
-               links::Fence{source->cluster_id, source->id}.value());
+    plan->changes.push_back(local.step_to(links::Fenced{{source->cluster_id, source->id}}));
     co_return;
   }
   if (config::is_filling(source->linked)) {
@@ -160,12 +150,15 @@ rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
   const auto shown = co_await shown_of_table(
       {.cluster = home->own_cluster().get(), .name = source->name, .id = local.id()},
       {.cluster = source_cluster, .name = source->name, .id = source->id}, std::move(leaders),
-      config::offsets_of(value_in(change, config::kLinkEndsKey)));
+      saving->boundary);
   if (!shown) {
     plan->problem = "It fails back when it has been compared with the source. " + shown.error();
     co_return;
   }
-  links::set(change, links::kShownKey, config::offsets_text(*shown));
+  saving->shown = *shown;
+  // Only zeros lie beyond the boundary's list, and without them it is no longer than that.
+  if (!links::can_store(saving->shown)) saving->shown.resize(saving->boundary.size());
+  local.write(change, next);
   plan->changes.push_back(std::move(change));
 }
 

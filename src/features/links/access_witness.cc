@@ -67,7 +67,7 @@ bool replaces_a_writer(const metadata::Image& image, std::string_view link, std:
                        std::string_view source_id) {
   bool had_a_term = false;
   for (const LocalTopic& topic : topics_of_link(image, link)) {
-    const Lineage lineage = Lineage::of(topic.id(), topic.settings(), "");
+    const Lineage lineage = Lineage::of(topic.id(), topic.stored(), "");
     for (const Term& term : lineage.terms()) {
       if (term.topic_id() == topic.id()) return false;
       had_a_term = had_a_term || term.writer == own_id;

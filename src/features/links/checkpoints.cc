@@ -7,11 +7,6 @@
 namespace moldau::links {
 namespace {
 
-std::string checkpoints_key(const Peer& peer, std::size_t partition) {
-  return std::string(kCheckpointsPrefix) + peer.topic_id.to_string() + "." +
-         std::to_string(partition / kCheckpointsInSetting);
-}
-
 // False when the report has no news.
 bool take_checkpoint(Checkpoint& known, const PullReport& pull) {
   const Checkpoint told = pull.checkpoint.empty()
@@ -33,28 +28,10 @@ bool take_back(Checkpoint& known, const Mark& diverged) {
 
 }  // namespace
 
-std::string Checkpoint::text() const {
-  return numbers_text({rejoins, own_end.value(), own_epoch.value()}) + ":" + last.text();
-}
-
-Checkpoint Checkpoint::from(std::string_view text) {
-  const std::vector<std::int64_t> numbers = numbers_in(text);
-  if (numbers.size() < 3 || numbers[2] > INT32_MAX) return {};
-  return {.rejoins = numbers[0],
-          .last = Mark::from(std::span(numbers).subspan(3)),
-          .own_end = base::Offset(numbers[1]),
-          .own_epoch = base::LeaderEpoch(static_cast<std::int32_t>(numbers[2]))};
-}
-
 std::vector<Checkpoint> checkpoints_of(const LocalTopic& topic, const Peer& peer) {
-  std::vector<Checkpoint> all;
-  std::vector<std::string_view> texts;
-  for (std::size_t i = 0; i < topic.partitions(); ++i) {
-    if (i % kCheckpointsInSetting == 0) {
-      texts = config::fields_of(topic.get(checkpoints_key(peer, i)), ',');
-      texts.resize(kCheckpointsInSetting);
-    }
-    Checkpoint& one = all.emplace_back(Checkpoint::from(texts[i % kCheckpointsInSetting]));
+  std::vector<Checkpoint> all = read_checkpoints(topic.settings(), peer, topic.partitions());
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    Checkpoint& one = all[i];
     const base::Offset offset = offset_at(peer.checkpoint, i);
     if (one.last.end != offset) one = {.rejoins = one.rejoins, .last = {.end = offset}};
   }
@@ -72,7 +49,6 @@ Offsets advance_checkpoints(Change& change, const Reports& reports, const LocalT
   Offsets offsets;
   for (std::size_t first = 0; first < all.size(); first += kCheckpointsInSetting) {
     bool moved = false;
-    std::string text;
     for (std::size_t i = first; i < std::min(first + kCheckpointsInSetting, all.size()); ++i) {
       const PullReport* pull = pull_of(reports.of(topic, i), peer.link);
       const CopyNote note = note_of(topic, peer.topic_id, i).note;
@@ -86,10 +62,8 @@ Offsets advance_checkpoints(Change& change, const Reports& reports, const LocalT
         moved = take_checkpoint(all[i], *pull) || moved;
       }
       offsets.push_back(all[i].last.end);
-      text += (i == first ? "" : ",") + all[i].text();
     }
-    const std::string key = checkpoints_key(peer, first);
-    if (moved && text != topic.get(key)) set(change, key, text);
+    if (moved) write_checkpoints(change, topic.settings(), peer, all, first);
   }
   return offsets;
 }

@@ -14,23 +14,6 @@
 
 namespace moldau::links {
 
-// Followed by the id of the peer's topic, a dot, and the number of a run of partitions (frozen).
-inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
-inline constexpr std::size_t kCheckpointsInSetting = 128;
-
-struct Checkpoint {
-  std::int64_t rejoins = 0;  // before it; a rejoin makes all earlier checkpoints void
-  Mark last;
-  // The imports up to `last` lie below this offset here, which ends a batch of this epoch.
-  base::Offset own_end{0};
-  base::LeaderEpoch own_epoch{-1};
-
-  [[nodiscard]] std::string text() const;
-  [[nodiscard]] static Checkpoint from(std::string_view text);
-
-  friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
-};
-
 // Of all partitions. A broker of an older release moves only the peer's offsets, and the checkpoint
 // then has nothing else.
 [[nodiscard]] std::vector<Checkpoint> checkpoints_of(const LocalTopic& topic, const Peer& peer);

@@ -5,15 +5,10 @@
 
 #include <cstdint>
 #include <optional>
-#include <string_view>
 
 #include "links/batches.h"
 
 namespace moldau::links {
-
-// While a table saves its tail: the offsets below which the source has shown the same log. All that
-// lies behind them is saved, and without the setting the whole partition (frozen).
-inline constexpr std::string_view kShownKey = "moldau.link.copy.shown";
 
 // Finds the newest batch that two logs have in common. Compaction leaves other holes in each, so
 // halving would miss it. This reads both logs in ranges that double, from the end backwards.

@@ -15,8 +15,6 @@ namespace {
 
 // An import has lost its producer, and tells only that a client of the source wrote it (frozen).
 constexpr std::int64_t kAnyClient = 1;
-// So that no sum of two stored numbers overflows.
-constexpr std::int64_t kStoredNumberMax = std::numeric_limits<std::int64_t>::max() / 2;
 
 bool is_rewritten(const record::BatchHeader& header) {
   return header.record_count != std::int64_t{header.last_offset_delta} + 1 ||

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <limits>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,6 +16,9 @@
 #include "record/batch.h"
 
 namespace moldau::links {
+
+// So that no sum of two stored numbers overflows.
+inline constexpr std::int64_t kStoredNumberMax = std::numeric_limits<std::int64_t>::max() / 2;
 
 // How far a source's partition is copied, and what identifies the batch that ends there. All but
 // `end` may be unknown.

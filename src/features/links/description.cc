@@ -10,6 +10,7 @@
 #include "links/plan.h"
 #include "links/promotion_record.h"
 #include "links/stops.h"
+#include "links/unreadable.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -68,9 +69,9 @@ class LinkTeller {
              const EndsByTopic& fresh)
       : link_(&link), reports_(&reports), fresh_(&fresh) {
     for (const LocalTopic& topic : linked_topics(image)) {
-      const std::string_view mark = topic.get(config::kLinkTailOfKey);
-      if (mark.empty()) continue;
-      std::string& newest = side_topics_[std::string(mark)];
+      const std::optional<TailOf> mark = tail_of(topic.settings());
+      if (!mark) continue;
+      std::string& newest = side_topics_[mark->id];
       if (topic.name().size() >= newest.size()) newest = topic.name();
     }
   }
@@ -113,8 +114,13 @@ class LinkTeller {
     told.damaged_partition = first_damaged(*reports_, topic);
     tell_stops(told, topic, link_->name);
     if (told.state == word::kPromoted) tell_boundary(told, topic);
-    const auto side = side_topics_.find(tail_mark(topic));
+    const auto side = side_topics_.find(topic.id());
     if (side != side_topics_.end()) told.side_topic = side->second;
+    if (std::string problem = unreadable_problem(topic); !problem.empty()) {
+      told.state = word::kStopped;
+      told.problem = std::move(problem);
+      return told;
+    }
     if (pulls && !link_->settings.empty() && merges != link_->merges()) {
       told.state = word::kRefused;
       told.problem = other_mode_text(topic, link_->name);
@@ -165,18 +171,17 @@ class LinkTeller {
   }
 
   static void tell_boundary(ToldTopic& told, const LocalTopic& topic) {
-    const Offsets ends = config::offsets_of(topic.get(config::kLinkEndsKey));
+    const Offsets& ends = topic.stored().ends;
     for (std::size_t i = 0; i < ends.size() && i < told.partitions.size(); ++i) {
       told.partitions[i].position = ends[i];
     }
-    told.aborted_transactions = static_cast<std::int32_t>(
-        config::whole_number_of(topic.get(config::kLinkAbortedKey)).value_or(0));
+    told.aborted_transactions = static_cast<std::int32_t>(topic.stored().aborted.value_or(0));
   }
 
   const LinkSpec* link_;
   const Reports* reports_;
   const EndsByTopic* fresh_;
-  std::map<std::string, std::string> side_topics_;  // by their mark
+  std::map<base::TopicId, std::string> side_topics_;  // by the topic whose tail they hold
 };
 
 std::string security_of(const LinkSpec& link) {
@@ -248,9 +253,8 @@ std::string access_trouble(const std::string& kind, const std::string& problem) 
 
 std::vector<LocalTopic> topics_of_link(const metadata::Image& image, std::string_view link) {
   std::vector<LocalTopic> topics = linked_topics(image);
-  const std::string peer_key = std::string(config::kLinkPeerPrefix) + std::string(link);
   std::erase_if(topics, [&](const LocalTopic& topic) {
-    return topic.link() != link && !topic.settings().contains(peer_key);
+    return topic.link() != link && !has_peer(topic.settings(), link);
   });
   return topics;
 }

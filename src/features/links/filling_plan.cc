@@ -9,39 +9,29 @@
 namespace moldau::links {
 namespace {
 
-// The mark's values (frozen).
-constexpr std::string_view kCopiesWholeSource = "true";
-constexpr std::string_view kAwaitsWholeSource = "source";
 // An end stays the goal for a while, or a busy source would never be reached. But not for long:
 // compaction at the source removes a key's record for the sake of one beyond that end.
 constexpr base::Duration kGoalKept = std::chrono::seconds(15);
 
 }  // namespace
 
-void mark_if_table(Change& change, const SourceTopic& source) {
+void mark_if_table(TopicState& next, const SourceTopic& source) {
   if (source.compacted() || config::text_at(source.settings, "moldau.lookup") == "true") {
-    set(change, config::kLinkFillingKey, std::string(kCopiesWholeSource));
+    next.filling = Filling::kCopiesWholeSource;
   }
 }
 
-void mark_truncated(Change& change) {
-  set(change, config::kLinkFillingKey, std::string(kAwaitsWholeSource));
-}
-
-void note_source_filling(Change& change, const LocalTopic& topic, const SourceTopic& source) {
+void note_source_filling(TopicState& next, const LocalTopic& topic, const SourceTopic& source) {
   if (!config::is_filling(topic.settings())) return;
-  const std::string_view mark =
-      config::is_filling(source.linked) ? kAwaitsWholeSource : kCopiesWholeSource;
-  if (topic.get(config::kLinkFillingKey) != mark) {
-    set(change, config::kLinkFillingKey, std::string(mark));
-  }
+  next.filling =
+      config::is_filling(source.linked) ? Filling::kAwaitsWholeSource : Filling::kCopiesWholeSource;
 }
 
 std::vector<LocalTopic> filling_mirrors(const metadata::Image& image) {
   std::vector<LocalTopic> topics = linked_topics(image);
   std::erase_if(topics, [](const LocalTopic& topic) {
-    return !config::is_copying(topic.state()) ||
-           topic.get(config::kLinkFillingKey) != kCopiesWholeSource;
+    return !config::is_copying(topic.state()) || !config::is_filling(topic.settings()) ||
+           topic.stored().filling != Filling::kCopiesWholeSource;
   });
   return topics;
 }
@@ -53,7 +43,7 @@ bool FillingGoals::reaches(End& end, const LocalTopic& topic, const PartitionRep
   const PullReport* pull = pull_of(report, topic.link());
   // Without the proof it may be the end of a source that has been truncated.
   if (pull != nullptr && !pull->stopped && !pull->unproved && pull->source_end >= base::Offset(0) &&
-      pull->source_id == topic_id_of(topic.get(config::kLinkSourceKey))) {
+      pull->source_id == topic.source_id()) {
     const base::Instant heard_at = now - base::Milliseconds64(pull->source_end_age_ms);
     if (heard_at >= since &&
         (end.offset == base::kNoOffset || pull->source_end <= report->high_watermark)) {
@@ -76,7 +66,10 @@ std::vector<Change> FillingGoals::plan(const std::vector<LocalTopic>& topics,
     for (std::size_t i = 0; i < goal.ends.size(); ++i) {
       whole = reaches(goal.ends[i], topic, reports.of(topic, i), goal.since, now) && whole;
     }
-    if (whole) set(changes.emplace_back(topic.change()), config::kLinkFillingKey, std::nullopt);
+    if (!whole) continue;
+    TopicState next = topic.stored();
+    next.filling = Filling::kNo;
+    changes.push_back(topic.change_to(next));
   }
   return changes;
 }

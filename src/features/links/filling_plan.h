@@ -10,13 +10,11 @@
 
 namespace moldau::links {
 
-// For the change that creates a mirror. Only a table needs the mark: a stream is right at any end.
-void mark_if_table(Change& change, const SourceTopic& source);
+// For a new mirror. Only a table needs the mark: a stream is right at any end.
+void mark_if_table(TopicState& next, const SourceTopic& source);
 
-// For the change that truncates a mirror. No end counts until note_source_filling() has followed.
-void mark_truncated(Change& change);
 // The ends of a source that is not whole mean nothing, so the mark says whether it is.
-void note_source_filling(Change& change, const LocalTopic& topic, const SourceTopic& source);
+void note_source_filling(TopicState& next, const LocalTopic& topic, const SourceTopic& source);
 
 // Those that are marked, copy, and have a whole source.
 [[nodiscard]] std::vector<LocalTopic> filling_mirrors(const metadata::Image& image

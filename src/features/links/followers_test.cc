@@ -6,6 +6,7 @@
 #include "config/link_filling.h"
 #include "links/filling_plan.h"
 #include "links/residency_plan.h"
+#include "links/state_test.h"
 #include "metadata/delta.h"
 
 namespace moldau::links {
@@ -28,7 +29,7 @@ class MirroredTable : public testing::Test {
       partition.leader_epoch = base::LeaderEpoch(0);
       add(partition);
     }
-    store(local().step_to(config::LinkState::kMirror));
+    store(forced_step(local(), config::LinkState::kMirror));
     put(config::kLinkNameKey, link_.name);
     put(config::kLinkSourceKey, source_.id.to_string());
   }
@@ -78,10 +79,13 @@ class MirroredTable : public testing::Test {
   std::string rule_with(const std::string& theirs) {
     source_.linked[std::string(config::kResidencyKey)] = theirs;
     Change change = local().change();
-    take_rule(change, link_, source_, local().settings());
+    TopicState next = local().stored();
+    take_rule(change, next, link_, source_, local().settings());
+    local().write(change, next);
     store(change);
     Change again = local().change();
-    take_rule(again, link_, source_, local().settings());
+    take_rule(again, next, link_, source_, local().settings());
+    local().write(again, next);
     EXPECT_TRUE(again.settings.empty());
     return std::string(local().get(config::kResidencyKey));
   }
@@ -116,13 +120,11 @@ TEST_F(MirroredTable, IsNotWholeAtAnEndThatCompactionMayHavePassed) {
 
 TEST_F(MirroredTable, TakesNoEndOfASourceThatIsNotWhole) {
   const auto hear = [this] {
-    Change change = local().change();
-    note_source_filling(change, local(), source_);
-    store(change);
+    TopicState next = local().stored();
+    note_source_filling(next, local(), source_);
+    store(local().change_to(next));
   };
-  Change cut = local().change();
-  mark_truncated(cut);
-  store(cut);
+  put(config::kLinkFillingKey, "source");
   EXPECT_FALSE(whole_with({{0, 0}, {0, 0}})) << "the link has not looked at the source";
   source_.linked = local().settings();
   hear();
@@ -143,25 +145,25 @@ TEST_F(MirroredTable, TakesNoEndOfASourceThatIsNotWhole) {
 TEST_F(MirroredTable, NeedsNewEndsInANewStep) {
   put(config::kLinkFillingKey, "true");
   EXPECT_FALSE(whole_with({{5, 10}, {0, 0}}));
-  store(local().step_to(config::LinkState::kMirror));
+  store(forced_step(local(), config::LinkState::kMirror));
   EXPECT_FALSE(whole_with({{10, 20}, {0, 0}}));
 }
 
 TEST_F(MirroredTable, IsNotFillingOnceItIsWritten) {
   put(config::kLinkFillingKey, "true");
-  store(local().step_to(config::LinkState::kRewinding));
+  store(forced_step(local(), config::LinkState::kRewinding));
   EXPECT_FALSE(whole_with({{0, 0}, {0, 0}}));
-  store(local().step_to(config::LinkState::kOpen));
+  store(forced_step(local(), config::LinkState::kOpen));
   EXPECT_FALSE(config::is_filling(local().settings()));
 }
 
 TEST_F(MirroredTable, IsMarkedWhenItIsCreatedAndAStreamIsNot) {
-  Change change;
-  mark_if_table(change, source_);
-  EXPECT_TRUE(change.settings.empty());
+  TopicState next = local().stored();
+  mark_if_table(next, source_);
+  EXPECT_EQ(next.filling, Filling::kNo);
   source_.settings = {{"cleanup.policy", "compact,delete"}};
-  mark_if_table(change, source_);
-  store(change);
+  mark_if_table(next, source_);
+  store(local().change_to(next));
   EXPECT_TRUE(config::is_filling(local().settings()));
 }
 

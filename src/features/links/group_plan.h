@@ -4,16 +4,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "base/ids.h"
 #include "wire/copied_offsets.h"
 
 namespace moldau::links {
-
-// When a former writer became a mirror again (frozen). What its groups committed before that
-// belongs to an earlier term.
-inline constexpr std::string_view kMirrorSinceKey = "moldau.link.since";
 
 struct GroupOffset {
   base::Offset offset;

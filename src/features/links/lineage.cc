@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "config/lineage_settings.h"
+#include "links/topic_state.h"
 #include "metadata/moldau_version.h"
 
 namespace moldau::links {
@@ -18,13 +18,6 @@ constexpr std::string_view kLineageVersion = "1";
 constexpr std::size_t kTermWordBytesMax = 64;
 // So that the next term can be later.
 constexpr std::int64_t kTermTimeMax = std::numeric_limits<std::int64_t>::max() / 2;
-
-// Another cluster has sent it.
-bool is_term_word(std::string_view word) {
-  return word.size() <= kTermWordBytesMax && std::ranges::all_of(word, [](char c) {
-           return c > ' ' && c <= '~' && c != '|' && c != ';';
-         });
-}
 
 std::string term_text(const Term& term) {
   return "|" + term.id + ";" + term.writer + ";" + std::to_string(term.began.value()) + ";" +
@@ -75,26 +68,26 @@ Verdict verdict_on_rivals(const Lineage& own, std::size_t own_place, const Linea
 
 }  // namespace
 
-base::TopicId Term::topic_id() const {
-  return topic_id_of(std::string_view(id).substr(0, id.find('/')));
+bool is_term_word(std::string_view word) {
+  return word.size() <= kTermWordBytesMax && std::ranges::all_of(word, [](char c) {
+           return c > ' ' && c <= '~' && c != '|' && c != ';';
+         });
 }
 
-Lineage Lineage::of(const base::TopicId& id, const config::Values& settings,
-                    std::string_view cluster_id) {
-  const std::string_view term = config::text_at(settings, config::kLinkTermKey);
-  const std::string_view parent = config::text_at(settings, config::kLinkParentKey);
-  Lineage lineage(Term{.id = term.empty() ? id.to_string() : std::string(term)});
-  if (!parent.empty() && parent != lineage.last().id) {
-    // While a promotion closes, the setting holds the ends of the last term already.
-    if (config::topic_link_of(settings).state != config::LinkState::kClosing) {
-      lineage.terms_[0].starts =
-          config::offsets_of(config::text_at(settings, config::kLinkEndsKey));
-    }
-    lineage.terms_.insert(lineage.terms_.begin(), Term{.id = std::string(parent)});
+base::TopicId Term::topic_id() const {
+  const auto topic = base::Uuid::parse(std::string_view(id).substr(0, id.find('/')));
+  return base::TopicId(topic.value_or(base::kZeroUuid));
+}
+
+Lineage Lineage::of(const base::TopicId& id, const TopicState& state, std::string_view cluster_id) {
+  Lineage lineage(Term{.id = state.term.empty() ? id.to_string() : state.term});
+  if (!state.parent.empty() && state.parent != lineage.last().id) {
+    lineage.terms_[0].starts = state.ends;
+    lineage.terms_.insert(lineage.terms_.begin(), Term{.id = state.parent});
   }
-  if (std::optional<Lineage> stored = parse(config::text_at(settings, config::kLineageTermsKey))) {
+  if (const std::optional<Lineage>& stored = state.lineage) {
     const bool current = stored->last().id == lineage.last().id;
-    lineage = current ? std::move(*stored) : lineage.completed_by(*stored);
+    lineage = current ? *stored : lineage.completed_by(*stored);
   }
   for (Term& one : lineage.terms_) {
     if (one.writer.empty() && one.topic_id() == id && is_term_word(cluster_id)) {
@@ -117,6 +110,13 @@ std::optional<Lineage> Lineage::parse(std::string_view text) {
     lineage.terms_.push_back(std::move(*term));
   }
   return lineage;
+}
+
+bool Lineage::is_well_formed(std::string_view text) {
+  const std::vector<std::string_view> fields = config::fields_of(text, '|');
+  return fields.size() >= 2 && fields[0] == kLineageVersion &&
+         std::all_of(fields.begin() + 1, fields.end(),
+                     [](std::string_view term) { return parse_term(term).has_value(); });
 }
 
 std::string Lineage::text() const {
@@ -144,7 +144,8 @@ std::optional<Offsets> Lineage::end_of(std::size_t place) const {
 
 Lineage Lineage::followed_by(Term next) const {
   Lineage longer = *this;
-  next.began = std::max(next.began, last().began + 1);
+  next.began = std::min(std::max(next.began, last().began + 1), base::Timestamp(kTermTimeMax));
+  if (!is_term_word(next.writer)) next.writer.clear();
   longer.terms_.push_back(std::move(next));
   longer.fit_limits();
   return longer;
@@ -191,12 +192,11 @@ void Lineage::fit_limits() {
   }
 }
 
-void Lineage::store(Change& change, const config::Values& settings, bool whole) const {
-  update(change, settings, config::kLinkTermKey, last().id);
-  update(change, settings, config::kLinkParentKey,
-         terms_.size() > 1 ? terms_[terms_.size() - 2].id : "");
-  update(change, settings, config::kLinkEndsKey, config::offsets_text(last().starts).value_or(""));
-  if (whole) update(change, settings, config::kLineageTermsKey, text());
+void Lineage::store(TopicState& state, bool whole) const {
+  state.term = last().id;
+  state.parent = terms_.size() > 1 ? terms_[terms_.size() - 2].id : "";
+  state.ends = last().starts;
+  if (whole) state.lineage = *this;
 }
 
 bool keeps_lineages(const metadata::Image& image) {

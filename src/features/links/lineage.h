@@ -10,7 +10,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "links/linked_topic.h"
+#include "links/offsets.h"
+#include "metadata/image.h"
 
 namespace moldau::links {
 
@@ -18,6 +19,11 @@ namespace moldau::links {
 // A former writer of such a term is still found out, and keeps all its records.
 inline constexpr std::size_t kLineageBytesMax = 32'000;
 inline constexpr std::size_t kLineageTermsMax = 100;
+
+struct TopicState;
+
+// Whether it may be a term's id or writer.
+[[nodiscard]] bool is_term_word(std::string_view word);
 
 struct Term {
   std::string id;      // that of the topic that is written; after a promotion with "/STEP"
@@ -37,9 +43,11 @@ class Lineage {
 
   // Of the topic with this id in that cluster. Where the whole lineage is not stored, or a node of
   // release 0.3.0 has gone on without it, the last two terms come from the older settings.
-  [[nodiscard]] static Lineage of(const base::TopicId& id, const config::Values& settings,
+  [[nodiscard]] static Lineage of(const base::TopicId& id, const TopicState& state,
                                   std::string_view cluster_id);
   [[nodiscard]] static std::optional<Lineage> parse(std::string_view text);
+  // Also when parse() has no use for it: it is too long, or a restored topic has repeated a term.
+  [[nodiscard]] static bool is_well_formed(std::string_view text);
   [[nodiscard]] std::string text() const;
 
   // The oldest comes first; never empty.
@@ -56,9 +64,8 @@ class Lineage {
   // Enough to tell who writes, and short.
   [[nodiscard]] Lineage without_offsets() const;
 
-  // Adds to a change of a topic with these settings what they lack of this lineage: the last two
-  // terms as every release reads them, and all of it if `whole`.
-  void store(Change& change, const config::Values& settings, bool whole) const;
+  // The last two terms as every release reads them, and all of it if `whole`.
+  void store(TopicState& state, bool whole) const;
 
   friend bool operator==(const Lineage&, const Lineage&) = default;
 

@@ -7,6 +7,7 @@
 
 #include "base/rng.h"
 #include "config/lineage_settings.h"
+#include "links/topic_state.h"
 
 namespace moldau::links {
 namespace {
@@ -19,14 +20,10 @@ Term term_from(std::string id, std::int64_t began, const std::vector<std::int64_
   return term;
 }
 
-config::Values stored_lineage(const Lineage& lineage, config::Values settings, bool whole) {
-  Change change;
-  lineage.store(change, settings, whole);
-  for (const auto& setting : change.settings) {
-    settings.erase(setting.name);
-    if (setting.value) settings.emplace(setting.name, *setting.value);
-  }
-  return settings;
+config::Values stored_lineage(const Lineage& lineage, const config::Values& settings, bool whole) {
+  TopicState state = read_state(settings);
+  lineage.store(state, whole);
+  return settings_of(state);
 }
 
 std::string boundary_between(const Lineage& own, const Lineage& other) {
@@ -53,7 +50,7 @@ TEST(Lineage, OfTwoFailoversTheLaterWinsAndWithoutTimesNeither) {
   EXPECT_EQ(boundary_between(early, late), "10");
   EXPECT_EQ(verdict_on(late, early).action, Outcome::kStandBy);
   const auto as_of_old = [](const Lineage& lineage) {
-    return Lineage::of({}, stored_lineage(lineage, {}, false), "");
+    return Lineage::of({}, read_state(stored_lineage(lineage, {}, false)), "");
   };
   const Verdict verdict = verdict_on(as_of_old(early), as_of_old(late));
   EXPECT_EQ(verdict.action, Outcome::kRefuse);
@@ -64,12 +61,12 @@ TEST(Lineage, GoesOnFromWhatAnOlderReleaseHasStored) {
   const Lineage second = kFirst.followed_by(term_from("b", 1, {10}));
   const Lineage third = second.followed_by(term_from("c", 2, {20}));
   config::Values settings = stored_lineage(third, stored_lineage(second, {}, true), false);
-  EXPECT_EQ(boundary_between(kFirst, Lineage::of({}, settings, "")), "10");
+  EXPECT_EQ(boundary_between(kFirst, Lineage::of({}, read_state(settings), "")), "10");
   settings.erase(std::string(config::kLineageTermsKey));
-  EXPECT_EQ(boundary_between(second, Lineage::of({}, settings, "")), "20");
-  EXPECT_EQ(verdict_on(kFirst, Lineage::of({}, settings, "")).action, Outcome::kRefuse);
+  EXPECT_EQ(boundary_between(second, Lineage::of({}, read_state(settings), "")), "20");
+  EXPECT_EQ(verdict_on(kFirst, Lineage::of({}, read_state(settings), "")).action, Outcome::kRefuse);
   settings.emplace(config::kLinkStateKey, "closing");
-  EXPECT_EQ(boundary_between(second, Lineage::of({}, settings, "")), "unknown");
+  EXPECT_EQ(boundary_between(second, Lineage::of({}, read_state(settings), "")), "unknown");
 }
 
 TEST(Lineage, AtItsLimitsStillFindsEveryFormerWriterAndInventsNoBoundary) {
@@ -105,7 +102,7 @@ struct ModelTopic {
   bool writes = false;
   std::vector<int> log;
 
-  [[nodiscard]] Lineage lineage() const { return Lineage::of({}, settings, ""); }
+  [[nodiscard]] Lineage lineage() const { return Lineage::of({}, read_state(settings), ""); }
   [[nodiscard]] std::size_t shared_with(const ModelTopic& other) const {
     return static_cast<std::size_t>(std::ranges::mismatch(log, other.log).in1 - log.begin());
   }

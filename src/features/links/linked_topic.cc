@@ -1,58 +1,40 @@
-// Reads a topic's moldau.link.* settings, and makes changes of them.
+// Finds linked topics in the metadata, and their leaders' reports.
 #include "links/linked_topic.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "config/residency.h"
-#include "links/stops.h"
+#include "links/state_texts.h"
 
 namespace moldau::links {
+namespace {
 
-std::string Peer::value() const {
-  return cluster_id + ";" + topic_id.to_string() + ";" +
-         config::offsets_text(checkpoint).value_or("");
-}
-
-std::vector<Peer> peers_of(const config::Values& settings) {
-  std::vector<Peer> peers;
-  for (auto at = settings.lower_bound(config::kLinkPeerPrefix);
-       at != settings.end() && at->first.starts_with(config::kLinkPeerPrefix); ++at) {
-    std::vector<std::string_view> fields = config::fields_of(at->second, ';');
-    fields.resize(3);
-    peers.push_back({.link = at->first.substr(config::kLinkPeerPrefix.size()),
-                     .cluster_id = std::string(fields[0]),
-                     .topic_id = topic_id_of(fields[1]),
-                     .checkpoint = config::offsets_of(fields[2])});
+// Side topics and terms are named by steps, and no name may come twice.
+std::int64_t last_step_named(const metadata::Image& image, const LocalTopic& topic) {
+  std::int64_t last = topic.stored().notes_from;
+  const auto see = [&](std::string_view name, char before_step) {
+    std::int64_t step = 0;
+    if (texts::parse(name.substr(name.rfind(before_step) + 1), step)) last = std::max(last, step);
+  };
+  const Lineage lineage = Lineage::of(topic.id(), topic.stored(), "");
+  for (const Term& term : lineage.terms()) see(term.id, '/');
+  for (const LocalTopic& side : linked_topics(image)) {
+    if (tail_of(side.settings()) == TailOf{topic.name(), topic.id()}) see(side.name(), '-');
   }
-  return peers;
+  return last;
 }
 
-std::string Fence::value() const {
-  return cluster_id + ";" + copy_id.to_string() + ";" + std::to_string(attempt);
-}
-
-Fence Fence::of(const config::Values& settings) {
-  std::vector<std::string_view> fields =
-      config::fields_of(config::text_at(settings, config::kLinkFenceKey), ';');
-  fields.resize(3);
-  return {.cluster_id = std::string(fields[0]),
-          .copy_id = topic_id_of(fields[1]),
-          .attempt = config::whole_number_of(fields[2]).value_or(0)};
-}
-
-base::Offset offset_at(const Offsets& offsets, std::size_t partition) {
-  return partition < offsets.size() ? offsets[partition] : base::Offset(0);
-}
-
-base::TopicId topic_id_of(std::string_view text) {
-  return base::TopicId(base::Uuid::parse(text).value_or(base::kZeroUuid));
-}
+}  // namespace
 
 LocalTopic::LocalTopic(const metadata::Image& image, const metadata::Topic& topic)
-    : topic_(&topic),
+    : image_(&image),
+      topic_(&topic),
       settings_(&image.configs(metadata::ResourceType::kTopic, topic.name.view())),
-      link_(config::topic_link_of(*settings_)) {}
+      link_(config::topic_link_of(*settings_)) {
+  // Unlike the partitions, plans count on from it, so it has to be in range.
+  if (link_.step != 0) link_.step = step_of(*settings_);
+}
 
 std::optional<LocalTopic> LocalTopic::find(const metadata::Image& image, std::string_view name) {
   const metadata::Topic* topic = image.topic(name);
@@ -64,9 +46,13 @@ std::string_view LocalTopic::get(std::string_view key) const {
   return config::text_at(*settings_, key);
 }
 
+const TopicState& LocalTopic::stored() const {
+  if (stored_ == nullptr) stored_ = std::make_shared<const TopicState>(read_state(*settings_));
+  return *stored_;
+}
+
 std::string LocalTopic::term() const {
-  const std::string_view stored = get(config::kLinkTermKey);
-  return stored.empty() ? id().to_string() : std::string(stored);
+  return stored().term.empty() ? id().to_string() : stored().term;
 }
 
 std::optional<Peer> LocalTopic::peer(std::string_view link) const {
@@ -80,27 +66,34 @@ Change LocalTopic::change() const {
   Change change;
   change.name = name();
   change.topic_id = id();
-  auto& expected = change.expected.emplace_back();
-  expected.name = config::kLinkStepKey;
-  expected.value = std::string(get(config::kLinkStepKey));
+  expect_step(change, *settings_);
   return change;
 }
 
-Change LocalTopic::step_to(config::LinkState state) const {
-  Change next = change();
-  set(next, config::kLinkStepKey, std::to_string(step() + 1));
-  set(next, config::kLinkStateKey,
-      state == config::LinkState::kOpen ? std::nullopt : std::optional(to_string(state)));
-  carry_notes(next, *this, state);
+TopicState LocalTopic::next_step(Phase phase) const {
+  TopicState next = stored();
+  next.phase = std::move(phase);
+  if (next.has_lost_step()) next.step = last_step_named(*image_, *this);
+  ++next.step;
   return next;
 }
+
+void LocalTopic::write(Change& change, const TopicState& next) const {
+  write_state(change, *settings_, stored(), next);
+}
+
+Change LocalTopic::change_to(const TopicState& next) const {
+  Change made = change();
+  write(made, next);
+  return made;
+}
+
+Change LocalTopic::step_to(Phase phase) const { return change_to(next_step(std::move(phase))); }
 
 std::vector<LocalTopic> linked_topics(const metadata::Image& image) {
   std::vector<LocalTopic> topics;
   for (const auto& [resource, values] : image.configs()) {
-    if (resource.type != metadata::ResourceType::kTopic) continue;
-    const auto first = values->lower_bound(config::kLinkKeyPrefix);
-    if (first == values->end() || !config::is_link_key(first->first)) continue;
+    if (resource.type != metadata::ResourceType::kTopic || !has_state(*values)) continue;
     if (const metadata::Topic* topic = image.topic(resource.name))
       topics.emplace_back(image, *topic);
   }
@@ -121,19 +114,6 @@ std::string replica_abroad(const metadata::Image& image, const LocalTopic& topic
     }
   }
   return {};
-}
-
-void set(Change& change, std::string_view key, std::optional<std::string_view> value) {
-  std::erase_if(change.settings, [&](const auto& earlier) { return earlier.name == key; });
-  auto& setting = change.settings.emplace_back();
-  setting.name = key;
-  setting.value = value ? std::optional(std::string(*value)) : std::nullopt;
-}
-
-void update(Change& change, const config::Values& settings, std::string_view key,
-            std::string_view value) {
-  if (config::text_at(settings, key) == value) return;
-  set(change, key, value.empty() ? std::nullopt : std::optional(value));
 }
 
 void Reports::add(wire::ReportLinksResponse response) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,57 +12,21 @@
 
 #include "base/ids.h"
 #include "config/link_settings.h"
+#include "links/topic_state.h"
 #include "metadata/image.h"
-#include "wire/change_links_request.h"
 #include "wire/report_links_response.h"
 
 namespace moldau::links {
 
-using Change = wire::ChangeLinksRequest::Change;
-using Offsets = std::vector<base::Offset>;
 using PartitionReport = wire::ReportLinksResponse::Partition;
 using PullReport = wire::ReportLinksResponse::Pull;
 using LinkNote = wire::ReportLinksResponse::LinkNote;
 using TopicNote = wire::ReportLinksResponse::TopicNote;
 
-// In the place of a link's name: a side topic copies from its own cluster.
-inline constexpr std::string_view kOwnCluster = "(this cluster)";
-
 // Only a fork has it.
 inline constexpr std::string_view kForkEpochKey = "moldau.fork.epoch";
 
-// How far a merging link has read its peer's topic. Every record below is committed here, or has
-// lost against one that is.
-struct Peer {
-  std::string link;
-  std::string cluster_id;
-  base::TopicId topic_id;
-  Offsets checkpoint;
-
-  [[nodiscard]] std::string key() const { return std::string(config::kLinkPeerPrefix) + link; }
-  [[nodiscard]] std::string value() const;
-};
-
-[[nodiscard]] std::vector<Peer> peers_of(const config::Values& settings);
-
-// Who has fenced a topic: a mirror, in the step of its switchover.
-struct Fence {
-  std::string cluster_id;
-  base::TopicId copy_id;
-  std::int64_t attempt = 0;
-
-  [[nodiscard]] std::string value() const;
-  [[nodiscard]] static Fence of(const config::Values& settings);
-
-  friend bool operator==(const Fence&, const Fence&) = default;
-};
-
-// 0 beyond the end of the list.
-[[nodiscard]] base::Offset offset_at(const Offsets& offsets, std::size_t partition);
-// Zero for a text that is not an id.
-[[nodiscard]] base::TopicId topic_id_of(std::string_view text);
-
-// Valid as long as its image.
+// Valid as long as its image, and for one loop. It is cheap until stored() is called.
 class LocalTopic {
  public:
   LocalTopic(const metadata::Image& image [[clang::lifetimebound]],
@@ -76,23 +41,38 @@ class LocalTopic {
   [[nodiscard]] std::size_t partitions() const { return topic_->partitions.size(); }
   [[nodiscard]] const config::Values& settings() const { return *settings_; }
   [[nodiscard]] std::string_view get(std::string_view key) const;
+  // Those who act on it ask unreadable_problem() first.
+  [[nodiscard]] const TopicState& stored() const [[clang::lifetimebound]];
   [[nodiscard]] config::LinkState state() const { return link_.state; }
   [[nodiscard]] std::int64_t step() const { return link_.step; }
   [[nodiscard]] bool merged() const { return link_.merged; }
-  [[nodiscard]] std::string_view link() const { return get(config::kLinkNameKey); }
+  [[nodiscard]] std::string_view link() const { return link_of(*settings_); }
+  // Zero when it has none.
+  [[nodiscard]] base::TopicId source_id() const {
+    return source_of(*settings_).value_or(base::TopicId());
+  }
+  [[nodiscard]] bool has_source(const base::TopicId& id) const {
+    return source_of(*settings_) == id;
+  }
   // The id of the last term of its lineage.
   [[nodiscard]] std::string term() const;
   [[nodiscard]] std::optional<Peer> peer(std::string_view link) const;
 
   // Changes nothing yet, and holds only while the topic is in this step.
   [[nodiscard]] Change change() const;
-  // The same, and it begins the next step.
-  [[nodiscard]] Change step_to(config::LinkState state) const;
+  // Its state in the next step.
+  [[nodiscard]] TopicState next_step(Phase phase) const;
+  // Adds to a change what `next` has other than stored().
+  void write(Change& change, const TopicState& next) const;
+  [[nodiscard]] Change change_to(const TopicState& next) const;
+  [[nodiscard]] Change step_to(Phase phase) const;
 
  private:
+  const metadata::Image* image_;
   const metadata::Topic* topic_;
   const config::Values* settings_;
   config::TopicLink link_;
+  mutable std::shared_ptr<const TopicState> stored_;
 };
 
 // The topics that have something of a link among their settings, by name.
@@ -102,12 +82,6 @@ class LocalTopic {
 // A topic takes its source's rule even when its replicas lie outside of it, and then gets no more
 // records. This is the sentence that says so; empty when all replicas are inside.
 [[nodiscard]] std::string replica_abroad(const metadata::Image& image, const LocalTopic& topic);
-
-// Nothing removes the key.
-void set(Change& change, std::string_view key, std::optional<std::string_view> value);
-// Sets the key unless `settings` have that value already. An empty value removes it.
-void update(Change& change, const config::Values& settings, std::string_view key,
-            std::string_view value);
 
 // What the brokers have said of the partitions that they lead.
 class Reports {

@@ -1,4 +1,3 @@
-// Positions are stored as "1", and for each origin "|PRODUCER-ID:OFFSETS".
 #include "links/merge_history.h"
 
 #include <algorithm>
@@ -7,8 +6,6 @@
 #include <optional>
 #include <utility>
 
-#include "config/lineage_settings.h"
-#include "config/restored_merge.h"
 #include "links/batches.h"
 #include "links/succession.h"
 #include "wire/link_commands.h"
@@ -16,31 +13,7 @@
 namespace moldau::links {
 namespace {
 
-// How far a log has the records of each origin.
-using Positions = std::map<std::int64_t, Offsets>;
-
 constexpr base::Offset kEndless(std::numeric_limits<std::int64_t>::max());
-
-Positions positions_in(const config::Values& settings, std::string_view key) {
-  Positions positions;
-  for (const std::string_view entry : config::fields_of(config::text_at(settings, key), '|')) {
-    const std::vector<std::string_view> fields = config::fields_of(entry, ':');
-    if (fields.size() != 2) continue;
-    positions[config::whole_number_of(fields[0]).value_or(0)] = config::offsets_of(fields[1]);
-  }
-  return positions;
-}
-
-// Empty when it is too long to be stored.
-std::string positions_text(const Positions& positions) {
-  std::string text = "1";
-  for (const auto& [origin, offsets] : positions) {
-    const std::optional<std::string> list = config::offsets_text(offsets);
-    if (!list) return {};
-    text += "|" + std::to_string(origin) + ":" + *list;
-  }
-  return text.size() > kLineageBytesMax ? "" : text;
-}
 
 void raise_to(Offsets& offsets, std::size_t partition, base::Offset offset) {
   if (offsets.size() <= partition) offsets.resize(partition + 1, base::Offset(0));
@@ -73,20 +46,17 @@ bool is_fork_in_place(const config::Values& settings, std::string_view cluster_i
 }
 
 // Whether a restored topic has records that the other one has written or merged too.
-bool is_restored_beside(const config::Values& restored, const config::Values& other,
+bool is_restored_beside(const TopicState& restored, const TopicState& other,
                         const Lineage& of_other) {
-  const auto listed = [](const config::Values& settings, std::string_view key) {
-    return config::split_list(config::text_at(settings, key));
+  std::vector<base::TopicId> held = other.restored_ids;
+  const auto holds_one_of = [&](const std::vector<base::TopicId>& ids) {
+    return std::ranges::find_first_of(held, ids) != held.end();
   };
-  std::vector<std::string> held = listed(other, config::kRestoredIdsKey);
-  const auto holds_one_of = [&](std::string_view key) {
-    return std::ranges::find_first_of(held, listed(restored, key)) != held.end();
-  };
-  for (const Term& term : of_other.terms()) held.push_back(term.topic_id().to_string());
+  for (const Term& term : of_other.terms()) held.push_back(term.topic_id());
   // A merge does not pass on what it has imported, so a peer that both have had does no harm.
-  if (holds_one_of(config::kRestoredPeersKey)) return true;
-  for (const Peer& peer : peers_of(other)) held.push_back(peer.topic_id.to_string());
-  return holds_one_of(config::kRestoredIdsKey);
+  if (holds_one_of(restored.restored_peers)) return true;
+  for (const auto& [link, peer] : other.peers) held.push_back(peer.topic_id);
+  return holds_one_of(restored.restored_ids);
 }
 
 // What a topic has of the terms of its source.
@@ -96,8 +66,8 @@ class Holdings {
       : own_(lineage_of(situation, local)),
         theirs_(lineage_of(source)),
         peers_(peers_of(local.settings())),
-        positions_(positions_in(local.settings(), config::kLineageImportedKey)) {
-    for (const auto& [origin, ends] : positions_in(local.settings(), config::kLineageClaimedKey)) {
+        positions_(local.stored().imported.value_or(Positions())) {
+    for (const auto& [origin, ends] : local.stored().claimed.value_or(Positions())) {
       raise_to(positions_[origin], ends);
     }
   }
@@ -188,22 +158,22 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
   // A restore before 0.8.0 has noted nothing, nor one from a backup that is older than the merge.
   const bool replaces_peer =
       !source_succeeds && source.linked.contains(kForkEpochKey) && local.peer(link.name);
-  if (replaces_peer || is_restored_beside(source.linked, local.settings(), holdings.own()) ||
-      is_restored_beside(local.settings(), source.linked, holdings.theirs())) {
+  if (replaces_peer || is_restored_beside(source.state, local.stored(), holdings.own()) ||
+      is_restored_beside(local.stored(), source.state, holdings.theirs())) {
     return "A restored topic has taken the place of one that was merged, and records would arrive "
            "a second time. Keep the restored one with moldau topic fork, and replace it with an "
            "empty topic.";
   }
   if (source.compacted()) {
-    const bool has_imports = !positions_in(local.settings(), config::kLineageImportedKey).empty() ||
-                             !positions_in(source.linked, config::kLineageImportedKey).empty();
+    const bool has_imports = !local.stored().imported.value_or(Positions()).empty() ||
+                             !source.state.imported.value_or(Positions()).empty();
     if (!source_succeeds && !local_succeeds && !has_imports) return std::nullopt;
     return "One side is a promoted mirror of a merged table. Its writes since the promotion have "
            "no "
            "versions, and would lose against older ones. Keep them with moldau topic fork, and "
            "replace that table with an empty one, which the merge then fills.";
   }
-  if (local_succeeds && local.get(config::kLineageImportedKey).empty()) {
+  if (local_succeeds && !local.stored().imported) {
     return "The topic is a promoted mirror of a region that merged with the source, and its "
            "promotion has not noted what it has from there: that needs moldau.version 3. Keep it "
            "with moldau topic fork, and replace it with an empty topic.";
@@ -224,9 +194,8 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
 }
 
 // False when that is too much to store.
-bool claim_former_terms(Change& change, const LocalTopic& local, const SourceTopic& source,
-                        const Holdings& holdings) {
-  Positions claimed = positions_in(local.settings(), config::kLineageClaimedKey);
+bool claim_former_terms(TopicState& next, const SourceTopic& source, const Holdings& holdings) {
+  Positions claimed = next.claimed.value_or(Positions());
   const std::vector<Term>& terms = holdings.theirs().terms();
   for (std::size_t place = 0; place + 1 < terms.size(); ++place) {
     if (terms[place].topic_id() == source.id) continue;
@@ -235,24 +204,23 @@ bool claim_former_terms(Change& change, const LocalTopic& local, const SourceTop
     if (const Peer* known = holdings.peer_of(terms[place])) {
       Peer former = *known;
       raise_to(former.checkpoint, ends);
-      set(change, former.key(), former.value());
+      next.peers[known->link] = std::move(former);
     }
   }
   if (claimed.empty()) return true;
-  const std::string text = positions_text(claimed);
-  update(change, local.settings(), config::kLineageClaimedKey, text);
-  return !text.empty();
+  next.claimed = claimed;
+  return can_store(claimed);
 }
 
 }  // namespace
 
-void note_imports(Change& change, const Situation& situation, const LocalTopic& topic,
+void note_imports(TopicState& next, const Situation& situation, const LocalTopic& topic,
                   const std::vector<const PartitionReport*>& reports) {
   if (!keeps_lineages(*situation.image)) return;
   const Lineage lineage = lineage_of(situation, topic);
   // Of the time before the last promotion only the source could have told.
-  const bool known = lineage.terms().size() == 1 || !topic.get(config::kLineageImportedKey).empty();
-  const Positions inherited = positions_in(topic.settings(), config::kLineageImportedKey);
+  const bool known = lineage.terms().size() == 1 || topic.stored().imported;
+  const Positions inherited = topic.stored().imported.value_or(Positions());
   Positions positions;
   for (std::size_t i = 0; i < reports.size(); ++i) {
     for (const auto& import : reports[i]->imports)
@@ -260,11 +228,10 @@ void note_imports(Change& change, const Situation& situation, const LocalTopic& 
     if (reports[i]->end <= offset_at(lineage.last().starts, i)) continue;
     for (const auto& [origin, ends] : inherited) raise_to(positions[origin], i, offset_at(ends, i));
   }
-  update(change, topic.settings(), config::kLineageImportedKey,
-         known || !positions.empty() ? positions_text(positions) : "");
+  if (known || !positions.empty()) next.imported = std::move(positions);
 }
 
-std::expected<Offsets, Plan> first_checkpoint(Change& change, const Situation& situation,
+std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation& situation,
                                               const LinkSpec& link, const LocalTopic& local,
                                               const SourceTopic& source) {
   Holdings holdings(situation, local, source);
@@ -285,8 +252,8 @@ std::expected<Offsets, Plan> first_checkpoint(Change& change, const Situation& s
   }
   const bool known = checkpoint.size() == local.partitions();
   while (!checkpoint.empty() && checkpoint.back() == base::Offset(0)) checkpoint.pop_back();
-  if (!known || !config::offsets_text(checkpoint) ||
-      (keeps_lineages(*situation.image) && !claim_former_terms(change, local, source, holdings))) {
+  if (!known || !can_store(checkpoint) ||
+      (keeps_lineages(*situation.image) && !claim_former_terms(next, source, holdings))) {
     return no_merge(
         "The topics have a part of their history in common, and too many partitions or terms to "
         "note where it ends. Replace the promoted one with an empty topic.");

@@ -13,13 +13,13 @@ namespace moldau::links {
 
 // For the step that notes where a promotion begins, whose marker then ends the logs' own account of
 // their imports. `reports`: by partition.
-void note_imports(Change& change, const Situation& situation, const LocalTopic& topic,
+void note_imports(TopicState& next, const Situation& situation, const LocalTopic& topic,
                   const std::vector<const PartitionReport*>& reports);
 
 // Where the link begins to read a source that the topic meets for the first time. It adds to the
-// change that these records are no longer to be taken from their former writers. The error is the
+// state that these records are no longer to be taken from their former writers. The error is the
 // plan of a topic that cannot be merged, or not yet.
-[[nodiscard]] std::expected<Offsets, Plan> first_checkpoint(Change& change,
+[[nodiscard]] std::expected<Offsets, Plan> first_checkpoint(TopicState& next,
                                                             const Situation& situation,
                                                             const LinkSpec& link,
                                                             const LocalTopic& local,

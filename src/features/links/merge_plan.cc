@@ -10,6 +10,7 @@
 #include "links/merge_history.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
+#include "links/unreadable.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -24,14 +25,14 @@ Plan merge_goes_on(Change change) {
   return {.state = wire::link_word::kMerging, .changes = {std::move(change)}};
 }
 
-std::string_view merge_kind_of(const SourceTopic& source) {
-  return source.compacted() ? config::kMergedAsTable : config::kMergedAsUnion;
+Merged merge_kind_of(const SourceTopic& source) {
+  return source.compacted() ? Merged::kAsTable : Merged::kAsUnion;
 }
 
 // A new step, so that no manager goes on with what it knew of the former peers.
 Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                const SourceTopic& source) {
-  Change change = local.step_to(config::LinkState::kOpen);
+  TopicState next = local.next_step(Open{});
   Peer peer{.link = link.name, .cluster_id = source.cluster_id, .topic_id = source.id};
   const std::vector<Peer> peers = peers_of(local.settings());
   // The link had another name before. Read from the beginning, the peer's log would bring back
@@ -39,17 +40,17 @@ Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopi
   if (const auto former = std::ranges::find(peers, source.id, &Peer::topic_id);
       former != peers.end()) {
     peer.checkpoint = former->checkpoint;
-    set(change, former->key(), std::nullopt);
+    next.peers.erase(former->link);
   } else {
-    auto checkpoint = first_checkpoint(change, situation, link, local, source);
+    auto checkpoint = first_checkpoint(next, situation, link, local, source);
     if (!checkpoint) return std::move(checkpoint.error());
     peer.checkpoint = std::move(*checkpoint);
-    note_inherited(change, local, source, peer.checkpoint);
+    note_inherited(next, source, peer.checkpoint);
   }
-  set(change, config::kLinkMergedKey, merge_kind_of(source));
-  set(change, peer.key(), peer.value());
-  set(change, config::kLinkSettledKey, std::nullopt);
-  return merge_goes_on(std::move(change));
+  next.merged = merge_kind_of(source);
+  next.peers[link.name] = std::move(peer);
+  next.settled.clear();
+  return merge_goes_on(local.change_to(next));
 }
 
 // Nothing when the conflict topic is as it should be.
@@ -63,7 +64,7 @@ std::optional<Change> keep_conflict_topic(const metadata::Image& image, const Lo
     set(change, "max.message.bytes", "67108864");
     set(change, "message.timestamp.after.max.ms",
         std::to_string(std::numeric_limits<std::int64_t>::max()));
-    set(change, config::kLinkConflictsOfKey, local.name());
+    write_first_state(change, {.conflicts_of = local.name()});
     return change;
   }
   if (conflicts->partitions() >= local.partitions()) return inherit_rule(*conflicts, local);
@@ -74,7 +75,7 @@ std::optional<Change> keep_conflict_topic(const metadata::Image& image, const Lo
 
 void hear_peer(Settlement& settlement, const LocalTopic& local, const SourceTopic& source) {
   if (source.ends.size() != local.partitions()) return;
-  for (const Peer& theirs : peers_of(source.linked)) {
+  for (const auto& [link, theirs] : source.state.peers) {
     if (theirs.topic_id == local.id()) settlement.hear(theirs.checkpoint, source.ends);
   }
 }
@@ -82,13 +83,13 @@ void hear_peer(Settlement& settlement, const LocalTopic& local, const SourceTopi
 // Empty while some region has not said anything.
 Offsets settled_with_all(const LocalTopic& local, const MergeMemory& memory) {
   const std::vector<Peer> peers = peers_of(local.settings());
-  for (const config::LinkReader& reader : config::link_readers_of(local.settings())) {
-    if (reader.merges && std::ranges::count(peers, reader.cluster_id, &Peer::cluster_id) == 0) {
+  for (const auto& [cluster_id, reader] : local.stored().readers) {
+    if (reader.merges && std::ranges::count(peers, cluster_id, &Peer::cluster_id) == 0) {
       return {};
     }
   }
   Offsets settled(local.partitions(), base::Offset(std::numeric_limits<std::int64_t>::max()));
-  const Offsets stored = config::offsets_of(local.get(config::kLinkSettledKey));
+  const Offsets& stored = local.stored().settled;
   for (const Peer& peer : peers) {
     const auto heard = memory.settlements.find(peer.link);
     if (heard == memory.settlements.end()) return {};
@@ -108,8 +109,9 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
     hear_peer(settlement, local, source);
     settlement.have_read(peer.checkpoint);
   }
-  Change change = local.change();
-  note_rejoin_floor(change, local, source);
+  TopicState next = local.stored();
+  note_rejoin_floor(next, local, source);
+  Change change = local.change_to(next);
   if (!change.settings.empty()) return merge_goes_on(std::move(change));
   base::Timestamp& last = memory.checkpointed[peer.link];
   if (situation.now >= last && situation.now - last < kCheckpointPeriodMs) {
@@ -117,12 +119,11 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
   }
   peer.checkpoint = advance_checkpoints(change, *situation.reports, local, peer);
   // Release 0.3.0 has not noted it.
-  update(change, local.settings(), config::kLinkMergedKey, merge_kind_of(source));
-  if (peer.value() != local.get(peer.key())) set(change, peer.key(), peer.value());
-  const std::string settled = config::offsets_text(settled_with_all(local, memory)).value_or("");
-  if (!settled.empty() && settled != local.get(config::kLinkSettledKey)) {
-    set(change, config::kLinkSettledKey, settled);
-  }
+  next.merged = merge_kind_of(source);
+  next.peers[peer.link] = peer;
+  const Offsets settled = settled_with_all(local, memory);
+  if (!settled.empty() && can_store(settled)) next.settled = settled;
+  local.write(change, next);
   if (change.settings.empty()) return {.state = wire::link_word::kMerging};
   last = situation.now;
   return merge_goes_on(std::move(change));
@@ -189,6 +190,7 @@ std::string merge_refusal(const std::optional<LocalTopic>& local, bool compacted
 Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTopic& source,
                 MergeMemory& memory) {
   const LocalTopic local(*situation.image, *situation.image->topic(source.name.view()));
+  if (auto stopped = stop_if_unreadable(&local, source)) return *stopped;
   // The controller refuses such a change, but not that of a broker's default, or while no region
   // merges the topic.
   if (config::has_left_merge_kind(local.settings(), source.compacted()) ||
@@ -207,7 +209,9 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
   }
   // The rule travels with the records: they are about to lie here, and to be passed on from here.
   Change ruled = local.change();
-  take_rule(ruled, link, source, local.settings());
+  TopicState next = local.stored();
+  take_rule(ruled, next, link, source, local.settings());
+  local.write(ruled, next);
   if (!ruled.settings.empty()) {
     return {.state = wire::link_word::kStarting, .changes = {std::move(ruled)}};
   }
@@ -217,7 +221,7 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
   if (link.is_on(wire::link_setting::kConflicts) && source.compacted()) {
     // Its readers may have no right to the table, and its settings are not the link's to change.
     const auto taken = LocalTopic::find(*situation.image, conflict_topic_name(local.name()));
-    if (taken && taken->get(config::kLinkConflictsOfKey) != local.name()) {
+    if (taken && taken->stored().conflicts_of != local.name()) {
       return {.state = wire::link_word::kRefused,
               .problem = "The topic " + taken->name() +
                          " exists and is not this table's conflict topic. Delete it, or create "

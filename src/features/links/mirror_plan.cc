@@ -7,11 +7,11 @@
 
 #include "config/link_filling.h"
 #include "config/table.h"
-#include "links/common_batch.h"
 #include "links/filling_plan.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
 #include "links/succession.h"
+#include "links/unreadable.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -57,23 +57,15 @@ Plan wait_for_whole_source() {
 }
 
 // Its settings say consistently which term it is in, and where the one before has ended.
-bool is_at_rest(const SourceTopic& source) {
-  return !is_in_transition(config::topic_link_of(source.linked).state);
-}
-
-// When the topic last had all that its writer had; nothing for a writer.
-std::optional<base::Timestamp> synced_at(const config::Values& settings) {
-  return config::whole_number_of(text_at(settings, config::kLinkSyncedKey))
-      .transform([](std::int64_t time) { return base::Timestamp(time); });
-}
+bool is_at_rest(const SourceTopic& source) { return !is_in_transition(source.state.kind()); }
 
 // A mirror that has all of another mirror is only as new as that one.
 base::Timestamp no_newer_than(const SourceTopic& source, base::Timestamp time) {
-  return std::min(time, synced_at(source.linked).value_or(time));
+  return std::min(time, source.state.synced.value_or(time));
 }
 
 // The topic has missed all deletions of keys since the first term that it has not heard of.
-void note_missed_terms(Change& change, const Situation& situation, const LocalTopic& local,
+void note_missed_terms(TopicState& next, const Situation& situation, const LocalTopic& local,
                        const SourceTopic& source) {
   const Lineage own = lineage_of(situation, local);
   const Lineage theirs = lineage_of(source);
@@ -83,12 +75,11 @@ void note_missed_terms(Change& change, const Situation& situation, const LocalTo
     if (term.began > base::Timestamp(0)) since = term.began;
   }
   if (since == base::Timestamp(0)) return;
-  since = std::min(since, synced_at(local.settings()).value_or(situation.now));
-  update(change, local.settings(), config::kLinkSyncedKey, std::to_string(since.value()));
+  next.synced = std::min(since, next.synced.value_or(situation.now));
 }
 
-void take_settings(Change& change, const LinkSpec& link, const SourceTopic& source,
-                   const config::Values& own) {
+void take_settings(Change& change, TopicState& next, const LinkSpec& link,
+                   const SourceTopic& source, const config::Values& own) {
   const auto kept = config::split_list(link.get(wire::link_setting::kOwnSettings));
   const auto follows = [&](const std::string& key) { return std::ranges::count(kept, key) == 0; };
   for (const auto& [key, value] : source.settings) {
@@ -101,7 +92,7 @@ void take_settings(Change& change, const LinkSpec& link, const SourceTopic& sour
       set(change, key, std::nullopt);
     }
   }
-  take_rule(change, link, source, own);
+  take_rule(change, next, link, source, own);
 }
 
 // They are ordinary settings, so they outlast a failover, and take_settings() replaces them as soon
@@ -140,37 +131,35 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
   change.partitions = static_cast<std::int32_t>(source.partitions);
   change.replication_factor = std::max(
       situation.default_replicas, static_cast<std::int16_t>(std::min(source.replicas, brokers)));
-  take_settings(change, link, source, {});
-  mark_if_table(change, source);
-  take_lineage(change, situation, nullptr, source);
-  take_chain(change, situation, nullptr, source);
-  set(change, config::kLinkStateKey, to_string(LinkState::kMirror));
-  set(change, config::kLinkNameKey, link.name);
-  set(change, config::kLinkSourceKey, source.id.to_string());
-  set(change, config::kLinkSyncedKey, std::to_string(no_newer_than(source, situation.now).value()));
+  TopicState next{.phase = Mirror{},
+                  .link = link.name,
+                  .source = source.id,
+                  .synced = no_newer_than(source, situation.now)};
+  take_settings(change, next, link, source, {});
+  mark_if_table(next, source);
+  take_lineage(next, situation, nullptr, source);
+  take_chain(next, situation, nullptr, source);
+  write_first_state(change, next);
   return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
 }
 
 // `boundary`: what the topic has beyond goes to a side topic.
 Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
-               const SourceTopic& source, const std::string& boundary) {
-  Change change = local.step_to(LinkState::kSaving);
-  take_lineage(change, situation, &local, source);
-  take_chain(change, situation, &local, source);
-  note_missed_terms(change, situation, local, source);
-  // Until the topic is a mirror again and takes the source's value.
-  set(change, config::kLinkEndsKey, boundary);
-  update(change, local.settings(), kShownKey, "");
-  set(change, config::kLinkNameKey, link.name);
-  set(change, config::kLinkSourceKey, source.id.to_string());
-  set(change, config::kLinkFenceKey, std::nullopt);
-  set(change, config::kLinkAbortedKey, std::nullopt);
-  return {.state = wire::link_word::kFailingBack, .changes = {std::move(change)}};
+               const SourceTopic& source, const Offsets& boundary) {
+  TopicState next = local.next_step(Saving{.boundary = boundary});
+  take_lineage(next, situation, &local, source);
+  take_chain(next, situation, &local, source);
+  note_missed_terms(next, situation, local, source);
+  next.notes_from = next.step;
+  next.link = link.name;
+  next.source = source.id;
+  next.aborted.reset();
+  return {.state = wire::link_word::kFailingBack, .changes = {local.change_to(next)}};
 }
 
 // Empty when it is not known, or too long to be stored.
-std::string boundary_text(const Verdict& verdict) {
-  return config::offsets_text(verdict.boundary.value_or(Offsets())).value_or("");
+Offsets boundary_of(const Verdict& verdict) {
+  return verdict.boundary && can_store(*verdict.boundary) ? *verdict.boundary : Offsets();
 }
 
 Plan stand_by(const LinkSpec& link, const LocalTopic& local, const SourceTopic& source,
@@ -179,7 +168,7 @@ Plan stand_by(const LinkSpec& link, const LocalTopic& local, const SourceTopic& 
   Plan plan{.state = promoted ? wire::link_word::kPromoted : wire::link_word::kStandby};
   // The visit that has brought these settings would have fenced it, if it could.
   if (verdict.action == Action::kStandBy && source.is_moldau &&
-      config::topic_link_of(source.linked).state == LinkState::kOpen) {
+      source.state.kind() == LinkState::kOpen) {
     plan.problem =
         "The source still takes writes, although a promotion has replaced it as the writer, and "
         "this link cannot fence it. Give that cluster a link from this one.";
@@ -195,7 +184,7 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
                           "back, and this one still takes writes. Merge the two, or keep this one "
                           "with moldau topic fork and delete it.");
   }
-  if (const std::string boundary = boundary_text(verdict); !boundary.empty()) {
+  if (const Offsets boundary = boundary_of(verdict); !boundary.empty()) {
     return fail_back(situation, link, local, source, boundary);
   }
   Plan plan = mirror_ends_in(
@@ -204,8 +193,7 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
       "because the source has not noted at which offsets. It may have records that the source "
       "lacks: keep them with moldau topic fork, then delete it here to have it mirrored.");
   if (local.state() == LinkState::kOpen) {
-    plan.changes.push_back(local.step_to(LinkState::kFenced));
-    set(plan.changes.back(), config::kLinkFenceKey, Fence{source.cluster_id, source.id}.value());
+    plan.changes.push_back(local.step_to(Fenced{{source.cluster_id, source.id}}));
   }
   return plan;
 }
@@ -230,14 +218,15 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
                         "keep this one with moldau topic fork, and delete it.");
 }
 
-void note_synced(Change& change, const Situation& situation, const LocalTopic& local,
+void note_synced(TopicState& next, const Situation& situation, const LocalTopic& local,
                  const SourceTopic& source) {
   const std::int64_t retention =
       config::whole_number_of(text_at(source.settings, "delete.retention.ms")).value_or(0);
   if (!source.compacted()) return;
-  const base::Timestamp synced = synced_at(local.settings()).value_or(base::Timestamp(0));
+  const base::Timestamp synced = local.stored().synced.value_or(base::Timestamp(0));
   if (const base::Timestamp older = no_newer_than(source, synced); older < synced) {
-    return set(change, config::kLinkSyncedKey, std::to_string(older.value()));
+    next.synced = older;
+    return;
   }
   const base::Timestamp then = no_newer_than(source, situation.now - kSyncedWithinMs);
   if (then - synced < std::max(retention, kTombstoneWindowMin.count()) / 4) return;
@@ -247,17 +236,17 @@ void note_synced(Change& change, const Situation& situation, const LocalTopic& l
     return pull != nullptr && !pull->unproved && pull->source_end >= base::Offset(0) &&
            pull->position >= pull->source_end && pull->behind_ms < kSyncedWithinMs;
   });
-  if (all) set(change, config::kLinkSyncedKey, std::to_string(then.value()));
+  if (all) next.synced = then;
 }
 
 Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopic& source) {
   if (!source.is_moldau && !source.ends.empty() &&
-      source.ends != config::offsets_of(local.get(config::kLinkCutKey))) {
+      source.ends != std::get<Draining>(local.stored().phase).quiet_ends) {
     return {.state = wire::link_word::kMirroring,
             .problem =
                 "The switchover is cancelled, because the topic has grown at the source. Apache "
                 "Kafka cannot be fenced: stop its producers first.",
-            .changes = {local.step_to(LinkState::kMirror)}};
+            .changes = {local.step_to(Mirror{})}};
   }
   if (source.ends.empty()) {
     return mirror_ends_in(wire::link_word::kDraining,
@@ -274,9 +263,8 @@ Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopi
       return mirror_ends_in(wire::link_word::kDraining);
     }
   }
-  return {.state = wire::link_word::kDraining,
-          .changes = {local.step_to(LinkState::kSealing)},
-          .drained = true};
+  return {
+      .state = wire::link_word::kDraining, .changes = {local.step_to(Sealing{})}, .drained = true};
 }
 
 // By the link that has copied the mirror, which need not be the one that finds the trouble.
@@ -292,8 +280,9 @@ Plan report_circle(const Situation& situation, const LocalTopic& local, const So
       "writes the topic. Link one to the writer, or promote it with: " +
           failover_of(local));
   // So that each mirror of the circle finds it.
-  Change change = local.change();
-  if (same_topic) take_chain(change, situation, &local, source);
+  TopicState next = local.stored();
+  if (same_topic) take_chain(next, situation, &local, source);
+  Change change = local.change_to(next);
   if (!change.settings.empty()) plan.changes.push_back(std::move(change));
   return plan;
 }
@@ -324,15 +313,14 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
   // The leaders would take what it has yet to copy for lost.
   if (!same_topic && config::is_filling(source.linked)) return wait_for_whole_source();
   // What the same source has sent beyond the boundary is of the later term, unless it has rewound.
-  const std::string boundary = boundary_text(verdict);
+  const Offsets boundary = boundary_of(verdict);
   if (boundary.empty() || (same_topic && !has_rewound(source, lineage_of(situation, local)))) {
     return std::nullopt;
   }
   const auto reports = situation.reports->all_of(local);
   if (reports.empty()) return mirror_ends_in(wire::link_word::kStarting);
-  const Offsets ends = config::offsets_of(boundary);
   for (std::size_t i = 0; i < reports.size(); ++i) {
-    if (reports[i]->end > offset_at(ends, i))
+    if (reports[i]->end > offset_at(boundary, i))
       return fail_back(situation, link, local, source, boundary);
   }
   return std::nullopt;
@@ -340,16 +328,17 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
 
 Plan follow_source(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                    const SourceTopic& source) {
-  const bool same_topic = local.get(config::kLinkSourceKey) == source.id.to_string();
+  const bool same_topic = local.has_source(source.id);
   const Verdict verdict = verdict_on(lineage_of(situation, local), lineage_of(source));
   if (auto plan = compare_with_mirror(situation, link, local, source, verdict, same_topic)) {
     return std::move(*plan);
   }
-  const auto take_history = [&](Change& change) {
+  TopicState next = local.stored();
+  const auto take_history = [&] {
     if (!is_at_rest(source)) return;
-    take_chain(change, situation, &local, source);
+    take_chain(next, situation, &local, source);
     // Another broker of the source may have told of a later term already.
-    if (verdict.action != Action::kStandBy) take_lineage(change, situation, &local, source);
+    if (verdict.action != Action::kStandBy) take_lineage(next, situation, &local, source);
   };
   const bool draining = local.state() == LinkState::kDraining;
   Change change = local.change();
@@ -357,18 +346,20 @@ Plan follow_source(const Situation& situation, const LinkSpec& link, const Local
     change.partitions = static_cast<std::int32_t>(source.partitions);
   } else if (!same_topic || local.link() != link.name) {
     // Its leaders compare their last batches with the new source's before they go on.
-    change = local.step_to(LinkState::kMirror);
-    set(change, config::kLinkNameKey, link.name);
-    set(change, config::kLinkSourceKey, source.id.to_string());
-    note_missed_terms(change, situation, local, source);
-    take_history(change);
+    next = local.next_step(Mirror{});
+    next.link = link.name;
+    next.source = source.id;
+    note_missed_terms(next, situation, local, source);
+    take_history();
   } else {
-    take_history(change);
-    take_settings(change, link, source, local.settings());
-    note_source_filling(change, local, source);
+    take_history();
+    take_settings(change, next, link, source, local.settings());
+    note_source_filling(next, local, source);
+    local.write(change, next);
     if (draining && change.settings.empty()) return drain(situation, local, source);
-    if (change.settings.empty()) note_synced(change, situation, local, source);
+    if (change.settings.empty()) note_synced(next, situation, local, source);
   }
+  local.write(change, next);
   Plan plan{.state = draining ? wire::link_word::kDraining : wire::link_word::kMirroring};
   if (change.partitions > 0 || !change.settings.empty()) plan.changes.push_back(std::move(change));
   return plan;
@@ -416,12 +407,11 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
   if (!local) return visit;
   visit.copy_id = local->id();
   if (!config::is_copying(local->state()) || local->link() != link.name ||
-      local->get(config::kLinkSourceKey) != source.id.to_string()) {
-    const Lineage lineage = Lineage::of(local->id(), local->settings(), "");
+      !local->has_source(source.id)) {
+    const Lineage lineage = Lineage::of(local->id(), local->stored(), "");
     // A mirror that rejoins a restored source may know a later term, and is not its successor.
-    const bool follows =
-        local->get(config::kLinkSourceKey) == source.id.to_string() &&
-        (local->state() == LinkState::kSaving || local->state() == LinkState::kRewinding);
+    const bool follows = local->has_source(source.id) && (local->state() == LinkState::kSaving ||
+                                                          local->state() == LinkState::kRewinding);
     if (!link.merges() && !follows && lineage.last().began > base::Timestamp(0)) {
       visit.lineage = lineage.without_offsets().text();
     }
@@ -434,6 +424,7 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
 
 Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceTopic& source) {
   const std::optional<LocalTopic> local = LocalTopic::find(*situation.image, source.name.view());
+  if (auto stopped = stop_if_unreadable(local ? &*local : nullptr, source)) return *stopped;
   if (!local) return create_mirror(situation, link, source);
   if (local->id() == source.id) {
     return mirror_ends_in(wire::link_word::kRefused, "The link's source is this very cluster.");
@@ -467,7 +458,9 @@ std::optional<Change> plan_fallback(const LinkSpec& link, const LocalTopic& mirr
                                     const SourceTopic& source, const Change& refused) {
   Change change = mirror.change();
   if (refused.partitions > 0 && refused.topic_id == mirror.id()) {
-    take_settings(change, link, source, mirror.settings());
+    TopicState next = mirror.stored();
+    take_settings(change, next, link, source, mirror.settings());
+    mirror.write(change, next);
   } else if (leaves_old_policy(mirror, refused)) {
     keep_all_records(change, link, mirror.settings());
     // The source's history and residency rule come a round later: they may be what is refused.

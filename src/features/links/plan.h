@@ -36,6 +36,7 @@ struct SourceTopic {
   config::Values settings;  // that a mirror takes over
   // Only Moldau tells these: moldau.link.*, moldau.residency and moldau.fork.epoch.
   config::Values linked;
+  TopicState state;  // read from `linked`
   bool is_moldau = false;
   // Ends that will not move, of a mirror's source; those of the report of a merge's peer. Else
   // empty.
@@ -105,8 +106,8 @@ inline constexpr std::string_view kKeepsAllRecords =
                                                   const LocalTopic& topic, bool compacted);
 // Where a topic that begins to fail back now puts its divergent tail.
 [[nodiscard]] std::string side_topic_name(const LocalTopic& topic);
-// The value of moldau.link.tail.of for that side topic.
-[[nodiscard]] std::string tail_mark(const LocalTopic& topic);
+// What that side topic says of itself.
+[[nodiscard]] TailOf tail_mark(const LocalTopic& topic);
 // Creates a topic with as many partitions and replicas, and with the same residency rule.
 [[nodiscard]] Change derived_topic(const LocalTopic& topic, std::string name);
 
@@ -160,8 +161,8 @@ struct Visitor {
 [[nodiscard]] std::expected<std::optional<Change>, std::string> plan_visit(
     const LocalTopic& topic, bool compacted, const Visitor& visitor,
     const wire::VisitSourceRequest::Topic& asked);
-// Why a source's topic with these settings cannot be fenced for that copy; empty when it can.
-[[nodiscard]] std::string fence_refusal(const config::Values& settings,
+// Why a source's topic in this state cannot be fenced for that copy; empty when it can.
+[[nodiscard]] std::string fence_refusal(std::string_view name, const TopicState& state,
                                         const std::string& cluster_id, const base::TopicId& copy_id,
                                         bool may_alter);
 // Whether the answer needs reports of the topic's leaders.

@@ -7,6 +7,7 @@
 #include "config/link_filling.h"
 #include "config/restored_merge.h"
 #include "links/batches.h"
+#include "links/state_test.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
 #include "metadata/moldau_version.h"
@@ -56,7 +57,7 @@ class LinkPlan : public testing::Test {
     for (const auto& setting : change.settings) put(setting.name, setting.value);
   }
   void make_mirror(LinkState state) {
-    store(local().step_to(state));
+    store(forced_step(local(), state));
     put(config::kLinkNameKey, link_.name);
     put(config::kLinkSourceKey, source_.id.to_string());
     put(config::kLinkTermKey, source_.id.to_string());
@@ -80,15 +81,15 @@ class LinkPlan : public testing::Test {
 
   // The source has taken over from the topic with that id.
   void promote_source(const base::TopicId& former, const Offsets& starts) {
-    Change change;
     Lineage(Term{.id = former.to_string(), .writer = "former"})
         .followed_by({.id = source_.id.to_string() + "/3", .starts = starts})
-        .store(change, {}, true);
-    for (const auto& setting : change.settings)
-      source_.linked[setting.name] = setting.value.value_or("");
+        .store(source_.state, true);
+    for (const auto& [key, value] : settings_of(source_.state)) source_.linked[key] = value;
   }
   void set_at_source(std::string_view key, std::string value) {
     source_.linked[std::string(key)] = std::move(value);
+    std::erase_if(source_.linked, [](const auto& setting) { return setting.second.empty(); });
+    source_.state = read_state(source_.linked);
   }
   Plan merge() {
     MergeMemory memory;
@@ -131,7 +132,7 @@ TEST_F(LinkPlan, AMirrorWaitsWhileItsSourceIsCopiedAfresh) {
   set_at_source(config::kLinkFillingKey, "true");
   EXPECT_EQ(mirror().state, said::kStarting);
   EXPECT_TRUE(mirror().changes.empty());
-  source_.linked.erase(std::string(config::kLinkFillingKey));
+  set_at_source(config::kLinkFillingKey, "");
   store(mirror().changes.at(0));
   EXPECT_EQ(local().get(config::kLinkSourceKey), source_.id.to_string());
 }
@@ -139,7 +140,7 @@ TEST_F(LinkPlan, AMirrorWaitsWhileItsSourceIsCopiedAfresh) {
 TEST_F(LinkPlan, AMergeGoesOnWhereItWasUnderAnotherName) {
   const Peer former{
       .link = "old", .cluster_id = "c", .topic_id = source_.id, .checkpoint = {Offset(7)}};
-  put(former.key(), former.value());
+  put(key_of_peer(former), texts::print(former));
   MergeMemory memory;
   store(plan_merge(situation(), link_, source_, memory).changes.at(0));
   const std::vector<Peer> peers = peers_of(local().settings());
@@ -150,7 +151,7 @@ TEST_F(LinkPlan, AMergeGoesOnWhereItWasUnderAnotherName) {
 
 TEST_F(LinkPlan, AMirrorFollowsAnotherCopyOfItsSource) {
   make_mirror(LinkState::kMirror);
-  source_.linked.emplace(config::kLinkTermKey, source_.id.to_string());
+  set_at_source(config::kLinkTermKey, source_.id.to_string());
   source_.id = id_numbered(3);
   store(mirror().changes.at(0));
   EXPECT_EQ(local().get(config::kLinkSourceKey), id_numbered(3).to_string());
@@ -255,7 +256,7 @@ TEST_F(LinkPlan, AMirrorGivesUpATailOnlyWhenItsSourceHasOrIsAnother) {
   EXPECT_EQ(mirror().state, said::kMirroring);
   set_at_source(config::kLineageRewoundKey, lineage_of(source_).last().id);
   EXPECT_EQ(mirror().state, said::kFailingBack);
-  source_.linked.erase(std::string(config::kLineageRewoundKey));
+  set_at_source(config::kLineageRewoundKey, "");
   source_.id = id_numbered(3);
   EXPECT_EQ(mirror().state, said::kFailingBack);
   report(7, 7);
@@ -280,7 +281,7 @@ TEST_F(LinkPlan, AMirrorDoesNotFollowASourceThatLeadsBackToIt) {
 TEST_F(LinkPlan, AMergeTakesOfASuccessorWhatItLacksOfTheFormerWriter) {
   const Peer former{
       .link = "old", .cluster_id = "former", .topic_id = id_numbered(3), .checkpoint = {Offset(2)}};
-  put(former.key(), former.value());
+  put(key_of_peer(former), texts::print(former));
   put(config::kLinkMergedKey, "true");
   promote_source(former.topic_id, {Offset(7)});
   const auto having = [&](std::int64_t end, bool committed) {
@@ -310,7 +311,7 @@ TEST_F(LinkPlan, AMergeTakesOfASuccessorWhatItLacksOfTheFormerWriter) {
 
 TEST_F(LinkPlan, AMergeRefusesARestoredTopicOnlyWhereRecordsWouldRepeat) {
   const Peer former{.link = "old", .cluster_id = "lost", .topic_id = id_numbered(3)};
-  put(former.key(), former.value());
+  put(key_of_peer(former), texts::print(former));
   set_at_source(kForkEpochKey, "4");
   set_at_source(config::kRestoredIdsKey, id_numbered(4).to_string());
   set_at_source(config::kRestoredPeersKey, former.topic_id.to_string());
@@ -319,6 +320,7 @@ TEST_F(LinkPlan, AMergeRefusesARestoredTopicOnlyWhereRecordsWouldRepeat) {
                 id_numbered(4).to_string() + "," + former.topic_id.to_string());
   EXPECT_EQ(merge().state, said::kRefused);
   source_.linked = {{std::string(kForkEpochKey), "4"}};
+  source_.state = {};
   put(config::kRestoredPeersKey, source_.id.to_string());
   EXPECT_EQ(merge().state, said::kRefused);
   put(config::kRestoredPeersKey, std::nullopt);
@@ -348,7 +350,7 @@ TEST_F(LinkPlan, AMirrorThatCannotGrowNorTakeAPolicyKeepsItsRecordsAndTakesTheRu
 
 TEST_F(LinkPlan, AMergeRefusesAForkAPromotedTableAndAnotherKind) {
   const Peer former{.link = "old", .cluster_id = "c", .topic_id = id_numbered(3)};
-  put(former.key(), former.value());
+  put(key_of_peer(former), texts::print(former));
   source_.cluster_id = "c";
   EXPECT_EQ(merge().state, said::kMerging);
   set_at_source(kForkEpochKey, "4");

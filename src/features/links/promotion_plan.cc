@@ -3,14 +3,10 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "config/link_filling.h"
-#include "links/common_batch.h"
-#include "links/filling_plan.h"
-#include "links/group_plan.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
-#include "links/stops.h"
 #include "links/succession.h"
+#include "links/unreadable.h"
 
 namespace moldau::links {
 namespace {
@@ -34,72 +30,65 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
     ends.push_back(report->end);
     open += report->open_transactions;
   }
-  Change change = topic.step_to(config::LinkState::kClosing);
-  set(change, config::kLinkEndsKey, config::offsets_text(ends));
-  set(change, config::kLinkAbortedKey, std::to_string(open));
-  note_imports(change, situation, topic, reports);
-  return change;
+  TopicState next = topic.next_step(Closing{.ends = std::move(ends)});
+  next.aborted = open;
+  note_imports(next, situation, topic, reports);
+  return topic.change_to(next);
 }
 
 Change begin_term(const Situation& situation, const LocalTopic& topic) {
-  Change change = topic.step_to(config::LinkState::kOpen);
-  note_new_term(change, situation, topic);
-  for (const std::string_view key : {config::kLinkSourceKey, config::kLinkCutKey,
-                                     config::kLinkSyncedKey, config::kLinkFillingKey}) {
-    set(change, key, std::nullopt);
-  }
-  set(change, std::string(config::kSourceRulePrefix) + std::string(topic.link()), std::nullopt);
-  if (topic.link() == kOwnCluster) set(change, config::kLinkNameKey, std::nullopt);
-  return change;
+  TopicState next = topic.next_step(Open{});
+  note_new_term(next, situation, topic);
+  next.source.reset();
+  next.synced.reset();
+  next.filling = Filling::kNo;
+  next.source_rules.erase(next.link);
+  if (next.link == kOwnCluster) next.link.clear();
+  return topic.change_to(next);
 }
 
 // A mirror of the topic itself that begins at the boundary: same bytes, same offsets, and exactly
 // once whatever crashes.
-Change create_side_topic(const LocalTopic& topic) {
+Change create_side_topic(const LocalTopic& topic, const Offsets& boundary) {
   Change change = derived_topic(topic, side_topic_name(topic));
   set(change, "cleanup.policy", "delete");
   set(change, "retention.ms", "-1");
   set(change, "retention.bytes", "-1");
-  set(change, config::kLinkStateKey, to_string(config::LinkState::kMirror));
-  set(change, config::kLinkNameKey, kOwnCluster);
-  set(change, config::kLinkSourceKey, topic.id().to_string());
-  set(change, config::kLinkCutKey, topic.get(config::kLinkEndsKey));
-  set(change, config::kLinkTailOfKey, tail_mark(topic));
+  write_first_state(change, {.phase = Mirror{.from = boundary},
+                             .link = std::string(kOwnCluster),
+                             .source = topic.id(),
+                             .tail_of = tail_mark(topic)});
   return change;
 }
 
 // Another topic has the side topic's name, such as the mirror of another cluster's side topic. The
 // next step has the next name.
-Change pass_over_name(const LocalTopic& topic) {
-  Change change = topic.change();
-  set(change, config::kLinkStepKey, std::to_string(topic.step() + 1));
-  return change;
-}
+Change pass_over_name(const LocalTopic& topic) { return topic.step_to(topic.stored().phase); }
 
 // Its own policy may say otherwise by now. A rejoin notes what was shown of any topic.
-bool was_compared_as_table(const LocalTopic& topic) {
-  return !topic.get(kShownKey).empty() && topic.get(kEndsBeforeKey).empty();
+bool was_compared_as_table(const Saving& saving) {
+  return !saving.shown.empty() && !saving.rejoins;
 }
 
 // A table is cut to nothing, so its tail begins where the source has not shown the same log.
 // Nothing when the boundary is there already.
 std::optional<Change> lower_boundary(const LocalTopic& topic,
                                      const std::vector<std::size_t>& with_tail) {
-  const Offsets shown = config::offsets_of(topic.get(kShownKey));
-  const Offsets before = config::offsets_of(topic.get(config::kLinkEndsKey));
-  Offsets boundary = before;
+  TopicState next = topic.stored();
+  auto& saving = std::get<Saving>(next.phase);
+  Offsets& boundary = saving.boundary;
   for (const std::size_t i : with_tail) {
-    if (i < boundary.size()) boundary[i] = std::min(boundary[i], offset_at(shown, i));
+    if (i < boundary.size()) boundary[i] = std::min(boundary[i], offset_at(saving.shown, i));
   }
-  if (boundary == before) return std::nullopt;
-  Change change = topic.change();
-  set(change, config::kLinkEndsKey, config::offsets_text(boundary));
-  return change;
+  if (next.phase == topic.stored().phase) return std::nullopt;
+  return topic.change_to(next);
 }
 
 std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topic,
                               const LeaderReports& reports, bool compacted) {
-  const Offsets boundary = config::offsets_of(topic.get(config::kLinkEndsKey));
+  const auto& saving = std::get<Saving>(topic.stored().phase);
+  const Offsets& boundary = saving.boundary;
+  compacted = compacted || was_compared_as_table(saving);
   Offsets cut;
   std::vector<std::size_t> with_tail;
   for (std::size_t i = 0; i < reports.size(); ++i) {
@@ -115,40 +104,43 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
         LocalTopic::find(*situation.image, side_topic_name(topic));
     if (!side) {
       std::optional<Change> lowered = compacted ? lower_boundary(topic, with_tail) : std::nullopt;
-      return {lowered ? std::move(*lowered) : create_side_topic(topic)};
+      return {lowered ? std::move(*lowered) : create_side_topic(topic, boundary)};
     }
-    if (side->get(config::kLinkTailOfKey) != tail_mark(topic)) return {pass_over_name(topic)};
+    // A side topic with a damaged state may never get the tail, or only seem to have it.
+    if (side->stored().tail_of != tail_mark(topic) || side->state() == config::LinkState::kFenced ||
+        !unreadable_problem(*side).empty()) {
+      return {pass_over_name(topic)};
+    }
     if (config::is_copying(side->state())) {
       for (const std::size_t i : with_tail) {
         const PartitionReport* saved = situation.reports->of(*side, i);
         if (saved == nullptr || saved->high_watermark < reports[i]->end) return {};
       }
-      return {side->step_to(config::LinkState::kSealing)};
+      return {side->step_to(Sealing{})};
     }
   }
-  Change change = topic.step_to(config::LinkState::kRewinding);
-  set(change, config::kLinkCutKey, config::offsets_text(cut));
-  update(change, topic.settings(), kShownKey, "");
+  // No offset is above the boundary's, so this much fits. Rewinding::end_of() knows the rest.
+  if (!can_store(cut)) cut.resize(boundary.size());
+  TopicState next = topic.next_step(
+      Rewinding{.boundary = boundary, .cut = std::move(cut), .rejoins = saving.rejoins});
   if (!with_tail.empty()) {
-    mark_truncated(change);
-    note_rewind(change, situation, topic);
+    next.filling = Filling::kAwaitsWholeSource;
+    note_rewind(next, situation, topic);
   }
-  return {std::move(change)};
+  return {topic.change_to(next)};
 }
 
 std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& topic,
                                  const LeaderReports& reports) {
-  const Offsets cut = config::offsets_of(topic.get(config::kLinkCutKey));
+  const auto& rewinding = std::get<Rewinding>(topic.stored().phase);
   for (std::size_t i = 0; i < reports.size(); ++i) {
-    if (reports[i]->end > offset_at(cut, i) || !reports[i]->replicas_agree) return {};
+    if (reports[i]->end > rewinding.end_of(i) || !reports[i]->replicas_agree) return {};
   }
-  Change change = topic.step_to(config::LinkState::kMirror);
-  set(change, config::kLinkCutKey, std::nullopt);
+  TopicState next = topic.next_step(Mirror{});
   // A partition that has kept its records still lacks what was deleted while it was away.
-  if (topic.get(config::kLinkSyncedKey).empty()) {
-    set(change, config::kLinkSyncedKey, std::to_string(situation.now.value()));
-  }
-  set(change, kMirrorSinceKey, std::to_string(situation.now.value()));
+  if (!next.synced) next.synced = situation.now;
+  next.since = situation.now;
+  Change change = topic.change_to(next);
   change.new_leader_epochs = true;
   return {std::move(change)};
 }
@@ -164,9 +156,7 @@ std::string side_topic_name(const LocalTopic& topic) {
   return topic.name().substr(0, kSideTopicStemMax) + ".diverged-" + std::to_string(topic.step());
 }
 
-std::string tail_mark(const LocalTopic& topic) {
-  return topic.name() + ";" + topic.id().to_string();
-}
+TailOf tail_mark(const LocalTopic& topic) { return {topic.name(), topic.id()}; }
 
 Change derived_topic(const LocalTopic& topic, std::string name) {
   Change change;
@@ -183,7 +173,7 @@ Change derived_topic(const LocalTopic& topic, std::string name) {
 std::vector<Change> plan_transition(const Situation& situation, const LocalTopic& topic,
                                     bool compacted) {
   const LeaderReports reports = situation.reports->all_of(topic);
-  if (reports.empty() || !all_committed(reports)) return {};
+  if (reports.empty() || !all_committed(reports) || !unreadable_problem(topic).empty()) return {};
   switch (topic.state()) {
     case config::LinkState::kSealing:
       return {note_boundary(situation, topic, reports)};
@@ -191,7 +181,7 @@ std::vector<Change> plan_transition(const Situation& situation, const LocalTopic
       if (std::ranges::any_of(reports, &PartitionReport::has_producers)) return {};
       return {begin_term(situation, topic)};
     case config::LinkState::kSaving:
-      return save_tail(situation, topic, reports, compacted || was_compared_as_table(topic));
+      return save_tail(situation, topic, reports, compacted);
     case config::LinkState::kRewinding:
       return mirror_again(situation, topic, reports);
     default:

@@ -1,4 +1,4 @@
-// Writes and reads moldau.link.promotion, and adds the manager's notes to a topic's description.
+// Notes and tells how a topic was promoted, and adds the manager's notes to a topic's description.
 #include "links/promotion_record.h"
 
 #include <algorithm>
@@ -6,23 +6,18 @@
 #include <utility>
 #include <vector>
 
-#include "links/switchover_plan.h"
-
 namespace moldau::links {
 namespace {
 
 using DescribedTopic = wire::DescribeLinksResponse::Topic;
 
 void tell_record(DescribedTopic& told, const LocalTopic& topic) {
-  const std::vector<std::string_view> fields = config::fields_of(topic.get(kPromotionKey), ';');
-  if (fields.size() < 3 || fields[1] != topic.get(config::kLinkParentKey)) return;
-  told.promoted_by = static_cast<std::int8_t>(config::whole_number_of(fields[0]).value_or(0));
+  const std::optional<Promotion>& promotion = topic.stored().promotion;
+  if (!promotion || promotion->term != topic.stored().parent) return;
+  told.promoted_by = promotion->command;
   if (told.promoted_by != std::to_underlying(wire::LinkCommand::kSwitchover)) return;
-  told.groups_left_count =
-      static_cast<std::int32_t>(config::whole_number_of(fields[2]).value_or(0));
-  if (fields.size() < 4) return;
-  told.damaged_partition = base::PartitionIndex(
-      static_cast<std::int32_t>(config::whole_number_of(fields[3]).value_or(-1)));
+  told.groups_left_count = promotion->groups_left;
+  if (promotion->damaged.value() >= 0) told.damaged_partition = promotion->damaged;
 }
 
 // Apache Kafka cannot be fenced, so a producer that was forgotten goes on there unnoticed.
@@ -53,11 +48,12 @@ base::PartitionIndex first_damaged(const Reports& reports, const LocalTopic& top
 
 void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand command,
                       std::size_t groups_left, base::PartitionIndex damaged) {
-  set(change, kPromotionKey,
-      std::to_string(std::to_underlying(command)) + ";" + topic.term() + ";" +
-          std::to_string(groups_left) +
-          (damaged.value() < 0 ? "" : ";" + std::to_string(damaged.value())));
-  set(change, kSwitchoverKey, std::nullopt);
+  TopicState next = topic.stored();
+  next.promotion = {.command = std::to_underlying(command),
+                    .term = topic.term(),
+                    .groups_left = static_cast<std::int32_t>(groups_left),
+                    .damaged = damaged};
+  topic.write(change, next);
 }
 
 void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNote* note,

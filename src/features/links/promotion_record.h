@@ -11,11 +11,6 @@
 
 namespace moldau::links {
 
-// The command's number, the term that it ends, how many groups kept their own offsets, and the
-// first damaged partition if there is one (frozen).
-// Release 0.3.0 promotes without it, so it counts only while that term is the topic's parent.
-inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
-
 // The first partition whose leader lacks records that damage took, or -1.
 [[nodiscard]] base::PartitionIndex first_damaged(const Reports& reports, const LocalTopic& topic);
 

@@ -27,16 +27,14 @@ void replace_rule(Change& change, const config::Values& own, const config::Resid
 
 }  // namespace
 
-void take_rule(Change& change, const LinkSpec& link, const SourceTopic& source,
+void take_rule(Change& change, TopicState& next, const LinkSpec& link, const SourceTopic& source,
                const config::Values& own) {
-  const std::string key = std::string(config::kSourceRulePrefix) + link.name;
-  const config::Residency before(config::text_at(own, key));
   const config::Residency theirs = config::Residency::of_topic(source.linked);
   if (!theirs.restricts()) {
-    if (before.restricts()) set(change, key, std::nullopt);
+    next.source_rules.erase(link.name);
     return;
   }
-  if (theirs != before) set(change, key, theirs.list());
+  const config::Residency before = std::exchange(next.source_rules[link.name], theirs);
   const config::Residency mine = config::Residency::of_topic(own);
   const bool only_the_sources = !link.merges() && mine.covers(before) && before.covers(mine);
   replace_rule(change, own, only_the_sources ? theirs : narrowed(mine, theirs));

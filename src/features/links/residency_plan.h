@@ -10,7 +10,7 @@
 namespace moldau::links {
 
 // Adds what the source's rule means for a topic with these settings; nothing when they obey it.
-void take_rule(Change& change, const LinkSpec& link, const SourceTopic& source,
+void take_rule(Change& change, TopicState& next, const LinkSpec& link, const SourceTopic& source,
                const config::Values& own);
 
 // Narrows the rule of a topic that holds records of `origin`; nothing when it is no weaker.

@@ -1,77 +1,17 @@
-// The text of a partition's note, what operators are told of it, and the commands that end a stop.
 #include "links/stops.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/result.h"
-#include "links/common_batch.h"
-#include "links/inheritance.h"
+#include "links/unreadable.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
 namespace {
 
-// An election here can take back only the end of the log.
-constexpr std::size_t kEpochsKeptMax = 4;
-constexpr std::size_t kMarkNumbers = 6;
 // As the boundary of a partition that has not diverged. It is short, and no log is so long.
 constexpr base::Offset kBeyondAnyLog(99'999'999'999'999);
-
-// A note is words with blanks between: a letter, and numbers (frozen). Unknown letters are ignored.
-void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbers) {
-  if (numbers.empty()) return;
-  numbers.resize(3 + (2 * kMarkNumbers));
-  const std::span<const std::int64_t> all(numbers);
-  const base::Offset first(all[0]);
-  const base::Offset second(all[1]);
-  const base::Offset third(all[2]);
-  if (letter == 'o') {
-    note.owed_from = first;
-    note.partitions = all[1];
-  } else if (letter == 'e' && all[0] <= INT32_MAX) {
-    note.epochs.push_back({base::LeaderEpoch(static_cast<std::int32_t>(all[0])), second});
-  } else if (letter == 's') {
-    // A kind of a later release stops the link, and is not skipped.
-    const bool known = all[0] >= 0 && all[0] <= std::to_underlying(StopKind::kLostByOldLeader);
-    note.stop = Stop{.kind = known ? static_cast<StopKind>(all[0]) : StopKind::kLost,
-                     .from = Mark::from(all.subspan(3)),
-                     .to = Mark::from(all.subspan(3 + kMarkNumbers)),
-                     .time = base::Timestamp(all[1]),
-                     .own_end = third};
-  } else if (letter == 'r' && all[0] > 0) {
-    note.rejoined = {.count = all[0], .from = Mark::from(all.subspan(2)), .own_end = second};
-  } else if (letter == 'k') {
-    note.skips.push_back({all[0] == 1, second, third, base::Timestamp(all[3])});
-  } else if (letter == 'f' && all[0] > 0) {
-    note.earlier_skips = all[0];
-    note.earlier_skipped_offsets = all[1];
-  }
-}
-
-StoredNote read_note(const LocalTopic& topic, base::TopicId source_id, std::size_t partition,
-                     bool merges) {
-  StoredNote stored{.key = std::string(kCopyNotePrefix) + std::to_string(partition),
-                    .step = topic.step(),
-                    .source_id = source_id};
-  if (merges) stored.key += "." + source_id.to_string();
-  stored.text = topic.get(stored.key);
-  const std::vector<std::string_view> words = config::fields_of(stored.text, ' ');
-  // The step and the source for which it was written come first.
-  if (words.size() < 3) return stored;
-  CopyNote& note = stored.note;
-  note =
-      CopyNote::from(std::string_view(stored.text).substr(words[0].size() + words[1].size() + 2));
-  const bool of_former_log = config::whole_number_of(words[0]).value_or(0) <
-                             config::whole_number_of(topic.get(kNotesFromKey)).value_or(0);
-  if (of_former_log) note.owed_from = base::kNoOffset;
-  // Another copy of the source has the same offsets, and epochs of its own.
-  if (of_former_log || topic_id_of(words[1]) != source_id) {
-    note.epochs.clear();
-    note.stop.reset();
-  }
-  return stored;
-}
 
 std::string_view stop_word(StopKind kind) {
   if (is_loss(kind)) return wire::stop_word::kLost;
@@ -86,24 +26,15 @@ bool is_pulled_by(const LocalTopic& topic, std::string_view link) {
 // Of a merge with a promoted mirror; else empty.
 Offsets rejoin_floor_of(const LocalTopic& topic, std::string_view link) {
   const std::optional<Peer> peer = topic.peer(link);
-  return peer ? config::offsets_of(topic.get(rejoin_floor_key(peer->topic_id))) : Offsets();
+  if (!peer) return {};
+  const Named<Offsets>& floors = topic.stored().rejoin_floors;
+  const auto found = floors.find(peer->topic_id.to_string());
+  return found == floors.end() ? Offsets() : found->second;
 }
 
 // Where the link goes on after the command that ends the stop of a loss.
 Mark rejoin_point(const Stop& stop, base::Offset floor) {
   return is_loss(stop.kind) && stop.from.end < floor ? Mark{.end = floor} : stop.from;
-}
-
-// The steps of failing back save what the source has lost, and cut it off.
-void begin_cutting(Change& change, const LocalTopic& topic, const Offsets& boundary,
-                   const Offsets& shown) {
-  for (const auto& setting : topic.step_to(config::LinkState::kSaving).settings) {
-    // The other partitions' notes still hold.
-    if (setting.name != kNotesFromKey) set(change, setting.name, setting.value);
-  }
-  set(change, kEndsBeforeKey, "=" + std::string(topic.get(config::kLinkEndsKey)));
-  set(change, config::kLinkEndsKey, config::offsets_text(boundary));
-  set(change, kShownKey, config::offsets_text(shown));
 }
 
 Change skip_gaps(const LocalTopic& topic, std::string_view link) {
@@ -142,105 +73,25 @@ std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::s
     stored.replace(change, next);
   }
   if (merges || change.settings.empty()) return change;
-  if (!config::offsets_text(boundary)) {
+  if (!can_store(boundary)) {
     return std::unexpected("The mirror " + topic.name() +
                            " has too many partitions to note where they are cut. Delete it to "
                            "copy it afresh, or keep it with moldau link failover.");
   }
-  begin_cutting(change, topic, boundary, shown);
+  // The steps of failing back save what the source has lost, and cut it off.
+  topic.write(change,
+              topic.next_step(Saving{.boundary = boundary, .shown = shown, .rejoins = true}));
   return change;
 }
 
 }  // namespace
 
-std::string CopyNote::text() const {
-  std::string words = "o" + numbers_text({owed_from.value(), partitions});
-  for (const CopyNote::Epoch& one : epochs) {
-    words += " e" + numbers_text({one.epoch.value(), one.from.value()});
-  }
-  if (stop) {
-    const std::int64_t kind = std::to_underlying(stop->kind);
-    words += " s" + numbers_text({kind, stop->time.value(), stop->own_end.value()}) + ":" +
-             stop->from.text() + ":" + stop->to.text();
-  }
-  if (const CopyNote::Rejoined& again = rejoined; again.count > 0) {
-    words += " r" + numbers_text({again.count, again.own_end.value()}) + ":" + again.from.text();
-  }
-  for (const Skip& one : skips) {
-    words += " k" + numbers_text({one.compacted ? 1 : 0, one.from.value(), one.to.value(),
-                                  one.time.value()});
-  }
-  if (earlier_skips > 0) {
-    words += " f" + numbers_text({earlier_skips, earlier_skipped_offsets});
-  }
-  return words;
-}
-
-CopyNote CopyNote::from(std::string_view text) {
-  CopyNote note;
-  for (const std::string_view word : config::fields_of(text, ' ')) {
-    if (!word.empty()) read_note_word(note, word.front(), numbers_in(word.substr(1)));
-  }
-  return note;
-}
-
-base::LeaderEpoch CopyNote::epoch_at(base::Offset offset) const {
-  base::LeaderEpoch found = base::kNoLeaderEpoch;
-  for (const Epoch& one : epochs) {
-    if (one.from <= offset) found = one.epoch;
-  }
-  return found;
-}
-
-void CopyNote::learn_epoch(const record::BatchHeader& header) {
-  const base::LeaderEpoch epoch = std::max(header.partition_leader_epoch, base::kNoLeaderEpoch);
-  if (epoch_at(header.last_offset()) == epoch) return;
-  std::erase_if(epochs, [&](const Epoch& one) { return one.from >= header.base_offset; });
-  epochs.push_back({.epoch = epoch, .from = header.base_offset});
-  if (epochs.size() > kEpochsKeptMax) epochs.erase(epochs.begin());
-}
-
-void CopyNote::skip(const Stop& accepted) {
-  const Skip range{.compacted = accepted.kind == StopKind::kCompacted,
-                   .from = accepted.from.end,
-                   .to = accepted.to.end,
-                   .time = accepted.time};
-  if (!range.compacted) owed_from = std::max(owed_from, range.to);
-  if (!skips.empty() && skips.back().compacted == range.compacted &&
-      skips.back().from <= range.from && range.from <= skips.back().to) {
-    skips.back().to = std::max(skips.back().to, range.to);
-    skips.back().time = range.time;
-  } else {
-    skips.push_back(range);
-  }
-  if (skips.size() > kSkipsKeptMax) {
-    ++earlier_skips;
-    earlier_skipped_offsets += skips.front().to - skips.front().from;
-    skips.erase(skips.begin());
-  }
-  stop.reset();
-}
-
-Skip CopyNote::compaction_accepted() const {
-  const auto found =
-      std::find_if(skips.rbegin(), skips.rend(), [](const Skip& one) { return one.compacted; });
-  return found == skips.rend() ? Skip() : *found;
-}
-
-void StoredNote::replace(Change& change, const CopyNote& next) const {
-  change.expected.emplace_back().name = key;
-  change.expected.back().value = text;
-  change.settings.emplace_back().name = key;
-  change.settings.back().value =
-      std::to_string(step) + " " + source_id.to_string() + " " + next.text();
-}
-
 StoredNote note_of(const LocalTopic& topic, base::TopicId source_id, std::size_t partition) {
   const bool merges = topic.state() == config::LinkState::kOpen;
-  StoredNote stored = read_note(topic, source_id, partition, merges);
+  StoredNote stored = read_note(topic.settings(), source_id, partition, merges);
   if (!stored.text.empty() || partition == 0) return stored;
   // A partition that was added after the link began has no records from before the link.
-  const CopyNote first = read_note(topic, source_id, 0, merges).note;
+  const CopyNote first = read_note(topic.settings(), source_id, 0, merges).note;
   if (first.owed_from >= base::Offset(0) && std::cmp_less_equal(first.partitions, partition)) {
     stored.note.owed_from = base::Offset(0);
   }
@@ -249,26 +100,25 @@ StoredNote note_of(const LocalTopic& topic, base::TopicId source_id, std::size_t
 
 std::vector<StoredNote> notes_of(const LocalTopic& topic, std::string_view link) {
   const std::optional<Peer> peer = topic.peer(link);
-  const base::TopicId source_id =
-      peer ? peer->topic_id : topic_id_of(topic.get(config::kLinkSourceKey));
+  const base::TopicId source_id = peer ? peer->topic_id : topic.source_id();
   std::vector<StoredNote> notes;
   notes.reserve(topic.partitions());
   for (std::size_t i = 0; i < topic.partitions(); ++i) {
-    notes.push_back(read_note(topic, source_id, i, peer.has_value()));
+    notes.push_back(read_note(topic.settings(), source_id, i, peer.has_value()));
   }
   return notes;
 }
 
-std::string beginnings_of(const LocalTopic& topic) {
+Offsets beginnings_of(const LocalTopic& topic) {
   if (topic.link().empty()) return {};
   Offsets began;
   for (std::size_t i = 0; i < topic.partitions(); ++i) {
-    const CopyNote note = read_note(topic, {}, i, false).note;
+    const CopyNote note = read_note(topic.settings(), {}, i, false).note;
     // What it has skipped is a gap for its own mirrors too.
     began.emplace_back(note.skips.empty() ? std::max<std::int64_t>(note.owed_from.value(), 0) : 0);
   }
   const bool above = std::ranges::any_of(began, [](base::Offset one) { return one.value() > 0; });
-  return above ? config::offsets_text(began).value_or("") : "";
+  return above ? began : Offsets();
 }
 
 bool ends_by_itself(const Stop& stop, Continuity found) {
@@ -353,7 +203,7 @@ std::expected<std::vector<Change>, std::string> plan_end_of_stops(
   std::vector<Change> changes;
   for (const LocalTopic& topic : linked_topics(image)) {
     const bool meant = named.empty() || std::ranges::count(named, topic.topic().name) > 0;
-    if (!meant || !is_pulled_by(topic, link)) continue;
+    if (!meant || !is_pulled_by(topic, link) || !unreadable_problem(topic).empty()) continue;
     Change change = rejoins ? TRY(rejoin_source(topic, link)) : skip_gaps(topic, link);
     if (!change.settings.empty()) changes.push_back(std::move(change));
   }
@@ -368,18 +218,6 @@ std::expected<std::vector<Change>, std::string> plan_end_of_stops(
   }
   if (changes.empty()) return refusal("any topic");
   return changes;
-}
-
-void carry_notes(Change& change, const LocalTopic& topic, config::LinkState next) {
-  if (next == config::LinkState::kSaving) {
-    set(change, kNotesFromKey, std::to_string(topic.step() + 1));
-  }
-  const std::string_view before = topic.get(kEndsBeforeKey);
-  if (before.empty() || next == config::LinkState::kRewinding) return;
-  set(change, kEndsBeforeKey, std::nullopt);
-  if (topic.state() != config::LinkState::kRewinding) return;
-  set(change, config::kLinkEndsKey,
-      before.size() > 1 ? std::optional(before.substr(1)) : std::nullopt);
 }
 
 }  // namespace moldau::links

@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "links/checkpoints.h"
-#include "links/common_batch.h"
 #include "links/description.h"
 #include "links/plan.h"
+#include "links/state_test.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
 #include "metadata/moldau_version.h"
@@ -58,11 +58,11 @@ class LinkStops : public testing::Test {
     store(change);
   }
   void make_mirror() {
-    store(local().step_to(LinkState::kMirror));
+    store(forced_step(local(), LinkState::kMirror));
     put(config::kLinkNameKey, "eu");
     put(config::kLinkSourceKey, source_.to_string());
   }
-  void make_merged() { put(peer_.key(), peer_.value()); }
+  void make_merged() { put(key_of_peer(peer_), texts::print(peer_)); }
   // Yields the refusal.
   std::string command(bool rejoins) {
     const auto changes = plan_end_of_stops(delta_.image(), "eu", {}, rejoins);
@@ -146,27 +146,27 @@ TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
   put(config::kLinkTermKey, source_.to_string());
   keep(0, {.stop = stop_between(StopKind::kLost, 10, 60)});
   keep(1, {.stop = stop_between(StopKind::kGap, 4, 9)});
-  store(local().step_to(LinkState::kClosing));
+  store(forced_step(local(), LinkState::kClosing));
   put(config::kLinkEndsKey, "60,4");
   const Situation situation{.image = &delta_.image()};
-  Change change = local().step_to(LinkState::kOpen);
-  note_new_term(change, situation, local());
-  store(change);
+  TopicState next = local().next_step(Open{});
+  note_new_term(next, situation, local());
+  store(local().change_to(next));
   const Verdict verdict =
-      verdict_on(Lineage::of(source_, {}, ""), Lineage::of(id_, local().settings(), ""));
+      verdict_on(Lineage::of(source_, {}, ""), Lineage::of(id_, local().stored(), ""));
   EXPECT_EQ(verdict.boundary, (Offsets{Offset(10), Offset(4)}));
   EXPECT_EQ(local().get(config::kLinkEndsKey), "60,4");
 }
 
 TEST_F(LinkStops, AMirrorThatRejoinsDoesNotFenceItsSource) {
   make_mirror();
-  Change change;
+  TopicState next = local().stored();
   Lineage(Term{.id = source_.to_string()})
       .followed_by({.id = id_.to_string() + "/1"})
-      .store(change, local().settings(), true);
-  store(change);
+      .store(next, true);
+  store(local().change_to(next));
   const auto told = [&](LinkState state) {
-    store(local().step_to(state));
+    store(forced_step(local(), state));
     return visit_for(delta_.image(), {.name = "eu"},
                      {.name = base::TopicName("bets"), .id = source_})
         .lineage;
@@ -176,14 +176,14 @@ TEST_F(LinkStops, AMirrorThatRejoinsDoesNotFenceItsSource) {
 }
 
 TEST_F(LinkStops, ATailAvoidsTheSideTopicOfADeletedNamesake) {
-  store(local().step_to(LinkState::kSaving));
+  store(forced_step(local(), LinkState::kSaving));
   put(config::kLinkEndsKey, "0,0");
   const std::string taken = side_topic_name(local());
   add(wire::TopicRecord{.name = base::TopicName(taken), .topic_id = source_});
   add(wire::ConfigRecord{.resource_type = std::to_underlying(metadata::ResourceType::kTopic),
                          .resource_name = taken,
                          .name = std::string(config::kLinkTailOfKey),
-                         .value = "bets;gone"});
+                         .value = "bets;" + source_.to_string()});
   store(transition(5, false));
   EXPECT_EQ(local().state(), LinkState::kSaving);
   EXPECT_EQ(transition(5, false).name, "bets.diverged-2");
@@ -198,7 +198,7 @@ TEST_F(LinkStops, ALinkDoesNotClaimToCopyWhatItsNamesakeOfTheOtherModeHasLeft) {
   EXPECT_EQ(told("mirror").state, "mirroring");
   EXPECT_EQ(told("merge").state, "refused");
   EXPECT_TRUE(told("merge").problem.ends_with("moldau link failover eu --topic bets"));
-  store(local().step_to(LinkState::kOpen));
+  store(forced_step(local(), LinkState::kOpen));
   make_merged();
   EXPECT_EQ(told("merge").state, "merging");
   put(config::kLinkNameKey, std::nullopt);
@@ -213,33 +213,33 @@ TEST_F(LinkStops, AMirrorThatRejoinsKeepsItsLineageAndItsOtherNotes) {
   EXPECT_EQ(command(true), "");
   EXPECT_EQ(local().state(), LinkState::kSaving);
   EXPECT_TRUE(local().get(config::kLinkEndsKey).starts_with("10,9999"));
-  store(local().step_to(LinkState::kRewinding));
-  store(local().step_to(LinkState::kMirror));
+  store(transition(10, false));
+  store(local().step_to(Mirror{}));
   EXPECT_EQ(local().get(config::kLinkEndsKey), "3,4");
   EXPECT_EQ(note(0), CopyNote{.owed_from = Offset(10)});
   EXPECT_TRUE(note(1).stop.has_value());
 }
 
 TEST_F(LinkStops, ATableSavesAllThatItsSourceHasNotShown) {
-  store(local().step_to(LinkState::kSaving));
+  store(forced_step(local(), LinkState::kSaving));
   put(config::kLinkEndsKey, "7,9");
   EXPECT_EQ(transition(9, false).name, "bets.diverged-1") << "a log keeps what lies below";
-  put(kShownKey, "4,0");
+  put(texts::kShownKey, "4,0");
   store(transition(9, true));
   EXPECT_EQ(local().get(config::kLinkEndsKey), "4,9") << "partition 1 is not cut";
   EXPECT_EQ(transition(9, true).name, "bets.diverged-1");
-  put(kShownKey, std::nullopt);
+  put(texts::kShownKey, std::nullopt);
   store(transition(9, true));
   EXPECT_EQ(local().get(config::kLinkEndsKey), "0,9");
 }
 
 TEST_F(LinkStops, ATopicThatWasComparedAsATableFailsBackAsOne) {
-  store(local().step_to(LinkState::kSaving));
+  store(forced_step(local(), LinkState::kSaving));
   put(config::kLinkEndsKey, "7,9");
-  put(kShownKey, "4,0");
-  put(kEndsBeforeKey, "=");
+  put(texts::kShownKey, "4,0");
+  put(texts::kEndsBeforeKey, "=");
   EXPECT_EQ(transition(9, false).name, "bets.diverged-1") << "a log that rejoins stays a log";
-  put(kEndsBeforeKey, std::nullopt);
+  put(texts::kEndsBeforeKey, std::nullopt);
   store(transition(9, false));
   EXPECT_EQ(local().get(config::kLinkEndsKey), "4,9");
 }
@@ -262,7 +262,7 @@ TEST_F(LinkStops, AMergeRejoinsAPromotedMirrorBehindWhatItHadFromTheFormerWriter
                     .cluster_id = "l",
                     .topic_id = base::TopicId(base::Uuid{.msb = 8, .lsb = 3}),
                     .checkpoint = {Offset(27), Offset(27)}};
-  put(former.key(), former.value());
+  put(key_of_peer(former), texts::print(former));
   const Lineage mirror(Term{.id = former.topic_id.to_string()});
   const auto promoted_at = [&](std::int64_t first, std::int64_t second) {
     return mirror.followed_by(
@@ -270,9 +270,7 @@ TEST_F(LinkStops, AMergeRejoinsAPromotedMirrorBehindWhatItHadFromTheFormerWriter
   };
   const auto round = [&](const Lineage& lineage) {
     SourceTopic source{.name = base::TopicName("bets"), .id = source_, .cluster_id = "c"};
-    Change stored;
-    lineage.store(stored, {}, true);
-    for (const auto& one : stored.settings) source.linked[one.name] = one.value.value_or("");
+    lineage.store(source.state, true);
     wire::ReportLinksResponse response;
     for (const int index : {0, 1}) {
       response.partitions.push_back({.topic_id = id_,
@@ -309,9 +307,13 @@ TEST_F(LinkStops, OnlySkipsOutliveFailingBack) {
            .skips = skips});
   EXPECT_EQ(note_of(local(), id_, 0).note, (CopyNote{.owed_from = Offset(5), .skips = skips}))
       << "another source has epochs of its own";
-  for (const LinkState state : {LinkState::kOpen, LinkState::kSaving, LinkState::kMirror}) {
-    store(local().step_to(state));
-  }
+  store(forced_step(local(), LinkState::kOpen));
+  SourceTopic source{.name = base::TopicName("bets"), .id = source_};
+  Lineage(Term{.id = id_.to_string()})
+      .followed_by({.id = "next", .starts = {Offset(9)}})
+      .store(source.state, true);
+  store(plan_mirror({.image = &delta_.image()}, {.name = "eu"}, source).changes.at(0));
+  store(forced_step(local(), LinkState::kMirror));
   EXPECT_EQ(note(0), CopyNote{.skips = skips});
 }
 
@@ -326,9 +328,9 @@ TEST_F(LinkStops, APartitionThatIsAddedLaterOwesAllItsRecords) {
 TEST_F(LinkStops, AMirrorTellsWhereItBeganAndNotWhatItSkipped) {
   make_mirror();
   keep(1, {.owed_from = Offset(9), .skips = {{.from = Offset(0), .to = Offset(9)}}});
-  EXPECT_EQ(beginnings_of(local()), "");
+  EXPECT_EQ(beginnings_of(local()), Offsets());
   keep(0, {.owed_from = Offset(7)});
-  EXPECT_EQ(beginnings_of(local()), "7,0");
+  EXPECT_EQ(beginnings_of(local()), (Offsets{Offset(7), Offset(0)}));
 }
 
 TEST_F(LinkStops, ALossEndsByItselfOnlyWithTheVeryBatch) {

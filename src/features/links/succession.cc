@@ -10,11 +10,6 @@
 namespace moldau::links {
 namespace {
 
-const config::Values& settings_or_none(const LocalTopic* topic) {
-  static const config::Values kNone;
-  return topic == nullptr ? kNone : topic->settings();
-}
-
 bool is_copy_of_deleted(const SourceTopic& source, const config::DeletionNote& note) {
   const Lineage theirs = lineage_of(source);
   if (const auto place = theirs.place_of(note.term)) {
@@ -22,73 +17,64 @@ bool is_copy_of_deleted(const SourceTopic& source, const config::DeletionNote& n
     return *place + 1 == theirs.terms().size();
   }
   // It has not heard yet of the term in which the topic was deleted.
-  const bool gave_way = !note.term.empty() &&
-                        config::topic_link_of(source.linked).state == config::LinkState::kFenced &&
-                        Fence::of(source.linked).copy_id.to_string() == note.topic_id;
+  const auto* fenced = source.state.in<Fenced>();
+  const bool gave_way =
+      !note.term.empty() && fenced != nullptr && fenced->by.copy_id.to_string() == note.topic_id;
   return gave_way || leads_to(source, note.topic_id);
 }
 
 }  // namespace
 
 Lineage lineage_of(const Situation& situation, const LocalTopic& topic) {
-  return Lineage::of(topic.id(), topic.settings(), situation.cluster_id);
+  return Lineage::of(topic.id(), topic.stored(), situation.cluster_id);
 }
 
 Lineage lineage_of(const SourceTopic& source) {
-  return Lineage::of(source.id, source.linked, source.cluster_id);
+  return Lineage::of(source.id, source.state, source.cluster_id);
 }
 
-std::vector<std::string> chain_behind(const SourceTopic& source) {
-  const config::LinkState state = config::topic_link_of(source.linked).state;
-  const std::string_view first = config::text_at(source.linked, config::kLinkSourceKey);
-  const bool fails_back =
-      state == config::LinkState::kSaving || state == config::LinkState::kRewinding;
-  if (first.empty() || (!config::is_copying(state) && !fails_back)) return {};
-  std::vector<std::string_view> ids =
-      config::fields_of(config::text_at(source.linked, config::kLineageChainKey), ',');
-  if (ids.empty() || ids.front() != first) ids = {first};
-  ids.resize(std::min(ids.size(), kChainLengthMax));
-  std::vector<std::string> chain;
-  for (const std::string_view id : ids) chain.push_back(topic_id_of(id).to_string());
+std::vector<base::TopicId> chain_behind(const SourceTopic& source) {
+  const TopicState& state = source.state;
+  const bool fails_back = state.in<Saving>() || state.in<Rewinding>();
+  if (!state.source || (!config::is_copying(state.kind()) && !fails_back)) return {};
+  std::vector<base::TopicId> chain = state.chain;
+  if (chain.empty() || chain.front() != *state.source) chain = {*state.source};
+  chain.resize(std::min(chain.size(), kChainLengthMax));
   return chain;
 }
 
 bool leads_to(const SourceTopic& source, std::string_view topic_id) {
-  return std::ranges::count(chain_behind(source), topic_id) > 0;
+  return std::ranges::count(chain_behind(source), topic_id, &base::TopicId::to_string) > 0;
 }
 
 bool has_rewound(const SourceTopic& source, const Lineage& mirror) {
-  const std::string_view term = config::text_at(source.linked, config::kLineageRewoundKey);
+  const std::string_view term = source.state.rewound;
   return lineage_of(source).place_of(term) && !mirror.place_of(term);
 }
 
-void take_chain(Change& change, const Situation& situation, const LocalTopic* local,
+void take_chain(TopicState& next, const Situation& situation, const LocalTopic* local,
                 const SourceTopic& source) {
   if (!keeps_lineages(*situation.image)) return;
-  std::string behind;
-  for (const std::string& id : chain_behind(source)) {
-    // In a circle the chain would grow for ever.
-    if (local != nullptr && id == local->id().to_string()) break;
-    behind += "," + id;
-  }
-  update(change, settings_or_none(local), config::kLineageChainKey,
-         behind.empty() ? "" : source.id.to_string() + behind);
+  next.chain = chain_behind(source);
+  // In a circle the chain would grow for ever.
+  if (local != nullptr)
+    next.chain.erase(std::ranges::find(next.chain, local->id()), next.chain.end());
+  if (!next.chain.empty()) next.chain.insert(next.chain.begin(), source.id);
 }
 
-void take_lineage(Change& change, const Situation& situation, const LocalTopic* local,
+void take_lineage(TopicState& next, const Situation& situation, const LocalTopic* local,
                   const SourceTopic& source) {
   Lineage lineage = lineage_of(source);
   if (local != nullptr) lineage = lineage.completed_by(lineage_of(situation, *local));
   const bool whole = keeps_lineages(*situation.image);
-  lineage.store(change, settings_or_none(local), whole);
-  if (!whole) return;
-  update(change, settings_or_none(local), config::kLineageImportedKey,
-         config::text_at(source.linked, config::kLineageImportedKey));
+  lineage.store(next, whole);
+  if (whole) next.imported = source.state.imported;
 }
 
-void note_new_term(Change& change, const Situation& situation, const LocalTopic& topic) {
+void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic) {
   const bool whole = keeps_lineages(*situation.image);
-  Offsets starts = config::offsets_of(topic.get(config::kLinkEndsKey));
+  const Offsets& ends = std::get<Closing>(topic.stored().phase).ends;
+  Offsets starts = ends;
   // A source that has lost records has written others at their offsets. When it fails back it has
   // to save those too, or a table that is copied afresh would lose them.
   const std::vector<StoredNote> notes = notes_of(topic, topic.link());
@@ -101,15 +87,15 @@ void note_new_term(Change& change, const Situation& situation, const LocalTopic&
                     .writer = situation.cluster_id,
                     .began = situation.now,
                     .starts = std::move(starts)})
-      .store(change, topic.settings(), whole);
-  // That setting goes on telling where the mirror ended.
-  std::erase_if(change.settings, [](const auto& one) { return one.name == config::kLinkEndsKey; });
-  update(change, topic.settings(), config::kLineageChainKey, "");
+      .store(next, whole);
+  // They go on telling where the mirror ended.
+  next.ends = ends;
+  next.chain.clear();
 }
 
-void note_rewind(Change& change, const Situation& situation, const LocalTopic& topic) {
+void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic) {
   if (!keeps_lineages(*situation.image)) return;
-  set(change, config::kLineageRewoundKey, lineage_of(situation, topic).last().id);
+  next.rewound = lineage_of(situation, topic).last().id;
 }
 
 std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,

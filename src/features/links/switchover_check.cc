@@ -39,7 +39,7 @@ std::string obstacle_of(const LocalTopic& mirror, const ShownTopic& shown, const
   }
   const SeenTopic& seen = found->second;
   if (seen.partitions == 0 && !seen.refusal.empty()) return seen.refusal;
-  if (mirror.get(config::kLinkSourceKey) != seen.id.to_string()) {
+  if (!mirror.has_source(seen.id)) {
     return "The source's topic is not the one that was mirrored.";
   }
   if (!seen.refusal.empty()) return seen.refusal;
@@ -49,7 +49,8 @@ std::string obstacle_of(const LocalTopic& mirror, const ShownTopic& shown, const
            (shown.problem.empty() ? "Try again when the link has added them." : shown.problem);
   }
   if (!source.is_moldau) return {};
-  return fence_refusal(seen.linked, own_cluster_id, mirror.id(), seen.may_alter);
+  return fence_refusal(mirror.name(), read_state(seen.linked), own_cluster_id, mirror.id(),
+                       seen.may_alter);
 }
 
 // After the switchover the link would not bring a revocation that is missing now.

@@ -39,7 +39,7 @@ bool make_plans_agree(const Reports& reports, const Switchover& switchover, Plan
       plans[topic.topic().name] = {
           .state = wire::link_word::kMirroring,
           .problem = "The switchover is cancelled because of topic " + cancelled->name() + ".",
-          .changes = {end_switchover(topic)}};
+          .changes = {topic.step_to(Mirror{})}};
     } else if (found != plans.end() && found->second.drained) {
       found->second.changes.clear();
     }
@@ -50,21 +50,8 @@ bool make_plans_agree(const Reports& reports, const Switchover& switchover, Plan
 }  // namespace
 
 std::string_view switchover_of(const LocalTopic& topic) {
-  const std::vector<std::string_view> fields = config::fields_of(topic.get(kSwitchoverKey), ';');
-  const bool current = fields.size() >= 2 && config::whole_number_of(fields[1]) == topic.step();
-  return current ? fields[0] : std::string_view();
-}
-
-Change begin_switchover(const LocalTopic& topic, std::string_view id) {
-  Change change = topic.step_to(config::LinkState::kDraining);
-  set(change, kSwitchoverKey, std::string(id) + ";" + std::to_string(topic.step() + 1));
-  return change;
-}
-
-Change end_switchover(const LocalTopic& topic) {
-  Change change = topic.step_to(config::LinkState::kMirror);
-  set(change, kSwitchoverKey, std::nullopt);
-  return change;
+  const auto* draining = topic.stored().in<Draining>();
+  return draining == nullptr ? std::string_view() : draining->switchover;
 }
 
 std::vector<Switchover> drained_switchovers(const Situation& situation, std::string_view link,

@@ -10,17 +10,11 @@
 
 namespace moldau::links {
 
-// The id of a draining topic's switchover, and the step in which it holds (frozen). Topics without
-// it, as release 0.3.0 drains them, count as one switchover.
-inline constexpr std::string_view kSwitchoverKey = "moldau.link.switchover";
-
 using Plans = std::map<base::TopicName, Plan>;
 using Switchover = std::vector<LocalTopic>;
 
 // Empty unless the topic drains, in a switchover that has an id.
 [[nodiscard]] std::string_view switchover_of(const LocalTopic& topic [[clang::lifetimebound]]);
-[[nodiscard]] Change begin_switchover(const LocalTopic& topic, std::string_view id);
-[[nodiscard]] Change end_switchover(const LocalTopic& topic);
 
 // Yields the link's switchovers whose topics all have their records. In the others no topic keeps
 // the change that seals it, and when one becomes a mirror again, all do.

@@ -3,6 +3,7 @@
 
 #include "links/group_plan.h"
 #include "links/promotion_record.h"
+#include "links/state_test.h"
 #include "links/switchover_check.h"
 #include "links/switchover_plan.h"
 #include "metadata/delta.h"
@@ -24,7 +25,7 @@ class Switchovers : public testing::Test {
       partition.leader = base::BrokerId(1);
       partition.replicas = partition.isr = {partition.leader};
       add(partition);
-      Change change = local(name).step_to(config::LinkState::kMirror);
+      Change change = forced_step(local(name), config::LinkState::kMirror);
       set(change, config::kLinkNameKey, "eu");
       set(change, config::kLinkSourceKey, base::TopicId().to_string());
       store(change);
@@ -52,9 +53,9 @@ class Switchovers : public testing::Test {
   }
   Plan& plan(const char* name) { return plans_[base::TopicName(name)]; }
   void drain(const char* name, std::string_view id, bool drained) {
-    store(begin_switchover(local(name), id));
+    store(local(name).step_to(Draining{.switchover = std::string(id)}));
     plan(name) = {.state = wire::link_word::kDraining, .drained = drained};
-    if (drained) plan(name).changes = {local(name).step_to(config::LinkState::kSealing)};
+    if (drained) plan(name).changes = {forced_step(local(name), config::LinkState::kSealing)};
   }
   std::vector<Switchover> drained() {
     return drained_switchovers({.image = &delta_.image(), .reports = &reports_}, "eu", plans_);
@@ -88,7 +89,7 @@ TEST_F(Switchovers, WhenOneTopicIsCancelledAllOfItsCommandAre) {
   drain("a", "first", true);
   drain("b", "first", false);
   drain("c", "second", false);
-  plan("b") = {.state = wire::link_word::kMirroring, .changes = {end_switchover(local("b"))}};
+  plan("b") = {.state = wire::link_word::kMirroring, .changes = {local("b").step_to(Mirror{})}};
   EXPECT_TRUE(drained().empty());
   store(plan("a").changes.at(0));
   EXPECT_EQ(local("a").state(), config::LinkState::kMirror);
@@ -96,14 +97,14 @@ TEST_F(Switchovers, WhenOneTopicIsCancelledAllOfItsCommandAre) {
 }
 
 TEST_F(Switchovers, WhatAnOlderBrokerHasLeftStandingDoesNotCount) {
-  store(begin_switchover(local("a"), "first"));
-  EXPECT_EQ(switchover_of(local("a")), "first");
-  store(local("a").step_to(config::LinkState::kMirror));
-  store(local("a").step_to(config::LinkState::kDraining));
-  EXPECT_EQ(switchover_of(local("a")), "");
+  store(local("a").step_to(Draining{.switchover = "first"}));
+  EXPECT_EQ(std::string(switchover_of(local("a"))), "first");
+  store(forced_step(local("a"), config::LinkState::kMirror));
+  store(forced_step(local("a"), config::LinkState::kDraining));
+  EXPECT_EQ(std::string(switchover_of(local("a"))), "");
 
   const auto promoted_by = [&](std::string_view parent) {
-    Change change = local("a").step_to(config::LinkState::kOpen);
+    Change change = forced_step(local("a"), config::LinkState::kOpen);
     set(change, config::kLinkParentKey, parent);
     store(change);
     wire::DescribeLinksResponse::Topic told;
@@ -111,11 +112,11 @@ TEST_F(Switchovers, WhatAnOlderBrokerHasLeftStandingDoesNotCount) {
     tell_promotion(told, local("a"), nullptr, nullptr);
     return told.promoted_by;
   };
-  Change seal = local("a").step_to(config::LinkState::kSealing);
+  Change seal = forced_step(local("a"), config::LinkState::kSealing);
   record_promotion(seal, local("a"), wire::LinkCommand::kSwitchover);
   store(seal);
   EXPECT_EQ(promoted_by(local("a").term()), std::to_underlying(wire::LinkCommand::kSwitchover));
-  EXPECT_EQ(promoted_by("a later term"), 0);
+  EXPECT_EQ(promoted_by("later"), 0);
 }
 
 TEST_F(Switchovers, EachReasonAgainstOneIsFoundBeforeTheFence) {
@@ -128,9 +129,9 @@ TEST_F(Switchovers, EachReasonAgainstOneIsFoundBeforeTheFence) {
   linked[std::string(config::kLinkStateKey)] = to_string(config::LinkState::kMirror);
   EXPECT_TRUE(obstacle().contains("a link writes the topic there"));
   linked[std::string(config::kLinkStateKey)] = to_string(config::LinkState::kFenced);
-  linked[std::string(config::kLinkFenceKey)] = Fence{"us", local("a").id(), 2}.value();
+  linked[std::string(config::kLinkFenceKey)] = texts::print(Fence{"us", local("a").id(), 2});
   EXPECT_EQ(obstacle(), "");
-  linked[std::string(config::kLinkFenceKey)] = Fence{"asia", local("a").id(), 2}.value();
+  linked[std::string(config::kLinkFenceKey)] = texts::print(Fence{"asia", local("a").id(), 2});
   EXPECT_TRUE(obstacle().contains("fenced for another mirror"));
   seen("a").may_alter = false;
   EXPECT_TRUE(obstacle().contains("lacks AlterConfigs"));

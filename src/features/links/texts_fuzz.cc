@@ -30,19 +30,33 @@ void read_as_lineages(const std::string& text) {
   static_cast<void>(links::verdict_on(*one, *other).action);
 }
 
-void read_as_settings(const std::string& text) {
-  const config::Values values{{std::string(config::kLinkPeerPrefix) + "l", text},
-                              {std::string(config::kLinkReaderPrefix) + "c", text},
-                              {std::string(config::kLinkFenceKey), text},
-                              {std::string(config::kLinkStateKey), text},
-                              {std::string(config::kLinkSettledKey), text}};
-  ASSERT(links::peers_of(values).size() == 1 && config::link_readers_of(values).size() == 1);
-  const links::Fence fence = links::Fence::of(values);
-  ASSERT(links::Fence::of({{std::string(config::kLinkFenceKey), fence.value()}}) == fence);
-  const links::Offsets settled = config::topic_link_of(values).settled;
-  if (const auto written = config::offsets_text(settled)) {
-    ASSERT(config::offsets_of(*written) == settled);
+void read_as_state(const config::Values& settings) {
+  links::TopicState state = links::read_state(settings);
+  static_cast<void>(links::unreadable_of_partitions(settings).size());
+  static_cast<void>(links::read_note(settings, {}, 0, false).step);
+  static_cast<void>(config::link_readers_of(settings).size());
+  links::Change change;
+  links::write_state(change, settings, state, state);
+  ASSERT(change.settings.empty());
+  if (state.unreadable.empty()) ASSERT(links::read_state(links::settings_of(state)) == state);
+  // A mirror stores the lineage of its source.
+  links::TopicState mirror;
+  links::Lineage::of({}, state, "c").followed_by({.id = "next"}).store(mirror, true);
+  ASSERT(links::read_state(links::settings_of(mirror)).unreadable.empty());
+}
+
+// Each line is KEY=VALUE, without the prefix of the key.
+config::Values settings_in(const std::string& text) {
+  config::Values settings;
+  for (const std::string_view line : config::fields_of(text, '\n')) {
+    const std::size_t sign = line.find('=');
+    settings[std::string(config::kLinkKeyPrefix).append(line.substr(0, sign))] =
+        line.substr(sign + 1);
   }
+  return settings;
+}
+
+void read_as_settings(const std::string& text) {
   if (const auto caller = config::LinkCaller::of(text)) {
     ASSERT(config::LinkCaller::of(caller->client_id()).value_or(config::LinkCaller()).region ==
            caller->region);
@@ -76,6 +90,7 @@ void read_as_note(const std::string& text) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const base::Bytes bytes = std::as_bytes(std::span(data, size));
   read_as_settings(std::string(base::as_text(bytes)));
+  read_as_state(settings_in(std::string(base::as_text(bytes))));
   read_as_lineages(std::string(base::as_text(bytes)));
   read_as_note(std::string(base::as_text(bytes)));
   base::ByteChain chain;

@@ -3,29 +3,31 @@
 #include <limits>
 #include <utility>
 
-#include "config/lineage_settings.h"
 #include "links/lineage.h"
 #include "links/plan.h"
 #include "links/stops.h"
+#include "links/unreadable.h"
 
 namespace moldau::links {
 namespace {
 
 using VisitPlanned = std::expected<std::optional<Change>, std::string>;
 
+Reader reader_of(const Visitor& visitor) {
+  return {visitor.reader.merges, visitor.reader.link, visitor.reader.region};
+}
+
 VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor& visitor) {
   const config::LinkReader& reader = visitor.reader;
-  if (!topic.settings().contains(reader.key()) &&
-      config::link_readers_of(topic.settings()).size() >= kReadersMax) {
+  TopicState next = topic.stored();
+  if (!next.unreadable.empty()) return std::unexpected(unreadable_at_source(next, topic.name()));
+  if (!next.readers.contains(reader.cluster_id) && next.readers.size() >= kReadersMax) {
     return std::unexpected(std::to_string(kReadersMax) +
                            " clusters copy the topic, and no more may. At the source, moldau link "
                            "forget removes those that are gone.");
   }
-  if (!reader.merges) {
-    Change change = topic.change();
-    set(change, reader.key(), reader.value());
-    return change;
-  }
+  next.readers[reader.cluster_id] = reader_of(visitor);
+  if (!reader.merges) return topic.change_to(next);
   if (topic.state() != config::LinkState::kOpen) {
     return std::unexpected(
         "The topic is a mirror at the source, or fenced. Merge with its writer.");
@@ -36,38 +38,28 @@ VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor&
         "The source does not merge this table yet, and the link's principal lacks AlterConfigs on "
         "it there. Create the link in the other direction too.");
   }
-  Change change = topic.step_to(config::LinkState::kOpen);
-  set(change, reader.key(), reader.value());
-  if (compacted && !topic.merged()) set(change, config::kLinkMergedKey, config::kMergedAsTable);
-  set(change, config::kLinkSettledKey, std::nullopt);
-  return change;
-}
-
-Change lift_fence(const LocalTopic& topic) {
-  Change change = topic.step_to(config::LinkState::kOpen);
-  set(change, config::kLinkFenceKey, std::nullopt);
-  return change;
+  ++next.step;
+  if (compacted && !topic.merged()) next.merged = Merged::kAsTable;
+  next.settled.clear();
+  return topic.change_to(next);
 }
 
 // Attempts are numbered, so a request that comes late cannot lift the fence of a later one.
 VisitPlanned move_fence(const LocalTopic& topic, const Visitor& visitor,
                         const wire::VisitSourceRequest::Topic& asked) {
-  const Fence now = Fence::of(topic.settings());
-  const bool fenced = topic.state() == config::LinkState::kFenced;
-  const bool own =
-      fenced && now.cluster_id == visitor.reader.cluster_id && now.copy_id == asked.copy_id;
+  const auto* fenced = topic.stored().in<Fenced>();
+  const bool own = fenced != nullptr && topic.stored().unreadable.empty() &&
+                   fenced->by.cluster_id == visitor.reader.cluster_id &&
+                   fenced->by.copy_id == asked.copy_id;
   if (asked.fence < 0) {
-    if (!own || !visitor.may_alter || asked.fence > -now.attempt) return std::nullopt;
-    return lift_fence(topic);
+    if (!own || !visitor.may_alter || asked.fence > -fenced->by.attempt) return std::nullopt;
+    return topic.step_to(Open{});
   }
-  if (own && now.attempt >= asked.fence) return std::nullopt;
-  std::string refusal =
-      fence_refusal(topic.settings(), visitor.reader.cluster_id, asked.copy_id, visitor.may_alter);
+  if (own && fenced->by.attempt >= asked.fence) return std::nullopt;
+  std::string refusal = fence_refusal(topic.name(), topic.stored(), visitor.reader.cluster_id,
+                                      asked.copy_id, visitor.may_alter);
   if (!refusal.empty()) return std::unexpected(std::move(refusal));
-  Change change = topic.step_to(config::LinkState::kFenced);
-  set(change, config::kLinkFenceKey,
-      Fence{visitor.reader.cluster_id, asked.copy_id, asked.fence}.value());
-  return change;
+  return topic.step_to(Fenced{{visitor.reader.cluster_id, asked.copy_id, asked.fence}});
 }
 
 // A writer that was replaced stops taking writes, although it may have no link to learn that by.
@@ -78,34 +70,32 @@ std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& 
     return std::nullopt;
   }
   const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
-  if (!theirs || verdict_on(Lineage::of(topic.id(), topic.settings(), ""), *theirs).action !=
+  if (!theirs || verdict_on(Lineage::of(topic.id(), topic.stored(), ""), *theirs).action !=
                      Verdict::Action::kFailBack) {
     return std::nullopt;
   }
-  Change change = topic.step_to(config::LinkState::kFenced);
   // No late request of an earlier switchover may lift it.
   const Fence fence{visitor.reader.cluster_id, asked.copy_id,
                     std::numeric_limits<std::int64_t>::max()};
-  set(change, config::kLinkFenceKey, fence.value());
-  return change;
+  return topic.step_to(Fenced{fence});
 }
 
 }  // namespace
 
-std::string fence_refusal(const config::Values& settings, const std::string& cluster_id,
-                          const base::TopicId& copy_id, bool may_alter) {
+std::string fence_refusal(std::string_view name, const TopicState& state,
+                          const std::string& cluster_id, const base::TopicId& copy_id,
+                          bool may_alter) {
   if (!may_alter) {
     return "The source cannot be fenced: the link's principal lacks AlterConfigs on the topic "
            "there.";
   }
-  const Fence now = Fence::of(settings);
-  const config::LinkState state = config::topic_link_of(settings).state;
-  const bool fenced = state == config::LinkState::kFenced;
-  if (fenced && (now.cluster_id != cluster_id || now.copy_id != copy_id)) {
-    return "The source is fenced for another mirror, of cluster " + now.cluster_id +
-           ". If that is gone, run there: moldau link forget " + now.cluster_id;
+  if (!state.unreadable.empty()) return unreadable_at_source(state, name);
+  const auto* fenced = state.in<Fenced>();
+  if (fenced && (fenced->by.cluster_id != cluster_id || fenced->by.copy_id != copy_id)) {
+    return "The source is fenced for another mirror, of cluster " + fenced->by.cluster_id +
+           ". If that is gone, run there: moldau link forget " + fenced->by.cluster_id;
   }
-  if ((!fenced && state != config::LinkState::kOpen) || !peers_of(settings).empty()) {
+  if ((!fenced && !state.in<Open>()) || !state.peers.empty()) {
     return "The source cannot be fenced, because a link writes the topic there. Use moldau link "
            "failover.";
   }
@@ -116,7 +106,9 @@ VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& 
                         const wire::VisitSourceRequest::Topic& asked) {
   const config::LinkReader& reader = visitor.reader;
   if (!asked.copies) return fence_if_replaced(topic, visitor, asked);
-  if (topic.get(reader.key()) != reader.value() ||
+  const Named<Reader>& readers = topic.stored().readers;
+  const auto known = readers.find(reader.cluster_id);
+  if (known == readers.end() || known->second != reader_of(visitor) ||
       (reader.merges && compacted && !topic.merged())) {
     return note_reader(topic, compacted, visitor);
   }
@@ -130,16 +122,12 @@ bool tells_ends(const LocalTopic& topic, bool compacted, bool merges) {
 
 void answer_visit(const LocalTopic& topic, const Reports& reports,
                   wire::VisitSourceResponse::Topic& answer) {
-  for (const auto& [key, value] : topic.settings()) {
-    if (is_continuity_key(key)) continue;
-    if (!config::is_link_key(key) && key != config::kResidencyKey && key != kForkEpochKey) continue;
-    auto& setting = answer.settings.emplace_back();
-    setting.name = key;
-    setting.value = value;
+  config::Values told = state_to_tell(topic.settings(), beginnings_of(topic));
+  for (const std::string_view key : {config::kResidencyKey, kForkEpochKey}) {
+    if (topic.settings().contains(key)) told.emplace(key, topic.get(key));
   }
-  if (std::string began = beginnings_of(topic); !began.empty()) {
-    answer.settings.push_back({.name = std::string(kBeganKey), .value = std::move(began)});
-  }
+  for (auto& [key, value] : told)
+    answer.settings.push_back({.name = key, .value = std::move(value)});
   const bool fenced = topic.state() == config::LinkState::kFenced;
   for (const PartitionReport* report : reports.all_of(topic)) {
     if (fenced && (report->high_watermark != report->end || report->open_transactions > 0)) {
@@ -151,15 +139,12 @@ void answer_visit(const LocalTopic& topic, const Reports& reports,
 }
 
 std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view cluster_id) {
-  const bool fenced = topic.state() == config::LinkState::kFenced &&
-                      Fence::of(topic.settings()).cluster_id == cluster_id;
-  Change change = fenced ? lift_fence(topic) : topic.change();
-  for (const config::LinkReader& reader : config::link_readers_of(topic.settings())) {
-    if (reader.cluster_id == cluster_id) set(change, reader.key(), std::nullopt);
-  }
-  for (const Peer& peer : peers_of(topic.settings())) {
-    if (peer.cluster_id == cluster_id) set(change, peer.key(), std::nullopt);
-  }
+  const auto* fenced = topic.stored().in<Fenced>();
+  const bool lifts = fenced != nullptr && fenced->by.cluster_id == cluster_id;
+  TopicState next = lifts ? topic.next_step(Open{}) : topic.stored();
+  next.readers.erase(std::string(cluster_id));
+  std::erase_if(next.peers, [&](const auto& peer) { return peer.second.cluster_id == cluster_id; });
+  Change change = topic.change_to(next);
   if (change.settings.empty()) return std::nullopt;
   return change;
 }
