@@ -4,6 +4,7 @@
 
 #include "audit/audit.h"
 #include "backup/tier_jobs.h"
+#include "cuts/cuts.h"
 #include "fork/forks.h"
 #include "key_lookup/key_lookup.h"
 #include "linker/link_node.h"
@@ -15,12 +16,14 @@
 namespace moldau::broker {
 
 void Broker::add_built_in_features() {
+  std::unique_ptr<cuts::Cuts> cuts = cuts::make_cuts(*this);
   add_feature(make_tier_host(*this));
   add_feature(make_key_lookups(*this));
   add_feature(make_forks(*this));
   add_feature(std::make_unique<linker::LinkNode>(*this));
   add_feature(make_schema_registry(*this));
   add_feature(make_tier_jobs(*this));
+  add_feature(std::move(cuts));
   add_feature(make_audit(*this));
   add_feature(make_share_leader(*this));
 }

@@ -27,7 +27,7 @@ NO_ADMIN_CHANGE = {
         DescribeTransactions ListTransactions ConsumerGroupDescribe ListConfigResources
         DescribeTopicPartitions LookUpKeys PlanFork DescribeLinks DescribeResidency ReadSource
         ReadSchemas ShareGroupDescribe DescribeShareGroupOffsets
-        StreamsGroupDescribe""",
+        StreamsGroupDescribe TakeCut""",
     "the daily work of producers and consumers": """Produce InitProducerId AddPartitionsToTxn
         AddOffsetsToTxn EndTxn TxnOffsetCommit JoinGroup Heartbeat SyncGroup ShareFetch
         ShareAcknowledge
@@ -39,7 +39,7 @@ NO_ADMIN_CHANGE = {
         WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary""",
     "what nodes report of themselves": """Vote BeginQuorumEpoch EndQuorumEpoch FetchSnapshot
         AlterPartition BrokerRegistration BrokerHeartbeat AllocateProducerIds ControllerRegistration
-        AssignReplicasToDirs UpdateRaftVoter ReportLinks ReportTier""",
+        AssignReplicasToDirs UpdateRaftVoter ReportLinks ReportTier StepCut""",
 }
 # The same for the routes, besides those of GET.
 ROUTES_WITHOUT_CHANGE = {

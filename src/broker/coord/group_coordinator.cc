@@ -267,6 +267,19 @@ std::vector<ListedOffset> GroupCoordinator::list_offsets(std::size_t count_max) 
   return coord::list_offsets(shard_->durable, count_max);
 }
 
+void GroupCoordinator::visit_offsets(const OffsetVisitor& visit) const {
+  for (const auto& [group, entry] : shard_->durable.groups()) {
+    for (const auto& [topic, partitions] : entry.topics) {
+      for (const auto& [partition, timeline] : partitions) {
+        const PartitionOffsets* offsets = timeline.committed();
+        if (offsets == nullptr || !offsets->committed) continue;
+        const CommittedOffset& one = *offsets->committed;
+        visit({&group, &topic, one.topic_id, partition, one.offset, one.metadata, one.producer_id});
+      }
+    }
+  }
+}
+
 wire::ListGroupsResponse GroupCoordinator::list_groups(
     const wire::ListGroupsRequest& request) const {
   return coord::list_groups(*shard_, request);

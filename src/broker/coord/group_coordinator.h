@@ -34,6 +34,7 @@
 #include <array>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -233,6 +234,18 @@ struct ListedOffset {
   base::Offset offset;
 };
 
+// A committed offset. It points into the coordinator.
+struct VisitedOffset {
+  const base::GroupId* group = nullptr;
+  const base::TopicName* topic = nullptr;
+  base::TopicId topic_id;  // zero in records of older versions
+  base::PartitionIndex partition;
+  base::Offset offset;
+  std::string_view metadata;
+  base::ProducerId producer_id;  // kNoProducerId unless a transaction has committed it
+};
+using OffsetVisitor = std::function<void(const VisitedOffset&)>;
+
 // Offsets of a group that lie in the wrong partition, because the topic has got more partitions
 // since they were committed. At most kOffsetsInMoveMax, so that their records fit into a batch.
 inline constexpr std::size_t kOffsetsInMoveMax = 100;
@@ -352,6 +365,8 @@ class GroupCoordinator {
       const OffsetFetchRequestGroup& request) const;
   // Of all groups, `count_max` at most. Costs what it lists.
   [[nodiscard]] std::vector<ListedOffset> list_offsets(std::size_t count_max) const;
+  // In the order of group, topic and partition.
+  void visit_offsets(const OffsetVisitor& visit) const;
   [[nodiscard]] wire::ListGroupsResponse list_groups(const wire::ListGroupsRequest& request) const;
   // Only the groups of this partition.
   [[nodiscard]] wire::DescribeGroupsResponse describe_groups(

@@ -1,3 +1,3 @@
 add_module(coordinator
   DEPS base config rt wire record logstate metadata replica coord txn storage server replication)
-plant_for_sim(coordinator coordinator_runtime.cc marker_sender.cc)
+plant_for_sim(coordinator commit_gate.cc coordinator_runtime.cc marker_sender.cc)

@@ -42,12 +42,32 @@ MarkerSender::MarkerSender(ReplicaManager& replicas, TransactionServices& servic
     : replicas_(&replicas),
       services_(&services),
       log_(replicas.loop(), "transactions", kMarkerLinesMax),
+      gate_(replicas.loop(), [this](const std::shared_ptr<Job>& job) { begin(job); }),
       scope_(replicas.loop()) {}
 
+void MarkerSender::stop() {
+  scope_.stop();
+  gate_.stop();
+}
+
+rt::Task<> MarkerSender::join() {
+  co_await gate_.join();
+  co_await scope_.join();
+}
+
 void MarkerSender::send(const std::shared_ptr<MarkerTerm>& term, txn::Markers markers) {
-  std::vector<base::TopicPartition> all(markers.partitions.begin(), markers.partitions.end());
-  route({.job = std::make_shared<Job>(term, std::move(markers), scope_.loop().now()),
-         .partitions = std::move(all)});
+  const auto job = std::make_shared<Job>(term, std::move(markers), scope_.loop().now());
+  // What is open at a cut gets aborted, so an abort may lie on both sides of it.
+  if (job->markers.commit) {
+    gate_.pass(job);
+  } else {
+    begin(job);
+  }
+}
+
+void MarkerSender::begin(const std::shared_ptr<Job>& job) {
+  const txn::Partitions& all = job->markers.partitions;
+  route({.job = job, .partitions = {all.begin(), all.end()}});
 }
 
 void MarkerSender::route(const Part& part) {
@@ -168,6 +188,7 @@ void MarkerSender::written(Job& job, const base::TopicPartition& partition) {
   // A partition is in one part at a time, so a transaction completes once.
   ASSERT(job.markers.partitions.contains(partition));
   job.markers.partitions.erase(partition);
+  gate_.marker_written();
   if (!job.markers.partitions.empty()) return;
   if (const std::shared_ptr<MarkerTerm> term = job.term.lock()) {
     term->owner->markers_written(job.markers.id);
@@ -178,6 +199,7 @@ void MarkerSender::retry(Part part, wire::ErrorCode why) {
   ASSERT(!part.partitions.empty());
   ASSERT(why != wire::ErrorCode::kNone);
   if (scope_.stop_requested() || part.job->term.expired()) return;
+  part.job->retried = true;
   retries_ += part.partitions.size();
   if (scope_.loop().now() - part.job->began > kMarkerPatience) {
     part.job->began = scope_.loop().now();

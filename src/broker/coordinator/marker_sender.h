@@ -15,6 +15,7 @@
 #include "base/backoff.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "coordinator/commit_gate.h"
 #include "coordinator/transaction_services.h"
 #include "rt/scope.h"
 #include "server/paced_log.h"
@@ -51,15 +52,13 @@ class MarkerSender {
   // Attempts to write one marker that have failed.
   [[nodiscard]] std::uint64_t retries() const { return retries_; }
 
-  void stop() { scope_.stop(); }
-  rt::Task<> join() { co_await scope_.join(); }
+  [[nodiscard]] CommitGate& gate() { return gate_; }
+
+  void stop();
+  rt::Task<> join();
 
  private:
-  struct Job {
-    std::weak_ptr<MarkerTerm> term;
-    txn::Markers markers;  // its partitions are those that have no marker yet
-    base::Instant began;
-  };
+  using Job = MarkerJob;
   // Of one job, in their order.
   struct Part {
     std::shared_ptr<Job> job;
@@ -72,13 +71,14 @@ class MarkerSender {
     bool sender_starting = false;
   };
 
+  void begin(const std::shared_ptr<Job>& job);
   void route(const Part& part);
   void enqueue(base::BrokerId leader, Part part);
   rt::Task<> drain(base::BrokerId leader);
   [[nodiscard]] std::vector<Part> fill(Lane& lane, wire::WriteTxnMarkersRequest& request);
   void settle(const Part& part,
               const wire::WriteTxnMarkersResponse::WritableTxnMarkerResult* result);
-  static void written(Job& job, const base::TopicPartition& partition);
+  void written(Job& job, const base::TopicPartition& partition);
   void retry(Part part, wire::ErrorCode why);
   rt::Task<> route_later(Part part);
 
@@ -87,6 +87,7 @@ class MarkerSender {
   PacedLog log_;
   std::uint64_t retries_ = 0;
   std::map<base::BrokerId, Lane> lanes_;
+  CommitGate gate_;
   rt::Scope scope_;  // last: its frames use the members above
 };
 

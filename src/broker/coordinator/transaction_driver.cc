@@ -59,6 +59,7 @@ void TransactionDriver::abandon_load() { core_.reset(); }
 void TransactionDriver::activate() {
   ASSERT(term_ == nullptr);
   term_ = std::make_shared<MarkerTerm>(MarkerTerm{.owner = this});
+  host_->gate().void_holds();
   count_bytes(core_->memory_bytes());
 }
 
@@ -78,6 +79,7 @@ void TransactionDriver::tick() { take(core_->step(coord::Tick{}, moment())); }
 
 void TransactionDriver::resign() {
   term_.reset();
+  host_->gate().void_holds();
   take(core_->resign());
   core_.reset();
   count_bytes(0);

@@ -42,6 +42,7 @@ class TransactionHost final : public CoordinatorHost {
       const base::TopicIdPartition& id) const;
   // Visits those that are active. False when there are others that are being loaded.
   bool for_each(const std::function<void(const txn::TransactionCoordinator&)>& visit) const;
+  [[nodiscard]] CommitGate& gate() { return markers_.gate(); }
 
   // Any loop.
   [[nodiscard]] const txn::Settings& settings() const { return settings_; }

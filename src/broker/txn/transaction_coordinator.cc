@@ -427,6 +427,14 @@ const Transaction* TransactionCoordinator::find(const base::TransactionalId& id)
   return place == entries_.end() ? nullptr : place->second.timeline.committed();
 }
 
+bool TransactionCoordinator::has_unsent_commit() const {
+  return std::ranges::any_of(open_, [](Place place) {
+    const Transaction* decided = place->second.timeline.committed();
+    return decided != nullptr && decided->state == State::kPrepareCommit &&
+           !decided->partitions.empty() && place->second.marking == Marking::kNotBegun;
+  });
+}
+
 void TransactionCoordinator::for_each(const Visit& visit) const {
   for (const auto& [id, entry] : entries_) {
     if (const Transaction* transaction = entry.timeline.committed()) visit(id, *transaction);

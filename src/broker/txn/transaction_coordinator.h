@@ -132,6 +132,8 @@ class TransactionCoordinator {
   [[nodiscard]] const Transaction* find(const base::TransactionalId& id) const;
   using Visit = std::function<void(const base::TransactionalId&, const Transaction&)>;
   void for_each(const Visit& visit) const;
+  // A commit was loaded, and its markers are in no output yet. Some may be written already.
+  [[nodiscard]] bool has_unsent_commit() const;
   // These cost nothing, and count what is not committed too.
   [[nodiscard]] std::size_t id_count() const { return entries_.size(); }
   [[nodiscard]] std::size_t open_count() const { return open_.size(); }

@@ -230,6 +230,7 @@ void DurableState::apply(const OffsetRecord& record, base::ProducerId producer_i
   if (record.value) {
     if (const PartitionOffsets* now = partition->second.latest()) next = *now;
     CommittedOffset offset = offset_of(*record.value, order_);
+    offset.producer_id = producer_id;
     if (producer_id == base::kNoProducerId) {
       next.committed = std::move(offset);
     } else {

@@ -34,9 +34,10 @@ struct CommittedOffset {
   bool unconfirmed = false;  // commit_timestamp is of a clock that may have been behind
   std::string metadata;
   base::Timestamp commit_timestamp;
-  base::Timestamp expire_timestamp{-1};  // -1: the broker's retention counts
-  base::TopicId topic_id;                // zero in records of older versions
-  std::uint64_t order = 0;               // of its record in the log
+  base::Timestamp expire_timestamp{-1};                // -1: the broker's retention counts
+  base::TopicId topic_id;                              // zero in records of older versions
+  std::uint64_t order = 0;                             // of its record in the log
+  base::ProducerId producer_id = base::kNoProducerId;  // whose transaction has committed it
 
   friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
 };

@@ -1,0 +1,41 @@
+// Makes a cut of what the brokers have reported. No clock, no network; any loop.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "metadata/image.h"
+#include "wire/cut.h"
+#include "wire/step_cut_request.h"
+#include "wire/step_cut_response.h"
+
+namespace moldau::cuts {
+
+using Report = wire::StepCutResponse;
+using TopicList = std::vector<const metadata::Topic*>;
+
+// The topics whose leaders take part in a step, as far as they exist. They point into the image.
+[[nodiscard]] TopicList topics_to_hold(const metadata::Image& image);
+[[nodiscard]] TopicList topics_to_read(const metadata::Image& image,
+                                       const wire::StepCutRequest& request);
+
+// All as one, or one that has failed.
+[[nodiscard]] Report joined(std::vector<Report> reports);
+
+// Whether exactly the present leaders of the topics have reported. The error is a clause.
+[[nodiscard]] std::expected<void, std::string> check_leaders(const TopicList& topics,
+                                                             const Report& report);
+
+// Changes with the coordinators' stamp, and with the partitions that are asked for.
+[[nodiscard]] std::int64_t stamp_of(const TopicList& topics, const Report& coordinators);
+
+// Without stamp and time. `read` has passed check_leaders().
+[[nodiscard]] wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
+                                 const std::vector<Report::Tie>& ties);
+
+// Adds a cut of other topics.
+void add_cut(wire::Cut& cut, wire::Cut other);
+
+}  // namespace moldau::cuts

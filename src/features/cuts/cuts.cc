@@ -1,0 +1,153 @@
+// Who may ask for a cut, and what they see of it.
+#include "cuts/cuts.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "apis/match_names.h"
+#include "apis/may.h"
+#include "apis/security/residency_gate.h"
+#include "base/hash.h"
+#include "base/result.h"
+#include "cuts/taker.h"
+#include "replication/topic_lookup.h"
+#include "rt/call.h"
+#include "wire/frame.h"
+#include "wire/take_cut_request.h"
+#include "wire/take_cut_response.h"
+
+namespace moldau::cuts {
+namespace {
+
+class NodeCuts final : public Cuts {
+ public:
+  explicit NodeCuts(broker::BrokerServices& node) : node_(&node), taker_(node) {}
+
+  void add_apis(broker::ApiTable& table) override;
+  void stop() override { taker_.stop(); }
+  rt::Task<Result<Taken>> take(Question question) override;
+  void set_mirrored(MirroredCuts& mirrored) override { mirrored_ = &mirrored; }
+
+ private:
+  broker::BrokerServices* node_;
+  Taker taker_;
+  MirroredCuts* mirrored_ = nullptr;
+};
+
+rt::Task<Result<Taken>> NodeCuts::take(Question question) {
+  if (!node_->serving()) co_return std::unexpected(Failure{.why = "the broker does not serve"});
+  std::set<base::TopicId> own(question.topics.begin(), question.topics.end());
+  Taken taken;
+  if (mirrored_ != nullptr)
+    taken = CO_TRY(co_await mirrored_->stored_cut({own.begin(), own.end()}));
+  wire::Cut stored = std::exchange(taken.cut, std::nullopt).value_or(wire::Cut());
+  if (!question.with_groups) stored.groups.clear();
+  for (const wire::Cut::Topic& topic : stored.topics) own.erase(topic.topic_id);
+  if (!own.empty()) {
+    question.topics.assign(own.begin(), own.end());
+    question.known_stamp ^= stored.stamp;
+    taken.cut = CO_TRY(co_await taker_.take(std::move(question)));
+  } else if (question.known_stamp == 0 || question.known_stamp != stored.stamp) {
+    taken.cut = wire::Cut{.time = node_->loop0().wall_now()};
+  }
+  if (taken.cut) {
+    taken.cut->time = base::Timestamp(taken.cut->time.value() - taken.age.count());
+    add_cut(*taken.cut, std::move(stored));
+  }
+  co_return taken;
+}
+
+// A link has been told of a refusal when it visited, so this leaves no entry in the audit log.
+std::vector<base::TopicId> readable_topics(broker::ApiContext& shard,
+                                           const broker::RequestContext& context,
+                                           std::vector<base::TopicId> topics) {
+  const broker::ImagePtr image = shard.image();
+  const broker::ResidencyGate gate(shard, context, *image);
+  std::erase_if(topics, [&](const base::TopicId& id) {
+    const metadata::Topic* topic = image->topic(id);
+    if (topic == nullptr) return true;
+    const std::string_view name = topic->name.view();
+    return name == broker::kOffsetsTopic ||
+           !shard.authorizer().allows(context, broker::Operation::kRead,
+                                      broker::ResourceType::kTopic, name) ||
+           !gate.refusal(name).empty();
+  });
+  return topics;
+}
+
+rt::Task<Result<void>> keep_chosen_groups(broker::ApiContext* shard,
+                                          const broker::RequestContext* context,
+                                          std::string expression, wire::Cut* cut) {
+  std::vector<wire::Cut::Group> all = std::exchange(cut->groups, {});
+  std::erase_if(all, [&](const auto& one) { return !may_see(*shard, *context, one.group_id); });
+  if (all.empty()) co_return Result<void>();
+  std::vector<std::string_view> names;
+  names.reserve(all.size());
+  for (const wire::Cut::Group& group : all) names.push_back(group.group_id.view());
+  const auto chosen =
+      co_await broker::match_names(&shard->loop(), {.expression = expression,
+                                                    .names = names,
+                                                    .turns = &shard->pattern_turns(),
+                                                    .stop = rt::StopToken(shard->matching())});
+  if (!chosen) {
+    co_return std::unexpected(Failure{.error = wire::ErrorCode::kInvalidRegularExpression,
+                                      .why = "the pattern of the groups: " + chosen.error()});
+  }
+  for (const std::size_t i : *chosen) cut->groups.push_back(std::move(all[i]));
+  co_return Result<void>();
+}
+
+rt::Task<Result<wire::TakeCutResponse>> cut_for(Cuts* cuts, broker::ApiContext* shard,
+                                                broker::RequestContext context,
+                                                wire::TakeCutRequest request) {
+  // A cut that was taken for another pattern lacks groups.
+  base::Fnv64 hash;
+  hash.add(request.groups);
+  const auto of_pattern = static_cast<std::int64_t>(hash.value());
+  Question question{.topics = readable_topics(*shard, context, std::move(request.topics)),
+                    .with_groups = !request.groups.empty(),
+                    .known_stamp = request.known_stamp ^ of_pattern};
+  Taken taken = CO_TRY(
+      co_await rt::call(shard->loop(), shard->broker().loop0(), cuts->take(std::move(question))));
+  if (!taken.cut) co_return wire::TakeCutResponse{.age_ms = taken.age};
+  wire::Cut cut = std::move(*taken.cut);
+  cut.stamp ^= of_pattern;
+  CO_TRY(co_await keep_chosen_groups(shard, &context, std::move(request.groups), &cut));
+  const auto bytes = wire::encoded(cut, 0);
+  if (!bytes) co_return std::unexpected(Failure{.why = "a name or a text in it is too long"});
+  co_return wire::TakeCutResponse{.age_ms = taken.age, .cut = bytes->flatten()};
+}
+
+rt::Task<wire::TakeCutResponse> handle_take_cut(NodeCuts* cuts, broker::ApiContext* shard,
+                                                broker::RequestContext context,
+                                                wire::TakeCutRequest request) {
+  auto response = co_await cut_for(cuts, shard, std::move(context), std::move(request));
+  if (response) co_return std::move(*response);
+  co_return wire::TakeCutResponse{.error_code = response.error().error,
+                                  .error_message = std::move(response.error().why)};
+}
+
+rt::Task<Report> handle_step_cut(broker::ApiContext* shard, broker::RequestContext context,
+                                 wire::StepCutRequest request) {
+  if (!shard->authorizer().authorize(context, broker::Operation::kClusterAction,
+                                     broker::ResourceType::kCluster, broker::kClusterResource)) {
+    co_return Report{.error_code = wire::ErrorCode::kClusterAuthorizationFailed,
+                     .error_message = "its taker lacks cluster-action"};
+  }
+  co_return co_await take_step(shard, std::move(request));
+}
+
+void NodeCuts::add_apis(broker::ApiTable& table) {
+  table.add(routed(broker::Routing::kEntry, broker::by_broker<&handle_take_cut>(this)));
+  table.add(routed(broker::Routing::kEntry, broker::by_broker<&handle_step_cut>()));
+}
+
+}  // namespace
+
+std::unique_ptr<Cuts> make_cuts(broker::BrokerServices& node) {
+  return std::make_unique<NodeCuts>(node);
+}
+
+}  // namespace moldau::cuts
