@@ -114,6 +114,7 @@ wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
     if (place == places.end()) continue;
     cut.topics[place->second].ends.push_back(told.end);
     cut.topics[place->second].stable_ends.push_back(told.stable_end);
+    cut.topics[place->second].commit_ends.push_back(told.commit_end);
   }
   TiedTopics tied;
   for (const Report::Tie& tie : ties) {

@@ -69,6 +69,8 @@ bool add_end(broker::ApiContext& shard, const Led& led, Report& report) {
     }
     told.end = partition->replica()->high_watermark();
     told.stable_end = std::min(told.end, partition->log()->last_stable_offset());
+    const storage::Log& log = *partition->log();
+    told.commit_end = log.prepared() ? std::min(told.end, log.producers().commits_end()) : told.end;
   }
   report.partitions.push_back(told);
   return true;

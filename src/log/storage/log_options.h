@@ -55,6 +55,8 @@ struct LogOptions {
   // See tier_access.h. The local limits have -2 resolved.
   bool tiered = false;
   bool tier_copy_disabled = false;
+  // A restore may go back so far, to a cut. If the log has commits, compaction stays behind that.
+  base::Milliseconds64 backup_cut_age{0};
   std::int64_t local_retention_bytes = -1;
   base::Milliseconds64 local_retention_time{-1};
 
