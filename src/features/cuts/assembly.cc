@@ -115,6 +115,7 @@ wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
     cut.topics[place->second].ends.push_back(told.end);
     cut.topics[place->second].stable_ends.push_back(told.stable_end);
     cut.topics[place->second].commit_ends.push_back(told.commit_end);
+    if (told.commit_end > base::Offset(0)) cut.topics[place->second].has_commits = true;
   }
   TiedTopics tied;
   for (const Report::Tie& tie : ties) {

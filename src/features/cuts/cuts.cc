@@ -59,22 +59,44 @@ rt::Task<Result<Taken>> NodeCuts::take(Question question) {
   co_return taken;
 }
 
+rt::Task<Result<std::vector<std::size_t>>> matching_names(broker::ApiContext* shard,
+                                                          std::string expression,
+                                                          std::vector<std::string_view> names) {
+  if (expression.empty() || names.empty()) co_return std::vector<std::size_t>();
+  auto chosen =
+      co_await broker::match_names(&shard->loop(), {.expression = expression,
+                                                    .names = names,
+                                                    .turns = &shard->pattern_turns(),
+                                                    .stop = rt::StopToken(shard->matching())});
+  if (chosen) co_return std::move(*chosen);
+  co_return std::unexpected(Failure{.error = wire::ErrorCode::kInvalidRegularExpression,
+                                    .why = "a pattern cannot be used: " + chosen.error()});
+}
+
 // A link has been told of a refusal when it visited, so this leaves no entry in the audit log.
-std::vector<base::TopicId> readable_topics(broker::ApiContext& shard,
-                                           const broker::RequestContext& context,
-                                           std::vector<base::TopicId> topics) {
-  const broker::ImagePtr image = shard.image();
-  const broker::ResidencyGate gate(shard, context, *image);
+rt::Task<Result<std::vector<base::TopicId>>> chosen_topics(broker::ApiContext* shard,
+                                                           const broker::RequestContext* context,
+                                                           const wire::TakeCutRequest* request,
+                                                           broker::ImagePtr image) {
+  const std::set<base::TopicId> skipped(request->skipped.begin(), request->skipped.end());
+  std::vector<std::string_view> names;
+  for (const auto& [name, id] : image->topic_names()) {
+    if (!name.starts_with("__") && !skipped.contains(id)) names.emplace_back(name);
+  }
+  const auto matches = CO_TRY(co_await matching_names(shard, request->pattern, names));
+  std::vector<base::TopicId> topics = request->topics;
+  for (const std::size_t i : matches) topics.push_back(image->topic(names[i])->id);
+  const broker::ResidencyGate gate(*shard, *context, *image);
   std::erase_if(topics, [&](const base::TopicId& id) {
     const metadata::Topic* topic = image->topic(id);
     if (topic == nullptr) return true;
     const std::string_view name = topic->name.view();
     return name == broker::kOffsetsTopic ||
-           !shard.authorizer().allows(context, broker::Operation::kRead,
-                                      broker::ResourceType::kTopic, name) ||
+           !shard->authorizer().allows(*context, broker::Operation::kRead,
+                                       broker::ResourceType::kTopic, name) ||
            !gate.refusal(name).empty();
   });
-  return topics;
+  co_return topics;
 }
 
 rt::Task<Result<void>> keep_chosen_groups(broker::ApiContext* shard,
@@ -82,20 +104,12 @@ rt::Task<Result<void>> keep_chosen_groups(broker::ApiContext* shard,
                                           std::string expression, wire::Cut* cut) {
   std::vector<wire::Cut::Group> all = std::exchange(cut->groups, {});
   std::erase_if(all, [&](const auto& one) { return !may_see(*shard, *context, one.group_id); });
-  if (all.empty()) co_return Result<void>();
   std::vector<std::string_view> names;
   names.reserve(all.size());
   for (const wire::Cut::Group& group : all) names.push_back(group.group_id.view());
   const auto chosen =
-      co_await broker::match_names(&shard->loop(), {.expression = expression,
-                                                    .names = names,
-                                                    .turns = &shard->pattern_turns(),
-                                                    .stop = rt::StopToken(shard->matching())});
-  if (!chosen) {
-    co_return std::unexpected(Failure{.error = wire::ErrorCode::kInvalidRegularExpression,
-                                      .why = "the pattern of the groups: " + chosen.error()});
-  }
-  for (const std::size_t i : *chosen) cut->groups.push_back(std::move(all[i]));
+      CO_TRY(co_await matching_names(shard, std::move(expression), std::move(names)));
+  for (const std::size_t i : chosen) cut->groups.push_back(std::move(all[i]));
   co_return Result<void>();
 }
 
@@ -106,7 +120,9 @@ rt::Task<Result<wire::TakeCutResponse>> cut_for(Cuts* cuts, broker::ApiContext* 
   base::Fnv64 hash;
   hash.add(request.groups);
   const auto of_pattern = static_cast<std::int64_t>(hash.value());
-  Question question{.topics = readable_topics(*shard, context, std::move(request.topics)),
+  const broker::ImagePtr image = shard->broker().image();
+  const auto topics = CO_TRY(co_await chosen_topics(shard, &context, &request, image));
+  Question question{.topics = topics,
                     .with_groups = !request.groups.empty(),
                     .known_stamp = request.known_stamp ^ of_pattern};
   Taken taken = CO_TRY(
@@ -114,6 +130,13 @@ rt::Task<Result<wire::TakeCutResponse>> cut_for(Cuts* cuts, broker::ApiContext* 
   if (!taken.cut) co_return wire::TakeCutResponse{.age_ms = taken.age};
   wire::Cut cut = std::move(*taken.cut);
   cut.stamp ^= of_pattern;
+  // A transaction in the cut may have written a topic that this broker did not know before.
+  if (const broker::ImagePtr now = shard->broker().image();
+      !now->topic_names().same_as(image->topic_names())) {
+    const auto again = CO_TRY(co_await chosen_topics(shard, &context, &request, now));
+    if (again != topics)
+      co_return std::unexpected(Failure{.why = "a topic has just been created or deleted"});
+  }
   CO_TRY(co_await keep_chosen_groups(shard, &context, std::move(request.groups), &cut));
   const auto bytes = wire::encoded(cut, 0);
   if (!bytes) co_return std::unexpected(Failure{.why = "a name or a text in it is too long"});
