@@ -135,7 +135,6 @@ std::optional<std::string> Controller::why_refused(
 Upkeep Controller::activate(const Context& context, std::span<const metadata::Record> bootstrap) {
   ASSERT(!active_);
   active_ = true;
-  if (!state_->image.metadata_version()) began_cluster_ = true;
   for (const auto& [id, broker] : state_->image.brokers()) {
     if (broker.fenced) continue;
     sessions_.assume(id, broker.epoch, metadata::runs_kafka(broker.features), context.now);
@@ -173,7 +172,6 @@ std::unique_ptr<const Controller> Controller::frozen() const {
   auto copy = std::make_unique<Controller>(settings_);
   copy->state_ = state_;
   copy->active_ = active_;
-  copy->began_cluster_ = began_cluster_;
   copy->sessions_ = sessions_;
   copy->disk_progress_ = disk_progress_;
   return copy;
@@ -319,10 +317,7 @@ Decision<wire::AlterClientQuotasResponse> Controller::decide(
 Decision<wire::AllocateProducerIdsResponse> Controller::decide(
     const Context& context, const wire::AllocateProducerIdsRequest& request) const {
   ASSERT(active_);
-  // A restored log lacks the blocks since its backup. A broker would take the first batch of a
-  // producer with such an id for a repeat, and acknowledge it without storing it.
-  return allocate_producer_ids(view(), request,
-                               began_cluster_ ? base::Timestamp(0) : context.stamp_time());
+  return allocate_producer_ids(view(), context, request);
 }
 Decision<wire::UpdateFeaturesResponse> Controller::decide(
     const Context& context, const wire::UpdateFeaturesRequest& request) const {

@@ -294,7 +294,6 @@ class Controller {
   base::Offset committed_end_{0};
   bool active_ = false;
   // Soft state.
-  bool began_cluster_ = false;  // so its log cannot be from a backup
   Sessions sessions_;
   DiskProgress disk_progress_;
   base::Instant next_disk_progress_{};

@@ -212,8 +212,8 @@ void unify_min_isr(const View& view, std::vector<metadata::Record>& records);
 void clear_elr(const View& view, std::string_view topic, std::vector<metadata::Record>& records);
 
 // --- producer_ids.cc ---
-// The block begins no lower than one block for each millisecond before `floor`.
+// The block begins no lower than one block for each millisecond before now.
 Decision<wire::AllocateProducerIdsResponse> allocate_producer_ids(
-    const View& view, const wire::AllocateProducerIdsRequest& request, base::Timestamp floor);
+    const View& view, const Context& context, const wire::AllocateProducerIdsRequest& request);
 
 }  // namespace moldau::controller

@@ -190,9 +190,9 @@ TEST_F(RestoreTest, LeaderEpochsSkipThoseThatABrokerWithoutItsMetadataMayHaveSee
   EXPECT_EQ(leaders(), "leader 1 isr 1 elr 3");
 }
 
-TEST_F(RestoreTest, ProducerIdsFollowTheClockUnlessThisControllerBeganTheCluster) {
+TEST_F(RestoreTest, ProducerIdsFollowTheClock) {
   constexpr std::int64_t kNow = 1'800'000'000'000;
-  EXPECT_EQ(allocate(kNow), 0);
+  EXPECT_GT(allocate(kNow), kNow * 1000);
   const std::vector<Record> backup = std::exchange(log_, {});
   restore(backup);
   const std::int64_t first = allocate(kNow);
@@ -206,7 +206,8 @@ TEST_F(RestoreTest, ProducerIdsFollowTheClockAgainAfterOneWasFarAhead) {
   constexpr std::int64_t kNow = 1'800'000'000'000;
   constexpr std::int64_t kYear2200 = 7'258'118'400'000;
   restore(std::exchange(log_, {}));
-  EXPECT_EQ(allocate(kNow, kYear2200 - kNow), kYear2200 * 1000);
+  allocate(kNow);
+  EXPECT_GE(allocate(kNow, kYear2200 - kNow), kYear2200 * 1000);
   const std::vector<Record> backup = std::exchange(log_, {});
   const std::int64_t first = allocate(kNow);
   EXPECT_GT(first, kYear2200 * 1000);
