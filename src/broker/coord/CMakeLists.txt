@@ -1,3 +1,3 @@
-add_module(coord DEPS base wire metadata PRIVATE_LIBS dep::xxhash TEST_DEPS pattern)
+add_module(coord DEPS base config wire metadata PRIVATE_LIBS dep::xxhash TEST_DEPS pattern)
 plant_for_sim(coord internal/classic_group.cc internal/offsets.cc internal/reconcile.cc
               internal/sync.cc)

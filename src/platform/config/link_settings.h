@@ -36,6 +36,8 @@ inline constexpr std::string_view kLinkAbortedKey = "moldau.link.aborted";
 // The offsets to which a topic is truncated, or from which a side topic copies.
 inline constexpr std::string_view kLinkCutKey = "moldau.link.cut";
 inline constexpr std::string_view kLinkFenceKey = "moldau.link.fence";
+// When a former writer became a mirror again.
+inline constexpr std::string_view kLinkSinceKey = "moldau.link.since";
 // When a compacted mirror last had all of its source.
 inline constexpr std::string_view kLinkSyncedKey = "moldau.link.synced";
 // The topic whose divergent tail, or whose losing writes, this one holds.

@@ -108,7 +108,10 @@ wire::ErrorCode ClassicGroup::check_member(std::string_view member_id,
   if (instance_id) {
     const std::string* current = static_member(*instance_id);
     if (current == nullptr) return wire::ErrorCode::kUnknownMemberId;
-    if (*current != member_id) return wire::ErrorCode::kFencedInstanceId;
+    if (*current != member_id) {
+      return find(*current)->doubted ? wire::ErrorCode::kUnknownMemberId
+                                     : wire::ErrorCode::kFencedInstanceId;
+    }
   }
   return find(member_id) == nullptr ? wire::ErrorCode::kUnknownMemberId : wire::ErrorCode::kNone;
 }

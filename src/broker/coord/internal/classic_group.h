@@ -64,6 +64,7 @@ struct Member {
   std::optional<Waiting> sync;
   // Its first JoinGroup is not answered: it cannot send heartbeats yet.
   bool is_new = false;
+  bool doubted = false;  // it may have gone to another cluster: returning_topics.h
   base::Instant session_end = base::kNever;
 
   [[nodiscard]] bool is_static() const { return instance_id.has_value(); }

@@ -115,9 +115,11 @@ class Beat {
     const std::string& name = turn_->id().value();
     const StoredGroup* stored = turn_->shard().durable.group(turn_->id());
     const bool joins = request_->member_epoch == 0;
+    if (request_->member_epoch > 0 && (stored == nullptr || stored->type == GroupType::kClassic)) {
+      return member_without_group(request_->member_id, name);
+    }
     if (stored == nullptr && !joins) {
-      const char* kind = request_->member_epoch < 0 ? "Group " : "Consumer group ";
-      return group_error(ErrorCode::kGroupIdNotFound, kind + name + " not found.");
+      return group_error(ErrorCode::kGroupIdNotFound, "Group " + name + " not found.");
     }
     if (stored == nullptr && caller_->groups_full) {
       turn_->step().group_refused = true;

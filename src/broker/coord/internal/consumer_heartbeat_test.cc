@@ -118,7 +118,7 @@ TEST_F(Consumers, BadHeartbeatsChangeNothing) {
   EXPECT_EQ(error([](BeatSent& r) { r.server_assignor = "sticky"; }), kUnsupportedAssignor);
   EXPECT_EQ(error([](BeatSent& r) { r.subscribed_topic_regex = "(?=t)"; }),
             kInvalidRegularExpression);
-  EXPECT_EQ(error([](BeatSent& r) { r.member_epoch = 1; }), kGroupIdNotFound);
+  EXPECT_EQ(error([](BeatSent& r) { r.member_epoch = 1; }), kUnknownMemberId);
   const std::vector<TopicName> many(kSubscribedBytesMax / 200, TopicName(std::string(200, 'x')));
   EXPECT_EQ(error([&](BeatSent& r) { r.subscribed_topic_names = many; }), kInvalidRequest);
   EXPECT_EQ(records_, 0U);

@@ -52,4 +52,12 @@ template <class Group>
                      "Member " + id + " is not a member of group " + group_id.value() + ".");
 }
 
+// The member may come from the cluster that wrote its topics before a promotion. With this error it
+// joins again, while Kafka's GROUP_ID_NOT_FOUND ends a client.
+[[nodiscard]] inline std::unexpected<GroupError> member_without_group(const std::string& member,
+                                                                      const std::string& group) {
+  return group_error(wire::ErrorCode::kUnknownMemberId,
+                     "Member " + member + " is not a member of group " + group + ".");
+}
+
 }  // namespace moldau::coord

@@ -172,6 +172,7 @@ void replace_static_member(Shard& shard, Step& step, ClassicGroup& group, const 
   }
   Member& member = group.rename(old_id, new_id);
   member.is_new = false;
+  member.doubted = false;
   restart_session(step, group, member);
   update_member(step, group, member, join);
   const std::string reason = join.reason(new_id + " takes the place of " + old_id);

@@ -11,6 +11,7 @@
 #include "coord/internal/idle_times.h"
 #include "coord/internal/memory.h"
 #include "coord/internal/rebalance.h"
+#include "coord/internal/returning_topics.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/share_groups.h"
 #include "coord/internal/streams_requests.h"
@@ -145,7 +146,7 @@ ErrorCode check_commit(const Shard& shard, const Caller& caller, const Request& 
   if (status.streams != nullptr) return check_streams_member(*status.streams, caller, request);
   if (status.exists) return check_member(status.live, request);
   if (request.generation_id_or_member_epoch < 0) return ErrorCode::kNone;
-  return knows_epochs<Request>(caller) ? ErrorCode::kGroupIdNotFound
+  return knows_epochs<Request>(caller) ? ErrorCode::kUnknownMemberId
                                        : ErrorCode::kIllegalGeneration;
 }
 
@@ -227,10 +228,13 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
     for (const auto& partition : topic.partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = partition.partition_index;
-      if (read_here) {
+      if (read_here &&
+          !returns_with_topic(shard, request.group_id, {topic.name, partition.partition_index},
+                              partition.committed_offset)) {
         answer.error_code = ErrorCode::kGroupSubscribedToTopic;
         continue;
       }
+      if (read_here) doubt_members(shard, request.group_id, step.moment.now);
       const std::string metadata = partition.committed_metadata.value_or("");
       if (metadata.size() > metadata_max && utf16_length(metadata) > metadata_max) {
         answer.error_code = ErrorCode::kOffsetMetadataTooLarge;

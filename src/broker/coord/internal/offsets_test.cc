@@ -91,7 +91,7 @@ TEST_F(Offsets, AnUnknownGroupHasNoGenerations) {
   of_member.member_id = "m";
   of_member.generation_id_or_member_epoch = 3;
   EXPECT_EQ(error(of_member, 8), ErrorCode::kIllegalGeneration);
-  EXPECT_EQ(error(of_member, 9), ErrorCode::kGroupIdNotFound);
+  EXPECT_EQ(error(of_member, 9), ErrorCode::kUnknownMemberId);
 }
 
 TEST_F(Offsets, OnlyMembersOfTheGenerationCommit) {

@@ -186,6 +186,7 @@ void remove_member(Step& step, ClassicGroup& group, std::string_view member_id) 
 }
 
 void restart_session(const Step& step, ClassicGroup& group, Member& member) {
+  member.doubted = false;
   group.set_session_end(member, step.moment.now + member.session_timeout);
 }
 

@@ -183,7 +183,7 @@ TEST_F(ShareGroups, RefusesWhatKafkaRefuses) {
   request.subscribed_topic_names.emplace();
   EXPECT_EQ(ask(request).error_code, ErrorCode::kInvalidRequest);
   request.member_epoch = 3;
-  EXPECT_EQ(ask(request).error_code, ErrorCode::kGroupIdNotFound);
+  EXPECT_EQ(ask(request).error_code, ErrorCode::kUnknownMemberId);
   settings_.shares.size_max = 1;
   start();
   settle_shares({"a"});

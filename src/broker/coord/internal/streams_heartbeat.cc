@@ -88,9 +88,11 @@ class StreamsBeat {
   [[nodiscard]] OrGroupError<void> check_group() const {
     const std::string& name = turn_->id().value();
     const GroupStatus status = status_of(turn_->shard(), turn_->id());
+    if (request_->member_epoch > 0 && (!status.exists || status.type == GroupType::kClassic)) {
+      return member_without_group(*id_, name);
+    }
     if (!status.exists && !joins()) {
-      const char* kind = request_->member_epoch < 0 ? "Group " : "Streams group ";
-      return group_error(ErrorCode::kGroupIdNotFound, kind + name + " not found.");
+      return group_error(ErrorCode::kGroupIdNotFound, "Group " + name + " not found.");
     }
     if (!status.exists && caller_->groups_full) {
       turn_->step().group_refused = true;

@@ -1,0 +1,40 @@
+// Only a topic that has become a mirror again notes since when it is one.
+#include "coord/internal/returning_topics.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "config/link_settings.h"
+
+namespace moldau::coord {
+namespace {
+
+// Clients send a heartbeat every 3 seconds by default.
+constexpr base::Duration kDoubtedSession = std::chrono::seconds(5);
+
+}  // namespace
+
+bool returns_with_topic(const Shard& shard, const base::GroupId& group,
+                        const base::TopicPartition& partition, base::Offset copied) {
+  using enum config::LinkState;
+  const config::Values& settings =
+      shard.image->configs(metadata::ResourceType::kTopic, partition.topic.view());
+  const config::LinkState state = config::topic_link_of(settings).state;
+  const bool promoting = state == kDraining || state == kSealing || state == kClosing;
+  if (!promoting || !settings.contains(config::kLinkSinceKey)) return false;
+  const auto* here = shard.durable.offsets(group, partition.topic, partition.partition);
+  return here == nullptr || !here->committed || here->committed->offset <= copied;
+}
+
+void doubt_members(Shard& shard, const base::GroupId& group, base::Instant now) {
+  ClassicGroup* live = shard.live.find(group);
+  if (live == nullptr) return;
+  for (auto& [id, member] : live->members()) {
+    if (member.join || member.sync) continue;
+    member.doubted = true;
+    live->set_session_end(member, std::min(member.session_end, now + kDoubtedSession));
+  }
+  shard.touched(group);
+}
+
+}  // namespace moldau::coord
