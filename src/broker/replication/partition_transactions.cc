@@ -19,7 +19,7 @@ bool Partition::in_transaction(base::ProducerId producer, base::ProducerEpoch ep
 
 std::expected<std::uint64_t, wire::ErrorCode> Partition::begin_verification(
     const logstate::TxnOpening& opening) {
-  const logstate::ProducerEntry* entry = log_->producers().find(opening.producer_id);
+  const logstate::ProducerEntry* entry = log_->producers().find_binding(opening.producer_id);
   if (entry != nullptr && opening.epoch < entry->epoch) {
     return std::unexpected(wire::ErrorCode::kInvalidProducerEpoch);
   }
@@ -34,7 +34,8 @@ bool Partition::is_verified(const record::BatchHeader& header, std::uint64_t gua
 }
 
 bool Partition::overtakes_unverified(const record::BatchHeader& header) const {
-  return transactions_ != nullptr && log_->producers().find(header.producer_id) == nullptr &&
+  return transactions_ != nullptr &&
+         log_->producers().find_binding(header.producer_id) == nullptr &&
          transactions_->verifications.overtakes(header.producer_id, header.producer_epoch,
                                                 header.base_sequence);
 }
@@ -106,7 +107,11 @@ rt::Task<> Partition::write_marker(record::EndTxnMarker marker, std::int16_t tra
   const Use use(*this);
   const ProduceTerms terms{.acks = -1, .deadline = deadline};
   if (!co_await ready_to_append(terms, *parked->outcome)) co_return;
-  if (!policy_->takes_markers(*this)) co_return;
+  if (!policy_->takes_markers(*this)) {
+    // The topic may open again, and a late batch must not begin the transaction that has ended.
+    transactions().verifications.marker_appended(marker.producer_id, marker.producer_epoch);
+    co_return;
+  }
   marker.timestamp = replicas_->loop().wall_now();
   const auto info = append_for_coordinator(record::end_txn_batch(marker),
                                            {.transaction_version = transaction_version});

@@ -80,6 +80,21 @@ void write_idle_times(const ProducerState& state, base::Timestamp now, wire::Wri
   }
 }
 
+// Frozen. Such rows follow, each with the endings of the next 24 entries.
+constexpr base::ProducerId kEndingsRow{INT64_MIN + 1};
+constexpr std::size_t kEndingsInRow = 24;
+
+void write_endings(const ProducerState& state, wire::Writer& out) {
+  std::vector<TxnEnding> endings;
+  for (const auto& [id, entry] : state.producers()) endings.push_back(entry.ending);
+  while (!endings.empty() && endings.back() == TxnEnding::kUnknown) endings.pop_back();
+  while (endings.size() % kEndingsInRow != 0) endings.push_back(TxnEnding::kUnknown);
+  for (std::size_t i = 0; i < endings.size(); ++i) {
+    if (i % kEndingsInRow == 0) out.i64(kEndingsRow.value());
+    out.i8(std::to_underlying(endings[i]));
+  }
+}
+
 // `earlier`: this producer's, oldest first.
 ProducerEntry from_wire(const wire::ProducerSnapshotProducerEntry& from,
                         std::span<const EarlierBatch> earlier) {
@@ -114,6 +129,8 @@ base::SharedBytes encode_producer_snapshot(const ProducerState& state, base::Tim
     out.i16(kProducerSnapshotVersion);
     wire::encode(snapshot, kProducerSnapshotVersion, out);
     write_idle_times(state, now, out);
+    // What goes to a store or a fork has no time, and is the same from every replica and release.
+    if (now != base::kNoTimestamp) write_endings(state, out);
     for (const auto& [id, entry] : state.producers()) write_earlier(entry, out);
     const auto chain = out.finish();
     ASSERT(chain.has_value());  // fixed-size fields, at most kProducersMax entries
@@ -148,14 +165,18 @@ std::expected<std::vector<ProducerEntry>, std::string> decode_producer_snapshot(
   std::vector<EarlierBatch> earlier;
   earlier.reserve(in.remaining() / kEarlierBatchBytes);
   std::vector<base::Timestamp> idle_times;
+  std::vector<TxnEnding> endings;
   while (in.remaining() > 0) {
     const base::ProducerId id(in.i64());
-    if (id != kIdleTimesRow) {
+    if (id == kIdleTimesRow) {
+      for (std::size_t i = 0; i < kIdleTimesInRow; ++i) idle_times.emplace_back(in.i64());
+    } else if (id == kEndingsRow) {
+      for (std::size_t i = 0; i < kEndingsInRow; ++i) endings.push_back(TxnEnding{in.i8()});
+    } else {
       earlier.push_back(read_earlier(id, in));
-      continue;
     }
-    for (std::size_t i = 0; i < kIdleTimesInRow; ++i) idle_times.emplace_back(in.i64());
   }
+  endings.resize(snapshot.producer_entries.size());
   idle_times.resize(snapshot.producer_entries.size(), base::kNoTimestamp);
 
   std::vector<ProducerEntry> entries;
@@ -165,6 +186,7 @@ std::expected<std::vector<ProducerEntry>, std::string> decode_producer_snapshot(
         std::ranges::equal_range(earlier, entry.producer_id, {}, &EarlierBatch::producer_id);
     entries.push_back(from_wire(entry, own));
     entries.back().idle_since = idle_times[entries.size() - 1];
+    entries.back().ending = endings[entries.size() - 1];
   }
   return entries;
 }

@@ -32,6 +32,17 @@ bool in_sequence(base::Sequence last, base::Sequence next) {
   return next.value() == last.value() + 1;
 }
 
+bool is_ahead(base::Sequence last, base::Sequence next) {
+  const std::int64_t step = (std::int64_t{next.value()} - last.value()) & kSequenceMax;
+  return step > 0 && step <= kSequenceMax / 2;
+}
+
+// An inherited entry without batches is a transactional producer's, which a coordinator of this
+// cluster fences. One with a counted id may be another producer's.
+bool binds(const ProducerEntry& entry) {
+  return !entry.inherited() || (entry.batch_count() > 0 && !record::is_counted(entry.producer_id));
+}
+
 // The entry of a merged topic's origin says how far that has been imported.
 bool may_forget(const ProducerEntry& entry) {
   return !entry.current_txn_first_offset && !record::is_reserved(entry.producer_id);
@@ -87,6 +98,11 @@ const ProducerEntry* ProducerState::find(base::ProducerId id) const {
   return found == producers_.end() ? nullptr : &found->second;
 }
 
+const ProducerEntry* ProducerState::find_binding(base::ProducerId id) const {
+  const ProducerEntry* entry = find(id);
+  return entry != nullptr && binds(*entry) ? entry : nullptr;
+}
+
 namespace {
 
 const BatchMetadata* find_duplicate(const ProducerEntry& entry, const record::BatchHeader& header) {
@@ -94,7 +110,8 @@ const BatchMetadata* find_duplicate(const ProducerEntry& entry, const record::Ba
   for (std::size_t i = 0; i < entry.batch_count(); ++i) {
     const BatchMetadata& batch = entry.batch(i);
     if (batch.first_sequence() == header.base_sequence &&
-        batch.last_sequence == header.last_sequence()) {
+        batch.last_sequence == header.last_sequence() &&
+        (binds(entry) || batch.timestamp == header.max_timestamp)) {
       return &batch;
     }
   }
@@ -117,6 +134,11 @@ std::expected<void, ProducerRefusal> ProducerState::check_sequence(
   // Of a producer that is not known (any more) every sequence is taken: its records may have been
   // deleted, or it has been idle for long.
   if (entry == nullptr || entry->epoch == base::kNoProducerEpoch) return {};
+  // A failover loses batches that were acknowledged.
+  if (entry->inherited() && (header.producer_epoch > entry->epoch ||
+                             is_ahead(entry->last_sequence(), header.base_sequence))) {
+    return {};
+  }
   if (header.producer_epoch != entry->epoch) {
     if (header.base_sequence == base::Sequence(0)) return {};
     return refuse(ErrorCode::kOutOfOrderSequenceNumber,
@@ -139,6 +161,7 @@ std::expected<std::optional<BatchMetadata>, ProducerRefusal> ProducerState::chec
   if (origin == AppendOrigin::kClient && entry != nullptr) {
     if (const BatchMetadata* duplicate = find_duplicate(*entry, header)) return *duplicate;
   }
+  if (entry != nullptr && !binds(*entry)) entry = nullptr;
   if (auto checked = check_epoch(entry, header.producer_id, header.producer_epoch); !checked) {
     return std::unexpected(std::move(checked).error());
   }
@@ -165,7 +188,7 @@ std::expected<std::optional<BatchMetadata>, ProducerRefusal> ProducerState::chec
 std::expected<void, ProducerRefusal> ProducerState::check_marker(
     const record::EndTxnMarker& marker, std::int16_t transaction_version) const {
   constexpr std::int16_t kEpochBumpVersion = 2;
-  const ProducerEntry* entry = find(marker.producer_id);
+  const ProducerEntry* entry = find_binding(marker.producer_id);
   if (entry == nullptr) return {};
   if (auto checked = check_epoch(entry, marker.producer_id, marker.producer_epoch); !checked) {
     return checked;
@@ -219,6 +242,12 @@ void ProducerState::replay(const record::BatchHeader& header) {
   end_offset_ = header.next_offset();
   if (!header.has_producer_id()) return;
   ProducerEntry& entry = entry_for(header.producer_id);
+  if (entry.inherited()) {
+    const bool follows = in_sequence(entry.last_sequence(), header.base_sequence);
+    if (!follows) entry.set_epoch(base::kNoProducerEpoch);
+    entry.coordinator_epoch = -1;
+  }
+  entry.ending = TxnEnding::kUnknown;
   entry.add_batch(header.producer_epoch, {.last_sequence = header.last_sequence(),
                                           .last_offset = header.last_offset(),
                                           .offset_delta = header.last_offset_delta,
@@ -229,22 +258,36 @@ void ProducerState::replay(const record::BatchHeader& header) {
   }
 }
 
+// No transaction is open. Those that have just ended go on holding readers back.
+void ProducerState::reset(base::ProducerEpoch kind) {
+  ongoing_.clear();
+  std::erase_if(producers_, [kind](const auto& one) {
+    if (kind == record::kResetByPromotion) return !may_forget(one.second);
+    return kind != record::kResetOfTransactions || one.second.coordinator_epoch >= 0 ||
+           one.second.current_txn_first_offset.has_value();
+  });
+  if (kind != record::kResetByPromotion) return;
+  for (auto& [id, entry] : producers_) {
+    if (std::exchange(entry.coordinator_epoch, kInheritedProducer) < 0) continue;
+    const base::ProducerEpoch epoch = entry.epoch;
+    entry.set_epoch(base::kNoProducerEpoch);  // drops the batches
+    entry.set_epoch(epoch);
+  }
+}
+
 std::optional<CompletedTxn> ProducerState::replay_control(
     const record::BatchHeader& header, const std::optional<record::EndTxnMarker>& marker) {
   end_offset_ = header.next_offset();
   if (record::is_producer_reset(header)) {
-    // No transaction is open. Those that have just ended go on holding readers back.
-    const bool all = header.producer_epoch != record::kResetOfTransactions;
-    std::erase_if(producers_, [all](const auto& one) {
-      return all || one.second.coordinator_epoch >= 0 || one.second.current_txn_first_offset;
-    });
-    ongoing_.clear();
+    reset(header.producer_epoch);
     return std::nullopt;
   }
   if (!marker || !header.has_producer_id()) return std::nullopt;
   ProducerEntry& entry = entry_for(header.producer_id);
   const std::optional<base::Offset> first = entry.current_txn_first_offset;
+  if (entry.inherited()) entry.set_epoch(base::kNoProducerEpoch);
   entry.set_epoch(marker->producer_epoch);
+  entry.ending = marker->committed ? TxnEnding::kCommitted : TxnEnding::kAborted;
   entry.coordinator_epoch = marker->coordinator_epoch;
   entry.last_timestamp = marker->timestamp;
   entry.idle_since = base::kNoTimestamp;

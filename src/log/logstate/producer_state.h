@@ -45,6 +45,12 @@ struct BatchMetadata {
   friend bool operator==(const BatchMetadata&, const BatchMetadata&) = default;
 };
 
+// What the last batch of a producer was, if it is known to be a marker (frozen).
+enum class TxnEnding : std::int8_t { kUnknown = 0, kCommitted = 1, kAborted = 2 };
+
+// In the place of a coordinator epoch, which means nothing in another cluster (frozen).
+inline constexpr std::int32_t kInheritedProducer = -2;
+
 class ProducerEntry {
  public:
   base::ProducerId producer_id{-1};
@@ -54,6 +60,10 @@ class ProducerEntry {
   // By this node's clock: the first check or snapshot after its last batch. -1 until then.
   base::Timestamp idle_since{-1};
   std::optional<base::Offset> current_txn_first_offset;
+  TxnEnding ending = TxnEnding::kUnknown;
+
+  // The producer wrote the topic before a promotion, and has not since.
+  [[nodiscard]] bool inherited() const { return coordinator_epoch == kInheritedProducer; }
 
   // Oldest first.
   [[nodiscard]] std::size_t batch_count() const { return count_; }
@@ -68,7 +78,8 @@ class ProducerEntry {
   void add_batch(base::ProducerEpoch new_epoch, const BatchMetadata& batch);
   void set_epoch(base::ProducerEpoch new_epoch);
 
-  // Compares what follows from the records, so not `idle_since`.
+  // Compares what follows from the records, so not `idle_since`; nor `ending`, which a snapshot may
+  // lack.
   friend bool operator==(const ProducerEntry& a, const ProducerEntry& b);
 
  private:
@@ -156,6 +167,10 @@ class ProducerState {
     return producers_;
   }
   [[nodiscard]] const ProducerEntry* find(base::ProducerId id) const [[clang::lifetimebound]];
+  // Null also for an inherited entry whose epoch and sequence do not bind the producer's next
+  // batch.
+  [[nodiscard]] const ProducerEntry* find_binding(base::ProducerId id) const
+      [[clang::lifetimebound]];
   // Estimated by their number.
   [[nodiscard]] std::size_t memory_bytes() const { return producers_.size() * entry_bytes(); }
   [[nodiscard]] static std::size_t entry_bytes() {
@@ -172,6 +187,7 @@ class ProducerState {
       const ProducerEntry* entry, const record::BatchHeader& header) const;
   ProducerEntry& entry_for(base::ProducerId id);
   void evict_idle();
+  void reset(base::ProducerEpoch kind);
 
   std::map<base::ProducerId, ProducerEntry> producers_;
   std::map<base::Offset, base::ProducerId> ongoing_;

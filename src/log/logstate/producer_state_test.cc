@@ -6,6 +6,7 @@
 
 #include "base/rng.h"
 #include "logstate/producer_snapshot.h"
+#include "record/linked.h"
 
 namespace moldau::logstate {
 namespace {
@@ -340,6 +341,48 @@ std::vector<std::byte> from_hex(std::string_view hex) {
     bytes.push_back(static_cast<std::byte>(digit(hex[i]) * 16 + digit(hex[i + 1])));
   }
   return bytes;
+}
+
+void promote_and_reload(Log& log) {
+  record::BatchHeader header = header_of(
+      {.producer = record::kResetProducerId.value(), .epoch = record::kResetByPromotion.value()},
+      log.next_++);
+  header.attributes.bits |= record::BatchAttributes::kControlBit;
+  log.state.replay_control(header, std::nullopt);
+  const auto entries =
+      decode_producer_snapshot(encode_producer_snapshot(log.state, Timestamp(5)).span());
+  ASSERT_TRUE(entries);
+  log.state.load(*entries, Offset(log.next_));
+}
+
+TEST(InheritedProducer, RepeatsNothingAndJumpsAheadOnce) {
+  constexpr std::int64_t kId = std::int64_t{1} << 51;
+  Log log;
+  ASSERT_EQ(log.append({.producer = kId, .sequence = 7}), ErrorCode::kNone);
+  promote_and_reload(log);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 7}), ErrorCode::kDuplicateSequenceNumber);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 1}), ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 20}), ErrorCode::kNone);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 30}), ErrorCode::kOutOfOrderSequenceNumber);
+}
+
+TEST(InheritedProducer, MayShareACountedIdWithAnother) {
+  Log log;
+  ASSERT_EQ(log.append({}), ErrorCode::kNone);
+  ASSERT_EQ(log.append({.sequence = 1}), ErrorCode::kNone);
+  promote_and_reload(log);
+  EXPECT_EQ(log.append({}), ErrorCode::kDuplicateSequenceNumber);
+  EXPECT_EQ(log.append({.timestamp = 6000}), ErrorCode::kNone);
+  EXPECT_EQ(log.append({.sequence = 1, .timestamp = 6000}), ErrorCode::kNone);
+}
+
+TEST(InheritedProducer, KeepsHowItsTransactionEndedAndFencesNobody) {
+  Log log;
+  log.end_txn({.epoch = 9}, true, 50);
+  promote_and_reload(log);
+  EXPECT_EQ(log.state.find(ProducerId(1))->ending, TxnEnding::kCommitted);
+  EXPECT_TRUE(log.state.check_marker(Log::marker({}, false), 2));
+  EXPECT_EQ(log.append({.transactional = true}, AppendOrigin::kClient, true), ErrorCode::kNone);
 }
 
 TEST(ProducerSnapshot, IsKafkasByteForByte) {

@@ -14,11 +14,20 @@ namespace moldau::record {
 // The upper 16 bits of each reserved id (frozen).
 inline constexpr std::int64_t kReservedProducerBase = std::int64_t{0x7F4D} << 48;
 inline constexpr std::int64_t kOriginMask = (std::int64_t{1} << 48) - 1;
-// Its commit marker ends what the log knows of all producers before it. Two clusters hand out the
-// same producer ids, and a new batch must not be taken for the repetition of a copied one.
+// Its commit marker ends what the log knows of all producers before it. Two clusters may hand out
+// the same producer ids, and a new batch must not be taken for the repetition of a copied one.
 inline constexpr base::ProducerId kResetProducerId{kReservedProducerBase};
 // With this epoch the marker concerns only the producers of transactions (frozen).
 inline constexpr base::ProducerEpoch kResetOfTransactions{1};
+// With this epoch a promotion has written it, and the new writer inherits the producers. Releases
+// before 0.9.0 forget them all (frozen).
+inline constexpr base::ProducerEpoch kResetByPromotion{2};
+
+// Apache Kafka counts its producer ids from 0, as new clusters did before release 0.9.0. So another
+// cluster may have given such an id to another producer.
+[[nodiscard]] constexpr bool is_counted(base::ProducerId id) {
+  return id.value() < (std::int64_t{1} << 40);
+}
 
 [[nodiscard]] constexpr bool is_reserved(base::ProducerId id) {
   return (id.value() & ~kOriginMask) == kReservedProducerBase;

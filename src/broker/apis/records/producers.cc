@@ -1,4 +1,5 @@
 // InitProducerId for idempotent producers, and DescribeProducers.
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <string>
@@ -38,7 +39,7 @@ rt::Task<Described> describe_here(ApiContext& shard, base::TopicIdPartition id, 
     state.producer_epoch = entry.epoch.value();
     state.last_sequence = entry.last_sequence();
     state.last_timestamp = entry.last_timestamp;
-    state.coordinator_epoch = entry.coordinator_epoch;
+    state.coordinator_epoch = std::max(entry.coordinator_epoch, -1);
     state.current_txn_start_offset = entry.current_txn_first_offset.value_or(base::kNoOffset);
   }
   co_return described;
