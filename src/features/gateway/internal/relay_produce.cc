@@ -79,6 +79,10 @@ class RelayedProduce {
       co_return here;
     }
     if (std::ranges::any_of(items_, &Item::is_out_of_order)) co_await confirm_sequences();
+    for (const Item& item : items_) {
+      if (item.topic == nullptr || item.result.error_code == wire::ErrorCode::kNone) continue;
+      router_->moved_topics().tried_to_write(item.topic->name);
+    }
     wire::ProduceResponse response = whole_response();
     Answer whole = throttled_answer(*shard_, context, response, throttle_);
     whole.committing = here.committing + (shard_->loop().now() - began);

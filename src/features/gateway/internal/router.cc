@@ -44,7 +44,11 @@ rt::Task<Answer> respond_with(Answer ready) { co_return ready; }
 
 Router::Router(ApiContext& shard, tunnel::Tunnels& tunnels, NewestMetadata& newest,
                ClientConnection& connection)
-    : shard_(&shard), tunnels_(&tunnels), newest_(&newest), targets_(shard, tunnels, connection) {}
+    : shard_(&shard),
+      tunnels_(&tunnels),
+      newest_(&newest),
+      targets_(shard, tunnels, connection),
+      moved_topics_(shard, connection) {}
 
 View Router::view(const RequestContext& context) const {
   const ListenerInfo& listener = *context.listener;
@@ -126,6 +130,7 @@ rt::Task<Answer> Router::serve_parts(Request request, Routing routing) {
     Answer served =
         co_await finish_part(&request, std::move(split.parts[i]), std::move(sent[i]), routing);
     given_up_ = given_up_ || served.close;
+    if (routing == Routing::kTransaction && i == 0) moved_topics_.look_at(request);
     if (split.merge == nullptr || !served.frame) co_return served;
     responses.push_back({.node = node, .frame = served.frame->flatten()});
   }

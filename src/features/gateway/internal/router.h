@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "gateway/internal/moved_topics.h"
 #include "gateway/internal/produce_order.h"
 #include "gateway/internal/split.h"
 #include "gateway/internal/targets.h"
@@ -44,6 +45,7 @@ class Router {
   [[nodiscard]] ApiContext& shard() const { return *shard_; }
   [[nodiscard]] Targets& targets() { return targets_; }
   [[nodiscard]] ProduceOrder& produce_order() { return produce_order_; }
+  [[nodiscard]] MovedTopics& moved_topics() { return moved_topics_; }
   [[nodiscard]] ShareSessions& share_sessions() { return share_sessions_; }
   [[nodiscard]] NewestMetadata& newest_metadata() { return *newest_; }
   [[nodiscard]] View view(const RequestContext& context) const;
@@ -62,6 +64,7 @@ class Router {
   tunnel::Tunnels* tunnels_;
   NewestMetadata* newest_;
   Targets targets_;
+  MovedTopics moved_topics_;
   ProduceOrder produce_order_;
   ShareSessions share_sessions_;
   // As the client has told in ApiVersions.
