@@ -14,6 +14,7 @@
 #include "config/transaction_settings.h"
 #include "coordinator/coordinator_runtime.h"
 #include "coordinator/marker_sender.h"
+#include "coordinator/promotions.h"
 #include "coordinator/transaction_driver.h"
 #include "coordinator/transaction_services.h"
 #include "replication/partition_host.h"
@@ -34,6 +35,9 @@ class TransactionHost final : public CoordinatorHost {
   rt::Task<> stop();
   // After all loops have stopped: a marker may be on its way to a partition of another.
   rt::Task<> join() { co_await markers_.join(); }
+
+  // Before any task runs.
+  void set_promotions(Promotions& promotions) { promotions_ = &promotions; }
 
   // The reply is final: its `next` is kRespond.
   rt::Task<txn::Reply> serve(base::TopicIdPartition id, txn::Request request);
@@ -61,6 +65,7 @@ class TransactionHost final : public CoordinatorHost {
 
   ReplicaManager* replicas_;
   TransactionServices* services_;
+  Promotions* promotions_ = nullptr;
   std::atomic<std::size_t>* node_bytes_;
   txn::Settings settings_;
   txn::Outcomes outcomes_;

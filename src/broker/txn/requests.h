@@ -39,10 +39,41 @@ struct End {
   std::int16_t version = 0;  // of the transaction protocol
 };
 
+// What the linked topics have of a producer that its coordinator does not know.
+struct Past {
+  bool complete = true;     // all their leaders have responded
+  bool mirrors = false;     // some topics are written in another cluster
+  bool in_mirrors = false;  // and the producer has written one of those
+  // The last promotion of a topic that it has written, or else of any topic. 0: not known when.
+  std::optional<base::Timestamp> promoted;
+  bool lossless = true;  // switchovers have promoted the topics that it has written
+  // Its highest epoch in promoted topics, and the last markers of the partitions with that epoch.
+  base::ProducerEpoch epoch = base::kNoProducerEpoch;
+  bool committed = false;
+  bool aborted = false;
+  bool unknown = false;
+};
+
 struct Request {
   base::TransactionalId id;
   std::variant<Init, Add, Verify, End> body;
+  // The rest is what links between clusters mean for it.
+  std::optional<Past> past{};
+  bool awaits_writer = false;  // it adds a topic that is moving between clusters
+  bool overtaken = false;      // it commits a transaction that a promotion has aborted
+
+  // Nothing for the Init of a new instance.
+  [[nodiscard]] std::optional<Producer> producer() const {
+    if (const auto* init = std::get_if<Init>(&body)) return init->current;
+    if (const auto* add = std::get_if<Add>(&body)) return add->producer;
+    if (const auto* verify = std::get_if<Verify>(&body)) return verify->producer;
+    return std::get<End>(body).producer;
+  }
 };
+
+// A promotion has cost the producer its transaction, and it may go on after an abort. Each API has
+// its own error for that.
+inline constexpr wire::ErrorCode kMustAbort = wire::ErrorCode::kUnknownProducerId;
 
 enum class Next : std::uint8_t {
   kRespond,

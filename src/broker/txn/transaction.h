@@ -70,6 +70,13 @@ struct Transaction {
   }
   [[nodiscard]] bool open() const { return state == State::kOngoing || prepared(); }
 
+  // Whether this cluster has given the producer its id, now or just before its epochs ran out.
+  [[nodiscard]] bool has_issued(const Producer& other) const {
+    return other.id == producer.id || other.id == next_producer_id ||
+           (other.id == previous_producer_id && other.epoch >= kLastClientEpoch &&
+            producer.epoch == base::ProducerEpoch(0));
+  }
+
   friend bool operator==(const Transaction&, const Transaction&) = default;
 };
 

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "base/result.h"
+#include "txn/internal/promotion.h"
 #include "txn/internal/transitions.h"
 #include "txn/transaction_record.h"
 
@@ -168,8 +169,10 @@ Output TransactionCoordinator::step(const Caller& caller, const Request& request
   const Transaction* known = place == entries_.end() ? nullptr : place->second.timeline.latest();
   const Circumstances at{
       .wall = moment.wall, .feature_level = feature_level_, .unused_id = caller.unused_id};
-  Verdict verdict =
-      std::visit([&](const auto& body) { return decide(known, body, at); }, request.body);
+  std::optional<Verdict> promoted = decide_at_promotion(known, request, at, settings_.timeout_max);
+  Verdict verdict = promoted ? std::move(*promoted)
+                             : std::visit([&](const auto& body) { return decide(known, body, at); },
+                                          request.body);
   if (verdict.may_wait && moment.now < place->second.wait_until) {
     place->second.waiting.push_back(caller.token);
     ++waiting_;

@@ -104,7 +104,8 @@ rt::Task<ClientResult<void>> TransactionalProducer::commit() {
     state_ = TransactionState::kUsable;
   } else if (is_unsettled(done.error())) {
     state_ = TransactionState::kCommitting;
-  } else if (done.error().code == wire::ErrorCode::kTransactionAbortable && !in_doubt()) {
+  } else if (internal::denies_commit(done.error())) {
+    state_ = TransactionState::kUsable;
     session_->doom(done.error());
   } else {
     state_ = TransactionState::kNeedsInit;

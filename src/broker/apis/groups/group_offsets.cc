@@ -20,6 +20,7 @@
 #include "membership/metadata_publisher.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
+#include "txn/requests.h"
 #include "wire/offsets_digest_tag.h"
 
 namespace moldau::broker {
@@ -114,6 +115,8 @@ ErrorCode admission_error(ErrorCode error) {
     case ErrorCode::kNotLeaderOrFollower:
     case ErrorCode::kKafkaStorageError:
       return ErrorCode::kNotCoordinator;
+    case txn::kMustAbort:  // Every client aborts after this error, and goes on.
+      return ErrorCode::kUnknownMemberId;
     default:
       return error;
   }

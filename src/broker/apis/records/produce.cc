@@ -12,6 +12,7 @@
 #include "apis/on_partition.h"
 #include "apis/records/leader_hint.h"
 #include "apis/security/residency_gate.h"
+#include "apis/transactions/must_abort.h"
 #include "apis/transactions/txn_verifier.h"
 #include "base/endian.h"
 #include "metadata/schemas_topic.h"
@@ -63,6 +64,9 @@ void refuse_claim(wire::ErrorCode error, const TxnClaim& claim, const Partition&
     outcome.error = ErrorCode::kNotEnoughReplicas;
     outcome.message = "The transaction's coordinator could not confirm the partition: " +
                       std::string(name(error));
+  } else if (error == txn::kMustAbort) {
+    outcome.message =
+        "The producer comes from another cluster: abort the transaction, and repeat it.";
   } else if (error == ErrorCode::kInvalidTxnState) {
     outcome.message = "Partition was not added to the transaction";
   }
@@ -440,6 +444,10 @@ wire::ProduceResponse response_of(const ApiContext& shard, const RequestContext&
       auto& entry = answered.partition_responses.emplace_back();
       entry.index = data.index;
       fill(entry, outcomes[position], context.api_version);
+      entry.error_code = abort_error_for(context, entry.error_code,
+                                         context.api_version >= kProduceAbortableVersion
+                                             ? wire::ErrorCode::kTransactionAbortable
+                                             : wire::ErrorCode::kInvalidTxnState);
       hints.add(entry.current_leader.leader_id);
       ++position;
     }

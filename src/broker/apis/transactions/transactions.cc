@@ -11,6 +11,8 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/may.h"
+#include "apis/transactions/must_abort.h"
+#include "apis/transactions/txn_verifier.h"
 #include "coordinator/transaction_host.h"
 #include "coordinator/transaction_partition.h"
 #include "rt/call_all.h"
@@ -29,6 +31,10 @@ constexpr std::int16_t kOthersKnowFencedVersion = 2;
 constexpr std::int16_t kAddByBrokerVersion = 4;
 // EndTxn is that of version 2 of the transaction protocol from here on.
 constexpr std::int16_t kEndBumpsEpochVersion = 5;
+// librdkafka speaks AddOffsetsToTxn and EndTxn below this version. It asks for a new producer id
+// when its abort gets UNKNOWN_PRODUCER_ID, and not when AddOffsetsToTxn does. Java does the
+// opposite.
+constexpr std::int16_t kAbortMustSucceedVersion = 2;
 // Of one request, served at the same time.
 constexpr std::size_t kAddsAtOnceMax = 1'000;
 
@@ -229,6 +235,11 @@ rt::Task<wire::AddOffsetsToTxnResponse> handle_add_offsets_to_txn(
     const txn::Reply reply = co_await ask_transactions(shard, std::move(add));
     response.error_code =
         fencing_error_for(reply.error, context.api_version >= kOthersKnowFencedVersion);
+    // The verification of the offsets then fails, and the producer sends its abort.
+    const bool later =
+        context.api_version < kAbortMustSucceedVersion && shard->txn_verifier().enabled();
+    response.error_code = abort_error_for(context, response.error_code,
+                                          later ? ErrorCode::kNone : ErrorCode::kUnknownProducerId);
   }
   co_return response;
 }
@@ -249,6 +260,10 @@ rt::Task<wire::EndTxnResponse> handle_end_txn(ApiContext* shard, RequestContext 
   const txn::Reply reply = co_await ask_transactions(shard, std::move(end));
   response.error_code =
       fencing_error_for(reply.error, context.api_version >= kOthersKnowFencedVersion);
+  ErrorCode abortable = bumps ? ErrorCode::kTransactionAbortable : ErrorCode::kUnknownProducerId;
+  if (!request.committed && context.api_version >= kAbortMustSucceedVersion)
+    abortable = ErrorCode::kNone;
+  response.error_code = abort_error_for(context, response.error_code, abortable);
   response.producer_id = reply.producer.id;
   response.producer_epoch = reply.producer.epoch;
   co_return response;

@@ -96,7 +96,9 @@ rt::Task<TxnAdmission> admit_to_transaction(ApiContext* shard, TxnClaim claim) {
                                storage ? prepared.error() : wire::ErrorCode::kNotLeaderOrFollower};
   }
   Partition& partition = **prepared;
-  if (!claim.add && !shard->txn_verifier().enabled()) {
+  // After a promotion the transaction may be another cluster's, which nobody would end here.
+  const bool may_be_promoted = partition.config().link.step > 0;
+  if (!claim.add && !shard->txn_verifier().enabled() && !may_be_promoted) {
     co_return TxnAdmission{.guard = logstate::kUnverifiedGuard};
   }
   if (partition.in_transaction(claim.producer_id, claim.producer_epoch)) co_return TxnAdmission{};

@@ -253,7 +253,11 @@ rt::Task<TxnSession::Result> TxnSession::end(bool commit, bool* repeated) {
 }
 
 rt::Task<TxnSession::Result> TxnSession::commit() {
-  if (started_) CO_TRY(co_await end(true, &in_doubt_));
+  if (started_) {
+    const Result ended = co_await end(true, &in_doubt_);
+    if (!ended && denies_commit(ended.error())) in_doubt_ = false;
+    if (!ended) co_return ended;
+  }
   forget_transaction();
   co_return {};
 }

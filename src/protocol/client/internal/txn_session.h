@@ -81,4 +81,10 @@ class TxnSession {
   bool in_doubt_ = false;
 };
 
+// The coordinator says that no attempt has committed the transaction, and that it may be aborted.
+[[nodiscard]] inline bool denies_commit(const ClientError& error) {
+  return error.code == wire::ErrorCode::kTransactionAbortable ||
+         error.code == wire::ErrorCode::kUnknownProducerId;
+}
+
 }  // namespace moldau::client::internal

@@ -1,0 +1,117 @@
+// An arriving producer waits, is fenced, aborts, or is adopted, in that order.
+#include "txn/internal/promotion.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace moldau::txn {
+namespace {
+
+using wire::ErrorCode;
+
+constexpr ErrorCode kAwaitPromotion = ErrorCode::kCoordinatorLoadInProgress;
+// Every client takes it for fatal, and none for an abort.
+constexpr ErrorCode kOutcomeUnknown = ErrorCode::kInvalidTxnState;
+
+Verdict respond(ErrorCode error) { return {.reply = {.error = error}}; }
+
+// The producer keeps its epoch, by which a retry differs from another instance's request.
+base::ProducerEpoch adopted_epoch(const Producer& producer) {
+  return std::clamp(producer.epoch, base::ProducerEpoch(0), kLastClientEpoch);
+}
+
+bool has_adopted(const Transaction* known, const Producer& producer) {
+  return known != nullptr && known->state == State::kEmpty &&
+         known->previous_producer_id == producer.id &&
+         known->producer.epoch == adopted_epoch(producer);
+}
+
+// Otherwise the entry is from the last time that this cluster wrote the topics. A timeout may have
+// updated it since.
+bool is_in_use(const Transaction& known, const Past& past) {
+  if (!past.promoted) return true;
+  const base::Timestamp used = known.state == State::kEmpty ? known.updated : known.started;
+  return *past.promoted > base::Timestamp(0) && used >= *past.promoted;
+}
+
+// The former writer may have taken the commit and lost the response. An abort by a timeout or by
+// the promotion has the next epoch, and in version 2 so has a commit.
+ErrorCode outcome_of_commit(const End& end, const Past& past) {
+  const int ahead = past.epoch.value() - end.producer.epoch.value();
+  const bool bumps = end.version >= kEpochBumpVersion;
+  if (ahead < (bumps ? 1 : 0) || (!past.committed && !past.unknown)) return kMustAbort;
+  if (!past.committed) return kOutcomeUnknown;
+  if (bumps) return past.aborted ? kOutcomeUnknown : ErrorCode::kNone;
+  if (ahead > 0) return ErrorCode::kProducerFenced;
+  // In version 1 all transactions have one epoch, and a failover may have lost all of the last.
+  return past.lossless ? ErrorCode::kNone : kOutcomeUnknown;
+}
+
+// kNone: the producer's transaction has ended as it asks.
+ErrorCode check_arrival(const Transaction* known, const Request& request, const Producer& producer,
+                        const Past& past) {
+  const auto* end = std::get_if<End>(&request.body);
+  const bool commits = end != nullptr && end->commit;
+  const bool inherited = past.epoch != base::kNoProducerEpoch;
+  // The other cluster may still end the transaction, and the producer may return there.
+  const bool may_be_early = !inherited && past.mirrors;
+  if ((may_be_early && past.in_mirrors) ||
+      (commits && (may_be_early || past.in_mirrors || !past.complete))) {
+    return kAwaitPromotion;
+  }
+  if (known != nullptr && !has_adopted(known, producer) && is_in_use(*known, past)) {
+    return may_be_early ? kAwaitPromotion : ErrorCode::kProducerFenced;
+  }
+  const int ahead = past.epoch.value() - producer.epoch.value();
+  if (ahead > 1) return ErrorCode::kProducerFenced;
+  if (commits) return outcome_of_commit(*end, past);
+  if (std::holds_alternative<Init>(request.body)) return ErrorCode::kNone;
+  if (ahead == 1 && past.committed) return ErrorCode::kProducerFenced;
+  if (end == nullptr) return kMustAbort;
+  if (end->version >= kEpochBumpVersion) return ErrorCode::kNone;
+  // It keeps its id. If it returned now, its next commit would include what it has aborted.
+  return past.promoted ? kMustAbort : kAwaitPromotion;
+}
+
+Verdict adopt(const Transaction* known, const Producer& producer, base::Milliseconds32 timeout,
+              const Circumstances& at) {
+  if (known != nullptr && has_adopted(known, producer))
+    return {.reply = {.producer = known->producer}};
+  if (known != nullptr && known->open()) {
+    Verdict verdict = respond(ErrorCode::kConcurrentTransactions);
+    if (!known->prepared()) verdict.changed = fenced(*known, at);
+    return verdict;
+  }
+  if (at.unused_id == base::kNoProducerId) return {.reply = {.next = Next::kBringProducerId}};
+  const Producer next{.id = at.unused_id, .epoch = adopted_epoch(producer)};
+  return {.reply = {.producer = next},
+          .changed = Transaction{.producer = next,
+                                 .previous_producer_id = producer.id,
+                                 .timeout = timeout,
+                                 .updated = at.wall}};
+}
+
+}  // namespace
+
+std::optional<Verdict> decide_at_promotion(const Transaction* known, const Request& request,
+                                           const Circumstances& at,
+                                           base::Milliseconds64 timeout_max) {
+  const std::optional<Producer> producer = request.producer();
+  if (!producer) return std::nullopt;
+  if (known != nullptr && known->producer == *producer) {
+    // An open transaction does not wait, since the switchover waits for its end.
+    if (request.awaits_writer && !known->open()) return respond(kAwaitPromotion);
+    if (request.overtaken && known->state == State::kOngoing) return respond(kMustAbort);
+  }
+  if (!request.past || (known != nullptr && known->has_issued(*producer))) return std::nullopt;
+  const ErrorCode error = check_arrival(known, request, *producer, *request.past);
+  if (error != ErrorCode::kNone) return respond(error);
+  if (const auto* init = std::get_if<Init>(&request.body))
+    return adopt(known, *producer, init->timeout, at);
+  // In version 1 only InitProducerId can bring a new id.
+  if (std::get<End>(request.body).version < kEpochBumpVersion) return Verdict();
+  return adopt(known, *producer,
+               known != nullptr ? known->timeout : base::Milliseconds32(timeout_max), at);
+}
+
+}  // namespace moldau::txn
