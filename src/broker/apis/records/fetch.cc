@@ -84,6 +84,7 @@ class FetchOperation {
                  request.replica_state.replica_id == kDebuggingReplica;
     for_link_ = copies_log(context.client_id);
     const ImagePtr image = shard.image();
+    resolved_by_ = image;
     items_.reserve(plan_.targets.size());
     const ResidencyGate gate(shard, context, *image);
     bool failed = false;
@@ -119,6 +120,20 @@ class FetchOperation {
     co_await scope.join();
     settle(*poll);
     keep_within(bytes_max_);
+  }
+
+  // A fetch may have waited since before a residency rule, for records that were written under it.
+  void apply_new_rules(const RequestContext& context) {
+    const ImagePtr image = shard_.image();
+    if (image == resolved_by_.lock()) return;
+    const ResidencyGate gate(shard_, context, *image);
+    for (FetchAnswer& item : items_) {
+      if (!item.data.records || item.data.records->empty()) continue;
+      const FoundTopic found = find_topic(*image, item.topic, item.topic_id,
+                                          context.api_version >= kFetchTopicIdVersion);
+      if (found.topic == nullptr || gate.refusal(found.name).empty()) continue;
+      set_error(item.data, wire::ErrorCode::kPolicyViolation);
+    }
   }
 
   // Tells the session which of its quiet partitions have changed. Returns the plan of another try
@@ -296,6 +311,7 @@ class FetchOperation {
   ApiContext& shard_;
   rt::StopToken token_;  // the client has left
   FetchPlan plan_;
+  std::weak_ptr<const metadata::Image> resolved_by_;
   base::Instant deadline_;
   std::size_t bytes_max_ = 0;
   std::size_t bytes_min_ = 0;
@@ -352,6 +368,7 @@ wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context
                                 FetchOperation& operation) {
   wire::FetchResponse response;
   const ImagePtr image = shard.image();
+  operation.apply_new_rules(context);
   LeaderHints hints(*image, context.listener->name);
   const std::int32_t incremental = operation.plan().incremental;
   FetchSession* session = incremental == 0 ? nullptr : shard.fetch_sessions().find(incremental);
