@@ -55,6 +55,18 @@ void leave_steps_out(AccessCopier::Note& note, std::span<const links::AccessStep
   if (note.problem.empty()) note.problem = std::move(problem);
 }
 
+std::string gone_back_text(const links::AccessPlan& plan) {
+  return "The source has gone back, as after a restore, so the link does not take " +
+         std::to_string(plan.outdated.size()) +
+         " item(s) that differ there. They are among its conflicts. Change each at the source "
+         "again, or make the same change here.";
+}
+
+std::string not_taken_text(const Home::Result& result) {
+  return "The controller does not take the changes. It needs release 0.4.0, and says: " +
+         result.error_message;
+}
+
 std::string refused_step(const links::AccessStep& step, const std::string& why) {
   const auto item = metadata::decode_item(step.after.empty() ? step.before : step.after);
   return "This cluster refuses " + (item ? metadata::item_text(*item) : "the link's ledger") +
@@ -80,8 +92,9 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
     co_return;
   }
   if (asks) {
-    const base::Duration period =
-        co_await ask_for_access(source, home_->broker().cluster_id(), &source_);
+    const base::Duration period = co_await ask_for_access(
+        source, home_->broker().cluster_id(),
+        links::ledger_settings(*home_->broker().image(), link.name), &source_);
     ask_at_ = loop.now() + period;
   }
   Pass pass{
@@ -98,7 +111,11 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
   std::string inputs = co_await inputs_of(&pass);
   if (inputs == planned_for_ && loop.now() < retry_at_) co_return;
   std::vector<links::AccessStep> steps = co_await plan(&pass);
-  if ((!same_source && !pass.follows) || !pass.doubt.empty()) steps.clear();
+  if ((!same_source && !pass.follows) || !pass.doubt.empty()) {
+    steps.clear();
+  } else {
+    co_await store_past(&pass);
+  }
   for (auto first = steps.begin(); first != steps.end() && !pass.outdated;) {
     const auto last = std::find_if(first, steps.end(), [&first](const links::AccessStep& step) {
       return step.stage != first->stage || step.kind != first->kind;
@@ -132,6 +149,7 @@ rt::Task<> AccessCopier::decide_following(Pass* pass, const TopicPlans* topics,
   pass->doubt = heard.doubt;
   const bool has_topics =
       !topics->empty() || !links::topics_of_link(*pass->image, pass->link.name).empty();
+  pass->by_id_alone = !has_topics;
   pass->follows = (has_topics ? heard.mirrors && heard.doubt.empty() : same_source) &&
                   !has_lost_records(*pass->image, pass->link);
   pass->anew =
@@ -153,6 +171,8 @@ rt::Task<std::string> AccessCopier::inputs_of(const Pass* pass) {
   for (const auto& [kind, access] : source_) {
     const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kind);
     inputs += std::string(links::name_of(kind)) + access.digest + access.problem + here->digest;
+    // The mark of a source that has gone back moves with each response.
+    inputs += std::to_string(std::to_underlying(access.past)) + (access.mark.empty() ? "" : "mark");
   }
   for (const auto& [name, page] : pass->ledger) inputs += name + page;
   co_return security::digest_of(security::Digest::kSha256, inputs);
@@ -176,19 +196,30 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
       continue;
     }
     const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kind);
+    const bool kept_past = access.past == links::SourcePast::kKept;
+    const bool gone_back =
+        access.past == links::SourcePast::kAnotherLog ? pass->by_id_alone : !kept_past;
     links::AccessSituation situation{.kind = kind,
                                      .source = access.items.get(),
                                      .here = here.get(),
                                      .taken = access.taken,
                                      .reserved = reserved_users(*home_),
                                      .anew = pass->anew,
-                                     .follows = pass->follows};
+                                     .follows = pass->follows,
+                                     .gone_back = gone_back};
     links::AccessPlan planned =
         co_await rt::run_work(home_->loop(), [with = std::move(situation), ledger = pass->ledger,
                                               kept = std::pair(access.items, here)]() mutable {
           with.ledger = links::ledger_in(ledger, with.kind);
+          with.outdated = links::outdated_in(ledger, with.kind);
           return links::plan_access(with);
         });
+    pass->past.merge(links::outdated_pages(pass->ledger, kind, planned.outdated));
+    // Only a link that follows finds out what is outdated. Until then it needs the old mark.
+    if (!access.mark.empty() && (kept_past || pass->follows)) {
+      pass->past[links::mark_setting(kind)] = access.mark;
+    }
+    if (pass->follows && !planned.outdated.empty()) note.problem = gone_back_text(planned);
     note.copied = static_cast<std::int32_t>(planned.copied);
     note.conflict_count = static_cast<std::int32_t>(planned.conflict_count);
     note.conflicts = std::move(planned.conflicts);
@@ -198,6 +229,29 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
     return std::tuple(step.stage, step.kind, step.id);
   });
   co_return steps;
+}
+
+// It comes before the steps: a restore that takes back what they store must not pass for a change.
+rt::Task<> AccessCopier::store_past(Pass* pass) {
+  if (pass->past.empty()) co_return;
+  std::vector<links::Change> changes = {
+      links::past_change(pass->link, pass->ledger, pass->source_id, pass->past)};
+  const std::vector<Home::Result> results = co_await home_->store(std::move(changes));
+  const Home::Result& result = results.front();
+  if (may_pass(result)) {
+    pass->outdated = true;
+    for (auto& [kind, note] : pass->notes) leave_steps_out(note, {}, not_taken_text(result));
+  } else if (result.error_code != wire::ErrorCode::kNone) {
+    // A cluster whose metadata is full must still revoke.
+    pass->failed.push_back(links::AccessStage::kLedger);
+  } else {
+    for (auto& [kind, access] : source_) {
+      if (!pass->past.contains(links::mark_setting(kind))) continue;
+      access.mark.clear();
+      // `past` holds until the source has judged the stored mark, since the image here may lag.
+      if (access.past != links::SourcePast::kKept) ask_at_ = home_->loop().now();
+    }
+  }
 }
 
 // A change that is refused is halved until the item is found that causes it; the others go on.
@@ -218,11 +272,7 @@ rt::Task<> AccessCopier::take_stage(Pass* pass, std::span<const links::AccessSte
     const Home::Result& result = results.front();
     if (may_pass(result)) {
       pass->outdated = true;
-      co_return leave_steps_out(
-          note, steps,
-          "The controller does not take the changes. It needs release 0.4.0, and "
-          "says: " +
-              result.error_message);
+      co_return leave_steps_out(note, steps, not_taken_text(result));
     }
     if (result.error_code == wire::ErrorCode::kNone) {
       for (const auto& page : changes.front().settings) {

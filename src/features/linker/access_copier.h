@@ -37,7 +37,9 @@ class AccessCopier {
     config::Values ledger;
     bool follows = false;
     bool anew = false;
-    std::string doubt;  // that the source is the cluster of the ledger
+    bool by_id_alone = false;  // the link has no topics to tell its source by
+    config::Values past;       // the marks and outdated items to store
+    std::string doubt;         // that the source is the cluster of the ledger
     std::map<metadata::AccessKind, Note> notes;
     std::vector<links::AccessStage> failed;
     bool outdated = false;
@@ -47,6 +49,7 @@ class AccessCopier {
                               bool same_source);
   rt::Task<std::string> inputs_of(const Pass* pass);
   rt::Task<std::vector<links::AccessStep>> plan(Pass* pass);
+  rt::Task<> store_past(Pass* pass);
   rt::Task<> take_stage(Pass* pass, std::span<const links::AccessStep> steps);
 
   Home* home_;

@@ -6,6 +6,9 @@
 #include "apis/api_context.h"
 #include "apis/forward.h"
 #include "controller_server/admin_changes.h"
+#include "links/access_mark.h"
+#include "links/restored_term.h"
+#include "quorum/raft_driver.h"
 #include "security/digest.h"
 
 namespace moldau::linker {
@@ -58,6 +61,22 @@ base::SharedBytes export_digest(std::string_view text) {
   return base::SharedBytes::copy_of(security::digest_of(security::Digest::kSha256, text));
 }
 
+// The log is never behind an image, so the mark covers the items that were read before.
+void tell_past(const Home& home, const wire::ExportUsersRequest::Kind& asked, Exported& result) {
+  const raft::LogSummary& log = home.broker().raft().log_summary();
+  const links::MetadataPast own{.founded = log.committed().founded, .epochs = log.history()};
+  links::SourcePast past = own.judge(asked.mark);
+  if (past == links::SourcePast::kAnotherLog &&
+      links::has_restored_topics(*home.broker().image())) {
+    past = links::SourcePast::kGoneBack;
+  }
+  result.past = std::to_underlying(past);
+  if (past != links::SourcePast::kKept || asked.mark.empty() ||
+      result.digest.text() != asked.known.text()) {
+    result.mark = own.mark();
+  }
+}
+
 // Items and ledger come from one image: else a link back could take an echo for a change.
 rt::Task<Exported> export_kind(Home* home, const broker::RequestContext* context,
                                std::string cluster_id, wire::ExportUsersRequest::Kind asked,
@@ -73,6 +92,7 @@ rt::Task<Exported> export_kind(Home* home, const broker::RequestContext* context
   const AccessSetPtr set = co_await home->access().items(&home->loop(), image, kind);
   const std::string taken = links::encode_ledger(links::taken_from(*image, cluster_id, kind));
   result.digest = export_digest(set->digest + taken);
+  tell_past(*home, asked, result);
   if (!with_items || result.digest.text() == asked.known.text()) co_return result;
   result.taken = base::SharedBytes::copy_of(taken);
   for (const auto& [id, item] : set->items) {
@@ -112,7 +132,8 @@ rt::Task<wire::ExportUsersResponse> export_access(Home* home, broker::RequestCon
   }
   for (const auto& asked : request.kinds) {
     Exported result = co_await export_kind(home, &context, request.cluster_id, asked, false);
-    if (result.refusal.empty() && result.digest.text() != asked.known.text()) {
+    const bool gone_back = links::SourcePast{result.past} == links::SourcePast::kGoneBack;
+    if (result.refusal.empty() && (gone_back || result.digest.text() != asked.known.text())) {
       // A broker that lags would bring back what another has told as revoked.
       if (!co_await broker::catch_up(&home->broker())) {
         response.error_code = wire::ErrorCode::kRequestTimedOut;

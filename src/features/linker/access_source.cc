@@ -133,12 +133,14 @@ rt::Task<base::Duration> list_access(client::Cluster* source, SourceAccesses* kn
 }  // namespace
 
 rt::Task<base::Duration> ask_for_access(client::Cluster* source, std::string own_cluster_id,
-                                        SourceAccesses* known) {
+                                        config::Values ledger, SourceAccesses* known) {
   wire::ExportUsersRequest request;
   request.cluster_id = std::move(own_cluster_id);
   for (const auto& [kind, access] : *known) {
     request.kinds.push_back(
-        {.kind = std::to_underlying(kind), .known = base::SharedBytes::copy_of(access.digest)});
+        {.kind = std::to_underlying(kind),
+         .known = base::SharedBytes::copy_of(access.digest),
+         .mark = std::string(config::text_at(ledger, links::mark_setting(kind)))});
   }
   auto told = co_await source->call_any<wire::ExportUsersResponse>(std::move(request),
                                                                    source->default_deadline());
@@ -153,10 +155,14 @@ rt::Task<base::Duration> ask_for_access(client::Cluster* source, std::string own
   }
   auto result = told->results.begin();
   for (auto& [kind, access] : *known) {
+    const std::string mark = result->mark;
+    const links::SourcePast past{result->past};
     if (access.digest.empty() || result->digest.text() != access.digest) {
       access = co_await rt::run_work(
           source->loop(), [one = std::move(*result), of = kind] { return access_in(one, of); });
     }
+    if (!mark.empty()) access.mark = mark;
+    access.past = past;
     ++result;
   }
   co_return kAccessPeriod;

@@ -9,6 +9,7 @@
 
 #include "client/cluster.h"
 #include "linker/access_cache.h"
+#include "links/access_mark.h"
 
 namespace moldau::linker {
 
@@ -18,12 +19,14 @@ struct SourceAccess {
   std::string problem;  // then nothing else is known
   AccessSetPtr items;
   links::Ledger taken;
+  std::string mark;                                   // that the ledger has yet to get
+  links::SourcePast past = links::SourcePast::kKept;  // since the mark in the ledger
 };
 
 using SourceAccesses = std::map<metadata::AccessKind, SourceAccess>;
 
 // Brings the kinds in `known` up to date, and yields the time after which to ask again.
 rt::Task<base::Duration> ask_for_access(client::Cluster* source, std::string own_cluster_id,
-                                        SourceAccesses* known);
+                                        config::Values ledger, SourceAccesses* known);
 
 }  // namespace moldau::linker

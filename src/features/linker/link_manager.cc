@@ -7,6 +7,7 @@
 
 #include "config/value.h"
 #include "linker/table_proof.h"
+#include "links/former_table.h"
 #include "links/link_keys.h"
 #include "wire/link_commands.h"
 
@@ -159,7 +160,8 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
       continue;
     }
     const auto local = links::LocalTopic::find(*round->image, topic.name.view());
-    if (local && (home_->is_compacted(*local) || becomes_table(link_, topic))) {
+    if (local && (home_->is_compacted(*local) || becomes_table(link_, topic) ||
+                  links::has_compacted_tail(*local, round->reports, planned->second))) {
       co_await prove_table(home_, source_.get(), &topic, *local, &round->reports, &planned->second);
     }
   }

@@ -161,6 +161,7 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
     const broker::Partition* partition = replicas_->partitions().find(led.id);
     if (partition == nullptr || peers.empty()) continue;
     led.own_origin = links::origin_id(cluster_id_, topic.id());
+    led.dispute = links::dispute_of(topic.stored(), index_of(led));
     const bool compacted = partition->config().cleanup_compact;
     if (config::has_left_merge_kind(topic.settings(), compacted)) continue;
     if (compacted) led.table = wanted.tables[led.id] = table_for(led);

@@ -250,6 +250,10 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
 }
 
 void Puller::take_error(Pull& pull, wire::ErrorCode error) {
+  // A restored source has lower epochs for good, and the proof tells it from a deposed leader.
+  if (error == wire::ErrorCode::kUnknownLeaderEpoch) {
+    source_->accept_older_epochs(pull.target.source_name);
+  }
   if (error == wire::ErrorCode::kPolicyViolation) {
     halt(pull, "The source refuses the link, by the topic's moldau.residency.");
   } else if (error == wire::ErrorCode::kTopicAuthorizationFailed) {

@@ -16,6 +16,7 @@
 #include "base/backoff.h"
 #include "linker/source.h"
 #include "links/checkpoints.h"
+#include "links/disputes.h"
 #include "links/linked_topic.h"
 #include "links/pull_session.h"
 #include "links/stops.h"
@@ -59,6 +60,7 @@ struct PullTarget {
   base::TopicId source_id;
   base::Offset from{0};          // a side topic's boundary
   links::Checkpoint checkpoint;  // of a merged topic
+  links::Dispute dispute;        // the same
   links::StoredNote stored;
   links::Change change;         // of nothing yet, in the topic's present step
   std::int64_t partitions = 0;  // of its topic
@@ -118,6 +120,7 @@ class Puller {
     base::Timestamp complete_at{0};  // when a mirror last had all of its source
     links::Checkpoint pending;       // committed once the high watermark has reached its own_end
     links::Checkpoint committed;
+    links::HeldBatches held;
     base::Offset flow_mark{0};  // replicas have to reach it before much more is appended
     std::size_t bytes_since_mark = 0;
 
@@ -211,6 +214,12 @@ class Puller {
                                                                   const links::Batches* batches,
                                                                   base::Offset source_start);
 
+  // puller_disputed.cc
+  // As import_all(), without the disputed batches that the log has.
+  rt::Task<bool> import_missing(PullRef pull, links::Batches batches);
+  rt::Task<std::string> find_held(PullRef pull, storage::Log* log, const links::Batches* wanted,
+                                  links::HeldBatches* held);
+
   // puller_merge.cc
   void prepare_merge(Pull& pull, const broker::Partition& partition);
   [[nodiscard]] links::ImportTerms terms_for(const Pull& pull,
@@ -219,6 +228,10 @@ class Puller {
                              std::vector<links::AbortedFrom> aborted);
   [[nodiscard]] bool import_all(Pull& pull, const links::Batches& batches);
   rt::Task<bool> import_winners(PullRef pull, links::Batches batches);
+  // The next committed batches of the log below `end`. It moves `from` behind them.
+  rt::Task<std::expected<links::Batches, std::string>> read_own(PullRef pull, storage::Log* log,
+                                                                base::Offset* from,
+                                                                base::Offset end);
   rt::Task<std::string> scan_to_end(PullRef pull, storage::Log* log, const links::Batches* imports);
   rt::Task<std::expected<links::Judged, std::string>> judge_in_turn(PullRef pull,
                                                                     broker::Partition* partition,

@@ -21,6 +21,7 @@ constexpr std::size_t kScanBytes = std::size_t{1} << 20;
 constexpr std::int64_t kWindowGapMax = 10'000;
 constexpr std::int16_t kProduceByNameVersion = 12;
 constexpr std::string_view kLeaderChanged = "Its leader here has changed.";
+constexpr std::string_view kLogChanged = "Its log here has changed while it was read.";
 
 // How far the log has the records of that origin, since it last rejoined.
 links::Mark imported_of(const storage::Log& log, base::ProducerId origin,
@@ -86,6 +87,7 @@ void Puller::prepare_merge(Pull& pull, const broker::Partition& partition) {
   }
   const links::Checkpoint from = links::resume_from(stored, note, own_end);
   if (from.last.end >= pull.committed.last.end) pull.committed = from;
+  pull.held = {};
   pull.pending = pull.committed;
   advance(pull, pull.committed.last);
   if (kind_ == PullKind::kTable) {
@@ -146,7 +148,7 @@ rt::Task<bool> Puller::take_merged(PullRef pull, links::Batches batches,
     return !pull->takes_own || origin.end <= partition->log()->log_start_offset();
   });
   if (kind_ == PullKind::kUnion) {
-    if (!import_all(*pull, batches)) co_return false;
+    if (!co_await import_missing(pull, std::move(batches))) co_return false;
   } else if (!batches.empty() && !co_await import_winners(pull, std::move(batches))) {
     co_return false;
   }
@@ -233,6 +235,34 @@ rt::Task<std::expected<links::Judged, std::string>> Puller::judge_in_turn(
   co_return judged;
 }
 
+rt::Task<std::expected<links::Batches, std::string>> Puller::read_own(PullRef pull,
+                                                                      storage::Log* log,
+                                                                      base::Offset* from,
+                                                                      base::Offset end) {
+  if (writable(*pull) == nullptr || scope_.stop_requested()) {
+    co_return std::unexpected(std::string(kLeaderChanged));
+  }
+  const base::Offset first = std::max(*from, log->log_start_offset());
+  const std::uint64_t past = log->past_changes();
+  const auto read =
+      co_await log->read_committed({.from = first, .upto = end, .bytes_max = kScanBytes});
+  if (!read) co_return std::unexpected(read.error().message);
+  // Only in a sound log does an empty read mean that compaction has taken the rest.
+  if (log->failure() != nullptr) co_return std::unexpected(log->failure()->message);
+  if (log->past_changes() != past || log->end_offset() < end) {
+    co_return std::unexpected(std::string(kLogChanged));
+  }
+  auto batches = links::whole_batches(read->batches);
+  if (!batches) co_return std::unexpected("Its log here cannot be read.");
+  std::vector<links::AbortedFrom> aborted;
+  for (const logstate::AbortedTxn& txn : read->aborted) {
+    aborted.push_back({.producer_id = txn.producer_id, .first_offset = txn.first_offset});
+  }
+  links::keep_committed(*batches, std::move(aborted));
+  *from = read->next_offset > first ? read->next_offset : end;
+  co_return batches;
+}
+
 // To where the log ends now. Yields the problem, if there is one.
 rt::Task<std::string> Puller::scan_to_end(PullRef pull, storage::Log* log,
                                           const links::Batches* imports) {
@@ -240,25 +270,10 @@ rt::Task<std::string> Puller::scan_to_end(PullRef pull, storage::Log* log,
   const base::Offset end = log->end_offset();
   const std::uint64_t past = log->past_changes();
   while (window->scanned_to() < end) {
-    if (writable(*pull) == nullptr || scope_.stop_requested())
-      co_return std::string(kLeaderChanged);
-    const base::Offset from = std::max(window->scanned_to(), log->log_start_offset());
-    const auto read =
-        co_await log->read_committed({.from = from, .upto = end, .bytes_max = kScanBytes});
-    if (!read) co_return read.error().message;
-    // Only in a sound log does an empty read mean that compaction has taken the rest.
-    if (log->failure() != nullptr) co_return log->failure()->message;
-    if (log->past_changes() != past || log->end_offset() < end) {
-      co_return "Its log here has changed while it was read.";
-    }
-    auto batches = links::whole_batches(read->batches);
-    if (!batches) co_return "Its log here cannot be read.";
-    std::vector<links::AbortedFrom> aborted;
-    for (const logstate::AbortedTxn& txn : read->aborted) {
-      aborted.push_back({.producer_id = txn.producer_id, .first_offset = txn.first_offset});
-    }
-    links::keep_committed(*batches, std::move(aborted));
-    const base::Offset upto = read->next_offset > from ? read->next_offset : end;
+    base::Offset upto = window->scanned_to();
+    const auto batches = co_await read_own(pull, log, &upto, end);
+    if (!batches) co_return batches.error();
+    if (log->past_changes() != past) co_return std::string(kLogChanged);
     auto scanned = co_await unpacking(
         loop_, &*batches, [window, own = *batches, upto, origin = pull->target.own_origin] {
           return window->scan(own, upto, origin);

@@ -257,6 +257,8 @@ rt::Task<std::vector<Puller::Doubt>> Puller::ask_about(const std::vector<PullRef
     }
   }
   client::Cluster* source = examiner_.get();
+  // Only the epoch of the fetch counts below, whatever this client has heard before.
+  for (const base::TopicName& name : names) source->accept_older_epochs(name);
   if (!co_await source->refresh(names, source->default_deadline())) co_return doubts;
   const links::EndsByTopic starts = co_await offsets_at(source, names, Edge::kStart);
   const links::EndsByTopic ends = co_await offsets_at(source, names, Edge::kEnd);

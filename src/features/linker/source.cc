@@ -79,10 +79,14 @@ rt::Task<client::ClientResult<wire::ListOffsetsResponse>> list_offsets_at(
   co_return co_await cluster->call_broker<wire::ListOffsetsResponse>(leader, std::move(request));
 }
 
-void take_offsets(const wire::ListOffsetsResponse& response, links::EndsByTopic& found) {
+void take_offsets(client::Cluster& cluster, const wire::ListOffsetsResponse& response,
+                  links::EndsByTopic& found) {
   for (const auto& topic : response.topics) {
     const auto offsets = found.find(topic.name);
     for (const auto& partition : topic.partitions) {
+      if (partition.error_code == wire::ErrorCode::kUnknownLeaderEpoch) {
+        cluster.accept_older_epochs(topic.name);
+      }
       const auto index = static_cast<std::size_t>(partition.partition_index.value());
       if (offsets != found.end() && index < offsets->second.size() &&
           partition.error_code == wire::ErrorCode::kNone) {
@@ -176,7 +180,7 @@ rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
     calls.add(cluster->loop(), list_offsets_at(cluster, leader, std::move(request)));
   }
   for (const auto& response : co_await calls) {
-    if (response) take_offsets(*response, found);
+    if (response) take_offsets(*cluster, *response, found);
   }
   co_return found;
 }

@@ -25,6 +25,18 @@ std::string pages_of(metadata::AccessKind kind) {
   return std::string(wire::link_setting::kLedgerPrefix) + std::string(name_of(kind)) + ".";
 }
 
+std::string outdated_pages_of(metadata::AccessKind kind) {
+  return std::string(wire::link_setting::kLedgerPrefix) + "old." + std::string(name_of(kind)) + ".";
+}
+
+Ledger entries_under(const config::Values& settings, std::string_view prefix) {
+  Ledger ledger;
+  for (const auto& [key, value] : settings) {
+    if (key.starts_with(prefix)) ledger.merge(page_entries(value));
+  }
+  return ledger;
+}
+
 const config::Values& stored_settings(const metadata::Image& image [[clang::lifetimebound]],
                                       std::string_view link) {
   return image.configs(static_cast<metadata::ResourceType>(config::kLinkResourceType), link);
@@ -93,12 +105,33 @@ config::Values ledger_settings(const metadata::Image& image, std::string_view li
 }
 
 Ledger ledger_in(const config::Values& settings, metadata::AccessKind kind) {
-  Ledger ledger;
-  const std::string prefix = pages_of(kind);
+  return entries_under(settings, pages_of(kind));
+}
+
+std::string mark_setting(metadata::AccessKind kind) {
+  return std::string(wire::link_setting::kLedgerPrefix) + "mark." + std::string(name_of(kind));
+}
+
+Ledger outdated_in(const config::Values& settings, metadata::AccessKind kind) {
+  return entries_under(settings, outdated_pages_of(kind));
+}
+
+config::Values outdated_pages(const config::Values& settings, metadata::AccessKind kind,
+                              const Ledger& outdated) {
+  const std::string prefix = outdated_pages_of(kind);
+  std::map<std::string, Ledger> pages;
   for (const auto& [key, value] : settings) {
-    if (key.starts_with(prefix)) ledger.merge(page_entries(value));
+    if (key.starts_with(prefix)) pages.try_emplace(key);
   }
-  return ledger;
+  for (const auto& [id, entry] : outdated) {
+    pages[prefix + std::to_string(id >> kBitsBelowPage)].emplace(id, entry);
+  }
+  config::Values changed;
+  for (const auto& [key, entries] : pages) {
+    std::string value = page_value(entries);
+    if (value != config::text_at(settings, key)) changed.emplace(key, std::move(value));
+  }
+  return changed;
 }
 
 Ledger taken_from(const metadata::Image& image, std::string_view cluster_id,

@@ -64,6 +64,13 @@ using Ledger = std::map<AccessId, LedgerEntry>;
 // The settings of the link that are its ledger.
 [[nodiscard]] config::Values ledger_settings(const metadata::Image& image, std::string_view link);
 [[nodiscard]] Ledger ledger_in(const config::Values& settings, metadata::AccessKind kind);
+// The setting that has the source's mark (access_mark.h).
+[[nodiscard]] std::string mark_setting(metadata::AccessKind kind);
+// What a source had when it was found to have gone back, and the link therefore does not take.
+[[nodiscard]] Ledger outdated_in(const config::Values& settings, metadata::AccessKind kind);
+// The pages that store `outdated` and differ from those in `settings`. An empty one is to go.
+[[nodiscard]] config::Values outdated_pages(const config::Values& settings,
+                                            metadata::AccessKind kind, const Ledger& outdated);
 // What the links of this cluster have copied from that one, and keep following.
 [[nodiscard]] Ledger taken_from(const metadata::Image& image, std::string_view cluster_id,
                                 metadata::AccessKind kind);

@@ -163,6 +163,16 @@ Versions versions_of(const AccessSituation& situation, AccessId id) {
   return item;
 }
 
+// A denial is taken in any case: the permissions that the source gives later rely on it.
+bool is_outdated(const AccessSituation& situation, AccessId id, const Versions& item) {
+  if (item.here == item.source) return false;
+  const std::optional<LedgerEntry> known = entry_at(situation.outdated, id);
+  if (known && known->print == item.source) return true;
+  if (!situation.gone_back || !judge_item(item, situation.follows).replaces) return false;
+  const std::optional<metadata::Acl> acl = acl_in(item_at(*situation.source, id).bytes);
+  return !acl || is_permission(acl);
+}
+
 void expect_setting(Change& change, std::string_view name, std::string_view value) {
   change.expected.emplace_back().name = name;
   change.expected.back().value = std::string(value);
@@ -187,7 +197,12 @@ AccessPlan plan_access(const AccessSituation& situation) {
   std::vector<metadata::Acl> kept;
   for (const AccessId id : ids) {
     const Versions item = versions_of(situation, id);
-    const AccessVerdict verdict = judge_item(item, situation.follows);
+    AccessVerdict verdict = judge_item(item, situation.follows);
+    if (is_outdated(situation, id, item)) {
+      plan.outdated[id].print = item.source;
+      verdict = {.entry = entry_at(situation.ledger, id),
+                 .conflict = "differs since the source has gone back, and is not changed here"};
+    }
     const std::string& theirs = item_at(*situation.source, id).bytes;
     const std::string& ours = item_at(*situation.here, id).bytes;
     if (!verdict.conflict.empty()) {
@@ -234,6 +249,16 @@ Change access_change(const LinkSpec& link, const config::Values& ledger,
   for (const auto& [name, entries] : pages) {
     expect_setting(change, name, config::text_at(ledger, name));
     set(change, name, entries.empty() ? std::nullopt : std::optional(page_value(entries)));
+  }
+  return change;
+}
+
+Change past_change(const LinkSpec& link, const config::Values& ledger,
+                   std::string_view source_cluster_id, const config::Values& past) {
+  Change change = access_change(link, ledger, source_cluster_id, {});
+  for (const auto& [name, value] : past) {
+    expect_setting(change, name, config::text_at(ledger, name));
+    set(change, name, value.empty() ? std::nullopt : std::optional<std::string_view>(value));
   }
   return change;
 }

@@ -52,6 +52,8 @@ struct AccessSituation {
   std::set<AccessId> reserved;  // users whom this cluster's own settings name
   bool anew = false;            // `taken` is from an earlier cluster with this one's id
   bool follows = true;          // else only the ledger changes
+  bool gone_back = false;       // the source has, so its differences are no changes
+  Ledger outdated = {};         // as of the last plan
 };
 
 struct AccessPlan {
@@ -59,6 +61,8 @@ struct AccessPlan {
   std::size_t copied = 0;         // when the steps are taken
   std::size_t conflict_count = 0;
   std::vector<std::string> conflicts;  // sentences about the first ones
+  // Left as they are here, until either cluster changes them. To be stored before the steps.
+  Ledger outdated;
 };
 
 [[nodiscard]] AccessPlan plan_access(const AccessSituation& situation);
@@ -67,5 +71,9 @@ struct AccessPlan {
 [[nodiscard]] Change access_change(const LinkSpec& link, const config::Values& ledger,
                                    std::string_view source_cluster_id,
                                    std::span<const AccessStep> steps);
+
+// Stores marks and outdated items, on the same conditions. An empty value removes its setting.
+[[nodiscard]] Change past_change(const LinkSpec& link, const config::Values& ledger,
+                                 std::string_view source_cluster_id, const config::Values& past);
 
 }  // namespace moldau::links

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/rng.h"
+#include "links/access_mark.h"
 #include "links/alter_plan.h"
 
 namespace moldau::links {
@@ -30,6 +31,7 @@ AccessItem rule_of(const char* principal, AclPermission permission) {
 struct AccessSite {
   std::map<AccessId, AccessItem> items;
   Ledger ledger;
+  Ledger outdated;
 
   void put(const AccessItem& item) { items.insert_or_assign(id_of(item), item); }
   [[nodiscard]] AccessSet set() const {
@@ -38,13 +40,19 @@ struct AccessSite {
     return AccessSet::of(all);
   }
 
-  AccessPlan pull(const AccessSite& source, bool follows = true) {
+  AccessPlan pull(const AccessSite& source, bool follows = true, bool gone_back = false) {
     const AccessSet theirs = source.set();
     const AccessSet ours = set();
     Ledger taken = source.ledger;
     std::erase_if(taken, [](const auto& entry) { return !entry.second.copied; });
-    AccessPlan plan = plan_access(
-        {.source = &theirs, .here = &ours, .ledger = ledger, .taken = taken, .follows = follows});
+    AccessPlan plan = plan_access({.source = &theirs,
+                                   .here = &ours,
+                                   .ledger = ledger,
+                                   .taken = taken,
+                                   .follows = follows,
+                                   .gone_back = gone_back,
+                                   .outdated = outdated});
+    outdated = plan.outdated;
     for (const AccessStep& step : plan.steps) {
       ledger.erase(step.id);
       if (step.entry) ledger[step.id] = *step.entry;
@@ -54,6 +62,41 @@ struct AccessSite {
     return plan;
   }
 };
+
+TEST(AccessPlan, OfASourceThatHasGoneBackTakesOnlyDenialsAndLaterChanges) {
+  AccessSite source;
+  AccessSite here;
+  source.put(quota_of(2));
+  here.pull(source);
+  source.put(quota_of(1));
+  source.put(rule_of("User:leaver", AclPermission::kAllow));
+  source.put(rule_of("User:eve", AclPermission::kDeny));
+  EXPECT_EQ(here.pull(source, true, true).steps.size(), 1U);
+  EXPECT_TRUE(here.pull(source).steps.empty());
+  EXPECT_EQ(here.outdated.size(), 2U);
+  source.put(quota_of(3));
+  source.items.erase(id_of(rule_of("User:leaver", AclPermission::kAllow)));
+  EXPECT_TRUE(here.pull(source).outdated.empty());
+  EXPECT_EQ(here.set().digest, source.set().digest);
+}
+
+TEST(AccessMark, TellsARestartFromARestoreThatHasGrownAgain) {
+  const auto span = [](int epoch, int start, int end, int began) {
+    return raft::EpochSpan{base::LeaderEpoch(epoch), base::Offset(start), base::Offset(end),
+                           base::Timestamp(began)};
+  };
+  const base::Timestamp founded(7);
+  const std::string mark = MetadataPast{founded, {span(2, 10, 20, 100)}}.mark();
+  const auto judged = [&](raft::EpochSpan last) {
+    return MetadataPast{founded, {last}}.judge(mark);
+  };
+  EXPECT_EQ(judged(span(2, 10, 20, 100)), SourcePast::kKept);
+  EXPECT_EQ(judged(span(3, 20, 90, 200)), SourcePast::kKept);
+  EXPECT_EQ(judged(span(3, 19, 90, 200)), SourcePast::kGoneBack);
+  EXPECT_EQ(judged(span(2, 10, 90, 200)), SourcePast::kGoneBack);
+  EXPECT_EQ(judged(span(1, 0, 9, 7)), SourcePast::kGoneBack);
+  EXPECT_EQ((MetadataPast{founded + 1, {span(1, 0, 90, 8)}}.judge(mark)), SourcePast::kAnotherLog);
+}
 
 TEST(AccessPlan, DenialsComeFirstAndGoLast) {
   AccessSite source;

@@ -53,9 +53,13 @@ Verdict verdict_on_rivals(const Lineage& own, std::size_t own_place, const Linea
                           std::size_t other_place) {
   const Term& ours = own.last();
   const Term& theirs = other.last();
-  Verdict verdict{.rivals = true};
-  if (ours.began == base::Timestamp(0) && theirs.began == base::Timestamp(0)) return verdict;
-  if (std::tie(ours.began, ours.id) > std::tie(theirs.began, theirs.id)) {
+  const Succession own_way = own.succession_of(own_place);
+  const Succession other_way = other.succession_of(other_place);
+  Verdict verdict{.rivals = true, .by = std::max(own_way, other_way)};
+  const bool timed = verdict.by == Succession::kPromoted &&
+                     std::max(ours.began, theirs.began) > base::Timestamp(0);
+  if (own_way == other_way && !timed) return verdict;
+  if (std::tie(own_way, ours.began, ours.id) > std::tie(other_way, theirs.began, theirs.id)) {
     verdict.action = Verdict::Action::kStandBy;
     return verdict;
   }
@@ -89,6 +93,7 @@ Lineage Lineage::of(const base::TopicId& id, const TopicState& state, std::strin
     const bool current = stored->last().id == lineage.last().id;
     lineage = current ? *stored : lineage.completed_by(*stored);
   }
+  if (state.restored) lineage = lineage.completed_by(*state.restored);
   for (Term& one : lineage.terms_) {
     if (one.writer.empty() && one.topic_id() == id && is_term_word(cluster_id)) {
       one.writer = cluster_id;
@@ -140,6 +145,27 @@ std::optional<Offsets> Lineage::end_of(std::size_t place) const {
     end = lower_of(end, terms_[i].starts);
   }
   return end;
+}
+
+// The id of a restored term is that of its topic, without a step.
+Succession Lineage::succession_of(std::size_t place) const {
+  if (place + 1 >= terms_.size()) return Succession::kNone;
+  for (std::size_t i = place + 1; i < terms_.size(); ++i) {
+    if (terms_[i].id != terms_[i].topic_id().to_string()) return Succession::kPromoted;
+  }
+  return terms_[place + 1].began > terms_[place].began ? Succession::kTakenOver
+                                                       : Succession::kCopied;
+}
+
+bool Lineage::ends_as_copy() const {
+  return terms_.size() > 1 && succession_of(terms_.size() - 2) == Succession::kCopied;
+}
+
+Lineage Lineage::restored_as(Term next, bool takes_over) const {
+  ASSERT(next.began == base::Timestamp(0));
+  Lineage longer = followed_by(std::move(next));
+  if (!takes_over) longer.terms_.back().began = last().began;
+  return longer;
 }
 
 Lineage Lineage::followed_by(Term next) const {
@@ -211,9 +237,12 @@ Verdict verdict_on(const Lineage& own, const Lineage& other) {
     const bool other_goes_on = *other_place + 1 < other.terms().size();
     if (own_goes_on && other_goes_on) return verdict_on_rivals(own, place, other, *other_place);
     if (other_goes_on) {
-      return {.action = Verdict::Action::kFailBack, .boundary = other.end_of(*other_place)};
+      return {.action = Verdict::Action::kFailBack,
+              .boundary = other.end_of(*other_place),
+              .by = other.succession_of(*other_place)};
     }
-    return {.action = own_goes_on ? Verdict::Action::kStandBy : Verdict::Action::kCopy};
+    return {.action = own_goes_on ? Verdict::Action::kStandBy : Verdict::Action::kCopy,
+            .by = own.succession_of(place)};
   }
   return {};
 }

@@ -29,12 +29,21 @@ struct Term {
   std::string id;      // that of the topic that is written; after a promotion with "/STEP"
   std::string writer;  // a cluster id; empty: unknown
   // Later than that of every term before it. 0 for the first term, and below moldau.version 3.
+  // A restore has the time of the term before it, and 1 ms more if it has taken that writer over.
   base::Timestamp began{0};
   Offsets starts;  // where the term before it ended; empty: unknown
 
   [[nodiscard]] base::TopicId topic_id() const;
 
   friend bool operator==(const Term&, const Term&) = default;
+};
+
+// How the terms after a certain one came about. Of two rivals the higher one wins.
+enum class Succession : std::uint8_t {
+  kNone,
+  kCopied,     // by restores, of which the first has left that term's writer alone
+  kTakenOver,  // by restores
+  kPromoted,   // by at least one promotion
 };
 
 class Lineage {
@@ -57,8 +66,12 @@ class Lineage {
   // Below these offsets the topic has what the writer of that term had; nothing when they are not
   // known. Not for the last term.
   [[nodiscard]] std::optional<Offsets> end_of(std::size_t place) const;
+  [[nodiscard]] Succession succession_of(std::size_t place) const;
+  // Whether its last term is a restore that has left the writer before it alone.
+  [[nodiscard]] bool ends_as_copy() const;
 
   [[nodiscard]] Lineage followed_by(Term next) const;
+  [[nodiscard]] Lineage restored_as(Term next, bool takes_over) const;
   // With what `known` has of the same history and this one lacks.
   [[nodiscard]] Lineage completed_by(const Lineage& known) const;
   // Enough to tell who writes, and short.
@@ -92,6 +105,8 @@ struct Verdict {
   bool rivals = false;
   // Of kFailBack: the offsets below which both have the same records; nothing when not known.
   std::optional<Offsets> boundary;
+  // Of the lineage that wins. No writer gives way to kCopied, which may be a rehearsal.
+  Succession by = Succession::kNone;
 };
 
 // With its arguments swapped, kStandBy and kFailBack swap. So two clusters agree without talking.

@@ -7,12 +7,15 @@
 #include <utility>
 
 #include "links/batches.h"
+#include "links/disputes.h"
 #include "links/succession.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
 namespace {
 
+// The oldest go.
+constexpr std::size_t kMergedForksMax = 1'000;
 constexpr base::Offset kEndless(std::numeric_limits<std::int64_t>::max());
 
 void raise_to(Offsets& offsets, std::size_t partition, base::Offset offset) {
@@ -58,6 +61,54 @@ bool is_restored_beside(const TopicState& restored, const TopicState& other,
   for (const auto& [link, peer] : other.peers) held.push_back(peer.topic_id);
   return holds_one_of(restored.restored_ids);
 }
+
+bool have_id_in_common(const std::vector<base::TopicId>& some,
+                       const std::vector<base::TopicId>& others) {
+  return std::ranges::find_first_of(some, others) != some.end();
+}
+
+// The topics whose clients have written a log's own batches.
+std::vector<base::TopicId> authors_of(const TopicState& state, const Lineage& lineage) {
+  std::vector<base::TopicId> ids = state.forked_ids;
+  for (const Term& term : lineage.terms()) ids.push_back(term.topic_id());
+  return ids;
+}
+
+// As is_restored_beside(), for a fork.
+bool is_forked_beside(const TopicState& fork, const TopicState& other, const Lineage& of_other) {
+  std::vector<base::TopicId> held = authors_of(other, of_other);
+  if (have_id_in_common(held, fork.forked_peers)) return true;
+  for (const auto& [link, peer] : other.peers) held.push_back(peer.topic_id);
+  return have_id_in_common(held, fork.forked_ids);
+}
+
+// Whether a fork has brought the same records into both topics, at offsets that no lineage tells.
+bool share_forked_records(const LocalTopic& local, const Lineage& own, const SourceTopic& source,
+                          const Lineage& theirs) {
+  const TopicState& here = local.stored();
+  const TopicState& there = source.state;
+  const Term& first = theirs.terms().front();
+  const bool merged_before =
+      !there.forked_ids.empty() && have_id_in_common(here.merged_forks, {first.topic_id()});
+  if (own.place_of(first.id) || merged_before) return false;
+  // A fork has no notes if it was made before its source was linked.
+  const bool both_forks = local.settings().contains(kForkEpochKey) && !here.restored &&
+                          source.linked.contains(kForkEpochKey) && !there.restored;
+  return (both_forks && here.forked_ids.empty() != there.forked_ids.empty()) ||
+         is_forked_beside(here, there, theirs) || is_forked_beside(there, here, own) ||
+         have_id_in_common(here.merged_forks, authors_of(there, theirs));
+}
+
+void note_merged_fork(TopicState& next, const SourceTopic& source, const Lineage& theirs) {
+  if (source.state.forked_ids.empty()) return;
+  std::vector<base::TopicId>& known = next.merged_forks;
+  for (const base::TopicId& id : authors_of(source.state, theirs)) {
+    if (std::ranges::count(known, id) == 0) known.push_back(id);
+    if (known.size() > kMergedForksMax) known.erase(known.begin());
+  }
+}
+
+bool is_in_restored_term(const TopicState& state) { return state.restored && state.term.empty(); }
 
 // What a topic has of the terms of its source.
 class Holdings {
@@ -155,9 +206,12 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
   }
   const bool source_succeeds = has_former_writer(holdings.peers(), holdings.theirs(), source.id);
   const bool local_succeeds = has_former_writer(their_peers, holdings.own(), local.id());
-  // A restore before 0.8.0 has noted nothing, nor one from a backup that is older than the merge.
+  // A restore before 0.8.0 has noted nothing, and one from a backup that is older than the merge
+  // only its lineage.
   const bool replaces_peer =
-      !source_succeeds && source.linked.contains(kForkEpochKey) && local.peer(link.name);
+      (local_succeeds && is_in_restored_term(local.stored())) ||
+      (source_succeeds ? is_in_restored_term(source.state)
+                       : source.linked.contains(kForkEpochKey) && local.peer(link.name));
   if (replaces_peer || is_restored_beside(source.state, local.stored(), holdings.own()) ||
       is_restored_beside(local.stored(), source.state, holdings.theirs())) {
     return "A restored topic has taken the place of one that was merged, and records would arrive "
@@ -172,6 +226,11 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
            "no "
            "versions, and would lose against older ones. Keep them with moldau topic fork, and "
            "replace that table with an empty one, which the merge then fills.";
+  }
+  if (share_forked_records(local, holdings.own(), source, holdings.theirs())) {
+    return "A fork may have brought the same records into both topics, and they would arrive a "
+           "second time. Leave the fork out of the link's pattern, or replace it with an empty "
+           "topic.";
   }
   if (local_succeeds && !local.stored().imported) {
     return "The topic is a promoted mirror of a region that merged with the source, and its "
@@ -219,7 +278,7 @@ void note_imports(TopicState& next, const Situation& situation, const LocalTopic
   if (!keeps_lineages(*situation.image)) return;
   const Lineage lineage = lineage_of(situation, topic);
   // Of the time before the last promotion only the source could have told.
-  const bool known = lineage.terms().size() == 1 || topic.stored().imported;
+  const bool known = lineage.succession_of(0) != Succession::kPromoted || topic.stored().imported;
   const Positions inherited = topic.stored().imported.value_or(Positions());
   Positions positions;
   for (std::size_t i = 0; i < reports.size(); ++i) {
@@ -258,6 +317,10 @@ std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation&
         "The topics have a part of their history in common, and too many partitions or terms to "
         "note where it ends. Replace the promoted one with an empty topic.");
   }
+  note_merged_fork(next, source, holdings.theirs());
+  take_disputes(next, local.stored());
+  take_disputes(next, source.state);
+  for (const Peer& peer : holdings.peers()) note_disputes(next, local, peer.link);
   return checkpoint;
 }
 

@@ -10,6 +10,7 @@
 #include "links/merge_history.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
+#include "links/succession.h"
 #include "links/unreadable.h"
 #include "wire/link_commands.h"
 
@@ -51,6 +52,20 @@ Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopi
   next.peers[link.name] = std::move(peer);
   next.settled.clear();
   return merge_goes_on(local.change_to(next));
+}
+
+// Without its peer the link pulls no more. If the source is promoted, they meet anew by lineage.
+Plan leave_own_mirror(const LinkSpec& link, const LocalTopic& local, const SourceTopic& source) {
+  Plan plan{.state = wire::link_word::kRefused,
+            .problem =
+                "The source has become a mirror of this topic, so a merge would bring its own "
+                "records back. Leave the topic out of the link's pattern."};
+  if (const std::optional<Peer> peer = local.peer(link.name); peer && peer->topic_id == source.id) {
+    TopicState next = local.next_step(Open{});
+    next.peers.erase(link.name);
+    plan.changes.push_back(local.change_to(next));
+  }
+  return plan;
 }
 
 // Nothing when the conflict topic is as it should be.
@@ -191,6 +206,7 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
                 MergeMemory& memory) {
   const LocalTopic local(*situation.image, *situation.image->topic(source.name.view()));
   if (auto stopped = stop_if_unreadable(&local, source)) return *stopped;
+  if (leads_to(source, local.id().to_string())) return leave_own_mirror(link, local, source);
   // The controller refuses such a change, but not that of a broker's default, or while no region
   // merges the topic.
   if (config::has_left_merge_kind(local.settings(), source.compacted()) ||

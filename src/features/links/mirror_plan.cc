@@ -8,8 +8,10 @@
 #include "config/link_filling.h"
 #include "config/table.h"
 #include "links/filling_plan.h"
+#include "links/former_table.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
+#include "links/restored_term.h"
 #include "links/succession.h"
 #include "links/unreadable.h"
 #include "wire/link_commands.h"
@@ -170,7 +172,8 @@ Plan stand_by(const LinkSpec& link, const LocalTopic& local, const SourceTopic& 
   if (verdict.action == Action::kStandBy && source.is_moldau &&
       source.state.kind() == LinkState::kOpen) {
     plan.problem =
-        "The source still takes writes, although a promotion has replaced it as the writer, and "
+        "The source still takes writes, although a promotion or a restore has replaced it as the "
+        "writer, and "
         "this link cannot fence it. Give that cluster a link from this one.";
   }
   return plan;
@@ -184,7 +187,10 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
                           "back, and this one still takes writes. Merge the two, or keep this one "
                           "with moldau topic fork and delete it.");
   }
-  if (const Offsets boundary = boundary_of(verdict); !boundary.empty()) {
+  const std::string writer = lineage_of(source).last().writer;
+  const auto reader = local.stored().readers.find(writer);
+  const bool merged_by_writer = reader != local.stored().readers.end() && reader->second.merges;
+  if (const Offsets boundary = boundary_of(verdict); !boundary.empty() && !merged_by_writer) {
     return fail_back(situation, link, local, source, boundary);
   }
   Plan plan = mirror_ends_in(
@@ -192,6 +198,14 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
       "The source has taken the topic over, so it takes no writes here. It cannot fail back, "
       "because the source has not noted at which offsets. It may have records that the source "
       "lacks: keep them with moldau topic fork, then delete it here to have it mirrored.");
+  if (merged_by_writer) {
+    plan.problem =
+        "Another cluster has taken the topic over, so it takes no writes here. It does not fail "
+        "back, because that cluster merges it, and would get its own records again. Delete the "
+        "link " +
+        reader->second.link + " there, then run here: moldau link forget " + writer + " --topic " +
+        local.name();
+  }
   if (local.state() == LinkState::kOpen) {
     plan.changes.push_back(local.step_to(Fenced{{source.cluster_id, source.id}}));
   }
@@ -201,6 +215,15 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
 Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                          const SourceTopic& source) {
   const Verdict verdict = verdict_on(lineage_of(situation, local), lineage_of(source));
+  const bool undecided =
+      verdict.by == Succession::kCopied ||
+      (verdict.by == Succession::kTakenOver && verdict.action == Action::kRefuse);
+  if (undecided &&
+      (verdict.action != Action::kStandBy || source.state.kind() == LinkState::kOpen)) {
+    return mirror_ends_in(wire::link_word::kRefused,
+                          "The topic has two writers: one was restored from a store, and has not "
+                          "taken the other over. Keep one with moldau topic fork, and delete it.");
+  }
   if (verdict.action == Action::kCopy || verdict.action == Action::kStandBy) {
     return stand_by(link, local, source, verdict);
   }
@@ -320,8 +343,10 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
   const auto reports = situation.reports->all_of(local);
   if (reports.empty()) return mirror_ends_in(wire::link_word::kStarting);
   for (std::size_t i = 0; i < reports.size(); ++i) {
-    if (reports[i]->end > offset_at(boundary, i))
-      return fail_back(situation, link, local, source, boundary);
+    if (reports[i]->end <= offset_at(boundary, i)) continue;
+    return same_topic || verdict.by == Succession::kPromoted
+               ? fail_back(situation, link, local, source, boundary)
+               : stop_beyond_restore(situation, link, local, boundary);
   }
   return std::nullopt;
 }
@@ -412,7 +437,8 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
     // A mirror that rejoins a restored source may know a later term, and is not its successor.
     const bool follows = local->has_source(source.id) && (local->state() == LinkState::kSaving ||
                                                           local->state() == LinkState::kRewinding);
-    if (!link.merges() && !follows && lineage.last().began > base::Timestamp(0)) {
+    if (!link.merges() && !follows && !lineage.ends_as_copy() &&
+        lineage.last().began > base::Timestamp(0)) {
       visit.lineage = lineage.without_offsets().text();
     }
     return visit;
@@ -431,13 +457,15 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
   }
   const LinkState state = local->state();
   if (state == LinkState::kOpen || state == LinkState::kFenced) {
-    return compare_with_writer(situation, link, *local, source);
+    return with_end_of_compaction(compare_with_writer(situation, link, *local, source), *local,
+                                  *situation.reports);
   }
   if (local->link() != link.name && copies(situation, local->link(), *local)) {
     return leave_to_its_link(situation, *local, source);
   }
   if (config::is_copying(state)) {
-    Plan plan = follow_source(situation, link, *local, source);
+    Plan plan = with_end_of_compaction(follow_source(situation, link, *local, source), *local,
+                                       *situation.reports);
     std::string abroad = replica_abroad(*situation.image, *local);
     if (abroad.empty() || !plan.changes.empty()) return plan;
     return mirror_ends_in(wire::link_word::kRefused, std::move(abroad));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "links/former_table.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
 #include "links/succession.h"
@@ -88,7 +89,8 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
                               const LeaderReports& reports, bool compacted) {
   const auto& saving = std::get<Saving>(topic.stored().phase);
   const Offsets& boundary = saving.boundary;
-  compacted = compacted || was_compared_as_table(saving);
+  compacted = compacted || was_compared_as_table(saving) ||
+              (saving.rejoins && has_compacted_tail(topic, *situation.reports, boundary));
   Offsets cut;
   std::vector<std::size_t> with_tail;
   for (std::size_t i = 0; i < reports.size(); ++i) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/lineage_settings.h"
+#include "config/link_history.h"
 
 namespace moldau::links::texts {
 namespace {
@@ -183,6 +184,14 @@ std::string print(const Inherited& value) {
 }
 
 // The key alone says that the mirror is not whole, and its link finds out the rest again.
+bool parse(std::string_view text, Compacted& value) {
+  return text == config::kCompactedToEnd || parse(text, value.upto);
+}
+std::string print(const Compacted& value) {
+  const std::string text = print(value.upto);
+  return text.empty() ? std::string(config::kCompactedToEnd) : text;
+}
+
 bool parse(std::string_view text, Filling& value) {
   value = text == "true" ? Filling::kCopiesWholeSource : Filling::kAwaitsWholeSource;
   return true;

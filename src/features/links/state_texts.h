@@ -20,6 +20,9 @@ inline constexpr std::string_view kNotesFromKey = "moldau.link.copy.since";
 // What moldau.link.ends was before a rejoin borrowed it, behind a "=".
 inline constexpr std::string_view kEndsBeforeKey = "moldau.link.copy.ends";
 inline constexpr std::string_view kBeganKey = "moldau.link.copy.began";
+inline constexpr std::string_view kDisputedFromKey = "moldau.link.disputed.from";
+inline constexpr std::string_view kDisputedUptoKey = "moldau.link.disputed.upto";
+inline constexpr std::string_view kMergedForksKey = "moldau.link.copy.forks";
 inline constexpr std::string_view kInheritedPrefix = "moldau.link.copy.inherited.";
 inline constexpr std::string_view kRejoinFloorPrefix = "moldau.link.copy.floor.";
 // Followed by the partition, and in a merged topic by a dot and the id of the peer's topic.
@@ -59,6 +62,8 @@ inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
 [[nodiscard]] std::string print(const TailOf& value);
 [[nodiscard]] bool parse(std::string_view text, Inherited& value);
 [[nodiscard]] std::string print(const Inherited& value);
+[[nodiscard]] bool parse(std::string_view text, Compacted& value);
+[[nodiscard]] std::string print(const Compacted& value);
 [[nodiscard]] bool parse(std::string_view text, Filling& value);
 [[nodiscard]] std::string print(Filling value);
 [[nodiscard]] bool parse(std::string_view text, Merged& value);

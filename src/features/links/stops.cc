@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "links/disputes.h"
 #include "links/unreadable.h"
 #include "wire/link_commands.h"
 
@@ -71,6 +72,11 @@ std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::s
     std::erase_if(next.epochs, [&](const auto& one) { return one.from >= from.end; });
     if (merges) next.rejoined = {next.rejoined.count + 1, from, stop->own_end};
     stored.replace(change, next);
+  }
+  if (topic.stored().merged == Merged::kAsUnion) {
+    TopicState next = topic.stored();
+    note_disputes(next, topic, link);
+    topic.write(change, next);
   }
   if (merges || change.settings.empty()) return change;
   if (!can_store(boundary)) {

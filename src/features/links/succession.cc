@@ -5,6 +5,7 @@
 
 #include "config/lineage_settings.h"
 #include "links/deletions.h"
+#include "links/disputes.h"
 #include "links/stops.h"
 
 namespace moldau::links {
@@ -20,7 +21,9 @@ bool is_copy_of_deleted(const SourceTopic& source, const config::DeletionNote& n
   const auto* fenced = source.state.in<Fenced>();
   const bool gave_way =
       !note.term.empty() && fenced != nullptr && fenced->by.copy_id.to_string() == note.topic_id;
-  return gave_way || leads_to(source, note.topic_id);
+  const bool is_earlier =
+      std::ranges::count(config::fields_of(note.earlier_terms, ','), theirs.last().id) > 0;
+  return gave_way || is_earlier || leads_to(source, note.topic_id);
 }
 
 }  // namespace
@@ -68,6 +71,9 @@ void take_lineage(TopicState& next, const Situation& situation, const LocalTopic
   if (local != nullptr) lineage = lineage.completed_by(lineage_of(situation, *local));
   const bool whole = keeps_lineages(*situation.image);
   lineage.store(next, whole);
+  next.forked_ids = source.state.forked_ids;
+  next.forked_peers = source.state.forked_peers;
+  take_disputes(next, source.state);
   if (whole) next.imported = source.state.imported;
 }
 
@@ -88,6 +94,7 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
                     .began = situation.now,
                     .starts = std::move(starts)})
       .store(next, whole);
+  note_disputes(next, topic, topic.link());
   // They go on telling where the mirror ended.
   next.ends = ends;
   next.chain.clear();

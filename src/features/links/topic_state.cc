@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "config/lineage_settings.h"
 #include "config/link_filling.h"
+#include "config/link_history.h"
 #include "config/restored_merge.h"
 #include "links/state_texts.h"
 #include "wire/link_stops.h"
@@ -33,6 +34,13 @@ void for_each_field(Row row) {
   row(config::kLinkAbortedKey, &TopicState::aborted);
   row(config::kRestoredIdsKey, &TopicState::restored_ids);
   row(config::kRestoredPeersKey, &TopicState::restored_peers);
+  row(config::kRestoredTermsKey, &TopicState::restored);
+  row(config::kForkedIdsKey, &TopicState::forked_ids);
+  row(config::kForkedPeersKey, &TopicState::forked_peers);
+  row(config::kCompactedKey, &TopicState::compacted);
+  row(texts::kDisputedFromKey, &TopicState::disputed_from);
+  row(texts::kDisputedUptoKey, &TopicState::disputed_upto);
+  row(texts::kMergedForksKey, &TopicState::merged_forks);
   row(config::kLinkMergedKey, &TopicState::merged);
   row(config::kLinkPeerPrefix, &TopicState::peers);
   row(config::kLinkSettledKey, &TopicState::settled);

@@ -161,6 +161,13 @@ struct Inherited {
   friend bool operator==(const Inherited&, const Inherited&) = default;
 };
 
+// How far compaction may have reached before it was turned off.
+struct Compacted {
+  Offsets upto;  // empty: to the end
+
+  friend bool operator==(const Compacted&, const Compacted&) = default;
+};
+
 enum class Filling : std::uint8_t { kNo, kAwaitsWholeSource, kCopiesWholeSource };
 // Release 0.3.0 does not note the kind.
 enum class Merged : std::uint8_t { kNo, kAsEither, kAsTable, kAsUnion };
@@ -200,15 +207,23 @@ struct TopicState {
   std::optional<std::int64_t> aborted;  // transactions, by that promotion
   std::vector<base::TopicId> restored_ids;
   std::vector<base::TopicId> restored_peers;
+  std::optional<Lineage> restored;          // with which it came out of the store
+  std::vector<base::TopicId> forked_ids;    // whose log a fork, or its mirror, begins with
+  std::vector<base::TopicId> forked_peers;  // that were merged into those
+  std::optional<Compacted> compacted;
+  // Between these a writer has lost records, so an offset does not tell one record (disputes.h).
+  Offsets disputed_from;
+  Offsets disputed_upto;
 
   // Of a merged topic.
   Merged merged = Merged::kNo;
-  Named<Peer> peers;                  // by link
-  Offsets settled;                    // below them no region needs a tombstone
-  std::optional<Positions> imported;  // when its last term began
-  std::optional<Positions> claimed;   // of former writers, from their successors
-  Named<Inherited> inherited;         // by the id of the peer's topic
-  Named<Offsets> rejoin_floors;       // the same; how much of that the peer still has after a loss
+  std::vector<base::TopicId> merged_forks;  // the forks among its peers, and their forked_ids
+  Named<Peer> peers;                        // by link
+  Offsets settled;                          // below them no region needs a tombstone
+  std::optional<Positions> imported;        // when its last term began
+  std::optional<Positions> claimed;         // of former writers, from their successors
+  Named<Inherited> inherited;               // by the id of the peer's topic
+  Named<Offsets> rejoin_floors;  // the same; how much of that the peer still has after a loss
 
   Named<Reader> readers;                  // by cluster id
   Named<config::Residency> source_rules;  // by link

@@ -70,8 +70,9 @@ std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& 
     return std::nullopt;
   }
   const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
-  if (!theirs || verdict_on(Lineage::of(topic.id(), topic.stored(), ""), *theirs).action !=
-                     Verdict::Action::kFailBack) {
+  if (!theirs) return std::nullopt;
+  const Verdict verdict = verdict_on(Lineage::of(topic.id(), topic.stored(), ""), *theirs);
+  if (verdict.action != Verdict::Action::kFailBack || verdict.by == Succession::kCopied) {
     return std::nullopt;
   }
   // No late request of an earlier switchover may lift it.

@@ -1,0 +1,30 @@
+#include "links/access_mark.h"
+
+#include <vector>
+
+#include "links/continuity.h"
+
+namespace moldau::links {
+
+std::string MetadataPast::mark() const {
+  if (epochs.empty()) return {};
+  const raft::EpochSpan& last = epochs.back();
+  return numbers_text({founded.value_or(base::kNoTimestamp).value(), last.epoch.value(),
+                       last.start.value(), last.end.value(),
+                       last.began.value_or(base::kNoTimestamp).value()});
+}
+
+SourcePast MetadataPast::judge(std::string_view mark) const {
+  if (mark.empty() || epochs.empty()) return SourcePast::kKept;
+  const std::vector<std::int64_t> numbers = numbers_in(mark);
+  if (numbers.size() < 5 || numbers[1] > INT32_MAX) return SourcePast::kGoneBack;
+  if (founded && numbers[0] >= 0 && founded->value() != numbers[0]) return SourcePast::kAnotherLog;
+  raft::EpochSpan seen{.epoch = base::LeaderEpoch(static_cast<std::int32_t>(numbers[1])),
+                       .start = base::Offset(numbers[2]),
+                       .end = base::Offset(numbers[3])};
+  if (numbers[4] >= 0) seen.began = base::Timestamp(numbers[4]);
+  const bool parted = epochs.back().end < seen.end || raft::find_conflict({seen}, epochs);
+  return parted ? SourcePast::kGoneBack : SourcePast::kKept;
+}
+
+}  // namespace moldau::links

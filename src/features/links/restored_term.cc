@@ -1,0 +1,78 @@
+#include "links/restored_term.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "config/link_history.h"
+#include "links/disputes.h"
+#include "links/stops.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+
+void note_restore(config::Values& settings, const config::Values& old, const Restore& restore) {
+  const TopicState before = read_state(old);
+  const TopicState kept = read_state(settings);
+  TopicState next = kept;
+  Lineage lineage = Lineage::of(restore.old_id, before, restore.old_cluster_id);
+  if (!config::is_copying(kept.kind())) {
+    // Who takes a mirror over has not replaced its writer.
+    const bool wrote =
+        before.kind() == config::LinkState::kOpen || before.kind() == config::LinkState::kFenced;
+    lineage = lineage.restored_as({.id = restore.id.to_string(), .starts = restore.ends},
+                                  wrote && restore.takes_over);
+    next.term.clear();
+    next.parent.clear();
+    next.ends.clear();
+    next.lineage.reset();
+    next.forked_ids = before.forked_ids;
+    next.forked_peers = before.forked_peers;
+    next.compacted = before.compacted;
+    take_disputes(next, before);
+  }
+  next.restored = std::move(lineage);
+  Change change;
+  write_state(change, settings, kept, next);
+  for (const auto& setting : change.settings) {
+    settings.erase(setting.name);
+    if (setting.value) settings.emplace(setting.name, *setting.value);
+  }
+}
+
+bool has_restored_topics(const metadata::Image& image) {
+  return std::ranges::any_of(linked_topics(image), [](const LocalTopic& topic) {
+    return topic.settings().contains(config::kRestoredTermsKey);
+  });
+}
+
+Plan stop_beyond_restore(const Situation& situation, const LinkSpec& link, const LocalTopic& mirror,
+                         const Offsets& boundary) {
+  if (mirror.link() != link.name) {
+    TopicState next = mirror.next_step(Mirror{});
+    next.link = link.name;
+    return {.state = wire::link_word::kStarting, .changes = {mirror.change_to(next)}};
+  }
+  Change change = mirror.change();
+  const std::vector<const PartitionReport*> reports = situation.reports->all_of(mirror);
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    const base::Offset from = offset_at(boundary, i);
+    const base::Offset end = reports[i]->end;
+    const StoredNote stored = note_of(mirror, mirror.source_id(), i);
+    CopyNote note = stored.note;
+    if (end <= from || (note.stop && is_loss(note.stop->kind))) continue;
+    note.stop = Stop{.kind = StopKind::kLost,
+                     .from = {.end = from},
+                     .to = {.end = end, .epoch = note.epoch_at(end - 1)},
+                     .time = situation.now,
+                     .own_end = end};
+    stored.replace(change, note);
+  }
+  if (!change.settings.empty()) {
+    return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
+  }
+  return {.state = wire::link_word::kStopped,
+          .problem = "The source was restored, and lacks records that the mirror has."};
+}
+
+}  // namespace moldau::links
