@@ -10,6 +10,7 @@
 #include "config/link_settings.h"
 #include "config/residency.h"
 #include "config/restored_merge.h"
+#include "config/term_epochs.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/schemas_topic.h"
 
@@ -48,12 +49,14 @@ void note_ids(TopicPlan& plan, const OldTopic& old, std::string_view key,
   if (!list.empty()) plan.settings[std::string(key)] = list;
 }
 
+bool was_merged(const OldTopic& old) {
+  return config::topic_link_of(old.settings).merged ||
+         old.settings.contains(config::kRestoredIdsKey) ||
+         std::ranges::any_of(config::link_readers_of(old.settings), &config::LinkReader::merges);
+}
+
 void note_former_merge(TopicPlan& plan, const OldTopic& old) {
-  const bool was_merged =
-      config::topic_link_of(old.settings).merged ||
-      old.settings.contains(config::kRestoredIdsKey) ||
-      std::ranges::any_of(config::link_readers_of(old.settings), &config::LinkReader::merges);
-  if (!old.tiered || !was_merged) return;
+  if (!old.tiered || !was_merged(old)) return;
   std::vector<std::string> peers;
   for (const auto& [key, value] : old.settings) {
     if (!key.starts_with(config::kLinkPeerPrefix)) continue;
@@ -67,8 +70,7 @@ void note_former_merge(TopicPlan& plan, const OldTopic& old) {
       "links refuse to merge it with its former regions, since records would arrive twice");
 }
 
-// A topic that clients could not write stays so. One that they could has a new id, and so is no
-// continuation of what other clusters have copied.
+// A topic that clients could not write stays so. plan_term() gives each its history back.
 void plan_links(TopicPlan& plan, const OldTopic& old) {
   const config::TopicLink link = config::topic_link_of(plan.settings);
   if (config::is_copying(link.state) || link.state == config::LinkState::kFenced) return;
@@ -77,10 +79,30 @@ void plan_links(TopicPlan& plan, const OldTopic& old) {
   } else if (link.state != config::LinkState::kOpen) {
     plan.changes.emplace_back("a link was promoting it; it is now an ordinary topic");
   } else if (!config::link_readers_of(plan.settings).empty()) {
-    plan.changes.emplace_back("its mirrors in other clusters take it for a new topic");
+    plan.changes.emplace_back(
+        "it gives way to a mirror that was promoted, once a link connects them; a mirror that has "
+        "more records stops");
   }
   drop_link_keys(plan.settings);
   note_former_merge(plan, old);
+}
+
+// The old cluster may have had more elections than the store tells. A mirror that was promoted
+// meanwhile wins, so the restore stays below that one's epochs.
+void plan_term_epochs(TopicPlan& plan, const OldTopic& old, const links::Offsets& starts) {
+  std::string& epoch = plan.settings["moldau.fork.epoch"];
+  const base::LeaderEpoch lowest =
+      std::max(config::term_epoch_of(old.settings),
+               base::LeaderEpoch(static_cast<std::int32_t>(
+                   std::min<std::int64_t>(config::whole_number_of(epoch).value_or(0), INT32_MAX))));
+  const std::optional<base::LeaderEpoch> of_promotion = config::first_epoch_after(lowest);
+  if (!of_promotion) return;
+  const base::LeaderEpoch first(lowest.value() +
+                                ((of_promotion->value() - lowest.value()) / 4 * 3));
+  epoch = std::to_string(first.value());
+  plan.settings[std::string(config::kTermEpochsKey)] =
+      config::with_term(config::text_at(old.settings, config::kTermEpochsKey), first, starts);
+  plan.settings.erase(std::string(config::kRewoundEpochKey));
 }
 
 // The new cluster's defaults must not delete or refuse what the old one's have kept.
@@ -180,6 +202,17 @@ void end_mirroring(TopicPlan& plan) {
   drop_link_keys(plan.settings);
   plan.changes.emplace_back(
       "it is a mirror no more: its source lacks the markers that abort its open transactions");
+}
+
+void plan_term(TopicPlan& plan, const OldTopic& old, links::Restore restore) {
+  // Without records it is as good as a new topic to a merge.
+  if (!old.tiered && (!links::has_state(old.settings) || was_merged(old))) return;
+  restore.ends.resize(static_cast<std::size_t>(old.partitions), base::Offset(0));
+  restore.takes_over = restore.takes_over && old.tiered;
+  links::note_restore(plan.settings, old.settings, restore);
+  if (old.tiered && !config::is_copying(config::topic_link_of(plan.settings).state)) {
+    plan_term_epochs(plan, old, restore.ends);
+  }
 }
 
 std::string why_not_for_all_brokers(std::string_view key, std::string_view value,

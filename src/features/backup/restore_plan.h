@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "config/layers.h"
+#include "links/restored_term.h"
 #include "metadata/image.h"
 #include "wire/tier_backup.h"
 
@@ -61,6 +62,9 @@ using LifeTimes = std::map<std::int32_t, base::Timestamp>;
 
 // A copy that gets markers which its source lacks cannot go on copying.
 void end_mirroring(TopicPlan& plan);
+
+// The last part of a plan, once the topic's ends are known: its lineage, and its term's epochs.
+void plan_term(TopicPlan& plan, const OldTopic& old, links::Restore restore);
 
 // Why a setting for all brokers is not restored; empty when it is. `has_topics`: the cluster has
 // topics that are not from the restore.

@@ -315,7 +315,15 @@ rt::Task<> TopicRestore::create_upto(std::size_t end) {
   if (asked.empty()) co_return;
   std::vector<wire::ChangeLinksRequest::Change> changes;
   changes.reserve(asked.size());
-  for (const Restoration* topic : asked) changes.push_back(creation_of(*topic));
+  for (Restoration* topic : asked) {
+    links::Restore restore{.old_id = topic->old().id,
+                           .old_cluster_id = job_->request().from,
+                           .id = topic->id(),
+                           .takes_over = topic->attempt.take_over};
+    for (const auto& one : topic->attempt.partitions) restore.ends.push_back(one.end_offset);
+    plan_term(topic->plan, topic->old(), std::move(restore));
+    changes.push_back(creation_of(*topic));
+  }
   const auto results = co_await change_cluster(job_, std::move(changes));
   const base::Instant deadline = job_->loop().now() + job_->patience();
   for (std::size_t i = 0; i < asked.size(); ++i) {
