@@ -7,7 +7,6 @@ from sites import Site
 from test_eras import COLD, HISTORY, go_back, snapshot, twin, wait_until_read_only
 
 
-
 @guards("one-owner")
 def test_disks_from_just_before_a_deletion_are_a_copy(folder):
     with Site(folder, "main") as site, twin(folder, site) as older:
