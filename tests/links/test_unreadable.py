@@ -1,0 +1,53 @@
+"""A topic whose stored state of links cannot be read."""
+
+import re
+import sys
+
+from harness import expect, guards
+from regions import ROOT, Region, segments
+
+sys.path.append(str(ROOT / "tests/kafka/directory"))
+
+from journal import crc32c
+
+CHECKSUM_AT = slice(17, 21)
+
+
+def rewind_without_a_cut(node, topic):
+    """Turns one ConfigRecord of a stopped node into another. An unknown tag keeps its length."""
+    (path,) = node.data.glob("__cluster_metadata-0/*.log")
+    content, count = re.subn(
+        topic + rb"\x13moldau.link.synced\x0e\d{13}\x00",
+        topic + b"\x12moldau.link.state\x0arewinding\x01\x63\x03pad", path.read_bytes())
+    expect(count == 1, count)
+    content = bytearray(content)
+    for each in segments.batches(path):
+        batch = memoryview(content)[each.position:each.position + each.size]
+        batch[CHECKSUM_AT] = crc32c(batch[CHECKSUM_AT.stop:]).to_bytes(4, "big")
+    path.write_bytes(content)
+
+
+@guards("link-source")
+def test_a_missing_cut_stops_its_topic_and_truncates_nothing(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        for topic in "orders", "prices":
+            eu.create_topic(topic, 1)
+            eu.write(topic, ["first"])
+        us.link_from(eu, "orders|prices")
+        us.wait_for_no_lag("eu", "orders", "prices")
+        us[1].stop()
+        rewind_without_a_cut(us[1], b"orders")
+        for topic in "orders", "prices":
+            eu.write(topic, ["second"])
+        us.start()
+        us.wait_for_no_lag("eu", "prices")
+        us.wait_for_state("eu", "orders", "stopped", "moldau link forget unreadable --topic orders")
+        us.wait("the log names the setting",
+                lambda: "setting moldau.link.cut" in us[1].log.read_text())
+        expect(us.values("orders") == ["first"], us.values("orders"))
+
+        us.run("link", "forget", "unreadable", "--topic", "orders")
+        us.wait_for_no_lag("eu", "orders")
+        expect(us.values("orders") == ["first", "second"], us.values("orders"))
+        side_topic = us.wait_for_state("eu", "orders", "mirroring")["side_topic"]
+        expect(us.values(side_topic) == ["first"], us.values(side_topic))
