@@ -114,7 +114,6 @@ void OperatorModel::restored(const RegionsView& view, std::size_t region) {
 
 void OperatorModel::forked(const TopicAt& place, const std::string& from) {
   allowed_.insert(place);
-  ++forks_[place.topic];
   if (compacted_.contains(from)) compacted_.insert(place.topic);
   // The fork has a rule of its own, which may be lifted.
   changed_residency(from);
@@ -307,19 +306,7 @@ std::string OperatorModel::misplaced(const RegionsView& view, const TopicAt& pla
       return fmt::format("abroad: {} has {}, which is for {}", place.text(), one.value, rule);
     }
     if (is_derived_name(place.topic)) continue;
-    // Each fork begins a history, so the operator has doubled what two of them have.
-    const auto forks = forks_.find(place.topic);
-    const bool doubled =
-        origin->second.place.topic != place.topic && forks != forks_.end() && forks->second > 1;
-    // Without its imports a merge cannot tell how much of them a restored source still has.
-    const auto has_trimmed_import = [&](const auto& known) {
-      return std::ranges::any_of(known.second.trimmed, [&](const SeenRecord& gone) {
-        return gone.imported && gone.value == one.value;
-      });
-    };
-    if (!values.insert(one.value).second && !compacted_.contains(place.topic) && !doubled &&
-        !(lives_.at(origin->second.topic_id).restored &&
-          std::ranges::any_of(lives_, has_trimmed_import))) {
+    if (!values.insert(one.value).second && !compacted_.contains(place.topic)) {
       return fmt::format("twice: {} has {} again", place.text(), record_text(one));
     }
     if (origin->second.topic_id != seen.id && !allowed_.contains(place) &&

@@ -109,7 +109,6 @@ class OperatorModel {
   std::set<TopicAt> allowed_;              // at some time since the last rest
   std::map<TopicAt, Stamp> promoted_;
   std::set<TopicAt> promoting_;
-  std::map<std::string, int> forks_;  // by their name
 };
 
 }  // namespace moldau::sim

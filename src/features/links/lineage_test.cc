@@ -157,5 +157,24 @@ TEST(Lineage, ThreeClustersEndWithOneWriterAndOneLogWhateverTheirHistory) {
   EXPECT_GT(rivalries, 400);
 }
 
+TEST(RestoredTerm, GivesWayToAnyPromotionAndTiesWithItsLike) {
+  const Lineage first(Term{.id = "first"});
+  const auto restored = [&](std::uint64_t number, bool takes_over) {
+    return first.restored_as(
+        {.id = base::Uuid{.msb = 7, .lsb = number}.to_string(), .starts = {base::Offset(5)}},
+        takes_over);
+  };
+  // Below moldau.version 3 a promotion has no time.
+  for (const char* text : {"1|first;;0;|standby/2;;0;8", "1|first;;0;|standby/2;;99;8"}) {
+    const Lineage promoted = Lineage::parse(text).value_or(first);
+    EXPECT_EQ(verdict_on(restored(1, true), promoted).boundary, Offsets{base::Offset(5)});
+    EXPECT_EQ(verdict_on(promoted, restored(1, true)).action, Verdict::Action::kStandBy);
+  }
+  EXPECT_EQ(verdict_on(first, restored(1, true)).by, Succession::kTakenOver);
+  EXPECT_EQ(verdict_on(first, restored(1, false)).by, Succession::kCopied);
+  EXPECT_EQ(verdict_on(restored(2, false), restored(1, true)).action, Verdict::Action::kFailBack);
+  EXPECT_EQ(verdict_on(restored(2, false), restored(1, false)).action, Verdict::Action::kRefuse);
+}
+
 }  // namespace
 }  // namespace moldau::links

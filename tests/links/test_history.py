@@ -1,0 +1,147 @@
+"""A link takes no record twice, and nothing old, from a cluster that has gone back or forked."""
+
+from harness import expect, guards
+from regions import Region, merge_all, wait_until_merged
+from test_continuity import EAGER, KEYED, back_up, restart, restore
+from test_standby import Guarded, pass_marker
+
+
+def ends_with(region, topic, last, values):
+    region.wait(f"{region.name} has {last}", lambda: last in region.values(topic))
+    found = region.values(topic)
+    expect(sorted(found) == sorted([*values, last]), f"{region.name} has {found}")
+
+
+@guards("access", "link-source")
+def test_a_source_that_has_gone_back_revives_no_user_password_or_acl(folder):
+    with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
+        main.create_topic("t", 1)
+        for name in ("leaver", "ann"):
+            main.set_user(name, "old")
+        main.run("acl", "allow", "leaver", "read", "topic:t")
+        back_up(main)
+        main.run("user", "delete", "leaver")
+        main.run("acl", "remove", "leaver", "read", "topic:t")
+        main.set_user("ann", "new")
+        standby.link_from(main, "t", "--copy", "acls,users")
+        standby.wait("ann is copied", lambda: standby.has("user", "ann"))
+        restore(main)
+        for kind in ("users", "acls"):
+            standby.told("main", kind, "problem", "has gone back")
+        restart(standby)
+        pass_marker(main, standby, "later")
+        expect(not standby.has("user", "leaver") and not standby.has("acl", "leaver"), "it is back")
+        expect(standby.admits("ann", "new"), "the old password is back")
+
+        main.run("user", "delete", "leaver")
+        main.set_user("ann", "newer")
+        standby.wait("the problem ends",
+                     lambda: not standby.link("main")["copy"]["users"]["problem"])
+        expect(standby.admits("ann", "newer"), "the later password is not copied")
+
+
+@guards("links")
+def test_forks_of_one_history_are_not_merged(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        for region in (eu, us):
+            for topic in ("bets", "own"):
+                region.create_topic(topic, 1)
+                region.write(topic, [region.name])
+        merge_all((eu, us), "bets.*")
+        wait_until_merged((eu, us), "bets")
+        for region in (eu, us):
+            region.run("topic", "fork", "bets", "bets-2")
+            region.run("topic", "fork", "own", "bets-3")
+        for region, other in ((eu, "us"), (us, "eu")):
+            ends_with(region, "bets-3", other, [region.name])
+            ends_with(region, "bets-2", other, [region.name])
+            region.wait_for_state(other, "bets-2", "refused", "A fork")
+
+
+@guards("links", "link-source")
+def test_a_merge_takes_from_a_standby_only_the_lost_records_that_it_lacks(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        for region in (eu, uk):
+            region.create_topic("t", 1)
+        eu.write("t", ["kept"])
+        back_up(eu)
+        eu.write("t", ["merged"])
+        uk.link_from(eu, "t", mode="merge")
+        uk.wait_for_no_lag("eu", "t")
+        uk.run("link", "delete", "eu")
+        eu.write("t", ["mirrored"])
+        us.link_from(eu, "t")
+        us.wait_for_no_lag("eu", "t")
+        restore(eu)
+        us.wait("the stop is stored", lambda: us.link("eu")["topics"][0]["stops"])
+        us.run("link", "failover", "eu")
+        us.write("t", ["later"])
+        uk.link_from(us, "t", mode="merge")
+        ends_with(uk, "t", "later", ["kept", "merged", "mirrored"])
+
+
+@guards("links", "one-writer")
+def test_a_writer_does_not_become_the_mirror_of_a_region_that_merges_it(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk:
+        eu.create_topic("t", 1)
+        eu.write("t", ["first"])
+        uk.link_from(eu, "t")
+        uk.wait_for_no_lag("eu", "t")
+        uk.run("link", "delete", "eu")
+        uk.run("link", "failover", "eu")
+        uk.write("t", ["own"])
+        uk.link_from(eu, "t", mode="merge")
+        uk.wait_for_no_lag("eu", "t")
+        eu.link_from(uk, "t")
+        eu.wait_for_state("uk", "t", "refused", f"moldau link forget {uk.id}")
+        uk.run("link", "delete", "eu")
+        eu.run("link", "forget", uk.id, "--topic", "t")
+        uk.write("t", ["later"])
+        ends_with(eu, "t", "later", ["first", "own"])
+
+
+@guards("link-source")
+def test_a_mirror_gets_back_what_it_compacted_before_its_source_was_restored(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", settings=EAGER) as us:
+        def is_thinned():
+            eu.write("t", ["a:lost"], *KEYED)
+            return "first" not in us.values("t")
+
+        eu.create_topic("t", 1)
+        for line in ("a:first", "b:second"):
+            eu.write("t", [line], *KEYED)
+        back_up(eu)
+        eu.run("config", "set", "topic", "t", "cleanup.policy=compact", "segment.ms=1",
+               "min.cleanable.dirty.ratio=0")
+        us.link_from(eu, "t")
+        us.wait_for_no_lag("eu", "t")
+        us.wait("the mirror has compacted", is_thinned)
+        # The link then knows a leader epoch that the restored source does not reach.
+        restart(eu)
+        eu.write("t", ["c:newest"], *KEYED)
+        us.wait("the link goes on", lambda: "newest" in us.values("t"))
+        restore(eu)
+        us.wait("the stop is stored", lambda: us.link("eu")["topics"][0]["stops"])
+        us.wait("compaction is off", lambda: "compact" not in [
+            each["value"] for each in us.query("config", "describe", "topic", "t")])
+        us.run("link", "rejoin", "eu")
+        eu.write("t", ["d:later"], *KEYED)
+        us.wait_for_no_lag("eu", "t")
+        ends_with(us, "t", "later", ["first", "second"])
+
+
+@guards("one-writer")
+def test_a_deleted_topic_does_not_return_through_an_earlier_writer(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        uk.create_topic("t", 1)
+        eu.link_from(uk, "t")
+        eu.wait_for_no_lag("uk", "t")
+        eu.run("link", "pause", "uk")
+        eu.run("link", "failover", "uk")
+        eu.write("t", ["deleted"])
+        us.link_from(eu, "t")
+        us.wait_for_no_lag("eu", "t")
+        eu.run("topic", "delete", "t")
+        eu.run("link", "resume", "uk")
+        eu.wait_for_state("uk", "t", "refused", "moldau link undelete uk --topic t")
+        expect(not eu.query("topic", "list"), "the topic is back")
