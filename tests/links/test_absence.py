@@ -106,6 +106,9 @@ def test_a_tiered_mirror_stops_if_it_may_have_missed_a_marker(folder):
         with (open_transaction(eu, us, "teller", "eve:aborted"),
               open_transaction(eu, us, "idler", "ida:abandoned"),
               open_transaction(eu, us, "clerk", "kim:kept") as clerk):
+            for line in ("pam:intact", "quin:copied"):
+                eu.write("barred", [line], *KEYED)
+            us.wait("they are copied", lambda: "copied" in us.values("barred"))
             us.run("link", "pause", "eu")
             eu.write("barred", ["filler:x"], *KEYED)
             clerk.stdin.close()
@@ -117,6 +120,13 @@ def test_a_tiered_mirror_stops_if_it_may_have_missed_a_marker(folder):
         us.run("link", "resume", "eu")
         expect(stops(us, "eu", "barred")[0][1] == "compacted", us.link("eu"))
         expect("aborted" not in us.values("barred", *COMMITTED), "an aborted record is served")
+        # A placeholder among the copied offsets keeps no transaction open.
+        eu.run("config", "set", "topic", "barred", "cleanup.policy=delete")
+        eu[1].stop()
+        for segment in eu[1].data.glob("barred-0/*.log"):
+            segment.write_bytes(segment.read_bytes().replace(b"intact", b"damage"))
+        eu.start()
+        eu.wait("the damage is found", lambda: "copied" in eu.values("barred"))
         us.run("link", "resume", "eu", "--skip-lost")
         us.wait_for_no_lag("eu", "barred")
         us[1].kill()

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "linker/puller.h"
-#include "record/placeholder.h"
 
 namespace moldau::linker {
 namespace {
@@ -31,10 +30,8 @@ rt::Task<std::optional<bool>> has_batch_of(std::shared_ptr<client::Channel> chan
     }
     for (const record::BatchView& batch : *batches) {
       if (batch.header().base_offset >= upto) break;
-      // A placeholder stands for damaged batches of any producer.
-      if (batch.header().producer_id == producer || record::is_placeholder(batch.header())) {
-        co_return true;
-      }
+      // A placeholder does not count: whatever it has replaced, it keeps no marker at the source.
+      if (batch.header().producer_id == producer) co_return true;
     }
     from = batches->back().header().next_offset();
   }
