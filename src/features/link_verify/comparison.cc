@@ -5,6 +5,7 @@
 #include <bit>
 #include <utility>
 
+#include "record/control.h"
 #include "record/piecewise_reader.h"
 
 namespace moldau::link_verify {
@@ -27,6 +28,8 @@ Digest digest_of(const record::BatchHeader& header, const record::RecordView& re
                 .is_tombstone = !record.value,
                 .version = links::version_of(header, holder)};
   if (record.key) digest.key = base::sip_hash(kDigestKey, *record.key);
+  digest.is_abort_marker = header.attributes.control() && record.key &&
+                           record::parse_control_key(*record.key) == record::ControlType::kAbort;
   return digest;
 }
 
@@ -83,6 +86,9 @@ void LogComparison::add(Side side, const std::vector<Digest>& digests, Extent re
       ++outcome_.deleted;
     } else if (there) {
       outcome_.difference = {at, base::kNoOffset, "The source has a record that the copy lacks."};
+    } else if (copy_.digests.front().is_abort_marker) {
+      // The link has put it in the place of a marker that the source has compacted away.
+      ++outcome_.deleted;
     } else {
       outcome_.difference = {base::kNoOffset, at, "The copy has a record that the source lacks."};
     }

@@ -22,6 +22,7 @@ struct Digest {
   std::optional<base::Hash128> key;
   std::uint64_t content = 0;  // of key, value, headers and time
   bool is_tombstone = false;
+  bool is_abort_marker = false;
   links::Version version;
 };
 

@@ -38,6 +38,16 @@ std::pair<std::int64_t, std::int64_t> place_of(const Outcome& outcome) {
   return {found.source_offset.value(), found.offset.value()};
 }
 
+TEST(LogComparison, OnlyTheCopyMayHaveAnAbortMarkerOfItsOwn) {
+  for (const Side side : {Side::kCopy, Side::kSource}) {
+    LogComparison logs;
+    logs.add(side, {{.offset = Offset(0), .is_abort_marker = true}, written(1, 1, 1)},
+             extent(0, 2));
+    logs.add(side == Side::kCopy ? Side::kSource : Side::kCopy, {written(1, 1, 1)}, extent(0, 2));
+    EXPECT_EQ(logs.outcome().difference.has_value(), side == Side::kSource);
+  }
+}
+
 TEST(LogComparison, ComparesOnlyWhatBothHaveReached) {
   LogComparison logs;
   logs.add(Side::kSource, {written(0, 1, 1), written(1, 1, 2), written(2, 1, 3)}, extent(0, 3));
