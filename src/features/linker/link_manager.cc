@@ -7,6 +7,7 @@
 
 #include "config/value.h"
 #include "linker/table_proof.h"
+#include "links/epoch_plan.h"
 #include "links/former_table.h"
 #include "links/link_keys.h"
 #include "wire/link_commands.h"
@@ -219,10 +220,12 @@ rt::Task<> LinkManager::carry_out(Round* round) {
   for (std::size_t i = 0; i < results.size(); ++i) {
     links::Plan& planned = *owners[i];
     if (results[i].error_code == wire::ErrorCode::kNone) {
-      round->changed = round->changed || planned.state != wire::link_word::kMerging;
+      round->changed = round->changed || (planned.state != wire::link_word::kMerging &&
+                                          !links::changes_only_epochs(changes[i]));
     } else if (!may_pass(results[i])) {
       planned.problem = "This cluster refuses it: " + results[i].error_message;
       take_refusal(*round->image, link_, round->topics, changes[i], planned);
+      links::keep_epochs(planned, changes[i]);
     }
   }
 }

@@ -68,6 +68,7 @@ void take_visit(links::SourceTopic& topic, wire::VisitSourceResponse::Topic& tol
                 bool merges) {
   for (auto& setting : told.settings) topic.linked[setting.name] = std::move(setting.value);
   topic.state = links::read_state(topic.linked);
+  topic.leader_epochs = std::move(told.leader_epochs);
   const links::Phase ours = links::Fenced{{own_cluster_id, asked.copy_id, asked.fence}};
   if (merges || topic.state.phase == ours) topic.ends = std::move(told.ends);
 }

@@ -235,6 +235,8 @@ void LoopLinks::take_step(const links::LocalTopic& topic) {
   for (const PullTarget& led : led_of(topic)) {
     broker::Partition* partition = ready(led.id);
     if (partition == nullptr || partition->config().link.step != topic.step()) continue;
+    // The markers of a promotion need the epoch of its term.
+    if (partition->replica()->leader_epoch() < led.epoch) continue;
     if (topic.state() == config::LinkState::kClosing) end_transactions(*partition);
     if (rewinding == nullptr) continue;
     const std::optional<base::Offset> end = rewinding->end_of(index_of(led));

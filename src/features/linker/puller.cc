@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "linker/append_rules.h"
+#include "replication/awaited_positions.h"
 #include "rt/timed_event.h"
 #include "wire/link_commands.h"
 
@@ -19,6 +20,12 @@ constexpr std::uint32_t kPullLinesMax = 10;
 
 std::int64_t milliseconds_in(base::Duration duration) {
   return std::chrono::duration_cast<base::Milliseconds64>(duration).count();
+}
+
+void tell_waiting_consumers(const broker::Partition* partition, base::Instant caught_up_at) {
+  if (partition == nullptr) return;
+  if (auto* awaited = partition->attached<broker::AwaitedPositions>())
+    awaited->caught_up(caught_up_at);
 }
 
 }  // namespace
@@ -246,6 +253,7 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
     pull->caught_up_at = pull->heard_at;
     pull->complete_at = loop_->wall_now();
     pull->takes_own = false;
+    tell_waiting_consumers(replicas_->partitions().find_awake(pull->target.id), pull->heard_at);
   }
 }
 

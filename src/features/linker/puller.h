@@ -127,6 +127,7 @@ class Puller {
     base::Offset source_end{-1};
     base::Instant heard_at;
     base::Instant caught_up_at;
+    base::Instant awaits_term_since = base::kNever;
     std::string problem;
     bool stopped = false;  // the problem will not pass by itself
   };
@@ -195,6 +196,7 @@ class Puller {
   rt::Task<> take_all(Session* session, std::vector<PullRef> pulls, wire::FetchResponse response);
 
   // puller_mirror.cc
+  [[nodiscard]] bool awaits_term(Pull& pull, const links::Batches& batches) const;
   rt::Task<bool> prepare_mirror(PullRef pull, broker::Partition* partition);
   [[nodiscard]] bool may_have_missed_tombstones(Pull& pull, const broker::Partition& partition,
                                                 const links::Batches& batches) const;

@@ -1,9 +1,11 @@
 // The part of Puller that writes a mirror: the same batches at the same offsets, and only as long
 // as the mirror stays a prefix of its source.
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/planted.h"
+#include "config/term_epochs.h"
 #include "linker/abort_markers.h"
 #include "linker/puller.h"
 #include "links/plan.h"
@@ -29,6 +31,18 @@ rt::Task<bool> Puller::prepare_mirror(PullRef pull, broker::Partition* partition
   last.epoch = last.end > note.owed_from ? note.epoch_at(last.end - 1) : base::kNoLeaderEpoch;
   advance(*pull, last);
   co_return true;
+}
+
+// Records of a later term need its epochs here too, which the link's manager asks for. One of an
+// older release never does, and the copy matters more.
+bool Puller::awaits_term(Pull& pull, const links::Batches& batches) const {
+  constexpr base::Duration kTermWaitMax = std::chrono::seconds(15);
+  if (batches.empty() || link_.settings.empty()) return false;
+  const base::LeaderEpoch epoch = std::min(
+      {batches.back().header().partition_leader_epoch, pull.leader_epoch, config::kLinkedEpochMax});
+  if (!config::is_of_later_term(epoch, pull.target.epoch)) return false;
+  pull.awaits_term_since = std::min(pull.awaits_term_since, loop_->now());
+  return loop_->now() - pull.awaits_term_since < kTermWaitMax;
 }
 
 // A tombstone stays for delete.retention.ms. If the mirror has been behind for longer, a hole may
@@ -118,8 +132,9 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
   }
   if (!batches.empty()) note_epochs(pull, batches);
   // Compaction may soon leave only the epoch to go by, so that is stored before the batch.
-  if (partition->config().cleanup_compact && !batches.empty() &&
-      intended(pull).epochs != pull.target.stored.note.epochs) {
+  const bool awaits_note = partition->config().cleanup_compact && !batches.empty() &&
+                           intended(pull).epochs != pull.target.stored.note.epochs;
+  if (awaits_note || awaits_term(pull, batches)) {
     retry(pull);
     return false;
   }

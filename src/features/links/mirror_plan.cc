@@ -7,6 +7,7 @@
 
 #include "config/link_filling.h"
 #include "config/table.h"
+#include "links/epoch_plan.h"
 #include "links/filling_plan.h"
 #include "links/former_table.h"
 #include "links/plan.h"
@@ -142,6 +143,7 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
   take_lineage(next, situation, nullptr, source);
   take_chain(next, situation, nullptr, source);
   write_first_state(change, next);
+  take_epochs(change, source);
   return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
 }
 

@@ -42,6 +42,7 @@ struct SourceTopic {
   // empty.
   Offsets ends;
   std::string cluster_id;
+  std::vector<base::LeaderEpoch> leader_epochs;  // told since release 0.9.0
 
   [[nodiscard]] bool compacted() const;
 };

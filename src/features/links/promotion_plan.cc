@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "links/epoch_plan.h"
 #include "links/former_table.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
@@ -31,10 +32,12 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
     ends.push_back(report->end);
     open += report->open_transactions;
   }
-  TopicState next = topic.next_step(Closing{.ends = std::move(ends)});
+  TopicState next = topic.next_step(Closing{.ends = ends});
   next.aborted = open;
   note_imports(next, situation, topic, reports);
-  return topic.change_to(next);
+  Change change = topic.change_to(next);
+  begin_epochs(change, topic, ends);
+  return change;
 }
 
 Change begin_term(const Situation& situation, const LocalTopic& topic) {

@@ -6,6 +6,7 @@
 #include "config/lineage_settings.h"
 #include "links/deletions.h"
 #include "links/disputes.h"
+#include "links/epoch_plan.h"
 #include "links/stops.h"
 
 namespace moldau::links {
@@ -101,6 +102,7 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
 }
 
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic) {
+  next.rewound_epoch = std::ranges::max(leader_epochs_of(topic)).value();
   if (!keeps_lineages(*situation.image)) return;
   next.rewound = lineage_of(situation, topic).last().id;
 }

@@ -8,6 +8,7 @@
 #include "config/link_filling.h"
 #include "config/link_history.h"
 #include "config/restored_merge.h"
+#include "config/term_epochs.h"
 #include "links/state_texts.h"
 #include "wire/link_stops.h"
 
@@ -30,6 +31,8 @@ void for_each_field(Row row) {
   row(config::kLinkParentKey, &TopicState::parent);
   row(config::kLineageTermsKey, &TopicState::lineage);
   row(config::kLineageRewoundKey, &TopicState::rewound);
+  row(config::kRewoundEpochKey, &TopicState::rewound_epoch);
+  row(config::kTermEpochsKey, &TopicState::term_epochs);
   row(texts::kPromotionKey, &TopicState::promotion);
   row(config::kLinkAbortedKey, &TopicState::aborted);
   row(config::kRestoredIdsKey, &TopicState::restored_ids);

@@ -202,7 +202,10 @@ struct TopicState {
   std::string parent;
   Offsets ends;  // of the parent; empty: unknown
   std::optional<Lineage> lineage;
-  std::string rewound;  // the term for which it last gave up a tail
+  std::string rewound;                        // the term for which it last gave up a tail
+  std::optional<std::int64_t> rewound_epoch;  // its highest leader epoch then
+  // The controller stores it together with the epochs: see epoch_plan.h.
+  std::string term_epochs;
   std::optional<Promotion> promotion;
   std::optional<std::int64_t> aborted;  // transactions, by that promotion
   std::vector<base::TopicId> restored_ids;

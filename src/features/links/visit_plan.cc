@@ -3,6 +3,7 @@
 #include <limits>
 #include <utility>
 
+#include "links/epoch_plan.h"
 #include "links/lineage.h"
 #include "links/plan.h"
 #include "links/stops.h"
@@ -123,6 +124,7 @@ bool tells_ends(const LocalTopic& topic, bool compacted, bool merges) {
 
 void answer_visit(const LocalTopic& topic, const Reports& reports,
                   wire::VisitSourceResponse::Topic& answer) {
+  answer.leader_epochs = leader_epochs_of(topic);
   config::Values told = state_to_tell(topic.settings(), beginnings_of(topic));
   for (const std::string_view key : {config::kResidencyKey, kForkEpochKey}) {
     if (topic.settings().contains(key)) told.emplace(key, topic.get(key));

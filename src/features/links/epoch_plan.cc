@@ -1,0 +1,94 @@
+#include "links/epoch_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/planted.h"
+#include "config/term_epochs.h"
+#include "links/stops.h"
+#include "links/succession.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+namespace {
+
+using LeaderEpochs = std::vector<base::LeaderEpoch>;
+
+// Of the last copied batches. No checksum covers them, and a damaged one must not use up all
+// epochs.
+LeaderEpochs copied_epochs_of(const LocalTopic& mirror) {
+  LeaderEpochs epochs;
+  for (const StoredNote& stored : notes_of(mirror, mirror.link())) {
+    const base::LeaderEpoch last = stored.note.epoch_at(base::Offset(INT64_MAX));
+    epochs.push_back(last.value() < config::kLinkedEpochMax.value() / 2 ? last
+                                                                        : base::kNoLeaderEpoch);
+  }
+  return epochs;
+}
+
+LeaderEpochs raised_to(LeaderEpochs own, const LeaderEpochs& other) {
+  for (std::size_t i = 0; i < std::min(own.size(), other.size()); ++i) {
+    own[i] = std::max(own[i], std::min(other[i], config::kLinkedEpochMax));
+  }
+  return own;
+}
+
+}  // namespace
+
+LeaderEpochs leader_epochs_of(const LocalTopic& topic) {
+  LeaderEpochs epochs;
+  for (const auto& [index, partition] : topic.topic().partitions) {
+    epochs.push_back(partition.leader_epoch);
+  }
+  return epochs;
+}
+
+void begin_epochs(Change& change, const LocalTopic& topic, const Offsets& ends) {
+  if (topic.link() == kOwnCluster || base::planted(base::PlantedBug::kEpochsNotRaised)) return;
+  const std::optional<base::LeaderEpoch> first = config::first_epoch_after(
+      std::ranges::max(raised_to(leader_epochs_of(topic), copied_epochs_of(topic))));
+  if (!first) return;
+  change.leader_epochs.assign(topic.partitions(), *first);
+  change.term_epochs = config::with_term(topic.stored().term_epochs, *first, ends);
+}
+
+void take_epochs(Change& change, const SourceTopic& source) {
+  change.leader_epochs = source.leader_epochs;
+  change.term_epochs = source.state.term_epochs;
+}
+
+void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mirror,
+                   const SourceTopic& source) {
+  const bool follows =
+      plan.state == wire::link_word::kMirroring || plan.state == wire::link_word::kDraining;
+  if (!follows || is_in_transition(source.state.kind())) return;
+  const LeaderEpochs own = leader_epochs_of(mirror);
+  LeaderEpochs wanted = raised_to(
+      own, source.leader_epochs.empty() ? copied_epochs_of(mirror) : source.leader_epochs);
+  const std::string& known = mirror.stored().term_epochs;
+  // Another broker of the source may have told of a later term already.
+  const bool takes_terms = source.state.term_epochs != known &&
+                           verdict_on(lineage_of(situation, mirror), lineage_of(source)).action !=
+                               Verdict::Action::kStandBy;
+  if (wanted == own && !takes_terms) return;
+  if (plan.changes.empty()) plan.changes.push_back(mirror.change());
+  plan.changes.front().leader_epochs = std::move(wanted);
+  plan.changes.front().term_epochs = takes_terms ? source.state.term_epochs : known;
+}
+
+void keep_epochs(Plan& plan, const Change& refused) {
+  if (refused.leader_epochs.empty() || refused.topic_id.is_zero() || changes_only_epochs(refused))
+    return;
+  if (plan.changes.empty()) {
+    plan.changes.push_back(
+        {.name = refused.name, .topic_id = refused.topic_id, .expected = refused.expected});
+  }
+  plan.changes.front().leader_epochs = refused.leader_epochs;
+  plan.changes.front().term_epochs = refused.term_epochs;
+}
+
+bool changes_only_epochs(const Change& change) {
+  return !change.leader_epochs.empty() && change.settings.empty() && change.partitions == 0;
+}
+
+}  // namespace moldau::links

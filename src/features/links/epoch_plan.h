@@ -1,0 +1,27 @@
+// The leader epochs of a linked topic: a promotion begins a range above all that it knows, and a
+// mirror has at least the epochs of its source. So a consumer's epoch means the same term in every
+// cluster (config/term_epochs.h). Pure; any loop.
+#pragma once
+
+#include <vector>
+
+#include "links/plan.h"
+
+namespace moldau::links {
+
+// By partition.
+[[nodiscard]] std::vector<base::LeaderEpoch> leader_epochs_of(const LocalTopic& topic);
+
+// For the change that fixes a mirror's ends. The markers that follow are of the new term.
+void begin_epochs(Change& change, const LocalTopic& topic, const Offsets& ends);
+// For the change that creates a mirror.
+void take_epochs(Change& change, const SourceTopic& source);
+// Adds to the plan of a mirror that follows this source.
+void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mirror,
+                   const SourceTopic& source);
+// Adds the epochs of a refused change to what the plan has in its place.
+void keep_epochs(Plan& plan, const Change& refused);
+// A controller before 0.9.0 accepts such a change and stores nothing, so it is no progress.
+[[nodiscard]] bool changes_only_epochs(const Change& change);
+
+}  // namespace moldau::links
