@@ -11,7 +11,6 @@
 
 namespace moldau::links::texts {
 
-inline constexpr std::string_view kMirrorSinceKey = "moldau.link.since";
 inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
 // "ID;STEP". It counts only in that step.
 inline constexpr std::string_view kSwitchoverKey = "moldau.link.switchover";

@@ -23,7 +23,7 @@ void for_each_field(Row row) {
   row(config::kLinkSourceKey, &TopicState::source);
   row(config::kLineageChainKey, &TopicState::chain);
   row(config::kLinkSyncedKey, &TopicState::synced);
-  row(texts::kMirrorSinceKey, &TopicState::since);
+  row(config::kLinkSinceKey, &TopicState::since);
   row(config::kLinkFillingKey, &TopicState::filling);
   row(texts::kNotesFromKey, &TopicState::notes_from);
   row(texts::kBeganKey, &TopicState::began);
