@@ -468,6 +468,7 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
   if (config::is_copying(state)) {
     Plan plan = with_end_of_compaction(follow_source(situation, link, *local, source), *local,
                                        *situation.reports);
+    follow_epochs(plan, situation, *local, source);
     std::string abroad = replica_abroad(*situation.image, *local);
     if (abroad.empty() || !plan.changes.empty()) return plan;
     return mirror_ends_in(wire::link_word::kRefused, std::move(abroad));
