@@ -88,7 +88,7 @@ def test_a_position_holds_across_switchovers(folder):
         expect_end(eu, second, end)
 
 
-@guards("link-consumers")
+@guards("link-consumers", short=True)
 def test_a_running_consumer_misses_nothing_of_the_new_writer(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("orders", 1)
