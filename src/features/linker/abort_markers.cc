@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <utility>
 
+#include "base/planted.h"
 #include "record/control.h"
+#include "record/linked.h"
 
 namespace moldau::linker {
 namespace {
@@ -30,6 +32,32 @@ std::vector<record::StoredBatch> abort_markers(const logstate::ProducerState& pr
     const logstate::ProducerEntry& entry = *producers.find(id);
     markers.push_back(abort_marker_at(std::exchange(first, first + 1), entry, entry.epoch, now));
   }
+  return markers;
+}
+
+bool has_running_producers(const logstate::ProducerState& producers) {
+  return std::ranges::any_of(producers.producers(),
+                             [](const auto& one) { return !one.second.inherited(); });
+}
+
+std::vector<record::StoredBatch> promotion_markers(const logstate::ProducerState& producers,
+                                                   base::Offset first, base::Timestamp now) {
+  std::vector<record::StoredBatch> markers;
+  for (const auto& [began, id] : producers.open_transactions()) {
+    const logstate::ProducerEntry& entry = *producers.find(id);
+    // As at a timeout. By the epoch a coordinator tells this abort from the producer's earlier
+    // ones.
+    const base::ProducerEpoch next(
+        static_cast<std::int16_t>(std::min(entry.epoch.value() + 1, INT16_MAX)));
+    markers.push_back(abort_marker_at(std::exchange(first, first + 1), entry, next, now));
+  }
+  const bool forgets = base::planted(base::PlantedBug::kProducersReset);
+  markers.push_back(record::end_txn_batch(
+      {.committed = true,
+       .producer_id = record::kResetProducerId,
+       .producer_epoch = forgets ? base::ProducerEpoch(0) : record::kResetByPromotion,
+       .timestamp = now}));
+  markers.back().header.base_offset = first;
   return markers;
 }
 

@@ -15,6 +15,12 @@ namespace moldau::linker {
 [[nodiscard]] std::vector<record::StoredBatch> abort_markers(
     const logstate::ProducerState& producers, base::Offset first, base::Timestamp now);
 
+// Whether the log has producers that no promotion has inherited.
+[[nodiscard]] bool has_running_producers(const logstate::ProducerState& producers);
+// What a promotion appends from `first` on: the aborts, and the marker that inherits the producers.
+[[nodiscard]] std::vector<record::StoredBatch> promotion_markers(
+    const logstate::ProducerState& producers, base::Offset first, base::Timestamp now);
+
 // Aborts the open transactions of `purged` among `batches`, which follow offset `from`. A marker
 // takes a free offset before its producer's next batch, or the place of that batch if it is an
 // emptied marker. A transaction that meets neither has lost no marker here, and stays as it is.

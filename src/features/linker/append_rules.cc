@@ -1,4 +1,4 @@
-// All partitions of a loop share one policy without state. Only a merged table has its own.
+// All partitions of a loop share one policy. Only a merged table has its own.
 #include "linker/append_rules.h"
 
 #include <algorithm>
@@ -10,6 +10,8 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "base/result.h"
+#include "linker/refused_batches.h"
+#include "linker/writer_states.h"
 #include "record/linked.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
@@ -31,41 +33,82 @@ std::string closed_text(const base::TopicName& topic, config::LinkState state) {
          "): write to its source, or make it writable with moldau link switchover or failover.";
 }
 
+// Each cluster's producer ids follow the clock at their own distance. This is 50 days of them.
+constexpr std::int64_t kOwnIdsSpan = std::int64_t{1} << 42;
+
+// Its address may have been turned before the promotion.
+bool has_run_elsewhere(const metadata::Image& image, const record::BatchHeader& header) {
+  if (!header.has_producer_id()) return false;
+  if (header.base_sequence > base::Sequence(0)) return true;
+  const std::int64_t age = image.producer_ids().next.value() - header.producer_id.value();
+  return !record::is_counted(header.producer_id) && (age <= 0 || age > kOwnIdsSpan);
+}
+
 class LinkPolicy : public broker::AppendPolicy {
  public:
+  explicit LinkPolicy(broker::ReplicaManager& replicas) : replicas_(&replicas) {}
+
   std::expected<void, Rejection> admit(const broker::Partition& partition,
                                        record::Validated& validated,
                                        base::Timestamp /*arrived*/) override {
     const config::LinkState state = partition.config().link.state;
     const bool ignored =
         state == config::LinkState::kFenced && base::planted(base::PlantedBug::kFenceIgnored);
+    const record::BatchHeader& header = validated.batch.header;
     if (state != config::LinkState::kOpen && !ignored) {
-      return reject(wire::ErrorCode::kPolicyViolation, closed_text(partition.topic(), state));
+      return reject(error_when_closed(partition, header), closed_text(partition.topic(), state));
     }
-    if (record::is_reserved(validated.batch.header.producer_id)) {
+    if (!refused_.empty() && refused_.overtakes(partition.id(), header, replicas_->loop().now())) {
+      return reject(wire::ErrorCode::kNotEnoughReplicas,
+                    "An earlier batch of the producer has to come again first.");
+    }
+    if (record::is_reserved(header.producer_id)) {
       return reject(wire::ErrorCode::kInvalidRecord,
                     "The producer id of the batch is reserved for links between clusters.");
     }
     return {};
   }
 
-  // A mirror has no transaction of this cluster, and no offset to spare for a marker.
+  // A mirror has no transaction of this cluster, and no offset to spare for a marker. A fenced
+  // partition without open transactions may have told its last end.
   [[nodiscard]] bool takes_markers(const broker::Partition& partition) const override {
     const config::LinkState state = partition.config().link.state;
-    return state == config::LinkState::kOpen || state == config::LinkState::kFenced;
+    return state == config::LinkState::kOpen ||
+           (state == config::LinkState::kFenced &&
+            partition.log()->producers().has_open_transactions());
   }
 
  protected:
   static std::unexpected<Rejection> reject(wire::ErrorCode error, std::string message) {
     return std::unexpected(Rejection{.error = error, .message = std::move(message)});
   }
+
+ private:
+  wire::ErrorCode error_when_closed(const broker::Partition& partition,
+                                    const record::BatchHeader& header) {
+    const broker::ImagePtr image = replicas_->image();
+    rt::Loop& loop = replicas_->loop();
+    const bool at_rest = partition.config().link.state == config::LinkState::kMirror &&
+                         !states_.of(*image, partition.topic()).is_moving(loop.wall_now()) &&
+                         !has_run_elsewhere(*image, header);
+    if (at_rest || base::planted(base::PlantedBug::kFenceFailsProducers))
+      return wire::ErrorCode::kPolicyViolation;
+    // The switchover waits for the end of the transaction, so that must not wait for the topic.
+    if (header.attributes.transactional()) return txn::kMustAbort;
+    refused_.note(partition.id(), header, loop.now());
+    return wire::ErrorCode::kNotEnoughReplicas;
+  }
+
+  broker::ReplicaManager* replicas_;
+  WriterStates states_;
+  RefusedBatches refused_;
 };
 
 // It stays with a partition that is no longer a merged table, and then adds no rule.
 class MergedTablePolicy final : public LinkPolicy, public broker::PartitionObserver {
  public:
-  MergedTablePolicy(const rt::Loop& loop, broker::Partition& partition)
-      : loop_(&loop), partition_(&partition) {}
+  MergedTablePolicy(broker::ReplicaManager& replicas, broker::Partition& partition)
+      : LinkPolicy(replicas), loop_(&replicas.loop()), partition_(&partition) {}
 
   [[nodiscard]] bool prepared() const override {
     return knows_floor() || !is_merged_table(partition_->config());
@@ -129,12 +172,13 @@ class MergedTablePolicy final : public LinkPolicy, public broker::PartitionObser
 
 class AppendRules final : public broker::PartitionFeature {
  public:
-  explicit AppendRules(const rt::Loop& loop) : loop_(&loop) {}
+  explicit AppendRules(broker::ReplicaManager& replicas)
+      : replicas_(&replicas), shared_(replicas) {}
 
   void configure(broker::Partition& partition) override {
     if (partition.attached<MergedTablePolicy>() != nullptr) return;
     if (!is_merged_table(partition.config())) return partition.set_append_policy(shared_);
-    auto policy = std::make_unique<MergedTablePolicy>(*loop_, partition);
+    auto policy = std::make_unique<MergedTablePolicy>(*replicas_, partition);
     partition.set_append_policy(*policy);
     partition.attach(std::move(policy));
   }
@@ -146,14 +190,14 @@ class AppendRules final : public broker::PartitionFeature {
   }
 
  private:
-  const rt::Loop* loop_;
+  broker::ReplicaManager* replicas_;
   LinkPolicy shared_;
 };
 
 }  // namespace
 
 std::unique_ptr<broker::PartitionFeature> make_append_rules(broker::ReplicaManager& replicas) {
-  return std::make_unique<AppendRules>(replicas.loop());
+  return std::make_unique<AppendRules>(replicas);
 }
 
 }  // namespace moldau::linker

@@ -106,7 +106,11 @@ links::EndsByTopic rewound_by(const metadata::Image& image,
 
 }  // namespace
 
-LinkNode::LinkNode(broker::BrokerServices& broker) : home_(broker, *this), scope_(broker.loop0()) {}
+LinkNode::LinkNode(broker::BrokerServices& broker) : home_(broker, *this), scope_(broker.loop0()) {
+  for (std::size_t i = 0; i < broker.shard_count(); ++i) {
+    promotions_.push_back(std::make_unique<LoopPromotions>(broker.shard(i), home_));
+  }
+}
 
 void LinkNode::image_applied() {
   const broker::ImagePtr image = home_.broker().image();
@@ -324,7 +328,8 @@ rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest re
   if (scope_.stop_requested()) co_return response;
   make_loops();
   for (const std::unique_ptr<LoopLinks>& one : loops_) {
-    auto reports = co_await rt::call(home_.loop(), one->loop(), one->report(request.topics));
+    auto reports = co_await rt::call(home_.loop(), one->loop(),
+                                     one->report(request.topics, request.producer_id));
     std::ranges::move(reports, std::back_inserter(response.partitions));
   }
   if (!request.with_notes) co_return response;

@@ -13,6 +13,7 @@
 #include "linker/link_manager.h"
 #include "linker/link_requests.h"
 #include "linker/loop_links.h"
+#include "linker/loop_promotions.h"
 #include "linker/source_reads.h"
 #include "rt/sync.h"
 
@@ -67,6 +68,7 @@ class LinkNode final : public broker::Feature {
   bool passing_rules_on_ = false;
   rt::Signal pause_{home_.loop()};
   std::vector<std::unique_ptr<LoopLinks>> loops_;
+  std::vector<std::unique_ptr<LoopPromotions>> promotions_;
   LinkRates rates_;
   MergeMemories memories_;
   std::map<std::string, std::unique_ptr<LinkManager>> managers_;  // by link

@@ -9,6 +9,7 @@
 #include "config/lineage_settings.h"
 #include "config/topic_config.h"
 #include "linker/abort_markers.h"
+#include "linker/home.h"
 #include "links/plan.h"
 #include "links/unreadable.h"
 #include "replication/route.h"
@@ -51,6 +52,14 @@ auto imports_of(const storage::Log& log) {
          .committed = last->last_offset < log.high_watermark()});
   }
   return imports;
+}
+
+void tell_producer(links::PartitionReport& told, const logstate::ProducerEntry* entry) {
+  told.producer_ending =
+      std::to_underlying(entry == nullptr ? logstate::TxnEnding::kUnknown : entry->ending);
+  if (entry == nullptr) return;
+  told.producer_epoch = entry->epoch;
+  told.producer_inherited = entry->inherited();
 }
 
 }  // namespace
@@ -251,12 +260,11 @@ void LoopLinks::end_transactions(broker::Partition& partition) {
   ASSERT(partition.is_leader());
   ASSERT(partition.log()->prepared());
   const logstate::ProducerState& producers = partition.log()->producers();
-  if (producers.producers().empty()) return;
+  if (!has_running_producers(producers)) return;
   const base::Timestamp now = loop().wall_now();
   const base::Offset end = partition.log()->end_offset();
-  std::vector<record::StoredBatch> batches = abort_markers(producers, end, now);
-  if (!batches.empty()) loop().mark("transaction aborted by a promotion");
-  batches.push_back(links::reset_batch(end + std::ssize(batches), now));
+  std::vector<record::StoredBatch> batches = promotion_markers(producers, end, now);
+  if (producers.has_open_transactions()) loop().mark("transaction aborted by a promotion");
   // After a refusal the producers are still there, and the next look tries again.
   static_cast<void>(partition.append_copied(std::move(batches)));
 }
@@ -271,13 +279,15 @@ rt::Task<> LoopLinks::rewind(base::TopicIdPartition id, std::int64_t step, base:
   co_await partition->rewind(end);
 }
 
-rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base::TopicId> topics) {
+rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base::TopicId> topics,
+                                                                base::ProducerId producer) {
   std::vector<links::PartitionReport> reports;
   if (scope_.stop_requested()) co_return reports;
   std::ranges::sort(topics);
   const broker::ImagePtr image = replicas_->image();
   for (const links::LocalTopic& topic : links::linked_topics(*image)) {
-    if (topic.state() == config::LinkState::kOpen && !topic.merged()) continue;
+    const bool traced = producer != base::kNoProducerId && topic.step() > 0;
+    if (topic.state() == config::LinkState::kOpen && !topic.merged() && !traced) continue;
     if (!topics.empty() && !std::ranges::binary_search(topics, topic.id())) continue;
     for (const PullTarget& led : led_of(topic)) {
       const broker::Partition* partition = ready(led.id);
@@ -294,7 +304,8 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       told.end = replica.log_end();
       told.high_watermark = replica.high_watermark();
       told.open_transactions = static_cast<std::int32_t>(producers.open_transactions().size());
-      told.has_producers = !producers.producers().empty();
+      told.has_producers = has_running_producers(producers);
+      if (producer != base::kNoProducerId) tell_producer(told, producers.find(producer));
       const replica::MissingStart missing = partition->missing_start();
       told.damaged = partition->log()->is_damaged() || missing.from < missing.upto;
       told.imports = imports_of(*partition->log());

@@ -30,7 +30,8 @@ class LoopLinks {
 
   rt::Task<> follow(broker::ImagePtr image, LinkRates rates);
   // Of all linked topics when none is named.
-  rt::Task<std::vector<links::PartitionReport>> report(std::vector<base::TopicId> topics);
+  rt::Task<std::vector<links::PartitionReport>> report(std::vector<base::TopicId> topics,
+                                                       base::ProducerId producer);
   rt::Task<> stop();
 
  private:

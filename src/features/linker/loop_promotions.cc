@@ -1,0 +1,70 @@
+// A producer's past is in the logs of the linked partitions, whose leaders are asked for it.
+#include "linker/loop_promotions.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "apis/api_context.h"
+#include "coordinator/transaction_host.h"
+#include "rt/call.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr base::Duration kPastKept = std::chrono::milliseconds(500);
+// Of one loop. Further producers are told to ask again.
+constexpr int kLooksForPastsMax = 8;
+
+rt::Task<std::optional<txn::Past>> look_for_past(Home* home, base::ProducerId producer) {
+  const broker::ImagePtr image = home->broker().image();
+  wire::ReportLinksRequest request;
+  request.producer_id = producer;
+  const links::Reports reports = co_await home->gather(std::move(request));
+  co_return links::past_in(*image, reports);
+}
+
+}  // namespace
+
+LoopPromotions::LoopPromotions(broker::ApiContext& shard, Home& home)
+    : shard_(&shard), home_(&home) {
+  shard.transactions().set_promotions(*this);
+}
+
+bool LoopPromotions::awaits_writer(const txn::Partitions& partitions) {
+  const broker::ImagePtr image = shard_->image();
+  const base::Timestamp now = shard_->loop().wall_now();
+  return std::ranges::any_of(partitions, [&](const base::TopicPartition& one) {
+    return states_.of(*image, one.topic).is_moving(now);
+  });
+}
+
+bool LoopPromotions::has_overtaken(const txn::Transaction& open) {
+  const broker::ImagePtr image = shard_->image();
+  const base::Timestamp now = shard_->loop().wall_now();
+  return std::ranges::any_of(open.partitions, [&](const base::TopicPartition& one) {
+    return states_.of(*image, one.topic).has_overtaken(open.started, now);
+  });
+}
+
+rt::Task<std::optional<txn::Past>> LoopPromotions::past_of(base::ProducerId producer) {
+  const broker::ImagePtr image = shard_->image();
+  if (producer.value() < 0 || !states_.may_inherit_producers(*image)) co_return std::nullopt;
+  rt::Loop& loop = shard_->loop();
+  if (!pasts_settings_.same_as(image->configs()) || loop.now() >= pasts_until_) {
+    pasts_.clear();
+    pasts_settings_ = image->configs();
+    pasts_until_ = loop.now() + kPastKept;
+  }
+  if (const auto known = pasts_.find(producer); known != pasts_.end()) co_return known->second;
+  if (looks_ >= kLooksForPastsMax) {
+    co_return txn::Past{.complete = false, .mirrors = true, .in_mirrors = true};
+  }
+  ++looks_;
+  const auto past = co_await rt::call(loop, home_->loop(), look_for_past(home_, producer));
+  --looks_;
+  if (pasts_settings_.same_as(image->configs())) pasts_[producer] = past;
+  co_return past;
+}
+
+}  // namespace moldau::linker

@@ -1,0 +1,32 @@
+// Tells the transaction coordinators of one loop what promotions mean for their producers.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "coordinator/promotions.h"
+#include "linker/home.h"
+#include "linker/writer_states.h"
+
+namespace moldau::linker {
+
+class LoopPromotions final : public broker::Promotions {
+ public:
+  LoopPromotions(broker::ApiContext& shard, Home& home);
+
+  [[nodiscard]] bool awaits_writer(const txn::Partitions& partitions) override;
+  [[nodiscard]] bool has_overtaken(const txn::Transaction& open) override;
+  rt::Task<std::optional<txn::Past>> past_of(base::ProducerId producer) override;
+
+ private:
+  broker::ApiContext* shard_;
+  Home* home_;
+  WriterStates states_;
+  // A producer asks several times in a row, and each look goes to all brokers.
+  std::map<base::ProducerId, std::optional<txn::Past>> pasts_;
+  metadata::Image::Configs pasts_settings_;
+  base::Instant pasts_until_;
+  int looks_ = 0;  // under way
+};
+
+}  // namespace moldau::linker

@@ -1,0 +1,42 @@
+// The WriterState of each linked topic that producers ask about, read once for each change of the
+// cluster's settings. One loop.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "links/producer_view.h"
+#include "metadata/image.h"
+
+namespace moldau::linker {
+
+class WriterStates {
+ public:
+  [[nodiscard]] links::WriterState of(const metadata::Image& image, const base::TopicName& name) {
+    if (!links::has_state(image.configs(metadata::ResourceType::kTopic, name.view()))) return {};
+    follow(image);
+    if (const auto known = states_.find(name); known != states_.end()) return known->second;
+    const auto topic = links::LocalTopic::find(image, name.view());
+    return topic ? states_[name] = links::WriterState(*topic) : links::WriterState();
+  }
+
+  [[nodiscard]] bool may_inherit_producers(const metadata::Image& image) {
+    follow(image);
+    if (!may_inherit_) may_inherit_ = links::may_inherit_producers(image);
+    return *may_inherit_;
+  }
+
+ private:
+  void follow(const metadata::Image& image) {
+    if (seen_.same_as(image.configs())) return;
+    seen_ = image.configs();
+    states_.clear();
+    may_inherit_.reset();
+  }
+
+  metadata::Image::Configs seen_;
+  std::map<base::TopicName, links::WriterState> states_;
+  std::optional<bool> may_inherit_;
+};
+
+}  // namespace moldau::linker

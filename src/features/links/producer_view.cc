@@ -1,0 +1,94 @@
+// From the topics' states and their leaders' reports.
+#include "links/producer_view.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "logstate/producer_state.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+namespace {
+
+// When a link's promotion began the term that this cluster writes.
+std::optional<base::Timestamp> time_of_promotion(const LocalTopic& topic) {
+  const TopicState& state = topic.stored();
+  const bool written = state.in<Open>() != nullptr || state.in<Fenced>() != nullptr;
+  if (!written || !state.promotion || state.promotion->term != state.parent) return std::nullopt;
+  return Lineage::of(topic.id(), state, "").last().began;
+}
+
+bool has_had_other_writer(const LocalTopic& topic) {
+  return !tail_of(topic.settings()) &&
+         (topic.state() != config::LinkState::kOpen || time_of_promotion(topic));
+}
+
+void add_inherited(txn::Past& past, const LocalTopic& topic, const PartitionReport& report) {
+  const std::optional<Promotion>& promotion = topic.stored().promotion;
+  past.lossless = past.lossless && promotion &&
+                  promotion->command == std::to_underlying(wire::LinkCommand::kSwitchover);
+  if (report.producer_epoch < past.epoch) return;
+  if (report.producer_epoch > past.epoch) past.committed = past.aborted = past.unknown = false;
+  past.epoch = report.producer_epoch;
+  const logstate::TxnEnding ending{report.producer_ending};
+  if (ending == logstate::TxnEnding::kCommitted) {
+    past.committed = true;
+  } else if (ending == logstate::TxnEnding::kAborted) {
+    past.aborted = true;
+  } else {
+    past.unknown = true;
+  }
+}
+
+}  // namespace
+
+WriterState::WriterState(const LocalTopic& topic)
+    : state_(topic.state()),
+      mirror_since_(topic.stored().since),
+      promoted_(time_of_promotion(topic)) {
+  const auto* fenced = topic.stored().in<Fenced>();
+  replaced_ = fenced != nullptr && fenced->by.attempt == std::numeric_limits<std::int64_t>::max();
+}
+
+bool WriterState::is_moving(base::Timestamp now) const {
+  if (state_ != config::LinkState::kMirror) return state_ != config::LinkState::kOpen;
+  return mirror_since_ && now - kTurnOfAddressMsMax < *mirror_since_;
+}
+
+bool WriterState::has_overtaken(base::Timestamp transaction_began, base::Timestamp now) const {
+  if (replaced_ || (state_ != config::LinkState::kOpen && state_ != config::LinkState::kFenced))
+    return true;
+  // A term whose time lies ahead, by some cluster's wrong clock, must not abort all transactions.
+  return promoted_ && transaction_began < *promoted_ && *promoted_ <= now;
+}
+
+bool may_inherit_producers(const metadata::Image& image) {
+  return std::ranges::any_of(linked_topics(image), has_had_other_writer);
+}
+
+std::optional<txn::Past> past_in(const metadata::Image& image, const Reports& reports) {
+  txn::Past past;
+  std::optional<base::Timestamp> any_promoted;
+  for (const LocalTopic& topic : linked_topics(image)) {
+    if (!has_had_other_writer(topic)) continue;
+    const bool open = topic.state() == config::LinkState::kOpen;
+    const auto promoted = open ? time_of_promotion(topic) : std::nullopt;
+    past.mirrors = past.mirrors || !open;
+    any_promoted = std::max(any_promoted, promoted);
+    for (std::size_t i = 0; i < topic.partitions(); ++i) {
+      const PartitionReport* report = reports.of(topic, i);
+      if (report == nullptr || report->producer_ending < 0) past.complete = false;
+      if (report == nullptr || report->producer_epoch == base::kNoProducerEpoch) continue;
+      past.in_mirrors = past.in_mirrors || !open;
+      if (!open) continue;
+      if (!report->producer_inherited) return std::nullopt;
+      past.promoted = std::max(past.promoted, promoted);
+      add_inherited(past, topic, *report);
+    }
+  }
+  if (!past.promoted) past.promoted = any_promoted;
+  return past;
+}
+
+}  // namespace moldau::links
