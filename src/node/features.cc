@@ -22,7 +22,7 @@ void Broker::add_built_in_features() {
   add_feature(make_forks(*this));
   add_feature(std::make_unique<linker::LinkNode>(*this));
   add_feature(make_schema_registry(*this));
-  add_feature(make_tier_jobs(*this));
+  add_feature(make_tier_jobs(*this, *cuts));
   add_feature(std::move(cuts));
   add_feature(make_audit(*this));
   add_feature(make_share_leader(*this));

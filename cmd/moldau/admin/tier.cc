@@ -30,6 +30,7 @@ struct TierOptions {
   std::string from;
   std::int32_t life = -1;
   bool take_over = false;
+  bool latest = false;
 };
 
 std::string tier_bytes(std::int64_t bytes) { return human_bytes(static_cast<double>(bytes)); }
@@ -53,6 +54,7 @@ boost::json::object tier_document(const TierResult& result) {
                                           {"time", iso_time(backup.time)},
                                           {"offsets_time", iso_time(backup.offsets_time)},
                                           {"age_ms", backup.age_ms.count()},
+                                          {"cut_age_ms", backup.cut_age_ms.count()},
                                           {"topics", backup.topics},
                                           {"tiered_topics", backup.tiered_topics},
                                           {"groups", backup.groups},
@@ -91,11 +93,13 @@ void print_tier_clusters(const TierResult& result) {
     return;
   }
   std::cout << "The store " << escaped(result.store) << " has these clusters:\n";
-  Table table({"CLUSTER-ID", ">LIFE", "LAST-BACKUP", ">AGE", ">TOPICS", ">TIERED", ">GROUPS", ""});
+  Table table({"CLUSTER-ID", ">LIFE", "LAST-BACKUP", ">AGE", ">TOPICS", ">TIERED", ">GROUPS",
+               ">CUT-AGE", ""});
   for (const auto& backup : result.backups) {
     table.add({backup.cluster_id, std::to_string(backup.life), iso_time(backup.time),
                tier_age(backup.age_ms), std::to_string(backup.topics),
                std::to_string(backup.tiered_topics), std::to_string(backup.groups),
+               backup.cut_age_ms.count() < 0 ? "-" : tier_age(backup.cut_age_ms),
                backup.own ? "this cluster" : ""});
   }
   table.print();
@@ -142,6 +146,11 @@ void print_tier_partitions(const TierResult& result) {
   table.print();
 }
 
+void print_tier_cut(const TierResult::Backup& backup) {
+  if (backup.cut_age_ms.count() < 0) return;
+  std::cout << "Its transactions end at a cut from " << tier_age(backup.cut_age_ms) << " ago.\n";
+}
+
 void print_tier_status(const TierResult& result, const TierOptions& options) {
   std::cout << "Cluster " << escaped(result.cluster_id) << ", store " << escaped(result.store)
             << "\n";
@@ -151,6 +160,7 @@ void print_tier_status(const TierResult& result, const TierOptions& options) {
   for (const auto& backup : result.backups) {
     std::cout << "The backup of the metadata and of " << backup.groups << " group(s) is from "
               << iso_time(backup.time) << ", " << tier_age(backup.age_ms) << " ago.\n";
+    print_tier_cut(backup);
   }
 }
 
@@ -158,6 +168,7 @@ void print_tier_restore(const TierResult& result, const TierOptions& options) {
   for (const auto& backup : result.backups) {
     std::cout << "The backup of cluster " << escaped(backup.cluster_id) << " is from "
               << iso_time(backup.time) << ".\n";
+    print_tier_cut(backup);
   }
   Table table({"TOPIC", ">PARTITION", ">EARLIEST", ">END", ">BYTES"});
   for (const auto& one : result.partitions) {
@@ -246,6 +257,7 @@ rt::Task<int> run_tier(client::Cluster* cluster, const TierOptions* options,
   request.from = options->from;
   request.life = options->life;
   request.take_over = options->take_over;
+  request.latest = options->latest;
   rt::Loop* loop = &cluster->loop();
   const auto progress = [loop, told = loop->now()](const TierResult& job) mutable {
     if (loop->now() < told + kTierProgressInterval) return;
@@ -293,6 +305,10 @@ void add_tier_restore(CLI::App& tier, Action& action) {
   command
       ->add_flag("--take-over", options->take_over,
                  "Copy nothing: the objects become this cluster's, and the other stops copying")
+      ->needs(from);
+  command
+      ->add_flag("--latest", options->latest,
+                 "End at no cut: keep every record, although transactions can be torn")
       ->needs(from);
   command->add_option("--life", options->life, "Which one, if several clusters have had that id")
       ->check(CLI::Range(1, INT32_MAX))

@@ -7,6 +7,7 @@
 #include "replication/replica_manager.h"
 #include "replication/uncounted_replicas.h"
 #include "rt/work.h"
+#include "tiering/tier.h"
 
 namespace moldau::broker {
 namespace {
@@ -152,6 +153,9 @@ storage::LogOptions Partition::log_options() const {
   storage::LogOptions options = replicas_->log_options(*config_);
   options.follows = !is_leader();
   options.tiered = config::is_tiered(topic_.view(), *config_, replicas_->tier_enabled());
+  if (const tiering::Tier* tier = replicas_->tier(); options.tiered && tier != nullptr) {
+    options.backup_cut_age = std::min(options.max_compaction_lag, tier->settings().sync_time);
+  }
   for (const auto& feature : replicas_->features()) feature->adjust_log_options(*this, options);
   return options;
 }

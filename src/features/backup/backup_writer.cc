@@ -26,6 +26,9 @@ namespace {
 constexpr base::Duration kUnreadableLifePatience = std::chrono::seconds(20);
 // After a change of topics, settings or access, and after a failure.
 constexpr base::Duration kBackupPauseMin = std::chrono::seconds(10);
+// Between two looks at the open transactions that keep the store from the newest cut.
+constexpr int kCutLooksInSyncTime = 30;
+constexpr base::Duration kCutLookPauseMin = std::chrono::milliseconds(100);
 constexpr int kBackupRacesMax = 5;
 
 std::unexpected<std::string> no_newest_metadata(const broker::BrokerServices& node) {
@@ -119,8 +122,8 @@ base::Timestamp offsets_time(const wire::TierBackup& backup) {
   return std::max(time, base::Timestamp(0));
 }
 
-BackupWriter::BackupWriter(broker::BrokerServices& node)
-    : node_(&node), changed_(node.loop0()), scope_(node.loop0()) {}
+BackupWriter::BackupWriter(broker::BrokerServices& node, cuts::Cuts& taker)
+    : node_(&node), taker_(&taker), changed_(node.loop0()), scope_(node.loop0()) {}
 
 bool BackupWriter::is_due_here() const {
   const broker::ImagePtr image = node_->image();
@@ -154,18 +157,23 @@ rt::Task<> BackupWriter::keep_writing() {
   rt::Loop& loop = node_->loop0();
   written_ = loop.wall_now();
   std::optional<base::Instant> began;
+  const base::Duration look = std::max(sync_time(*node_) / kCutLooksInSyncTime, kCutLookPauseMin);
+  Ends awaited;
   while (is_due_here()) {
+    awaited = co_await copy_upto(node_, std::move(awaited));
     // The last quarter is for the backup to reach the store.
     base::Duration pause = sync_time(*node_) / 4 * 3;
     if (outdated_) pause = std::min(pause, kBackupPauseMin);
     if (began && loop.now() < *began + pause) {
-      co_await changed_.wait(*began + pause, scope_.token());
+      const base::Instant next_look = awaited.empty() ? base::kNever : loop.now() + look;
+      co_await changed_.wait(std::min(*began + pause, next_look), scope_.token());
       continue;
     }
     began = loop.now();
     outdated_ = false;
     const auto silent = co_await write({.token = scope_.token()});
-    outdated_ = outdated_ || (silent && !silent->empty());
+    outdated_ = outdated_ || (silent && !silent->empty()) || !cuts_.problem.empty();
+    awaited = cuts_.awaited;
   }
   running_ = false;
 }
@@ -199,16 +207,20 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   wire::TierBackup backup = co_await rt::run_work(
       node_->loop0(), [image, layers = node_->publisher().layers(), last = std::move(last)] {
         wire::TierBackup made = backup_of(*image, layers, last.backup ? &*last.backup : nullptr);
-        if (last.backup) made.coordinators = last.backup->coordinators;
+        if (!last.backup) return made;
+        made.coordinators = last.backup->coordinators;
+        made.cuts = last.backup->cuts;
         return made;
       });
   add_deleted_topics(backup, {deleted_.begin(), deleted_.end()});
   backup.cluster_id = node_->cluster_id();
   backup.time = time;
   backup.metadata_offset = offset;
+  RenewedCuts renewed = co_await renew_cuts(node_, taker_, &backup, limit.token);
   std::vector<std::int32_t> silent = co_await add_groups(node_, image, &backup);
   const bool held = node_->shard(0).replicas().tier()->tenure().is_held;
   if (!CO_TRY(co_await shelf.append(life, std::move(backup), held))) co_return std::nullopt;
+  cuts_ = std::move(renewed);
   if (silent.empty()) written_ = std::max(written_, time);
   co_return std::move(silent);
 }

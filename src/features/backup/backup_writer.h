@@ -13,6 +13,7 @@
 #include "apis/broker_services.h"
 #include "apis/health.h"
 #include "apis/metric_family.h"
+#include "backup/backup_cuts.h"
 #include "backup/shelf.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
@@ -28,7 +29,7 @@ rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node, Shelf* 
 
 class BackupWriter {
  public:
-  explicit BackupWriter(broker::BrokerServices& node);
+  BackupWriter(broker::BrokerServices& node, cuts::Cuts& taker);
 
   void image_applied();
   void stop() { scope_.stop(); }
@@ -37,6 +38,8 @@ class BackupWriter {
   // Yields the partitions of __consumer_offsets that did not respond. Their groups are in the new
   // backup as they were in the last.
   rt::Task<Outcome<std::vector<std::int32_t>>> write(objects::Limit limit);
+  // Of the last backup that this broker has written.
+  [[nodiscard]] const RenewedCuts& last_cuts() const { return cuts_; }
 
   void check_health(broker::Health& health) const;
   [[nodiscard]] broker::MetricFamilies metrics() const;
@@ -48,6 +51,8 @@ class BackupWriter {
   rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> write_once(objects::Limit limit);
 
   broker::BrokerServices* node_;
+  cuts::Cuts* taker_;
+  RenewedCuts cuts_;
   rt::Signal changed_;
   broker::ImagePtr seen_;
   // Newest first. A topic may come and go between two backups, and its objects go only later.

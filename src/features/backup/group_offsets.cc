@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <set>
 #include <span>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -108,6 +110,22 @@ void keep_starts(const metadata::Image& image, const std::vector<coord::ShareSta
   }
 }
 
+void mark_transactional(const coord::GroupCoordinator& reader, wire::TierGroups& groups) {
+  std::set<std::tuple<std::string_view, std::string_view, base::PartitionIndex>> marked;
+  reader.visit_offsets([&](const coord::VisitedOffset& one) {
+    if (one.producer_id == base::kNoProducerId) return;
+    marked.emplace(one.group->view(), one.topic->view(), one.partition);
+  });
+  for (KeptGroup& group : groups.groups) {
+    for (auto& topic : group.topics) {
+      for (auto& one : topic.partitions) {
+        one.transactional =
+            marked.contains({group.group_id.view(), topic.name.view(), one.partition_index});
+      }
+    }
+  }
+}
+
 rt::Task<std::expected<wire::TierGroups, ErrorCode>> read_groups_here(broker::Located at) {
   broker::ApiContext* shard = at.shard;
   // A deposed coordinator lacks the commits that its successor has taken.
@@ -137,6 +155,9 @@ rt::Task<std::expected<wire::TierGroups, ErrorCode>> read_groups_here(broker::Lo
     }
     if (!group.topics.empty()) groups.groups.push_back(std::move(group));
   }
+  driver = shard->groups().find(at.id);
+  if (driver == nullptr) co_return std::unexpected(ErrorCode::kNotCoordinator);
+  mark_transactional(*CO_TRY(driver->reader()), groups);
   co_return groups;
 }
 

@@ -9,6 +9,7 @@
 
 #include "apis/forward.h"
 #include "backup/backup_file.h"
+#include "backup/restore_cut.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "config/link_settings.h"
@@ -30,6 +31,22 @@ void take_newer_settings(OldTopic& topic, config::Values settings) {
     topic.in_force->erase(key);
     if (key.starts_with("retention.")) topic.in_force->emplace(key, "-1");
   }
+}
+
+rt::Task<Outcome<void>> add_chosen_cut(Job* job, OldCluster* old) {
+  job->begin_phase("choosing the cut");
+  ChosenCut chosen{.matters = true, .held_back = "--latest was given"};
+  if (!job->request().latest) chosen = CO_TRY(co_await choose_cut(job, &old->backup));
+  tell_cut(*job, chosen);
+  if (!chosen.cut) co_return Outcome<void>();
+  const wire::Cut& cut = old->cut.emplace(std::move(*chosen.cut));
+  tell_tied_topics(*job, cut, old->backup);
+  std::map<base::TopicId, const wire::Cut::Topic*> listed;
+  for (const wire::Cut::Topic& topic : cut.topics) listed[topic.topic_id] = &topic;
+  for (StoredTopic& stored : old->topics) {
+    if (const wire::Cut::Topic* topic = listed[stored.topic.id]) stored.in_cut = *topic;
+  }
+  co_return Outcome<void>();
 }
 
 class OldClusterReader {
@@ -321,8 +338,10 @@ rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
   co_await for_each_index(job_, candidates_.size(), kStoreCallsAtOnce, this,
                           &OldClusterReader::read_nth);
   std::vector<StoredTopic> topics = settle();
-  co_return OldCluster{
+  OldCluster old{
       .has_backup = has_backup, .backup = std::move(backup_), .topics = std::move(topics)};
+  if (has_backup) CO_TRY(co_await add_chosen_cut(job_, &old));
+  co_return old;
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "backup/job.h"
 #include "backup/restore_plan.h"
+#include "wire/cut.h"
 #include "wire/tier_backup.h"
 
 namespace moldau::backup {
@@ -22,12 +23,16 @@ struct StoredTopic {
   std::map<std::size_t, base::Offset> ends = {};  // of the partitions that have a manifest
   std::string heir = {};                          // a cluster that has taken it over
   std::int64_t switches = 0;                      // metadata::tier_switches() in the backup
+  std::optional<wire::Cut::Topic> in_cut = std::nullopt;
 };
 
 struct OldCluster {
   bool has_backup = false;
-  wire::TierBackup backup;          // empty when there is none
-  std::vector<StoredTopic> topics;  // that the job is about, by name
+  wire::TierBackup backup;                      // empty when there is none
+  std::vector<StoredTopic> topics;              // that the job is about, by name
+  std::optional<wire::Cut> cut = std::nullopt;  // at which the restore ends
+
+  [[nodiscard]] base::Timestamp cut_time() const { return cut ? cut->time : base::kNoTimestamp; }
 };
 
 // Nothing when the request does not name exactly one cluster of the store; an alarm says why.

@@ -94,7 +94,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
                 "its deletions were on hold, so records that it trimmed meanwhile may be back. "
                 "Trim them again");
   }
-  if (!job->stopped()) co_await restore_offsets(job, &old->backup, &topics);
+  if (!job->stopped()) co_await restore_offsets(job, old, &topics);
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
   if (whole && request.take_over && !job->stopped()) co_await tell_debts_of(job, old);
   if (whole && !job->stopped()) co_await restore_last_acls(job, &old->backup);

@@ -28,7 +28,7 @@ using RestoredTopics = std::map<base::TopicId, RestoredTopic>;
 // Returns when they serve.
 rt::Task<Outcome<RestoredTopics>> restore_topics(Job* job, const OldCluster* old);
 rt::Task<> restore_missing_objects(Job* job, const RestoredTopics* topics);
-rt::Task<> restore_offsets(Job* job, const wire::TierBackup* backup, const RestoredTopics* topics);
+rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics);
 rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup);
 rt::Task<> restore_links(Job* job, const wire::TierBackup* backup);
 // The ACLs that guard what is restored next, then users and quotas. False when that would not be

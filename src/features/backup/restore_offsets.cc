@@ -1,5 +1,6 @@
 // Gives groups their offsets in the restored topics, no higher than the restored ends.
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <span>
 #include <utility>
@@ -7,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "backup/backup_file.h"
+#include "backup/cut_plan.h"
 #include "backup/reports.h"
 #include "backup/restore.h"
 #include "coord/group_partition.h"
@@ -36,6 +38,7 @@ bool fit_to_topics(Job& job, wire::TierGroups::Group& group, const RestoredTopic
     if (restored == topics.end()) return true;
     const auto& ends = restored->second.partitions;
     topic.topic_id = restored->second.id;
+    topic.name = restored->second.name;
     std::erase_if(topic.partitions, [&](wire::TierGroups::Partition& partition) {
       const auto index = static_cast<std::size_t>(partition.partition_index.value());
       if (std::cmp_greater_equal(index, restored->second.partition_count)) return true;
@@ -76,9 +79,9 @@ void add_fillings(wire::TierGroups::Group group, std::vector<Filling>& fillings)
   }
 }
 
-std::vector<Filling> fillings_of(Job& job, const wire::TierBackup& backup,
-                                 const RestoredTopics& topics) {
-  std::vector<Filling> fillings;
+std::vector<Filling> fillings_of(Job& job, const OldCluster& old, const RestoredTopics& topics) {
+  const wire::TierBackup& backup = old.backup;
+  std::vector<wire::TierGroups::Group> all;
   for (std::size_t i = 0; i < backup.coordinators.size(); ++i) {
     auto groups = message_in<wire::TierGroups>(backup.coordinators[i].groups);
     if (!groups) {
@@ -93,9 +96,12 @@ std::vector<Filling> fillings_of(Job& job, const wire::TierBackup& backup,
                              "coordinator did not respond",
                              older / 1000));
     }
-    for (wire::TierGroups::Group& group : groups->groups) {
-      if (fit_to_topics(job, group, topics)) add_fillings(std::move(group), fillings);
-    }
+    std::ranges::move(groups->groups, std::back_inserter(all));
+  }
+  if (old.cut) set_offsets_to_cut(all, *old.cut);
+  std::vector<Filling> fillings;
+  for (wire::TierGroups::Group& group : all) {
+    if (fit_to_topics(job, group, topics)) add_fillings(std::move(group), fillings);
   }
   return fillings;
 }
@@ -182,8 +188,8 @@ std::string filling_problem(wire::ErrorCode error) {
 
 }  // namespace
 
-rt::Task<> restore_offsets(Job* job, const wire::TierBackup* backup, const RestoredTopics* topics) {
-  std::vector<Filling> fillings = fillings_of(*job, *backup, *topics);
+rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics) {
+  std::vector<Filling> fillings = fillings_of(*job, *old, *topics);
   job->begin_phase("restoring the offsets of groups", fillings.size());
   base::Instant deadline = job->loop().now() + job->patience();
   for (std::size_t left = fillings.size(); left > 0;) {

@@ -11,6 +11,7 @@
 #include "backup/adopt.h"
 #include "backup/backup_file.h"
 #include "backup/copies.h"
+#include "backup/cut_tail.h"
 #include "backup/restore.h"
 #include "backup/tiered.h"
 #include "base/endian.h"
@@ -46,6 +47,10 @@ struct Restoration {
     return security::fork_topic_id(attempt.secret, old().name);
   }
   [[nodiscard]] bool is_to_create() const { return !exists && problem.empty(); }
+  [[nodiscard]] bool has_tails() const {
+    return std::ranges::any_of(attempt.partitions,
+                               [](const auto& one) { return one.uncut_end != base::kNoOffset; });
+  }
 };
 
 base::Uuid draw_topic_secret(rt::Loop& loop) {
@@ -89,6 +94,7 @@ class TopicRestore {
   rt::Task<> validate_upto(std::size_t end);
   rt::Task<Outcome<void>> adopt_upto(std::size_t end);
   rt::Task<> create_upto(std::size_t end);
+  void tell_tails(const Restoration& topic);
   void tell_if_outdated(const Restoration& topic);
   void tell(const Restoration& topic);
   rt::Task<> await_serving(const RestoredTopics* restored);
@@ -182,6 +188,7 @@ rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
     topic->attempt = {.secret = draw_topic_secret(job_->loop()), .take_over = take_over};
     if (old.tiered) CO_TRY(co_await write_note(topic));
   }
+  topic->attempt.cut_time = old_->cut_time();
   if (old.tiered) topic->attempt.partitions.resize(static_cast<std::size_t>(old.partitions));
   co_return Outcome<void>();
 }
@@ -196,24 +203,40 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
   if (!topic->problem.empty()) co_return;
   const OldTopic& old = topic->old();
   const base::PartitionIndex partition(static_cast<std::int32_t>(place));
+  const std::string prefix =
+      tier::partition_prefix(job_->node()->cluster_id(), {topic->id(), partition});
   const auto manifest = co_await adopt(
       job_, {.from = tier::partition_prefix(job_->request().from, {old.id, partition}),
-             .to = tier::partition_prefix(job_->node()->cluster_id(), {topic->id(), partition}),
+             .to = prefix,
              .topic = old.name,
              .partitions = old.partitions,
              .take_over = topic->attempt.take_over,
              .resumes = topic->resumes_take_over,
              .was_off = !topic->stored->ends.contains(place),
              .switches = topic->stored->switches});
-  if (!manifest) {
-    topic->problem = fmt::format("partition {}: {}", place, manifest.error());
+  Outcome<CutPartition> cut = CutPartition{.manifest = manifest.value_or(tier::Manifest())};
+  if (manifest && old_->cut)
+    cut = co_await end_at_cut(job_, {old_, topic->stored, place, prefix}, *manifest);
+  if (!manifest || !cut) {
+    topic->problem =
+        fmt::format("partition {}: {}", place, manifest ? cut.error() : manifest.error());
     co_return;
   }
+  if (!cut->obstacle.empty()) {
+    job_->alarm(
+        word::kTransaction, partition_text(old.name, place),
+        "it does not end at the cut, so its last transactions can be torn: " + cut->obstacle);
+  }
+  const tier::Manifest& kept = cut->manifest;
   auto& noted = topic->attempt.partitions[place];
-  noted = {.start_offset = manifest->start,
-           .end_offset = manifest->end,
-           .stored_bytes = static_cast<std::int64_t>(manifest->bytes())};
-  for (const tier::OpenTxn& open : manifest->open) {
+  noted = {.start_offset = kept.start,
+           .end_offset = kept.end,
+           .stored_bytes = static_cast<std::int64_t>(kept.bytes())};
+  if (cut->records_aside > 0 || kept.end < manifest->end) {
+    noted.uncut_end = manifest->end;
+    job_->count("records_behind_cut", static_cast<std::size_t>(cut->records_aside));
+  }
+  for (const tier::OpenTxn& open : kept.open) {
     noted.open.push_back({.producer_id = open.producer_id,
                           .first_offset = open.first_offset,
                           .aborted = open.aborted});
@@ -252,6 +275,12 @@ rt::Task<Outcome<void>> TopicRestore::raise_producer_ids() {
 rt::Task<> TopicRestore::announce_nth(std::size_t index) {
   Restoration& topic = topics_[created_ + index];
   if (!topic.is_to_create()) co_return;
+  if (topic.has_tails()) {
+    if (auto done = co_await complete_tails(job_, {.old = old_, .topic = topic.stored}); !done) {
+      topic.problem = done.error();
+      co_return;
+    }
+  }
   topic.attempt.creating = true;
   if (auto noted = co_await write_note(&topic); !noted) topic.problem = noted.error();
 }
@@ -338,6 +367,15 @@ rt::Task<> TopicRestore::create_upto(std::size_t end) {
   }
 }
 
+void TopicRestore::tell_tails(const Restoration& topic) {
+  if (!topic.has_tails()) return;
+  const std::string name = tails_name(topic.old(), topic.attempt.cut_time);
+  job_->remark(word::kTransaction, "topic " + topic.old().name.value(),
+               fmt::format("its records behind the cut are set aside. `moldau tier restore --from "
+                           "{} --topic {}` makes a topic of them",
+                           tier::rescue_folder(job_->node()->cluster_id()), name));
+}
+
 void TopicRestore::tell_if_outdated(const Restoration& topic) {
   const std::string subject = "topic " + topic.old().name.value();
   const std::string& heir = topic.stored->heir;
@@ -348,8 +386,12 @@ void TopicRestore::tell_if_outdated(const Restoration& topic) {
   }
   if (!topic.from_earlier_run || !topic.old().tiered) return;
   const auto& noted = topic.attempt.partitions;
-  const bool has_more = std::ranges::any_of(topic.stored->ends, [&noted](const auto& one) {
-    return one.second > (one.first < noted.size() ? noted[one.first].end_offset : base::Offset(0));
+  const bool has_more = std::ranges::any_of(topic.stored->ends, [&](const auto& one) {
+    if (one.first >= noted.size()) return one.second > base::Offset(0);
+    const auto& had = noted[one.first];
+    // At another cut, what was set aside may belong in the topic.
+    const bool same_cut = topic.attempt.cut_time == old_->cut_time();
+    return one.second > std::max(had.end_offset, same_cut ? had.uncut_end : base::kNoOffset);
   });
   if (has_more) {
     job_->alarm(word::kNotRestored, subject,
@@ -372,6 +414,7 @@ void TopicRestore::tell(const Restoration& topic) {
   }
   job_->count("topics");
   tell_if_outdated(topic);
+  tell_tails(topic);
   if (!old.tiered) job_->remark(word::kNotTiered, old.name.value(), "it is back without records");
   if (!old.in_force) {
     job_->remark(word::kNote, subject,
@@ -397,10 +440,12 @@ void TopicRestore::tell(const Restoration& topic) {
     for (const auto& open : partition.open) {
       if (open.aborted) continue;
       job_->remark(word::kTransaction, partition_text(old.name, i),
-                   fmt::format("the transaction of producer {} from offset {} on had no marker in "
-                               "the store, and is aborted here; other partitions may have it "
-                               "committed",
-                               open.producer_id.value(), open.first_offset.value()));
+                   fmt::format("the transaction of producer {} from offset {} on {}",
+                               open.producer_id.value(), open.first_offset.value(),
+                               partition.uncut_end != base::kNoOffset
+                                   ? "has ended behind the cut, and is aborted here"
+                                   : "had no marker in the store, and is aborted here; other "
+                                     "partitions may have it committed"));
     }
   }
 }

@@ -10,6 +10,7 @@
 #include "backup/close_topics.h"
 #include "backup/copies.h"
 #include "backup/job.h"
+#include "backup/restore_cut.h"
 #include "backup/take_over.h"
 #include "backup/tiered.h"
 #include "base/result.h"
@@ -71,6 +72,10 @@ rt::Task<Outcome<void>> tell_backup(Job* job) {
   auto& told = job->result().backups.emplace_back(
       summary_of(*found.backup, found.life, job->loop().wall_now()));
   told.own = true;
+  // A sync has yet to copy the records of its cut.
+  if (job->request().command == std::to_underlying(wire::TierCommand::kStatus)) {
+    co_await look_at_cut(job, &*found.backup);
+  }
   const base::Milliseconds64 offsets_age(job->loop().wall_now().value() -
                                          told.offsets_time.value());
   if (told.age_ms > overdue_after(*node)) {
@@ -91,7 +96,8 @@ rt::Task<> tell_rescued(Job* job) {
   const auto found = co_await job->store()->list({.prefix = folder + "/"}, limit);
   if (!found || found->entries.empty()) co_return;
   job->remark(word::kNote, folder,
-              "leaders have set records aside in this folder of the store. Bring them back with "
+              "leaders or a restore have set records aside in this folder of the store. Bring them "
+              "back with "
               "moldau tier restore --from " +
                   folder + ", or delete the folder" +
                   (metadata::registry_is_on(*job->node()->image())
@@ -143,6 +149,20 @@ rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
   // Older disks go by the manifests, not by the backup.
   if (!job->node()->shard(0).replicas().tier()->tenure().is_held)
     co_await close_deleted_topics(job, before);
+}
+
+// The transactions that the sync has waited for lie behind the cut of its first backup.
+rt::Task<> sync_cut(Job* job, BackupWriter* writer) {
+  if (!writer->last_cuts().matters) co_return;
+  job->begin_phase("backing up a cut");
+  const base::Instant deadline = job->loop().now() + job->patience();
+  std::string problem;
+  do {
+    const auto written = co_await writer->write(job->limit());
+    problem = written ? writer->last_cuts().problem : written.error();
+  } while (!problem.empty() && co_await job->pause(deadline, std::chrono::seconds(2)));
+  if (problem.empty()) co_return;
+  job->alarm(word::kBehind, "transactions", "the backup has no new cut of them: " + problem);
 }
 
 // A leader with nothing to copy goes by the manifest that it remembers.
@@ -231,6 +251,7 @@ rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules*
   Goals first = tiered_partitions(*job);
   job->begin_phase("waiting for leaders and open transactions", first.size());
   const auto held = co_await await_goals(job, &first, Reach::kStable);
+  if (held.empty()) co_await sync_cut(job, writer);
   Goals goals = first;
   for (auto& [id, goal] : goals) goal.offset = base::kNoOffset;
   // There is no use in waiting for these again.
@@ -270,7 +291,7 @@ rt::Task<Outcome<void>> list_clusters(Job* job) {
     CO_TRY(co_await shelf.list());
     if (shelf.lives().empty() && id != node->cluster_id()) {
       job->remark(word::kNote, id,
-                  tier::is_rescue_folder(id) ? "this folder has records that leaders have set aside"
+                  tier::is_rescue_folder(id) ? "this folder has records that were set aside"
                                              : "this folder has no backup of metadata");
     }
     for (const auto& [life, numbers] : shelf.lives()) {
@@ -281,6 +302,7 @@ rt::Task<Outcome<void>> list_clusters(Job* job) {
           summary_of(*found.backup, life, job->loop().wall_now()));
       told.own = told.cluster_id == node->cluster_id() &&
                  continues(*found.backup, *node->image(), node->image_offset());
+      co_await look_at_cut(job, &*found.backup);
     }
   }
   co_return Outcome<void>();

@@ -98,8 +98,12 @@ std::optional<Refusal> check_job(const ApiContext& shard, const RequestContext& 
 
 class TierJobs final : public broker::Feature {
  public:
-  explicit TierJobs(broker::BrokerServices& node)
-      : node_(&node), writer_(node), rules_(node), changed_(node.loop0()), scope_(node.loop0()) {}
+  TierJobs(broker::BrokerServices& node, cuts::Cuts& cuts)
+      : node_(&node),
+        writer_(node, cuts),
+        rules_(node),
+        changed_(node.loop0()),
+        scope_(node.loop0()) {}
 
   void add_apis(broker::ApiTable& table) override;
   rt::Task<std::expected<void, std::string>> start() override {
@@ -276,8 +280,8 @@ void TierJobs::add_apis(broker::ApiTable& table) {
 
 namespace moldau::broker {
 
-std::unique_ptr<Feature> make_tier_jobs(BrokerServices& broker) {
-  return std::make_unique<backup::TierJobs>(broker);
+std::unique_ptr<Feature> make_tier_jobs(BrokerServices& broker, cuts::Cuts& cuts) {
+  return std::make_unique<backup::TierJobs>(broker, cuts);
 }
 
 }  // namespace moldau::broker

@@ -4,9 +4,10 @@
 #include <memory>
 
 #include "apis/feature.h"
+#include "cuts/cuts.h"
 
 namespace moldau::broker {
 
-[[nodiscard]] std::unique_ptr<Feature> make_tier_jobs(BrokerServices& broker);
+[[nodiscard]] std::unique_ptr<Feature> make_tier_jobs(BrokerServices& broker, cuts::Cuts& cuts);
 
 }  // namespace moldau::broker

@@ -68,20 +68,13 @@ rt::Task<Result<void>> copy_for_rescue(rt::Loop* loop, RescueCopies* copies,
   co_return copies->outcome;
 }
 
-// Neither retention nor compaction may take what comes back.
 void describe_as_rescued(tier::Manifest& manifest, base::PartitionIndex partition,
                          std::uint64_t number) {
   manifest.topic = base::TopicName(manifest.topic.value().substr(0, kRescuedStemMax) + ".rescued-" +
                                    std::to_string(partition.value()) + "-" +
                                    std::to_string(number % kRescueNumbers));
   manifest.partitions = 1;
-  std::erase_if(manifest.settings, [](const auto& setting) {
-    return setting.first != config::kResidencyKey && setting.first != "max.message.bytes" &&
-           !setting.first.starts_with(config::kSourceRulePrefix);
-  });
-  manifest.settings.emplace_back("cleanup.policy", "delete");
-  manifest.settings.emplace_back("retention.bytes", "-1");
-  manifest.settings.emplace_back("retention.ms", "-1");
+  use_rescue_settings(manifest);
   manifest.leader_epoch = std::max(manifest.highest_epoch(), base::LeaderEpoch(0));
 }
 
@@ -128,6 +121,16 @@ rt::Task<Result<bool>> has_last_batch_of(storage::Log* log, const Orphan* orphan
 }
 
 }  // namespace
+
+void use_rescue_settings(tier::Manifest& manifest) {
+  std::erase_if(manifest.settings, [](const auto& setting) {
+    return setting.first != config::kResidencyKey && setting.first != "max.message.bytes" &&
+           !setting.first.starts_with(config::kSourceRulePrefix);
+  });
+  manifest.settings.emplace_back("cleanup.policy", "delete");
+  manifest.settings.emplace_back("retention.bytes", "-1");
+  manifest.settings.emplace_back("retention.ms", "-1");
+}
 
 rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
                                          tier::Manifest manifest, base::Offset from,

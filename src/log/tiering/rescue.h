@@ -12,6 +12,9 @@
 
 namespace moldau::tiering {
 
+// Neither retention nor compaction may take what comes back. A residency rule stays.
+void use_rescue_settings(tier::Manifest& manifest);
+
 // Copies the objects with the offsets from `from` on, which lies in the manifest, and yields that
 // topic's name. A repeated call goes on where the last one ended. Absent objects are left out.
 [[nodiscard]] rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,

@@ -48,6 +48,15 @@ base::Offset first_dirty(const LogState& log) {
   return known ? log.cleaned_upto : log.log_start;
 }
 
+// Until when a restore may need the values that a segment's records replace. It has got none since
+// `next` began.
+base::Timestamp kept_for_cut_until(const LogState& log, const Segment& next, base::Timestamp now) {
+  const bool has_commits =
+      log.producers != nullptr && log.producers->commits_end() > base::Offset(0);
+  if (!has_commits || log.options->follows || next.created > now) return now;
+  return later_by(next.created, log.options->backup_cut_age.count());
+}
+
 bool is_due(const LogState& log, const DirtyRange& range) {
   if (range.dirty_bytes == 0) return false;
   // A run stamps tombstones with the time at which they may go.
@@ -76,6 +85,11 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
     const base::Offset end = segments[i + 1]->base_offset;
     if (end > stable || !is_cleanable(log, segment)) break;
     if (end > range.from) {
+      if (const base::Timestamp until = kept_for_cut_until(log, *segments[i + 1], now);
+          until > now) {
+        range.changes_at = until;
+        break;
+      }
       CO_TRY(co_await learn_largest(log, segment));
       const base::Timestamp newest = time_or_files(log, segment->largest_timestamp, *segment);
       if (lag > 0 && (!may_expire || newest > now - lag)) {
