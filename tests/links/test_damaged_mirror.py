@@ -38,3 +38,33 @@ def test_a_switchover_names_the_damaged_mirrors(folder):
                 said = region.query("link", "switchover", "eu", *options)
                 doubted = [each["topic"] for each in said["doubts"]]
                 expect(doubted == [topic] and not said.get("nothing_lost"), said)
+
+
+@guards("different-damage")
+def test_damage_that_nobody_has_read_is_found_and_the_good_copy_stays(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("orders", 1)
+        eu.create_topic("table", 1, "-c", "cleanup.policy=compact")
+        for topic in "orders", "table":
+            for line in "a:first", "b:second", "c:third":
+                eu.write(topic, [line], "-K", ":")
+        us.link_from(eu, "orders|table")
+        us.wait_for_no_lag("eu", "orders", "table")
+        us[1].stop()
+        us.start()
+        us.wait_for_no_lag("eu", "orders", "table")
+        for topic in "orders", "table":
+            with (us[1].data / f"{topic}-0/{0:020}.log").open("r+b") as segment:
+                segment.seek(segment.read().index(b"second"))
+                segment.write(b"damage")
+        said = us.query("link", "switchover", "eu", "--topic", "orders")
+        # A loaded machine may not have had the time to read.
+        expect(not said["nothing_lost"] or said.get("topics_unread") == ["orders"], said)
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        eu.write("table", ["d:tail"], "-K", ":")
+        eu.link_from(us, "orders|table")
+        eu.wait_for_no_lag("us", "orders", "table")
+        expect("second" in eu.values("orders"), "the former writer has given the record up")
+        side = eu.wait_for_state("us", "table", "mirroring")["side_topic"]
+        expect("second" in eu.values(side), "the table was copied afresh without the record")

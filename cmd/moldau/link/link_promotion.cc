@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iostream>
+#include <set>
 #include <utility>
 
 #include "cmd/moldau/common/output.h"
@@ -57,6 +58,7 @@ boost::json::object with_remarks(boost::json::object document, const Claims& cla
   document["topics_left_out"] = remarks_document(claims.topics_left_out);
   document["groups_left_out"] = remarks_document(claims.groups_left_out);
   document["doubts"] = remarks_document(claims.doubts);
+  document["state_left_out"] = remarks_document(claims.state_left_out);
   return document;
 }
 
@@ -74,6 +76,18 @@ void warn_of_remarks(const Claims& claims) {
                                 one.topic.value() + ". " + one.reason
                           : "topic " + one.topic.value() + ": " + one.reason);
   }
+  std::set<std::string_view> said;
+  for (const client::TopicRemark& one : claims.state_left_out) {
+    if (said.insert(one.reason).second)
+      print_error("topic " + one.topic.value() + ": " + one.reason);
+  }
+}
+
+void print_unread(const std::vector<base::TopicName>& topics, const std::string& advice) {
+  if (topics.empty()) return;
+  std::cout << topics.size() << " topic(s), such as " << topics.front().value()
+            << ", were not read to their ends in this cluster, so damage there is not known. "
+            << advice << "\n";
 }
 
 using LinkAccess = decltype(wire::DescribeLinksResponse::Link::access);
@@ -129,6 +143,7 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
                                  {"possible", possible},
                                  {"topics", names_document(look->topics)},
                                  {"lag_records", nullptr},
+                                 {"topics_unread", names_document(look->topics_unread)},
                                  {"obstacles", remarks_document(look->obstacles)}};
     if (lag) document["lag_records"] = *lag;
     print_json(with_remarks(std::move(document), *look));
@@ -138,6 +153,7 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
             << (possible ? "begin" : "be refused") << ". The lag is "
             << (lag ? human_count(static_cast<std::uint64_t>(*lag)) + " record(s)" : "not known")
             << ". Nothing has changed.\n";
+  print_unread(look->topics_unread, "To read them, run: moldau link verify " + options->name);
   for (const client::TopicRemark& one : look->obstacles) {
     print_error("topic " + one.topic.value() + " cannot go. " + one.reason);
   }
@@ -161,10 +177,13 @@ rt::Task<int> cancel_running_switchover(client::Cluster* cluster, const LinkOpti
 }
 
 const char* switched_records_text(const client::SwitchoverClaims& claims) {
-  if (claims.nothing_lost) return "Nothing was lost. ";
+  const bool has_all = (claims.offsets_carried || claims.copies_no_groups) &&
+                       claims.groups_left_out.empty() && claims.state_left_out.empty() &&
+                       claims.topics_unread.empty();
+  if (claims.nothing_lost) return has_all ? "Nothing was lost. " : "All records were copied. ";
   if (!claims.doubts.empty()) return "";
-  return claims.looked ? "They have all their records, but other topics are left out. "
-                       : "They have all their records; the source was not asked for others. ";
+  return claims.looked ? "All their records were copied, but other topics are left out. "
+                       : "All their records were copied; the source was not asked for others. ";
 }
 
 void print_switched(const LinkOptions& options, const client::SwitchoverClaims& claims) {
@@ -184,6 +203,7 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
     return print_json(with_remarks({{"link", options.name},
                                     {"topics", std::move(topics)},
                                     {"nothing_lost", claims.nothing_lost},
+                                    {"topics_unread", names_document(claims.topics_unread)},
                                     {"offsets_carried", claims.offsets_carried}},
                                    claims));
   }
@@ -191,13 +211,14 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
   std::cout << switched_records_text(claims)
             << "These topics are written here now: start their producers and consumers against "
                "this cluster.\n";
+  print_unread(claims.topics_unread,
+               "Keep the source's topics until moldau link verify has passed on the way back.");
   if (claims.copies_no_groups) {
     std::cout << "The link copies no offsets of groups.\n";
   } else if (!claims.offsets_carried) {
-    std::cout << "The offsets of their groups were not checked.\n";
+    std::cout << "The offsets of their groups were not all checked.\n";
   } else if (claims.groups_left_out.empty()) {
-    std::cout << "The groups that the link chooses, and may describe at the source, have the "
-                 "offsets that they had there.\n";
+    std::cout << "The groups that the link chooses have the offsets that they had there.\n";
   }
 }
 

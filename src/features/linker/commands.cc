@@ -233,6 +233,7 @@ wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings)
   wire::ManageLinkResponse response;
   response.topics = std::move(intent.topics);
   response.steps = std::move(intent.steps);
+  response.read_back = std::move(findings.read_back);
   response.looked = findings.looked;
   response.obstacles = std::move(findings.obstacles);
   response.topics_left_out = std::move(findings.left_out);

@@ -6,10 +6,12 @@
 #include <utility>
 
 #include "config/value.h"
+#include "linker/surveyor.h"
 #include "linker/table_proof.h"
 #include "links/epoch_plan.h"
 #include "links/former_table.h"
 #include "links/link_keys.h"
+#include "links/settings_plan.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -23,8 +25,8 @@ constexpr base::Duration kPeriodPerPartition = std::chrono::microseconds(200);
 // Nobody can write while a switchover waits for the next round.
 constexpr base::Duration kDrainingPeriodPerPartition = std::chrono::microseconds(20);
 constexpr std::uint32_t kManagerLinesMax = 50;
-// In a round: a mirror's new partitions, then its source's settings, then those that keep all.
-constexpr int kChangeAttemptsMax = 3;
+// In a round: a mirror's new partitions, then its source's settings, then each of those by itself.
+constexpr int kChangeAttemptsMax = 40;
 
 bool is_derived(const links::TopicState& state) {
   return !state.conflicts_of.empty() || state.tail_of;
@@ -42,22 +44,6 @@ bool has_promoted(const metadata::Image& image, const links::LinkSpec& link,
   const auto local = links::LocalTopic::find(image, name.view());
   return !link.merges() && local && local->state() == config::LinkState::kOpen &&
          local->link() == link.name;
-}
-
-void take_refusal(const metadata::Image& image, const links::LinkSpec& link,
-                  const std::vector<links::SourceTopic>& sources, const links::Change& refused,
-                  links::Plan& planned) {
-  if (planned.state == wire::link_word::kStarting) planned.state = wire::link_word::kRefused;
-  const auto mirror = links::LocalTopic::find(image, refused.name);
-  if (link.merges() || !mirror) return;
-  const auto source = std::ranges::find(sources, mirror->topic().name, &links::SourceTopic::name);
-  if (source == sources.end()) return;
-  if (links::leaves_old_policy(*mirror, refused)) {
-    planned.problem = std::string(links::kKeepsAllRecords) + " " + planned.problem;
-  }
-  if (auto fallback = links::plan_fallback(link, *mirror, *source, refused)) {
-    planned.changes.push_back(std::move(*fallback));
-  }
 }
 
 }  // namespace
@@ -83,11 +69,20 @@ void LinkManager::hurry() {
   pause_.notify_all();
 }
 
+bool LinkManager::check(base::Instant since) {
+  if (!check_began_ || *check_began_ < since) {
+    check_wanted_ = true;
+    hurry();
+  }
+  return check_wanted_ || checking_;
+}
+
 std::optional<links::LinkNote> LinkManager::note() const {
   std::optional<links::LinkNote> told = note_;
   if (!told) return told;
   for (links::TopicNote& topic : told->topics) {
     copier_.tell(topic, loop_->now());
+    carrier_.tell(topic);
     const auto heard = ends_.find(topic.name);
     if (heard == ends_.end()) continue;
     topic.source_ends = heard->second.ends;
@@ -106,6 +101,8 @@ rt::Task<> LinkManager::stop() {
 rt::Task<> LinkManager::run() {
   while (!scope_.stop_requested()) {
     hurried_ = false;
+    checking_ = std::exchange(check_wanted_, false);
+    if (checking_) check_began_ = loop_->now();
     Round round{.image = home_->broker().image(), .began = loop_->now()};
     std::optional<links::LinkSpec> now = links::find_link(*round.image, link_.name);
     if (now && serves(*now)) {
@@ -114,6 +111,7 @@ rt::Task<> LinkManager::run() {
       take_fetched_ends(round);
       if (!scope_.stop_requested()) keep_notes(round, std::move(problem));
     }
+    checking_ = false;
     if (hurried_) continue;
     const auto of_size = (round.draining ? kDrainingPeriodPerPartition : kPeriodPerPartition) *
                          static_cast<std::int64_t>(round.source_partitions);
@@ -163,12 +161,15 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
     const auto local = links::LocalTopic::find(*round->image, topic.name.view());
     if (local && (home_->is_compacted(*local) || becomes_table(link_, topic) ||
                   links::has_compacted_tail(*local, round->reports, planned->second))) {
-      co_await prove_table(home_, source_.get(), &topic, *local, &round->reports, &planned->second);
+      co_await prove_table(home_, source_.get(), &topic, *local, &round->reports, &planned->second,
+                           &table_scans_);
     }
   }
   co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
   problem = co_await copy_groups(round);
-  for (int attempt = 0; attempt < kChangeAttemptsMax; ++attempt) co_await carry_out(round);
+  for (int attempt = 0; attempt < kChangeAttemptsMax; ++attempt) {
+    if (!co_await carry_out(round)) break;
+  }
   co_await look_for_late_records(round);
   co_return problem;
 }
@@ -187,7 +188,11 @@ void LinkManager::leave_out(Round& round) const {
 }
 
 void LinkManager::plan(Round& round) {
-  links::Situation situation = home_->situation(*round.image, round.reports);
+  links::Situation& situation = round.situation;
+  situation = home_->situation(*round.image, round.reports);
+  situation.defaults = broker::mirrored_defaults(home_->broker().shard(0), *round.image);
+  std::erase_if(table_scans_,
+                [&](const auto& one) { return round.image->topic(one.first) == nullptr; });
   situation.left_out = &left_out_.get();
   for (links::SourceTopic& topic : round.topics) {
     topic.cluster_id = source_->cluster_id();
@@ -198,6 +203,10 @@ void LinkManager::plan(Round& round) {
       continue;
     } else if (!link_.merges()) {
       round.plans[topic.name] = links::plan_mirror(situation, link_, topic);
+      if (local && config::is_copying(local->state())) {
+        carrier_.note_retention(topic.name,
+                                links::retention_remarks(situation, link_, *local, topic));
+      }
     } else if (local) {
       round.plans[topic.name] =
           links::plan_merge(situation, link_, topic, (*memories_)[local->id()]);
@@ -205,29 +214,48 @@ void LinkManager::plan(Round& round) {
   }
 }
 
-// Afterwards the plans have only the changes that stand in for refused ones.
-rt::Task<> LinkManager::carry_out(Round* round) {
-  if (scope_.stop_requested()) co_return;
+rt::Task<bool> LinkManager::carry_out(Round* round) {
+  if (scope_.stop_requested()) co_return false;
+  // The controller takes one change of a topic at a time.
+  for (auto& [name, instead] : round->refused) {
+    if (instead.empty()) continue;
+    round->plans[name].changes.push_back(std::move(instead.front()));
+    instead.erase(instead.begin());
+  }
   std::vector<links::Change> changes;
-  std::vector<links::Plan*> owners;
+  std::vector<base::TopicName> owners;
   for (auto& [name, planned] : round->plans) {
     for (links::Change& change : std::exchange(planned.changes, {})) {
       changes.push_back(std::move(change));
-      owners.push_back(&planned);
+      owners.push_back(name);
     }
   }
   const std::vector<Home::Result> results = co_await home_->store(changes);
   for (std::size_t i = 0; i < results.size(); ++i) {
-    links::Plan& planned = *owners[i];
     if (results[i].error_code == wire::ErrorCode::kNone) {
-      round->changed = round->changed || (planned.state != wire::link_word::kMerging &&
-                                          !links::changes_only_epochs(changes[i]));
+      round->changed = round->changed || round->plans[owners[i]].state != wire::link_word::kMerging;
     } else if (!may_pass(results[i])) {
-      planned.problem = "This cluster refuses it: " + results[i].error_message;
-      take_refusal(*round->image, link_, round->topics, changes[i], planned);
-      links::keep_epochs(planned, changes[i]);
+      take_refusal(*round, owners[i], changes[i], results[i].error_message);
     }
   }
+  co_return !results.empty();
+}
+
+void LinkManager::take_refusal(Round& round, const base::TopicName& name,
+                               const links::Change& refused, const std::string& why) const {
+  links::Plan& planned = round.plans[name];
+  const std::string problem = "This cluster refuses it: " + why;
+  if (!planned.problem.contains(links::kKeepsAllRecords)) planned.problem = problem;
+  if (planned.state == wire::link_word::kStarting) planned.state = wire::link_word::kRefused;
+  const auto mirror = links::LocalTopic::find(*round.image, refused.name);
+  const auto source = std::ranges::find(round.topics, name, &links::SourceTopic::name);
+  if (link_.merges() || !mirror || source == round.topics.end()) return;
+  if (links::leaves_old_policy(*mirror, refused)) {
+    planned.problem = std::string(links::kKeepsAllRecords) + " " + problem;
+  }
+  const auto fallback = links::plan_fallback(round.situation, link_, *mirror, *source, refused);
+  std::vector<links::Change>& instead = round.refused[name];
+  instead.insert(instead.begin(), fallback.begin(), fallback.end());
 }
 
 void LinkManager::keep_notes(const Round& round, std::string problem) {
@@ -249,6 +277,8 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
     topic.name = name;
     topic.state = planned.state;
     topic.problem = planned.problem;
+    // Brokers of every release refuse a switchover by this field.
+    if (round.refused.contains(name)) topic.groups_problem = planned.problem;
     // A description takes any other note of a promoted topic for one from before the promotion.
     if (planned.state == wire::link_word::kRefused && has_promoted(*round.image, link_, name)) {
       topic.state = wire::link_word::kPromoted;

@@ -14,6 +14,8 @@
 #include "linker/group_copier.h"
 #include "linker/home.h"
 #include "linker/left_out.h"
+#include "linker/state_carrier.h"
+#include "linker/table_proof.h"
 #include "links/survey.h"
 #include "links/switchover_plan.h"
 #include "replication/throttle.h"
@@ -33,6 +35,8 @@ class LinkManager {
   [[nodiscard]] bool serves(const links::LinkSpec& link) const;
   // A command has changed the link or one of its topics: the next round begins now.
   void hurry();
+  // Has a round read everything afresh, unless one has begun to since then. True until it ends.
+  [[nodiscard]] bool check(base::Instant since);
   // Nothing before the first round has ended.
   [[nodiscard]] std::optional<links::LinkNote> note() const;
   rt::Task<> stop();
@@ -60,12 +64,17 @@ class LinkManager {
   rt::Task<std::string> take_round(Round* round);
   void leave_out(Round& round) const;
   void plan(Round& round);
-  rt::Task<> carry_out(Round* round);
+  // False when there was nothing to store.
+  rt::Task<bool> carry_out(Round* round);
+  void take_refusal(Round& round, const base::TopicName& name, const links::Change& refused,
+                    const std::string& why) const;
   void keep_notes(const Round& round, std::string problem);
 
   // link_manager_promotion.cc
   // Leaves the changes that seal topics only in switchovers that have their records and offsets.
   rt::Task<std::string> copy_groups(Round* round);
+  // The same for share groups and the settings of groups.
+  rt::Task<> carry_state(Round* round, const std::vector<links::Switchover>* drained);
   [[nodiscard]] MirroredTopics mirrored(const Round& round,
                                         const std::vector<links::Switchover>& drained) const;
   // Of topics that have left Apache Kafka, which cannot be fenced.
@@ -109,10 +118,15 @@ class LinkManager {
   AccessCopier access_{*home_};
   LeftOutTopics left_out_;
   GroupCopier copier_;
+  StateCarrier carrier_{*home_};
+  TableScans table_scans_;
   std::string groups_problem_;  // of the copier's latest copy
   base::Instant next_late_look_;
   std::optional<links::LinkNote> note_;
   bool hurried_ = false;
+  bool check_wanted_ = false;
+  bool checking_ = false;  // in this round
+  std::optional<base::Instant> check_began_;
   rt::Signal pause_{*loop_};
   std::unique_ptr<client::Cluster> source_;
   rt::Scope scope_;  // last: its frames use the members above
@@ -127,6 +141,9 @@ struct LinkManager::Round {
   // For each topic of the source; one that has a plan before it is planned goes no further.
   std::map<base::TopicName, links::Plan> plans;
   links::Reports reports;
+  links::Situation situation;  // of the plans
+  // The topics of which the controller has refused a change, each with what is left to try instead.
+  std::map<base::TopicName, std::vector<links::Change>> refused;
   bool surveyed = false;       // the source has told its changes
   bool knows_leaders = false;  // it has responded to Metadata
   bool draining = false;

@@ -31,7 +31,8 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
       [&](const base::TopicName& name) { return !groups.empty() && round->plans.contains(name); });
   std::string problem;
   const MirroredTopics topics = groups.empty() ? MirroredTopics() : mirrored(*round, drained);
-  const bool due = !topics.empty() && copier_.is_due(groups, topics, loop_->now(), round->draining);
+  const bool due = !topics.empty() &&
+                   (checking_ || copier_.is_due(groups, topics, loop_->now(), round->draining));
   client::Cluster* own = due ? home_->own_cluster().get() : nullptr;
   if (own != nullptr) {
     problem = groups_problem_ = co_await copier_.copy(source_.get(), own, groups, topics);
@@ -40,6 +41,7 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
   } else if (!topics.empty()) {
     problem = groups_problem_;
   }
+  co_await carry_state(round, &drained);
   // A link without mirrors copies no revocation any more, so none may be left behind.
   const std::string access_trouble = access_.trouble();
   for (const links::Switchover& switchover : drained) {
@@ -57,14 +59,36 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
       if (!ends || !access_trouble.empty()) planned.changes.clear();
       if (!access_trouble.empty()) planned.problem = access_trouble;
       if (!ends && of_topic != nullptr) planned.problem = of_topic->problem;
+      const auto left = carrier_.of(topic.topic().name).groups_left;
+      // A hidden group may be one that a narrower pattern leaves out on purpose. It is named.
+      const bool saw_all = groups != ".*" || !left.contains(base::GroupId());
       for (links::Change& change : planned.changes) {
         links::record_promotion(change, topic, wire::LinkCommand::kSwitchover,
-                                of_topic == nullptr ? 0 : of_topic->left.size(),
-                                links::first_damaged(round->reports, topic));
+                                left.size() + (of_topic == nullptr ? 0 : of_topic->left.size()),
+                                links::first_damaged(round->reports, topic), saw_all);
       }
     }
   }
   co_return problem;
+}
+
+rt::Task<> LinkManager::carry_state(Round* round, const std::vector<links::Switchover>* drained) {
+  if (link_.merges()) co_return;
+  carrier_.keep_only([&](const base::TopicName& name) { return round->plans.contains(name); });
+  const MirroredTopics topics = mirrored(*round, *drained);
+  co_await carrier_.carry(source_.get(), link_, &topics, checking_, round->draining);
+  for (const links::Switchover& switchover : *drained) {
+    bool waits = false;
+    for (const links::LocalTopic& topic : switchover) {
+      std::string problem = carrier_.of(topic.topic().name).problem;
+      if (problem.empty()) continue;
+      waits = true;
+      round->plans[topic.topic().name].problem = std::move(problem);
+    }
+    if (!waits) continue;
+    for (const links::LocalTopic& topic : switchover)
+      round->plans[topic.topic().name].changes.clear();
+  }
 }
 
 MirroredTopics LinkManager::mirrored(const Round& round,

@@ -6,6 +6,7 @@
 
 #include "linker/link_manager.h"
 #include "linker/link_pattern.h"
+#include "links/settings_plan.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
 #include "wire/link_commands.h"
@@ -121,7 +122,7 @@ rt::Task<std::string> LinkManager::learn_settings(Round* round) {
   std::map<std::string, base::TopicId> ids;
   for (const links::SourceTopic& topic : round->topics) {
     const auto known = before.find(topic.name);
-    if (known != before.end() && known->second.id == topic.id && !round->draining &&
+    if (known != before.end() && known->second.id == topic.id && !round->draining && !checking_ &&
         loop_->now() - known->second.learned < age_max) {
       settings_.insert(before.extract(known));
       continue;

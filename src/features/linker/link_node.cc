@@ -25,6 +25,7 @@ constexpr base::Duration kTransitionRetry = std::chrono::seconds(1);
 // A mirror that is filling is looked at after this part of the time that it has taken so far.
 constexpr int kFillingLookShare = 10;
 constexpr base::Duration kFillingLookMax = std::chrono::milliseconds(500);
+constexpr std::int64_t kCheckAgeMaxMs = 60'000;
 
 std::vector<links::LocalTopic> topics_in_transition(const metadata::Image& image) {
   std::vector<links::LocalTopic> topics = links::linked_topics(image);
@@ -224,7 +225,8 @@ rt::Task<bool> LinkNode::take_transitions() {
   if (links::EndsByTopic rewound = rewound_by(*image, changes); !rewound.empty()) {
     client::Cluster* own = home_.own_cluster().get();
     if (own == nullptr) co_return true;
-    const auto held = co_await cap_group_offsets(own, rewound);
+    auto held = co_await cap_group_offsets(own, rewound);
+    held.merge(co_await cap_share_starts(own, rewound));
     for (std::size_t i = changes.size(); i-- > 0;) {
       const auto why = held.find(owners[i]);
       if (why == held.end()) continue;
@@ -327,15 +329,24 @@ rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest re
   wire::ReportLinksResponse response;
   if (scope_.stop_requested()) co_return response;
   make_loops();
+  const base::Milliseconds64 age(std::clamp<std::int64_t>(request.check_age_ms, 0, kCheckAgeMaxMs));
+  const std::set<base::TopicId> checked(request.checked_topics.begin(),
+                                        request.checked_topics.end());
   for (const std::unique_ptr<LoopLinks>& one : loops_) {
     auto reports = co_await rt::call(home_.loop(), one->loop(),
                                      one->report(request.topics, request.producer_id));
+    if (!checked.empty()) {
+      reports = co_await rt::call(home_.loop(), one->loop(),
+                                  one->read_back(std::move(reports), checked, age));
+    }
     std::ranges::move(reports, std::back_inserter(response.partitions));
   }
   if (!request.with_notes) co_return response;
   for (const auto& [name, manager] : managers_) {
     std::optional<links::LinkNote> note = manager->note();
+    const bool checking = name == request.checked_link && manager->check(home_.loop().now() - age);
     if (!note) continue;
+    note->checking = checking;
     for (links::TopicNote& topic : note->topics) {
       const auto problem = transition_problems_.find(topic.name);
       if (problem != transition_problems_.end()) topic.problem = problem->second;
@@ -343,6 +354,14 @@ rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest re
     response.notes.push_back(std::move(*note));
   }
   co_return response;
+}
+
+rt::Task<wire::VisitSourceResponse> LinkNode::census(broker::RequestContext context,
+                                                     bool with_hidden) {
+  if (scope_.stop_requested()) co_return wire::VisitSourceResponse();
+  // With them, stop() closes the client of this cluster.
+  if (with_hidden) make_loops();
+  co_return co_await tell_census(&home_, std::move(context), with_hidden);
 }
 
 rt::Task<wire::VisitSourceResponse> LinkNode::visit(broker::AdmittedVisit visit) {

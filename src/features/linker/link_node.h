@@ -42,6 +42,7 @@ class LinkNode final : public broker::Feature {
   [[nodiscard]] SourceReads& source_reads() { return reads_; }
   rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request);
   rt::Task<wire::VisitSourceResponse> visit(broker::AdmittedVisit visit);
+  rt::Task<wire::VisitSourceResponse> census(broker::RequestContext context, bool with_hidden);
   [[nodiscard]] Home& home() { return home_; }
 
  private:

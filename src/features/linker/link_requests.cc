@@ -113,6 +113,10 @@ rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiC
 rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiContext* shard,
                                                 RequestContext context,
                                                 wire::VisitSourceRequest request) {
+  if (request.asks_groups) {
+    co_return co_await rt::call(shard->loop(), shard->broker().loop0(),
+                                links->census(std::move(context), request.asks_hidden));
+  }
   const ImagePtr image = shard->image();
   const ResidencyGate gate(*shard, context, *image);
   const config::LinkCaller caller =

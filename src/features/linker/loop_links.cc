@@ -319,6 +319,17 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
   co_return reports;
 }
 
+rt::Task<std::vector<links::PartitionReport>> LoopLinks::read_back(
+    std::vector<links::PartitionReport> reports, std::set<base::TopicId> topics,
+    base::Duration age) {
+  const base::Instant since = loop().now() - age;
+  for (links::PartitionReport& report : reports) {
+    if (topics.contains(report.topic_id) && !scope_.stop_requested())
+      read_back_.check(report, since, scope_);
+  }
+  co_return reports;
+}
+
 rt::Task<> LoopLinks::stop() {
   Wanted nothing;
   keep_pullers(nothing);

@@ -12,6 +12,7 @@
 #include "linker/left_out.h"
 #include "linker/link_rates.h"
 #include "linker/puller.h"
+#include "linker/read_back.h"
 #include "server/paced_log.h"
 
 namespace moldau::linker {
@@ -32,6 +33,10 @@ class LoopLinks {
   // Of all linked topics when none is named.
   rt::Task<std::vector<links::PartitionReport>> report(std::vector<base::TopicId> topics,
                                                        base::ProducerId producer);
+  // Adds what a read of these mirrors has found, which has begun at most `age` ago.
+  rt::Task<std::vector<links::PartitionReport>> read_back(
+      std::vector<links::PartitionReport> reports, std::set<base::TopicId> topics,
+      base::Duration age);
   rt::Task<> stop();
 
  private:
@@ -62,6 +67,7 @@ class LoopLinks {
   OwnCluster own_;
   LeftOutTopics left_out_;
   Tables tables_;
+  ReadBack read_back_{*replicas_};
   std::map<PullerKey, std::unique_ptr<Puller>> pullers_;
   std::vector<std::unique_ptr<Puller>> retiring_;
   std::set<base::TopicIdPartition> loading_;

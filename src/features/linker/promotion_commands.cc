@@ -25,6 +25,11 @@ using Mirrors = std::vector<links::LocalTopic>;
 // Apache Kafka's ends have to stand still for so long before a switchover begins.
 constexpr base::Duration kQuietTime = std::chrono::seconds(3);
 constexpr base::Duration kProbeTimeMax = std::chrono::seconds(15);
+// After it the switchover goes by the manager's last round. What that has missed holds up its end.
+constexpr base::Duration kCheckTimeMax = std::chrono::seconds(10);
+constexpr base::Duration kCheckLookMin = std::chrono::milliseconds(10);
+// So that a request which is slower than the first one starts no second check.
+constexpr base::Duration kCheckAgeSlack = std::chrono::milliseconds(500);
 constexpr std::size_t kObstaclesToldMax = 3;
 
 // The mirrors that a command is about: those that it names, or all.
@@ -168,6 +173,38 @@ rt::Task<Planned<SourceSight>> visit_for_a_look(Home* home, links::LinkSpec link
                            ". To go on without it, use moldau link failover.");
 }
 
+bool is_checked(const links::Reports& reports, const links::LinkSpec& link,
+                const Mirrors& mirrors) {
+  for (const links::LocalTopic& topic : mirrors) {
+    for (std::size_t i = 0; i < topic.partitions(); ++i) {
+      const links::PartitionReport* report = reports.of(topic, i);
+      if (report != nullptr && report->checking) return false;
+    }
+  }
+  const links::LinkNote* note = reports.note_of(link.name, link.get(links::kLinkIdSetting));
+  return note != nullptr && !note->checking;
+}
+
+// The manager copies all that it can, and so learns what this cluster refuses. The leaders read
+// their logs.
+rt::Task<links::Reports> check_here(Home* home, const links::LinkSpec* link,
+                                    const Mirrors* mirrors) {
+  wire::ReportLinksRequest asked;
+  asked.with_notes = true;
+  asked.checked_link = link->name;
+  for (const links::LocalTopic& topic : *mirrors) asked.checked_topics.push_back(topic.id());
+  rt::Loop& loop = home->loop();
+  for (const base::Instant began = loop.now();;) {
+    links::Reports reports = co_await home->gather(asked);
+    const base::Duration age = loop.now() - began;
+    if (is_checked(reports, *link, *mirrors) || age >= kCheckTimeMax || !home->broker().serving())
+      co_return reports;
+    co_await rt::sleep_for(loop, std::max(kCheckLookMin, age / 8));
+    asked.check_age_ms =
+        std::chrono::ceil<base::Milliseconds64>(loop.now() - began + kCheckAgeSlack).count();
+  }
+}
+
 // Nothing when the topic is where the command wants it.
 std::optional<links::Change> first_step(const links::LocalTopic& topic, wire::LinkCommand command,
                                         const SwitchoverFindings& findings) {
@@ -220,9 +257,13 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
   const bool checks = request->command == std::to_underlying(wire::LinkCommand::kCheckSwitchover);
   if (!sight && (fences || checks)) co_return std::unexpected(std::move(sight.error()));
   if (!sight) co_return findings;
-  wire::ReportLinksRequest asked;
-  asked.with_notes = true;
-  const links::Reports reports = co_await home->gather(std::move(asked));
+  const links::Reports reports = co_await check_here(home, &link, &mirrors);
+  for (const links::LocalTopic& topic : mirrors) {
+    const auto leaders = reports.all_of(topic);
+    if (!leaders.empty() && std::ranges::all_of(leaders, &links::PartitionReport::read_back)) {
+      findings.read_back.push_back(topic.topic().name);
+    }
+  }
   const auto told = links::describe_link(*image, link, reports, {});
   findings.looked = true;
   findings.obstacles = links::switchover_obstacles(

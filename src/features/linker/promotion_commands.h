@@ -18,6 +18,7 @@ struct SwitchoverFindings {
   std::vector<base::TopicName> topics;
   std::vector<links::Remark> obstacles;
   std::vector<links::Remark> left_out;
+  std::vector<base::TopicName> read_back;
   links::EndsByTopic quiet;  // the ends of a source that cannot be fenced
   std::string id;            // for the topics that begin to drain
 

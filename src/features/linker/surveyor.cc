@@ -11,6 +11,7 @@
 #include "apis/security/residency_gate.h"
 #include "config/describe.h"
 #include "links/plan.h"
+#include "links/settings_plan.h"
 #include "links/survey.h"
 #include "metadata/moldau_version.h"
 
@@ -40,11 +41,8 @@ class Surveyor {
 
   [[nodiscard]] std::vector<wire::VisitSourceResponse::Setting> defaults() const {
     std::vector<wire::VisitSourceResponse::Setting> settings;
-    for (const config::Entry& entry : config::describe_topic(layers_of(*shard_, *image_), {})) {
-      const bool is_default = entry.source == config::Source::kDefault;
-      if (entry.value && links::is_mirrored_setting(entry.name, *entry.value, is_default)) {
-        settings.push_back({.name = entry.name, .value = *entry.value});
-      }
+    for (const auto& [name, value] : mirrored_defaults(*shard_, *image_)) {
+      settings.push_back({.name = name, .value = value});
     }
     return settings;
   }
@@ -84,6 +82,17 @@ class Surveyor {
 };
 
 }  // namespace
+
+config::Values mirrored_defaults(const ApiContext& shard, const metadata::Image& image) {
+  config::Values defaults;
+  for (const config::Entry& entry : config::describe_topic(layers_of(shard, image), {})) {
+    const bool is_default = entry.source == config::Source::kDefault;
+    if (entry.value && links::is_mirrored_setting(entry.name, *entry.value, is_default)) {
+      defaults[entry.name] = *entry.value;
+    }
+  }
+  return defaults;
+}
 
 void add_survey(const ApiContext& shard, const RequestContext& context,
                 const std::vector<std::int64_t>& digests, wire::VisitSourceResponse& response) {

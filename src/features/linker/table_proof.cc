@@ -6,6 +6,7 @@
 
 #include "config/link_filling.h"
 #include "links/common_batch.h"
+#include "record/placeholder.h"
 #include "rt/call_all.h"
 #include "rt/work.h"
 #include "wire/fetch_request.h"
@@ -16,6 +17,8 @@ namespace {
 
 constexpr std::size_t kTableSearchesAtOnceMax = 8;
 constexpr std::int16_t kTableFetchVersion = 12;  // the last one with names
+constexpr std::int32_t kTableScanBytes = 4 << 20;
+constexpr base::Duration kTableScanInRoundMax = std::chrono::seconds(1);
 
 // The table in one cluster.
 struct TableCopy {
@@ -92,9 +95,38 @@ rt::Task<std::expected<base::Offset, std::string>> shown_upto(const TableCopy* o
   co_return search.result();
 }
 
+// The table is copied afresh, so what damage has taken from the source has to be saved as well.
+// Lowers each of `shown` to the first such record.
+rt::Task<std::expected<links::Offsets, std::string>> before_damage(const TableCopy* theirs,
+                                                                   links::Offsets shown,
+                                                                   links::Offsets* scanned) {
+  const base::Instant deadline = theirs->cluster->loop().now() + kTableScanInRoundMax;
+  scanned->resize(shown.size(), base::Offset(0));
+  bool advanced = false;
+  for (std::size_t i = 0; i < shown.size(); ++i) {
+    base::Offset& at = (*scanned)[i];
+    for (at = std::max(at, links::offset_at(theirs->starts, i)); at < shown[i];) {
+      const std::string which = "Partition " + std::to_string(i) +
+                                " at the source is read up to offset " +
+                                std::to_string(at.value()) + ".";
+      if (advanced && theirs->cluster->loop().now() >= deadline) co_return std::unexpected(which);
+      const auto batches = co_await fetch_of_copy(theirs, i, at, kTableScanBytes);
+      if (!batches) co_return std::unexpected(which + " " + batches.error());
+      if (batches->empty()) co_return std::unexpected(which);
+      for (const record::BatchView& batch : *batches) {
+        if (record::is_placeholder(batch.header())) shown[i] = std::min(shown[i], at);
+        if (at >= shown[i]) break;
+        at = batch.header().next_offset();
+        advanced = true;
+      }
+    }
+  }
+  co_return shown;
+}
+
 rt::Task<std::expected<links::Offsets, std::string>> shown_of_table(
     TableCopy own, TableCopy theirs, std::vector<const links::PartitionReport*> reports,
-    links::Offsets boundary) {
+    links::Offsets boundary, links::Offsets* scanned) {
   links::Offsets shown(reports.size(), base::Offset(0));
   std::vector<std::size_t> doubted;
   for (std::size_t i = 0; i < reports.size(); ++i) {
@@ -123,14 +155,14 @@ rt::Task<std::expected<links::Offsets, std::string>> shown_of_table(
       shown[doubted[first + i]] = *found[i];
     }
   }
-  co_return shown;
+  co_return co_await before_damage(&theirs, std::move(shown), scanned);
 }
 
 }  // namespace
 
 rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
                        const links::SourceTopic* source, links::LocalTopic local,
-                       const links::Reports* reports, links::Plan* plan) {
+                       const links::Reports* reports, links::Plan* plan, TableScans* scans) {
   if (plan->changes.empty()) co_return;
   links::TopicState next = links::state_after(local.settings(), plan->changes.front());
   auto* saving = std::get_if<links::Saving>(&next.phase);
@@ -150,11 +182,12 @@ rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
   const auto shown = co_await shown_of_table(
       {.cluster = home->own_cluster().get(), .name = source->name, .id = local.id()},
       {.cluster = source_cluster, .name = source->name, .id = source->id}, std::move(leaders),
-      saving->boundary);
+      saving->boundary, &(*scans)[local.id()]);
   if (!shown) {
     plan->problem = "It fails back when it has been compared with the source. " + shown.error();
     co_return;
   }
+  scans->erase(local.id());
   saving->shown = *shown;
   // Only zeros lie beyond the boundary's list, and without them it is no longer than that.
   if (!links::can_store(saving->shown)) saving->shown.resize(saving->boundary.size());

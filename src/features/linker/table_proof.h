@@ -2,16 +2,21 @@
 // (links/common_batch.h). The steps that follow then need no source. Loop 0.
 #pragma once
 
+#include <map>
+
 #include "client/cluster.h"
 #include "linker/home.h"
 #include "links/plan.h"
 
 namespace moldau::linker {
 
+// For each table here, below which offsets its source has shown no damage. That takes many rounds.
+using TableScans = std::map<base::TopicId, links::Offsets>;
+
 // Leaves the plan of a table alone unless it begins to fail back. Then it adds what the source
 // has shown, or puts the step off.
 rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
                        const links::SourceTopic* source, links::LocalTopic local,
-                       const links::Reports* reports, links::Plan* plan);
+                       const links::Reports* reports, links::Plan* plan, TableScans* scans);
 
 }  // namespace moldau::linker

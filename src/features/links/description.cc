@@ -9,6 +9,7 @@
 #include "links/link_keys.h"
 #include "links/plan.h"
 #include "links/promotion_record.h"
+#include "links/settings_plan.h"
 #include "links/stops.h"
 #include "links/unreadable.h"
 #include "wire/link_commands.h"

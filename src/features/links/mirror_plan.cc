@@ -1,18 +1,16 @@
 // Compares a topic with its source: creates the mirror, keeps its settings, ends its switchover, or
 // makes a former writer a mirror again.
 #include <algorithm>
-#include <array>
 #include <ranges>
 #include <utility>
 
 #include "config/link_filling.h"
-#include "config/table.h"
 #include "links/epoch_plan.h"
 #include "links/filling_plan.h"
 #include "links/former_table.h"
 #include "links/plan.h"
-#include "links/residency_plan.h"
 #include "links/restored_term.h"
+#include "links/settings_plan.h"
 #include "links/succession.h"
 #include "links/unreadable.h"
 #include "wire/link_commands.h"
@@ -24,31 +22,8 @@ using config::LinkState;
 using config::text_at;
 using Action = Verdict::Action;
 
-// They decide what is kept, so a default of this cluster must not stand in for the source's.
-constexpr std::array<std::string_view, 4> kAlwaysMirrored = {
-    "cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms"};
-// They are about a cluster's own brokers and disks.
-constexpr std::array<std::string_view, 7> kNeverMirrored = {
-    "min.insync.replicas",
-    "unclean.leader.election.enable",
-    "leader.replication.throttled.replicas",
-    "follower.replication.throttled.replicas",
-    "preallocate",
-    "flush.messages",
-    "flush.ms"};
 // A mirror counts as having had all of its source so long ago.
 constexpr std::int64_t kSyncedWithinMs = 2'000;
-
-bool is_mirrored_key(std::string_view key) {
-  const config::Key* known = config::find_key(config::Scope::kTopic, key);
-  return known != nullptr && known->honoured() && std::ranges::count(kNeverMirrored, key) == 0 &&
-         !config::is_link_key(key) && !key.starts_with("moldau.fork.") &&
-         // Each cluster has its own store, or none.
-         !key.starts_with("remote.") && !key.starts_with("local.retention.") &&
-         // They ask the cluster's own registry. One without the schemas would refuse every record
-         // after a failover.
-         !key.starts_with("moldau.schema.") && key != config::kResidencyKey;
-}
 
 Plan mirror_ends_in(std::string_view state, std::string problem = {}) {
   return {.state = state, .problem = std::move(problem)};
@@ -81,42 +56,6 @@ void note_missed_terms(TopicState& next, const Situation& situation, const Local
   next.synced = std::min(since, next.synced.value_or(situation.now));
 }
 
-void take_settings(Change& change, TopicState& next, const LinkSpec& link,
-                   const SourceTopic& source, const config::Values& own) {
-  const auto kept = config::split_list(link.get(wire::link_setting::kOwnSettings));
-  const auto follows = [&](const std::string& key) { return std::ranges::count(kept, key) == 0; };
-  for (const auto& [key, value] : source.settings) {
-    const auto now = own.find(key);
-    if (follows(key) && (now == own.end() || now->second != value)) set(change, key, value);
-  }
-  for (const auto& [key, value] : own) {
-    if (follows(key) && is_mirrored_key(key) && !key.starts_with("moldau.") &&
-        !source.settings.contains(key)) {
-      set(change, key, std::nullopt);
-    }
-  }
-  take_rule(change, next, link, source, own);
-}
-
-// They are ordinary settings, so they outlast a failover, and take_settings() replaces them as soon
-// as it can. What the link leaves to this cluster stays.
-void keep_all_records(Change& change, const LinkSpec& link, const config::Values& own) {
-  const auto kept = config::split_list(link.get(wire::link_setting::kOwnSettings));
-  const auto follows = [&](std::string_view key) { return std::ranges::count(kept, key) == 0; };
-  const auto hold = [&](std::string_view key, std::string_view value) {
-    if (follows(key) && text_at(own, key) != value) set(change, key, value);
-  };
-  const bool compacted = text_at(own, "cleanup.policy").contains("compact");
-  hold("retention.ms", "-1");
-  hold("retention.bytes", "-1");
-  if (!follows("retention.ms") || !follows("retention.bytes")) {
-    hold("cleanup.policy", compacted ? "compact" : "");
-  }
-  if (!compacted) return;
-  hold("min.compaction.lag.ms", std::to_string(INT64_MAX));
-  hold("max.compaction.lag.ms", std::to_string(INT64_MAX));
-}
-
 Plan create_mirror(const Situation& situation, const LinkSpec& link, const SourceTopic& source) {
   if (!is_at_rest(source)) return mirror_ends_in(wire::link_word::kStarting);
   if (std::string why = deletion_refusal(*situation.image, link, source); !why.empty()) {
@@ -138,7 +77,7 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
                   .link = link.name,
                   .source = source.id,
                   .synced = no_newer_than(source, situation.now)};
-  take_settings(change, next, link, source, {});
+  take_settings(change, next, situation, link, nullptr, source);
   mark_if_table(next, source);
   take_lineage(next, situation, nullptr, source);
   take_chain(next, situation, nullptr, source);
@@ -158,7 +97,10 @@ Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopi
   next.link = link.name;
   next.source = source.id;
   next.aborted.reset();
-  return {.state = wire::link_word::kFailingBack, .changes = {local.change_to(next)}};
+  Change change = local.change();
+  keep_settings(change, next, situation, link, local, source);
+  local.write(change, next);
+  return {.state = wire::link_word::kFailingBack, .changes = {std::move(change)}};
 }
 
 // Empty when it is not known, or too long to be stored.
@@ -377,10 +319,11 @@ Plan follow_source(const Situation& situation, const LinkSpec& link, const Local
     next.link = link.name;
     next.source = source.id;
     note_missed_terms(next, situation, local, source);
+    if (!same_topic) keep_settings(change, next, situation, link, local, source);
     take_history();
   } else {
     take_history();
-    take_settings(change, next, link, source, local.settings());
+    take_settings(change, next, situation, link, &local, source);
     note_source_filling(next, local, source);
     local.write(change, next);
     if (draining && change.settings.empty()) return drain(situation, local, source);
@@ -414,14 +357,6 @@ bool copies(const Situation& situation, std::string_view link, const LocalTopic&
 
 bool SourceTopic::compacted() const {
   return text_at(settings, "cleanup.policy").contains("compact");
-}
-
-bool is_mirrored_setting(std::string_view key, std::string_view value, bool is_default) {
-  if (!is_mirrored_key(key) || (is_default && std::ranges::count(kAlwaysMirrored, key) == 0)) {
-    return false;
-  }
-  // An older Kafka takes values that this version refuses.
-  return config::parse_value(*config::find_key(config::Scope::kTopic, key), value).has_value();
 }
 
 wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const LinkSpec& link,
@@ -475,32 +410,6 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
   }
   const bool promoting = state == LinkState::kSealing || state == LinkState::kClosing;
   return mirror_ends_in(promoting ? wire::link_word::kPromoting : wire::link_word::kFailingBack);
-}
-
-bool leaves_old_policy(const LocalTopic& mirror, const Change& refused) {
-  return config::is_copying(mirror.state()) && refused.topic_id == mirror.id() &&
-         std::ranges::any_of(refused.settings, [](const auto& setting) {
-           return std::ranges::count(kAlwaysMirrored, setting.name) > 0 ||
-                  setting.name == "min.compaction.lag.ms";
-         });
-}
-
-std::optional<Change> plan_fallback(const LinkSpec& link, const LocalTopic& mirror,
-                                    const SourceTopic& source, const Change& refused) {
-  Change change = mirror.change();
-  if (refused.partitions > 0 && refused.topic_id == mirror.id()) {
-    TopicState next = mirror.stored();
-    take_settings(change, next, link, source, mirror.settings());
-    mirror.write(change, next);
-  } else if (leaves_old_policy(mirror, refused)) {
-    keep_all_records(change, link, mirror.settings());
-    // The source's history and residency rule come a round later: they may be what is refused.
-    if (change.settings.empty()) {
-      change.settings = refused.settings;
-      std::erase_if(change.settings, [](const auto& one) { return is_mirrored_key(one.name); });
-    }
-  }
-  return change.settings.empty() ? std::nullopt : std::optional(std::move(change));
 }
 
 std::optional<Plan> plan_left_out(const LinkSpec& link, const LocalTopic& topic) {

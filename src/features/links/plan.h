@@ -47,10 +47,6 @@ struct SourceTopic {
   [[nodiscard]] bool compacted() const;
 };
 
-// Whether a mirror takes this setting over. `is_default`: nobody has set it at the source.
-[[nodiscard]] bool is_mirrored_setting(std::string_view key, std::string_view value,
-                                       bool is_default);
-
 // Links, each with a topic of its that its pattern does not match any more.
 using LeftOut = std::set<std::pair<std::string, std::string>>;
 
@@ -61,6 +57,7 @@ struct Situation {
   std::int16_t default_replicas = 1;
   std::string cluster_id;
   const LeftOut* left_out = nullptr;  // null: none
+  config::Values defaults;  // that this cluster's brokers have for the settings that mirrors take
 };
 
 // Whether the link that the topic has its records from exists, and still wants the topic.
@@ -83,17 +80,6 @@ struct Plan {
                                                         const SourceTopic& source);
 [[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,
                                const SourceTopic& source);
-
-// In the problem of a mirror for which leaves_old_policy() holds.
-inline constexpr std::string_view kKeepsAllRecords =
-    "The mirror cannot take its source's settings, so its link turns its retention and compaction "
-    "off.";
-
-// Whether the mirror would delete by other rules than its source, since this change is refused.
-[[nodiscard]] bool leaves_old_policy(const LocalTopic& mirror, const Change& refused);
-// What to store in the place of a change of plan_mirror() that the controller has refused.
-[[nodiscard]] std::optional<Change> plan_fallback(const LinkSpec& link, const LocalTopic& mirror,
-                                                  const SourceTopic& source, const Change& refused);
 
 // For a topic of the link that its pattern does not match any more; nothing when the link would not
 // copy it in any case.

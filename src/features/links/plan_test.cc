@@ -7,6 +7,7 @@
 #include "config/link_filling.h"
 #include "config/restored_merge.h"
 #include "links/batches.h"
+#include "links/settings_plan.h"
 #include "links/state_test.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
@@ -336,16 +337,31 @@ TEST_F(LinkPlan, AMirrorThatCannotGrowNorTakeAPolicyKeepsItsRecordsAndTakesTheRu
   source_.partitions = 2;
   set_at_source("moldau.residency", "eu");
   const auto instead_of = [&](const Change& refused) {
-    return plan_fallback(link_, local(), source_, refused).value_or(Change());
+    return plan_fallback(situation(), link_, local(), source_, refused);
   };
-  const auto last_attempt = [&] { return instead_of(instead_of(mirror().changes.at(0))); };
-  store(last_attempt());
+  source_.settings["max.message.bytes"] = "77";
+  const std::vector<Change> parts = instead_of(instead_of(mirror().changes.at(0)).at(0));
+  ASSERT_EQ(parts.size(), 3U);
+  const Change keeps_all = instead_of(parts[0]).at(0);
+  EXPECT_TRUE(instead_of(keeps_all).empty());
+  for (const Change& change : {keeps_all, parts[1], parts[2]}) store(change);
   EXPECT_EQ(local().settings().at("cleanup.policy"), "");
   EXPECT_EQ(local().get("retention.bytes"), "-1");
   EXPECT_EQ(local().get("retention.ms"), "");
-  store(last_attempt());
+  EXPECT_EQ(local().get("max.message.bytes"), "77");
   EXPECT_EQ(local().get("moldau.residency"), "eu");
-  EXPECT_TRUE(last_attempt().settings.empty());
+  EXPECT_TRUE(instead_of(instead_of(mirror().changes.at(0)).at(0)).empty());
+}
+
+TEST_F(LinkPlan, ATableThatFailsBackGetsNoRetentionFromItsNewSource) {
+  put("cleanup.policy", "compact");
+  promote_source(id_numbered(1), {Offset(7)});
+  source_.settings = {{"cleanup.policy", "delete"}, {"retention.ms", "9"}};
+  store(mirror().changes.at(0));
+  make_mirror(LinkState::kMirror);
+  store(mirror().changes.at(0));
+  EXPECT_EQ(local().get("cleanup.policy"), "delete");
+  EXPECT_EQ(local().get("retention.ms"), "-1");
 }
 
 TEST_F(LinkPlan, AMergeRefusesAForkAPromotedTableAndAnotherKind) {

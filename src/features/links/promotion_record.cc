@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "links/settings_plan.h"
+
 namespace moldau::links {
 namespace {
 
@@ -17,6 +19,7 @@ void tell_record(DescribedTopic& told, const LocalTopic& topic) {
   told.promoted_by = promotion->command;
   if (told.promoted_by != std::to_underlying(wire::LinkCommand::kSwitchover)) return;
   told.groups_left_count = promotion->groups_left;
+  told.saw_all_groups = promotion->saw_all_groups;
   if (promotion->damaged.value() >= 0) told.damaged_partition = promotion->damaged;
 }
 
@@ -47,12 +50,13 @@ base::PartitionIndex first_damaged(const Reports& reports, const LocalTopic& top
 }
 
 void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand command,
-                      std::size_t groups_left, base::PartitionIndex damaged) {
+                      std::size_t groups_left, base::PartitionIndex damaged, bool saw_all_groups) {
   TopicState next = topic.stored();
   next.promotion = {.command = std::to_underlying(command),
                     .term = topic.term(),
                     .groups_left = static_cast<std::int32_t>(groups_left),
-                    .damaged = damaged};
+                    .damaged = damaged,
+                    .saw_all_groups = saw_all_groups};
   topic.write(change, next);
 }
 
@@ -74,6 +78,11 @@ void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNo
     }
     if (config::is_copying(topic.state()) && told.problem.empty()) {
       told.problem = note->groups_problem;
+    }
+    for (const auto& left : note->state_left) {
+      told.state_left.push_back({.reason = left.reason, .unless_topic = left.unless_topic});
+      const bool is_quiet = told.state == wire::link_word::kMirroring && told.problem.empty();
+      if (is_quiet && left.reason.contains(kNotShortened)) told.problem = left.reason;
     }
     if (promoted && note->source_is_kafka && note->state == wire::link_word::kPromoted) {
       tell_late_records(told);

@@ -17,7 +17,8 @@ namespace moldau::links {
 // `change` seals the topic.
 void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand command,
                       std::size_t groups_left = 0,
-                      base::PartitionIndex damaged = base::PartitionIndex(-1));
+                      base::PartitionIndex damaged = base::PartitionIndex(-1),
+                      bool saw_all_groups = false);
 
 // Completes `told`, which has its state and its partitions. `fresh_ends` may be null.
 void tell_promotion(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,

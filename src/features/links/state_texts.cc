@@ -46,6 +46,19 @@ bool parse(std::string_view text, std::string& value) {
 
 std::string print(const std::string& value) { return value; }
 
+bool parse(std::string_view text, std::vector<std::string>& value) {
+  for (const std::string_view name : config::fields_of(text, ',')) {
+    if (!name.empty()) value.emplace_back(name);
+  }
+  return true;
+}
+
+std::string print(const std::vector<std::string>& value) {
+  std::string text;
+  for (const std::string& name : value) text += (text.empty() ? "" : ",") + name;
+  return text;
+}
+
 bool parse(std::string_view text, std::int64_t& value) {
   return parse_natural(text, value) && value <= kCountMax;
 }
@@ -152,7 +165,8 @@ std::string print(const Reader& value) {
 }
 
 bool parse(std::string_view text, Promotion& value) {
-  const auto [command, term, groups, damaged] = first_fields<4>(text);
+  const auto [command, term, groups, damaged, saw_all] = first_fields<5>(text);
+  value.saw_all_groups = saw_all == "1";
   std::int32_t partition = -1;
   if (!damaged.empty() && !parse_natural(damaged, partition)) return false;
   value.damaged = base::PartitionIndex(partition);
@@ -161,8 +175,10 @@ bool parse(std::string_view text, Promotion& value) {
 }
 
 std::string print(const Promotion& value) {
+  std::string rest = value.damaged.value() < 0 ? "" : print(value.damaged.value());
+  if (value.saw_all_groups) rest += ";1";
   return print(value.command) + ";" + value.term + ";" + print(value.groups_left) +
-         (value.damaged.value() < 0 ? "" : ";" + print(value.damaged.value()));
+         (rest.empty() ? "" : ";" + rest);
 }
 
 bool parse(std::string_view text, TailOf& value) {

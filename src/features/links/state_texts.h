@@ -12,6 +12,8 @@
 namespace moldau::links::texts {
 
 inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
+inline constexpr std::string_view kOwnSettingsKey = "moldau.link.settings.own";
+inline constexpr std::string_view kKeptSettingsKey = "moldau.link.settings.kept";
 // "ID;STEP". It counts only in that step.
 inline constexpr std::string_view kSwitchoverKey = "moldau.link.switchover";
 inline constexpr std::string_view kShownKey = "moldau.link.copy.shown";
@@ -33,6 +35,8 @@ inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
 // print() is empty for a value that is too long to be stored.
 [[nodiscard]] bool parse(std::string_view text, std::string& value);
 [[nodiscard]] std::string print(const std::string& value);
+[[nodiscard]] bool parse(std::string_view text, std::vector<std::string>& value);
+[[nodiscard]] std::string print(const std::vector<std::string>& value);
 [[nodiscard]] bool parse(std::string_view text, std::int64_t& value);
 [[nodiscard]] std::string print(std::int64_t value);
 [[nodiscard]] bool parse(std::string_view text, base::Timestamp& value);

@@ -26,6 +26,8 @@ void for_each_field(Row row) {
   row(config::kLinkSinceKey, &TopicState::since);
   row(config::kLinkFillingKey, &TopicState::filling);
   row(texts::kNotesFromKey, &TopicState::notes_from);
+  row(texts::kOwnSettingsKey, &TopicState::own_settings);
+  row(texts::kKeptSettingsKey, &TopicState::kept_settings);
   row(texts::kBeganKey, &TopicState::began);
   row(config::kLinkTermKey, &TopicState::term);
   row(config::kLinkParentKey, &TopicState::parent);

@@ -141,6 +141,7 @@ struct Promotion {
   std::string term;              // that it ends
   std::int32_t groups_left = 0;  // that kept their own offsets
   base::PartitionIndex damaged{-1};
+  bool saw_all_groups = false;  // of every kind, that read the topic at the source
 
   friend bool operator==(const Promotion&, const Promotion&) = default;
 };
@@ -196,6 +197,10 @@ struct TopicState {
   // The step in which it last began to fail back. Older notes are of a log that is gone.
   std::int64_t notes_from = 0;
   Offsets began;  // where it began to copy; told to other clusters, and never stored
+  // Settings of this cluster, which do not travel back: "KEY", or "KEY=VALUE" of a broker's
+  // default.
+  std::vector<std::string> own_settings;
+  std::vector<std::string> kept_settings;  // that it has not taken from its new source
 
   // Its history, which Lineage::of() puts together.
   std::string term;  // empty: the first

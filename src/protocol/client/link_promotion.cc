@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "client/link_admin.h"
@@ -187,13 +188,31 @@ PromotedTopic promoted_topic(const ToldTopic& topic, const ToldTopic* before) {
 void add_groups_left(const ToldTopic& topic, std::vector<GroupRemark>& remarks) {
   for (const auto& left : topic.groups_left) {
     remarks.push_back({.group = left.group, .topic = topic.name, .reason = left.reason});
+    if (left.group.empty()) remarks.back().group.reset();
   }
   const std::int64_t unnamed = topic.groups_left_count - std::ssize(topic.groups_left);
   if (unnamed <= 0) return;
-  remarks.push_back({.topic = topic.name,
-                     .reason = std::to_string(unnamed) +
-                               " group(s) have members here or have read further here, and have "
-                               "kept their own offsets."});
+  remarks.push_back(
+      {.topic = topic.name,
+       .reason = std::to_string(unnamed) + " more group(s) lack the source's offsets."});
+}
+
+std::vector<TopicRemark> state_left_by(const ToldLink& link, const Steps& steps) {
+  std::vector<TopicRemark> remarks;
+  for (const ToldTopic& topic : link.topics) {
+    for (const auto& left : topic.state_left) {
+      if (!steps.contains(topic.name) || steps.contains(left.unless_topic)) continue;
+      remarks.push_back({.topic = topic.name, .reason = left.reason});
+    }
+  }
+  return remarks;
+}
+
+std::vector<base::TopicName> topics_unread_by(const wire::ManageLinkResponse& response) {
+  const std::set<base::TopicName> read(response.read_back.begin(), response.read_back.end());
+  std::vector<base::TopicName> unread = response.topics;
+  std::erase_if(unread, [&](const base::TopicName& name) { return read.contains(name); });
+  return unread;
 }
 
 std::vector<TopicRemark> remarks_of(const std::vector<wire::ManageLinkResponse::Remark>& told) {
@@ -251,6 +270,7 @@ void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverC
     claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
   };
   if (topic.late_records > 0) doubt(topic.problem);
+  if (!topic.saw_all_groups) claims.offsets_carried = false;
   if (was_promoted_by(topic, LinkCommand::kSwitchover)) return;
   claims.offsets_carried = false;
   if (!was_promoted_by(topic, LinkCommand::kFailover)) {
@@ -358,6 +378,8 @@ rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, Prom
     if (topic.lag_records < 0) look.lag_records.reset();
     if (look.lag_records) *look.lag_records += topic.lag_records;
   }
+  look.state_left_out = state_left_by(link, steps);
+  look.topics_unread = topics_unread_by(*checked);
   co_return look;
 }
 
@@ -390,6 +412,8 @@ rt::Task<ClientResult<SwitchoverClaims>> switch_over(Cluster* cluster, Promotion
     if (!steps.contains(topic.name)) continue;
     claim_switched(topic, told_since(earlier, topic.name, -1), claims);
   }
+  claims.state_left_out = state_left_by(awaited->link, steps);
+  claims.topics_unread = topics_unread_by(begun);
   claims.nothing_lost = claims.looked && claims.doubts.empty() && claims.topics_left_out.empty();
   co_return claims;
 }
@@ -409,6 +433,7 @@ rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrde
   claims.trouble = awaited ? std::move(awaited->trouble) : awaited.error().message;
   if (!awaited || !claims.trouble.empty()) co_return claims;
   claims.outcome = PromotionOutcome::kDone;
+  claims.state_left_out = state_left_by(before, steps);
   claims.knows_source_topics = !before.source_cluster_id.empty();
   claims.copies_no_groups = copies_no_groups(before);
   if (order.topics.empty()) claims.topics_left_out = noted_as_left_out(before, steps);

@@ -41,6 +41,8 @@ struct SwitchoverLook {
   std::vector<TopicRemark> topics_left_out;  // as in SwitchoverClaims
   std::vector<GroupRemark> groups_left_out;  // as of the link's last round
   std::vector<TopicRemark> doubts;           // skipped ranges
+  std::vector<TopicRemark> state_left_out;   // as in SwitchoverClaims
+  std::vector<base::TopicName> topics_unread;
   std::optional<std::int64_t> lag_records;
 };
 
@@ -83,9 +85,14 @@ struct SwitchoverClaims {
   std::vector<GroupRemark> groups_left_out;
   // Promoted topics that may lack records of the source: skipped ranges, a failover, an old broker.
   std::vector<TopicRemark> doubts;
-  // There is no doubt and no topic is left out. So each promoted topic has every record that its
-  // source held when it was fenced (Apache Kafka: when the link last looked), at the same offset,
-  // unless retention or compaction has taken it. It says nothing of groups.
+  // What else differs from the source: groups that the link does not choose, settings of groups,
+  // dead-letter topics, schema checks, retention.
+  std::vector<TopicRemark> state_left_out;
+  // Their leaders have not read all their records before the fence, so damage may be unknown.
+  std::vector<base::TopicName> topics_unread;
+  // There is no doubt and no topic is left out. So each promoted topic has got every record that
+  // its source held when it was fenced (Apache Kafka: when the link last looked), at the same
+  // offset, unless retention or compaction has taken it. It says nothing of groups.
   bool nothing_lost = false;
   // Every group that the link chooses, and that is not in `groups_left_out`, had here at the
   // promotion what it had committed at the source before the command, or a later commit there, but
@@ -128,6 +135,7 @@ struct FailoverClaims {
   std::vector<GroupRemark> groups_left_out;
   // Promoted topics that may lack records which `lost` does not count.
   std::vector<TopicRemark> doubts;
+  std::vector<TopicRemark> state_left_out;  // as of the link's last round
   // False when the link has not reached its source since its manager started.
   bool knows_source_topics = false;
   // The topics that are `at_cut` have all that was committed this long before the command began.

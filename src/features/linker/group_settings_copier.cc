@@ -1,0 +1,173 @@
+#include "linker/group_settings_copier.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/result.h"
+#include "client/settings_admin.h"
+#include "linker/link_pattern.h"
+#include "links/group_settings_plan.h"
+#include "wire/link_commands.h"
+
+namespace moldau::linker {
+namespace {
+
+constexpr std::string_view kDeadLetterTopicSetting = "errors.deadletterqueue.topic.name";
+
+struct ConfiguredGroup {
+  void remark(const std::string& text, const base::TopicName& unless = {}) const {
+    for (Carried* topic : topics) topic->remark("The group " + id.value() + " " + text, unless);
+  }
+
+  base::GroupId id;
+  std::vector<Carried*> topics;  // the mirrors that it reads; all, unless it has begun
+  bool has_begun = false;
+  bool returns = false;  // this cluster has written one of those topics before the source
+};
+
+std::string difference_text(const links::GroupSetting& setting) {
+  return "has " + setting.key + (setting.here ? "=" + *setting.here : " unset") + " here, and " +
+         setting.there.value_or("unset") + " at the source.";
+}
+
+// Yields why this cluster refuses them; empty when it has stored them.
+rt::Task<client::ClientResult<std::string>> store_group_settings(
+    client::Cluster* own, base::GroupId group, std::vector<links::GroupSetting> settings,
+    links::GroupLedger* ledger) {
+  std::vector<client::SettingChange> changes;
+  for (const links::GroupSetting& setting : settings)
+    changes.push_back({setting.key, setting.there});
+  const auto stored = co_await client::SettingsAdmin(*own).change(
+      client::ConfigResource::kGroup, group.value(), std::move(changes));
+  if (!stored) {
+    const client::ClientError& error = stored.error();
+    if (error.kind == client::ClientErrorKind::kBroker && !wire::is_retriable(error.code))
+      co_return error.message;
+    co_return std::unexpected(error);
+  }
+  for (const links::GroupSetting& setting : settings) ledger->agree(group, setting);
+  co_return "";
+}
+
+rt::Task<client::ClientResult<void>> follow_group_settings(
+    client::Cluster* own, const ConfiguredGroup* group, std::vector<links::GroupSetting> different,
+    links::GroupLedger* ledger) {
+  std::erase_if(different, [&](const links::GroupSetting& setting) {
+    // The way back has no ledger yet, and the values here are from before the source took over.
+    const bool stays =
+        setting.changed_here && !(group->returns && !setting.ever_agreed && setting.there);
+    if (stays && (group->has_begun || setting.there)) group->remark(difference_text(setting));
+    return stays;
+  });
+  // Some are valid only together, such as a session and its heartbeat.
+  if (different.size() > 1) {
+    const std::string refusal =
+        CO_TRY(co_await store_group_settings(own, group->id, different, ledger));
+    if (refusal.empty()) co_return {};
+  }
+  for (const links::GroupSetting& setting : different) {
+    const std::string refusal =
+        CO_TRY(co_await store_group_settings(own, group->id, std::vector{setting}, ledger));
+    if (refusal.empty()) continue;
+    const std::string text =
+        difference_text(setting) + " This cluster refuses that (" + refusal + ").";
+    group->remark(text);
+    if (!group->has_begun || setting.changed_here) continue;
+    for (Carried* topic : group->topics) {
+      topic->hold("The group " + group->id.value() + " " + text +
+                      " Change it at the source, or set another value here.",
+                  true);
+    }
+  }
+  co_return {};
+}
+
+void check_dead_letter_topic(const metadata::Image& image, const ConfiguredGroup& group,
+                             const config::Values& settings) {
+  const std::string name(config::text_at(settings, kDeadLetterTopicSetting));
+  if (name.empty() || !group.has_begun) return;
+  const auto topic = links::LocalTopic::find(image, name);
+  if (topic && topic->state() == config::LinkState::kOpen) return;
+  group.remark("has the dead-letter topic " + name + ", which " +
+                   (topic ? "takes no writes here" : "this cluster lacks") +
+                   ". Its letters wait until that topic is promoted or created.",
+               base::TopicName(name));
+}
+
+// Of the groups that match, those topics in which each has offsets in this cluster.
+rt::Task<client::ClientResult<GroupTopics>> chosen_groups_here(client::Cluster* own,
+                                                               std::string pattern,
+                                                               std::set<base::GroupId> groups) {
+  GroupTopics chosen;
+  if (groups.empty()) co_return chosen;
+  std::vector<std::string_view> ids;
+  for (const base::GroupId& group : groups) ids.push_back(group.view());
+  const std::vector<bool> matches =
+      co_await chosen_by(&own->loop(), std::move(pattern), std::move(ids));
+  for (std::size_t i = 0; const base::GroupId& group : groups) {
+    if (matches[i++]) chosen.try_emplace(group);
+  }
+  std::vector<client::ListedGroup> listed = CO_TRY(co_await client::GroupAdmin(*own).list());
+  std::erase_if(listed, [&](const auto& group) { return !chosen.contains(group.id); });
+  GroupTopics read = CO_TRY(co_await topics_read_by(own, std::move(listed)));
+  read.merge(chosen);
+  co_return read;
+}
+
+}  // namespace
+
+rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(Home* home, client::Cluster* own,
+                                                                  const links::LinkSpec* link,
+                                                                  const MirroredTopics* topics,
+                                                                  GroupCensus census) {
+  const broker::ImagePtr image = home->broker().image();
+  std::map<base::GroupId, config::Values> here = group_settings_in(*image);
+  std::set<base::GroupId> ids = census.denied;
+  std::size_t count = 0;
+  for (const auto& [id, settings] : here) ids.insert(id);
+  for (const auto& [id, settings] : census.settings) {
+    ids.insert(id);
+    count += settings.size();
+  }
+  CarriedTopics carried;
+  for (const auto& [name, topic] : *topics) {
+    if (count > links::kGroupSettingsMax) {
+      carried[name].remark("The source's groups have more than " +
+                           std::to_string(links::kGroupSettingsMax) +
+                           " settings, so the link copies none.");
+    } else if (!census.lists_settings) {
+      carried[name].remark(
+          "The link knows the settings only of share groups. To list the others it needs "
+          "DescribeConfigs on the source's cluster, and Kafka 4.1.");
+    }
+  }
+  if (count > links::kGroupSettingsMax) co_return carried;
+  const GroupTopics groups = CO_TRY(co_await chosen_groups_here(
+      own, std::string(link->get(wire::link_setting::kGroups)), std::move(ids)));
+  links::GroupLedger ledger(*image, link->name);
+  for (const auto& [id, read] : groups) {
+    ConfiguredGroup group{.id = id, .has_begun = !read.empty()};
+    for (const auto& [name, topic] : *topics) {
+      if (!group.has_begun || read.contains(name)) group.topics.push_back(&carried[name]);
+      group.returns = group.returns || (read.contains(name) && topic.since > base::Timestamp(0));
+    }
+    const bool is_told = census.lists_settings || census.settings.contains(id);
+    // Also for a group that is left alone, so that the ledger keeps its notes.
+    std::vector<links::GroupSetting> different = ledger.compare(id, census.settings[id], here[id]);
+    if (census.denied.contains(id)) {
+      group.remark(
+          "does not get its settings: the link's principal lacks DescribeConfigs on it at the "
+          "source.");
+    } else if (is_told && !group.topics.empty()) {
+      CO_TRY(co_await follow_group_settings(own, &group, std::move(different), &ledger));
+      check_dead_letter_topic(*image, group, census.settings[id]);
+    }
+  }
+  if (std::optional<links::Change> change = ledger.change(*link)) {
+    // The next copy notes again what is equal.
+    static_cast<void>(co_await home->store(std::vector{std::move(*change)}));
+  }
+  co_return carried;
+}
+
+}  // namespace moldau::linker

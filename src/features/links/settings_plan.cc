@@ -1,0 +1,252 @@
+#include "links/settings_plan.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <utility>
+
+#include "config/table.h"
+#include "links/residency_plan.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+namespace {
+
+using SettingNames = std::vector<std::string>;
+
+// They decide what is kept, so a default of this cluster must not stand in for the source's.
+constexpr std::array<std::string_view, 4> kAlwaysMirrored = {
+    "cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms"};
+// Clients notice them, so the mirror overrides a default of its brokers that the source lacks.
+constexpr std::array<std::string_view, 7> kSeenByClients = {"max.message.bytes",
+                                                            "max.decompressed.message.bytes",
+                                                            "message.timestamp.type",
+                                                            "message.timestamp.before.max.ms",
+                                                            "message.timestamp.after.max.ms",
+                                                            "min.compaction.lag.ms",
+                                                            "max.compaction.lag.ms"};
+// They are about a cluster's own brokers and disks.
+constexpr std::array<std::string_view, 7> kNeverMirrored = {
+    "min.insync.replicas",
+    "unclean.leader.election.enable",
+    "leader.replication.throttled.replicas",
+    "follower.replication.throttled.replicas",
+    "preallocate",
+    "flush.messages",
+    "flush.ms"};
+// A higher value keeps more, and a negative one keeps all.
+constexpr std::array<std::string_view, 4> kRetentionLimits = {
+    "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"};
+// Under another policy the same limit deletes other records, so these change together.
+constexpr std::array<std::string_view, 5> kCleanupSettings = {
+    "cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms",
+    "max.compaction.lag.ms"};
+
+bool lists_setting(const auto& names, std::string_view key) {
+  return std::ranges::count(names, key) > 0;
+}
+
+bool is_mirrored_key(std::string_view key) {
+  const config::Key* known = config::find_key(config::Scope::kTopic, key);
+  return known != nullptr && known->honoured() && !lists_setting(kNeverMirrored, key) &&
+         !config::is_link_key(key) && !key.starts_with("moldau.fork.") &&
+         // Each cluster has its own store, or none.
+         !key.starts_with("remote.") && !key.starts_with("local.retention.") &&
+         // They ask the cluster's own registry. One without the schemas would refuse every record
+         // after a failover.
+         !key.starts_with("moldau.schema.") && key != config::kResidencyKey;
+}
+
+SettingNames own_settings_of(const LinkSpec& link) {
+  return config::split_list(link.get(wire::link_setting::kOwnSettings));
+}
+
+std::string setting_in(const config::Values& values, std::string_view key) {
+  if (const auto found = values.find(key); found != values.end()) return found->second;
+  const config::Key* known = config::find_key(config::Scope::kTopic, key);
+  return std::string(known == nullptr ? "" : known->default_value.text);
+}
+
+std::string setting_here(const Situation& situation, const LocalTopic& topic,
+                         std::string_view key) {
+  return setting_in(topic.settings().contains(key) ? topic.settings() : situation.defaults, key);
+}
+
+bool keeps_less(std::string_view key, std::string_view value, std::string_view than) {
+  const auto limit = [key](std::string_view text) {
+    const auto parsed = config::parse_value(*config::find_key(config::Scope::kTopic, key), text);
+    const std::int64_t* number = parsed ? std::get_if<std::int64_t>(&*parsed) : nullptr;
+    return number == nullptr || *number < 0 ? INT64_MAX : *number;
+  };
+  return lists_setting(kRetentionLimits, key) && limit(value) < limit(than);
+}
+
+// A default of its brokers is the cluster's only until somebody sets another value for the topic.
+bool is_of_source_cluster(const SourceTopic& source, std::string_view key) {
+  const SettingNames& own = source.state.own_settings;
+  return lists_setting(own, key) ||
+         lists_setting(own, std::string(key) + "=" + setting_in(source.settings, key));
+}
+
+bool has_to_keep(const Situation& situation, const LocalTopic& topic, const SourceTopic& source,
+                 std::string_view key) {
+  return is_of_source_cluster(source, key) ||
+         keeps_less(key, setting_in(source.settings, key), setting_here(situation, topic, key));
+}
+
+// They are ordinary settings, so they outlast a failover, and take_settings() replaces them as soon
+// as it can. What the link leaves to this cluster stays.
+Change keep_all_records(const LinkSpec& link, const LocalTopic& mirror) {
+  Change change = mirror.change();
+  const SettingNames own = own_settings_of(link);
+  const auto follows = [&](std::string_view key) {
+    return !lists_setting(own, key) && !lists_setting(mirror.stored().kept_settings, key);
+  };
+  const auto hold = [&](std::string_view key, std::string_view value) {
+    if (follows(key) && config::text_at(mirror.settings(), key) != value) set(change, key, value);
+  };
+  const bool compacted = config::text_at(mirror.settings(), "cleanup.policy").contains("compact");
+  hold("retention.ms", "-1");
+  hold("retention.bytes", "-1");
+  if (!follows("retention.ms") || !follows("retention.bytes")) {
+    hold("cleanup.policy", compacted ? "compact" : "");
+  }
+  if (!compacted) return change;
+  hold("min.compaction.lag.ms", std::to_string(INT64_MAX));
+  hold("max.compaction.lag.ms", std::to_string(INT64_MAX));
+  return change;
+}
+
+// The cleanup settings, each other setting, and the link's own state with the residency rule.
+std::vector<Change> independent_parts(const Change& whole) {
+  std::map<std::string_view, Change> named;
+  for (const auto& setting : whole.settings) {
+    std::string_view name = setting.name;
+    if (lists_setting(kCleanupSettings, name)) name = kCleanupSettings.front();
+    const auto [part, is_new] = named.try_emplace(is_mirrored_key(name) ? name : "~last", whole);
+    if (is_new) part->second.settings.clear();
+    part->second.settings.push_back(setting);
+  }
+  std::vector<Change> parts;
+  for (auto& [name, part] : named) parts.push_back(std::move(part));
+  return parts;
+}
+
+}  // namespace
+
+bool is_mirrored_setting(std::string_view key, std::string_view value, bool is_default) {
+  if (!is_mirrored_key(key) || (is_default && !lists_setting(kAlwaysMirrored, key))) return false;
+  // An older Kafka takes values that this version refuses.
+  return config::parse_value(*config::find_key(config::Scope::kTopic, key), value).has_value();
+}
+
+void take_settings(Change& change, TopicState& next, const Situation& situation,
+                   const LinkSpec& link, const LocalTopic* mirror, const SourceTopic& source) {
+  const config::Values none;
+  const config::Values& stored = mirror == nullptr ? none : mirror->settings();
+  const SettingNames own = own_settings_of(link);
+  SettingNames& kept = next.kept_settings;
+  std::erase_if(kept, [&](const std::string& key) {
+    return mirror == nullptr || !has_to_keep(situation, *mirror, source, key);
+  });
+  const auto follows = [&](std::string_view key) {
+    return !lists_setting(own, key) && !lists_setting(kept, key);
+  };
+
+  config::Values wanted = source.settings;
+  next.own_settings = own;
+  for (const auto& [key, value] : situation.defaults) {
+    if (wanted.contains(key) || value == setting_in({}, key)) continue;
+    if (lists_setting(kSeenByClients, key)) {
+      wanted[key] = setting_in({}, key);
+    } else if (!lists_setting(kAlwaysMirrored, key)) {
+      next.own_settings.push_back(key + "=" + value);
+    }
+  }
+
+  for (const auto& [key, value] : wanted) {
+    const auto now = stored.find(key);
+    if (follows(key) && (now == stored.end() || now->second != value)) set(change, key, value);
+  }
+  for (const auto& [key, value] : stored) {
+    if (follows(key) && is_mirrored_key(key) && !key.starts_with("moldau.") &&
+        !wanted.contains(key)) {
+      set(change, key, std::nullopt);
+    }
+  }
+  take_rule(change, next, link, source, stored);
+}
+
+void keep_settings(Change& change, TopicState& next, const Situation& situation,
+                   const LinkSpec& link, const LocalTopic& topic, const SourceTopic& source) {
+  const SettingNames own = own_settings_of(link);
+  const bool begins_to_delete =
+      setting_in(source.settings, "cleanup.policy").contains("delete") &&
+      !setting_here(situation, topic, "cleanup.policy").contains("delete");
+  SettingNames kept;
+  for (const config::Key& known : config::keys(config::Scope::kTopic)) {
+    const std::string_view key = known.name;
+    if (!is_mirrored_key(key) || lists_setting(own, key)) continue;
+    const bool was_unlimited = begins_to_delete && key.starts_with("retention.");
+    if (was_unlimited) set(change, key, "-1");
+    if (was_unlimited || has_to_keep(situation, topic, source, key)) kept.emplace_back(key);
+  }
+  next.kept_settings = std::move(kept);
+}
+
+std::vector<std::string> retention_remarks(const Situation& situation, const LinkSpec& link,
+                                           const LocalTopic& mirror, const SourceTopic& source) {
+  const SettingNames own = own_settings_of(link);
+  std::vector<std::string> remarks;
+  for (const std::string_view key : kRetentionLimits) {
+    const bool is_kept = lists_setting(mirror.stored().kept_settings, key);
+    if (!is_kept && !lists_setting(own, key)) continue;
+    const std::string here = setting_here(situation, mirror, key);
+    const std::string there = setting_in(source.settings, key);
+    const std::string values =
+        std::string(key) + " is " + here + " here and " + there + " at the source";
+    if (keeps_less(key, here, there)) {
+      remarks.push_back(values +
+                        ", so this cluster may have deleted records that the source keeps.");
+    } else if (is_kept && keeps_less(key, there, here) && !is_of_source_cluster(source, key)) {
+      remarks.push_back(values + ". " + std::string(kNotShortened) +
+                        " To follow it, run here: "
+                        "moldau config set topic " +
+                        mirror.name() + " " + std::string(key) + "=" + there);
+    }
+  }
+  return remarks;
+}
+
+bool leaves_old_policy(const LocalTopic& mirror, const Change& refused) {
+  return config::is_copying(mirror.state()) && refused.topic_id == mirror.id() &&
+         !refused.settings.empty() &&
+         std::ranges::all_of(refused.settings, [](const auto& setting) {
+           return lists_setting(kCleanupSettings, setting.name);
+         });
+}
+
+std::vector<Change> plan_fallback(const Situation& situation, const LinkSpec& link,
+                                  const LocalTopic& mirror, const SourceTopic& source,
+                                  const Change& refused) {
+  // A step is whole or not at all, and the settings of another source come only after its step.
+  if (!config::is_copying(mirror.state()) || refused.topic_id != mirror.id() ||
+      !mirror.has_source(source.id) ||
+      state_after(mirror.settings(), refused).step != mirror.step()) {
+    return {};
+  }
+  Change change = mirror.change();
+  if (refused.partitions > 0) {
+    TopicState next = mirror.stored();
+    take_settings(change, next, situation, link, &mirror, source);
+    mirror.write(change, next);
+  } else if (leaves_old_policy(mirror, refused)) {
+    change = keep_all_records(link, mirror);
+  } else if (std::vector<Change> parts = independent_parts(refused); parts.size() > 1) {
+    return parts;
+  }
+  if (change.settings.empty() || change.settings == refused.settings) return {};
+  return {std::move(change)};
+}
+
+}  // namespace moldau::links

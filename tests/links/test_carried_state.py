@@ -1,0 +1,135 @@
+"""What belongs to topics beside their records: share groups, settings, groups that are hidden."""
+
+import json
+
+from harness import expect, guards
+from regions import Region, free_ports
+from test_promotion import fill, named, reset
+
+SHARES = {"share.coordinator.state.topic.num.partitions": 1,
+          "share.coordinator.state.topic.replication.factor": 1,
+          "share.coordinator.state.topic.min.isr": 1}
+
+
+def setting(region, kind, name, key):
+    return region.run("config", "get", kind, name, key).stdout.strip()
+
+
+def wait_for_setting(region, kind, name, key, value):
+    region.wait(f"{name} has {key}={value}", lambda: setting(region, kind, name, key) == value)
+
+
+def start_at(region, offset):
+    region.run("group", "reset", "workers", "--share", "--topic", "jobs", "--to", offset,
+               "--execute")
+
+
+def work(region, *options):
+    return sorted(region.run("consume", "jobs", "--share-group", "workers", "-q",
+                             *options).stdout.split())
+
+
+def reasons(remarks):
+    return " ".join(each["reason"] for each in remarks)
+
+
+@guards("links")
+def test_waiting_jobs_outlast_a_switchover_a_failover_and_the_way_back(folder):
+    narrow = {**SHARES, "group.share.max.delivery.count.limit": 6}
+    with Region(folder, "eu", 1, SHARES) as eu, Region(folder, "us", 1, narrow) as us:
+        fill(eu, "jobs")
+        start_at(eu, 4)
+        eu.run("topic", "alter", "jobs", "--partitions", 2)
+        eu.write("jobs", ["added"], "--partition", 1)
+        us.link_from(eu, "jobs")
+        us.wait_for_no_lag("eu", "jobs")
+        eu.run("config", "set", "group", "later", "share.auto.offset.reset=earliest")
+        eu.run("config", "set", "group", "workers", "share.delivery.count.limit=9",
+               "errors.deadletterqueue.topic.name=dlq.jobs")
+        us.refuses("share.delivery.count.limit", "link", "switchover", "eu", "--dry-run")
+        wait_for_setting(us, "group", "workers", "errors.deadletterqueue.topic.name", "dlq.jobs")
+        eu.run("config", "set", "group", "workers", "share.delivery.count.limit=6")
+        told = us.query("link", "switchover", "eu")
+        expect(told["offsets_carried"] and "dlq.jobs" in reasons(told["state_left_out"]), told)
+        wait_for_setting(us, "group", "later", "share.auto.offset.reset", "earliest")
+        expect(work(us, "--exit") == [*"456789", "added"], "the waiting jobs come, and no others")
+
+        us.run("config", "set", "group", "workers", "share.delivery.count.limit=3")
+        us.write("jobs", ["waits"], "--partition", 0)
+        eu.link_from(us, "jobs")
+        eu.wait_for_no_lag("us", "jobs")
+        wait_for_setting(eu, "group", "workers", "share.delivery.count.limit", "3")
+        eu.wait("the start offsets are back",
+                lambda: eu.committed("workers") == us.committed("workers"))
+        eu.run("link", "pause", "us")
+        us.run("link", "delete", "eu")
+        eu.run("link", "failover", "us")
+        expect(work(eu, "--exit") == ["waits"], "a failover keeps the waiting job")
+
+        # The former writer's group starts behind its tail, where the new writer has other jobs.
+        us.write("jobs", range(20), "--partition", 0)
+        start_at(us, "end")
+        eu.write("jobs", ["new"], "--partition", 0)
+        us.link_from(eu, "jobs", "--groups", "")
+        us.wait_for_no_lag("eu", "jobs")
+        told = us.query("link", "switchover", "eu")
+        expect("group workers reads it" in reasons(told["state_left_out"]), told)
+        expect(work(us, "--exit") == ["new"], "the group has moved back")
+
+
+@guards("links")
+def test_a_change_of_direction_shortens_nothing_and_leaves_each_cluster_its_own(folder):
+    defaults = {"message.max.bytes": 5000, "log.segment.bytes": 2000000}
+    with Region(folder, "eu") as eu, Region(folder, "us", 1, defaults) as us:
+        eu.create_topic("orders", 1, "-c", "retention.ms=-1")
+        us.link_from(eu, "orders", "--own-settings", "retention.ms")
+        us.wait_for_no_lag("eu", "orders")
+        told = us.query("link", "switchover", "eu")
+        us.run("config", "set", "topic", "orders", "retention.bytes=1000", "segment.ms=77777")
+        eu.link_from(us, "orders")
+        wait_for_setting(eu, "topic", "orders", "segment.ms", "77777")
+        for key, value in (("retention.ms", "-1"), ("retention.bytes", "-1"),
+                           ("segment.bytes", "1073741824"), ("max.message.bytes", "1048588")):
+            expect(setting(eu, "topic", "orders", key) == value, f"{key} has travelled back")
+        expect("retention.ms is 604800000 here" in reasons(told["state_left_out"]), told)
+        us.write("orders", ["x" * 9000])
+        eu.wait_for_state("us", "orders", "mirroring", "orders retention.bytes=1000")
+        eu.run("config", "set", "topic", "orders", "retention.bytes=1000")
+        eu.run("link", "switchover", "us", "--dry-run")
+        us.run("config", "set", "topic", "orders", "retention.bytes=500", "retention.ms=1h")
+        wait_for_setting(eu, "topic", "orders", "retention.bytes", "500")
+        expect(setting(eu, "topic", "orders", "retention.ms") == "-1", "it is the standby's own")
+
+
+@guards("links")
+def test_a_switchover_names_hidden_groups_and_schema_checks(folder):
+    secured = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+               "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+    with Region(folder, "eu", 1, secured, start=False) as eu, Region(folder, "us") as us:
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        for key, more in (("listeners", f"LINKS://{address}"),
+                          ("advertised.listeners", f"LINKS://{address}"),
+                          ("listener.security.protocol.map", "LINKS:SASL_PLAINTEXT")):
+            eu[1].settings[key] += f",{more}"
+        eu.format()
+        eu.start()
+        fill(eu, "orders", "bills")
+        reset(eu, "audit", "orders", 4)
+        reset(eu, "billing", "bills", 7)
+        eu.run("config", "set", "topic", "bills", "moldau.schema.value=id")
+        eu.run("config", "set", "group", "billing", "consumer.session.timeout.ms=50001")
+        eu.run("user", "set", "link", text="secret\n")
+        eu.run("acl", "allow", "link", "read,describe-configs,alter-configs", "topic:*")
+        eu.run("acl", "allow", "link", "describe", "group:billing")
+        (folder / "password").write_text("secret")
+        us.link_from(eu, "orders|bills", "--source-sasl-user", "link",
+                     "--source-sasl-password-file", folder / "password", address=address)
+        us.wait_for_no_lag("eu", "orders", "bills")
+        look = us.query("link", "switchover", "eu", "--dry-run")
+        expect(named(look["groups_left_out"]) == ["orders"], look)
+        expect("audit" not in json.dumps(look) and "50001" not in json.dumps(look), look)
+        for word in "moldau.schema.value=id", "_schemas", "billing does not get its settings":
+            expect(word in reasons(look["state_left_out"]), look)
+        for topic, carried in ("orders", False), ("bills", True):
+            told = us.query("link", "switchover", "eu", "--topic", topic)
+            expect(told["offsets_carried"] == carried, told)
