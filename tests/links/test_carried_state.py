@@ -12,7 +12,8 @@ SHARES = {"share.coordinator.state.topic.num.partitions": 1,
 
 
 def setting(region, kind, name, key):
-    return region.run("config", "get", kind, name, key).stdout.strip()
+    described = region.query("config", "describe", kind, name, "--all")
+    return next(each["value"] for each in described if each["key"] == key)
 
 
 def wait_for_setting(region, kind, name, key, value):
@@ -107,10 +108,8 @@ def test_a_switchover_names_hidden_groups_and_schema_checks(folder):
                "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "SCRAM-SHA-512"}
     with Region(folder, "eu", 1, secured, start=False) as eu, Region(folder, "us") as us:
         address = f"127.0.0.1:{free_ports(1)[0]}"
-        for key, more in (("listeners", f"LINKS://{address}"),
-                          ("advertised.listeners", f"LINKS://{address}"),
-                          ("listener.security.protocol.map", "LINKS:SASL_PLAINTEXT")):
-            eu[1].settings[key] += f",{more}"
+        eu[1].settings["listeners"] += f",LINKS://{address}"
+        eu[1].settings["listener.security.protocol.map"] += ",LINKS:SASL_PLAINTEXT"
         eu.format()
         eu.start()
         fill(eu, "orders", "bills")

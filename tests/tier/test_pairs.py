@@ -128,6 +128,11 @@ def test_a_tiered_mirror_deletes_nothing_that_its_source_keeps(folder):
         mirror.wait("moldau check names the topic",
                     lambda: "Topic users" in mirror.run("check", "--json", status=None).stdout)
         expect(mirror.read("users") == ["old"], "the mirror keeps the key")
+        source.run("config", "set", "topic", "users", "max.message.bytes=77777")
+        said = mirror.run("link", "switchover", "in", "--dry-run", status=1).stderr
+        expect("cannot become compacted" in said, said)
+        mirror.wait("the refusal holds up no other setting",
+                    lambda: mirror.setting("users", "max.message.bytes") == "77777")
         # That is less than the mirror's own local retention.
         follow("delete", "1000", "1000")
 
