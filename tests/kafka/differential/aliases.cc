@@ -5,11 +5,18 @@
 
 #include <fmt/core.h>
 
+#include "base/crc32c.h"
+#include "base/endian.h"
+#include "record/batch.h"
+
 namespace moldau::differential {
 namespace {
 
 constexpr std::uint64_t kAliasWord = 0xA11A500000000000ULL;
 constexpr std::int32_t kFirstAliasSession = 1'000'000'000;
+constexpr std::int64_t kProducerIdsInBlock = 1'000;
+// Below the ids that follow a clock, and above those that the scripts make up.
+constexpr std::int64_t kClockedProducerIdMin = std::int64_t{1} << 48;
 // As Java prints them, 8-4-4-4-12 digits.
 constexpr std::size_t kDashedLength = 36;
 
@@ -52,7 +59,53 @@ void replace_all(std::string& text, std::string_view what, std::string_view by) 
   }
 }
 
+template <class Translate>
+base::ByteChain replace_producers(const base::ByteChain& batches, const Translate& translate) {
+  constexpr std::size_t kLengthAt = 8;
+  constexpr std::size_t kChecksumAt = 17;
+  constexpr std::size_t kProducerAt = 43;
+  const base::SharedBytes flat = batches.flatten();
+  std::vector<std::byte> bytes(flat.span().begin(), flat.span().end());
+  for (std::size_t at = 0; at + record::kBatchHeaderBytes <= bytes.size();) {
+    std::byte* batch = &bytes[at];
+    const std::size_t size = std::min(
+        bytes.size() - at, kLengthAt + 4 + base::load_be<std::uint32_t>(batch + kLengthAt));
+    if (size < record::kBatchHeaderBytes || batch[record::kMagicPosition] != std::byte{2}) break;
+    const base::Bytes covered = base::Bytes(batch, size).subspan(record::kAttributesPosition);
+    const std::uint32_t fault =
+        base::load_be<std::uint32_t>(batch + kChecksumAt) ^ base::crc32c(covered);
+    const base::ProducerId id(base::load_be<std::int64_t>(batch + kProducerAt));
+    base::store_be(batch + kProducerAt, translate(id).value());
+    base::store_be(batch + kChecksumAt, base::crc32c(covered) ^ fault);
+    at += size;
+  }
+  return base::ByteChain(base::SharedBytes::copy_of(base::Bytes(bytes)));
+}
+
 }  // namespace
+
+base::ProducerId Aliases::alias(base::ProducerId id) {
+  if (id.value() < kClockedProducerIdMin) return id;
+  const auto at = std::ranges::find(producer_blocks_, id.value() / kProducerIdsInBlock);
+  const std::int64_t number = at - producer_blocks_.begin();
+  if (at == producer_blocks_.end()) producer_blocks_.push_back(id.value() / kProducerIdsInBlock);
+  return base::ProducerId((number * kProducerIdsInBlock) + (id.value() % kProducerIdsInBlock));
+}
+
+base::ProducerId Aliases::actual(base::ProducerId alias) const {
+  const auto number = static_cast<std::size_t>(alias.value() / kProducerIdsInBlock);
+  if (alias.value() < 0 || number >= producer_blocks_.size()) return alias;
+  return base::ProducerId((producer_blocks_[number] * kProducerIdsInBlock) +
+                          (alias.value() % kProducerIdsInBlock));
+}
+
+base::ByteChain Aliases::alias(const base::ByteChain& batches) {
+  return replace_producers(batches, [this](base::ProducerId id) { return alias(id); });
+}
+
+base::ByteChain Aliases::actual(const base::ByteChain& batches) const {
+  return replace_producers(batches, [this](base::ProducerId id) { return actual(id); });
+}
 
 base::Uuid Aliases::alias(base::Uuid id) {
   if (id.msb == 0) return id;  // reserved

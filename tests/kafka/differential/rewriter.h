@@ -82,6 +82,8 @@ class ToAliases : public Rewriter<ToAliases> {
   template <class T>
   void rewrite(std::string_view, T&) {}
   void rewrite(std::string_view, base::Uuid& id) { id = aliases_.alias(id); }
+  void rewrite(std::string_view, base::ProducerId& id) { id = aliases_.alias(id); }
+  void rewrite(std::string_view, base::ByteChain& batches) { batches = aliases_.alias(batches); }
   template <class Tag>
   void rewrite(std::string_view, base::StrongUuid<Tag>& id) {
     id.uuid = aliases_.alias(id.uuid);
@@ -125,6 +127,8 @@ class ToActual : public Rewriter<ToActual> {
   template <class T>
   void rewrite(std::string_view, T&) {}
   void rewrite(std::string_view, base::Uuid& id) { id = aliases_.actual(id); }
+  void rewrite(std::string_view, base::ProducerId& id) { id = aliases_.actual(id); }
+  void rewrite(std::string_view, base::ByteChain& batches) { batches = aliases_.actual(batches); }
   template <class Tag>
   void rewrite(std::string_view, base::StrongUuid<Tag>& id) {
     id.uuid = aliases_.actual(id.uuid);
