@@ -111,8 +111,11 @@ class Haproxy(Process):
     def __init__(self, folder, port, servers, header="", also_on=None):
         super().__init__(folder / f"haproxy-{port}.log")
         self.port, self.address = port, f"127.0.0.1:{port}"
+        self.admin, self.servers = ports.free_ports(1)[0], [server for server, _ in servers]
         inherited = [also_on.fileno()] if also_on else []
-        lines = ["global", "  nbthread 1", "  maxconn 400", "listen kafka", "  mode tcp",
+        lines = ["global", "  nbthread 1", "  maxconn 400",
+                 f"  stats socket ipv4@127.0.0.1:{self.admin} level admin",
+                 "listen kafka", "  mode tcp",
                  f"  bind {self.address}", *(f"  bind fd@{number}" for number in inherited),
                  "  balance roundrobin", "  timeout connect 5s", "  timeout client 15m",
                  "  timeout server 15m", "  timeout check 10s", "  retries 5",
@@ -125,7 +128,18 @@ class Haproxy(Process):
         file.write_text("\n".join(lines) + "\n")
         self.launch([shutil.which("haproxy") or "/usr/sbin/haproxy", "-db", "-f", file],
                     pass_fds=inherited, stdin=subprocess.DEVNULL)
-        self.wait("HAProxy listens", lambda: not ports.is_free(port))
+        self.wait("HAProxy listens", lambda: not any(map(ports.is_free, (port, self.admin))))
+
+    def turn_to(self, servers, closes=True):
+        """Only these ports get new connections. `closes` the connections to the others."""
+        others = [f"kafka/s{each}" for each in self.servers if each not in servers]
+        commands = [*(f"disable server {each}" for each in others),
+                    *(f"enable server kafka/s{each}" for each in servers),
+                    *(f"shutdown sessions server {each}" for each in others if closes)]
+        with socket.create_connection(("127.0.0.1", self.admin), WAIT_SECONDS_MAX) as admin:
+            admin.sendall(";".join(commands).encode() + b"\n")
+            said = admin.makefile().read()
+        expect(not said.strip(), f"HAProxy says: {said}")
 
 
 def add_listener(cluster, name, protocol="PLAINTEXT", advertised=None, settings=None):

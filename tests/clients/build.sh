@@ -28,7 +28,7 @@ build_java() {
 
 build_go() {
   go -C go build -mod=readonly -o "$out/go-client" .
-  for program in copier matrix members logins worker; do
+  for program in auditor copier matrix members logins worker; do
     go -C go build -mod=readonly -o "$out/go-$program" "./$program"
   done
 }

@@ -189,7 +189,7 @@ def test_a_cancelled_switchover_says_whether_the_source_has_confirmed_it(folder)
             us[1].kill()
             eu[1].resume()
         expect("takes writes again" not in said, said)
-        eu.refuses("fenced", "produce", "orders", text="x\n")
+        eu.refuses("fenced", "produce", "orders", "--timeout", 3, text="x\n")
         eu.run(*said.partition("run at a source of Moldau: moldau ")[2].split())
         eu.write("orders", ["taken"])
 

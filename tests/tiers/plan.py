@@ -157,7 +157,8 @@ def queues():
 @tier
 def links():
     """mirrors, merges and residency between live clusters, and from Apache Kafka"""
-    yield from python_jobs("links", [tool("balancers"), kafka(TOOLS)])
+    yield from python_jobs("links", [tool("balancers"), kafka(TOOLS),
+                                     *map(client, ("java", "go", "python"))])
 
 
 @tier

@@ -1,0 +1,53 @@
+// Copies the entries of tests/links/bank.py into statements, exactly once: auditor BOOTSTRAP.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func main() {
+	// franz-go gives up a topic whose id changes. Up to this version Metadata has no ids.
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.Metadata.Int16(), 9)
+	session, err := kgo.NewGroupTransactSession(kgo.MaxVersions(versions),
+		kgo.SeedBrokers(os.Args[1]), kgo.TransactionalID("auditor"), kgo.ConsumerGroup("auditor"),
+		kgo.ConsumeTopics("entries"), kgo.DefaultProduceTopic("statements"),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.MetadataMinAge(500*time.Millisecond), kgo.SessionTimeout(10*time.Second),
+		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, nil)))
+	must(err)
+	ctx := context.Background()
+	for {
+		fetches := session.PollFetches(ctx)
+		fetches.EachError(func(_ string, _ int32, err error) { log.Print(err) })
+		var copies []*kgo.Record
+		for _, record := range fetches.Records() {
+			copies = append(copies, &kgo.Record{Key: record.Key, Value: record.Value})
+		}
+		if len(copies) == 0 {
+			continue
+		}
+		must(session.Begin())
+		failure := session.ProduceSync(ctx, copies...).FirstErr()
+		committed, err := session.End(ctx, failure == nil)
+		if committed {
+			fmt.Println("wrote", time.Now().UnixMilli())
+		} else {
+			fmt.Println("aborts after", failure, err)
+		}
+	}
+}

@@ -1,0 +1,51 @@
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+
+/**
+ * Books each transfer of tests/links/bank.py as a debit and a credit: Teller BOOTSTRAP PROTOCOL.
+ * It has one producer and one consumer for all its life, so a fatal error ends it.
+ */
+public final class Teller {
+  private Teller() {}
+
+  public static void main(String[] args) {
+    Map<String, Object> writing =
+        Map.of("bootstrap.servers", args[0], "transactional.id", "teller", "max.block.ms", 600_000);
+    Map<String, Object> reading = Map.of("bootstrap.servers", args[0], "group.id", "teller",
+        "group.instance.id", "teller", "group.protocol", args[1], "auto.offset.reset", "earliest",
+        "enable.auto.commit", false, "isolation.level", "read_committed");
+    var producer = new KafkaProducer<>(writing, new StringSerializer(), new StringSerializer());
+    producer.initTransactions();
+    var consumer = new KafkaConsumer<>(reading, new StringDeserializer(), new StringDeserializer());
+    consumer.subscribe(List.of("transfers"));
+    while (true) {
+      ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(100));
+      if (records.isEmpty()) continue;
+      producer.beginTransaction();
+      try {
+        for (ConsumerRecord<String, String> record : records) {
+          String[] words = record.value().split(" "); // number, payer, payee, amount
+          producer.send(new ProducerRecord<>("entries", words[1], words[0] + " -" + words[3]));
+          producer.send(new ProducerRecord<>("entries", words[2], words[0] + " " + words[3]));
+        }
+        producer.sendOffsetsToTransaction(records.nextOffsets(), consumer.groupMetadata());
+        producer.commitTransaction();
+        System.out.println("wrote " + System.currentTimeMillis());
+      } catch (KafkaException error) {
+        System.out.println("aborts after " + error + ", caused by " + error.getCause());
+        producer.abortTransaction();
+        consumer.committed(consumer.assignment()).forEach((partition, committed) ->
+            consumer.seek(partition, committed == null ? 0 : committed.offset()));
+      }
+    }
+  }
+}
