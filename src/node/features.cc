@@ -20,7 +20,9 @@ void Broker::add_built_in_features() {
   add_feature(make_tier_host(*this));
   add_feature(make_key_lookups(*this));
   add_feature(make_forks(*this));
-  add_feature(std::make_unique<linker::LinkNode>(*this));
+  auto links = std::make_unique<linker::LinkNode>(*this);
+  cuts->set_mirrored(*links);
+  add_feature(std::move(links));
   add_feature(make_schema_registry(*this));
   add_feature(make_tier_jobs(*this, *cuts));
   add_feature(std::move(cuts));

@@ -397,6 +397,9 @@ void add_link_promotions(CLI::App& link, Action& action) {
       "Example:\n  moldau link failover from-eu");
   failover.takes_name();
   failover.takes_topics();
+  failover.command->add_flag(
+      "--latest", failover.options->flag,
+      "Keep all that was copied, and do not go back to the cut; transactions may be torn");
   failover.takes_wait("Seconds to wait for the failover");
 }
 

@@ -34,6 +34,8 @@ struct LinkOptions {
 
 // link_show.cc
 [[nodiscard]] boost::json::object link_document(const DescribedLink& link);
+// Where a failover would end; empty for a link without mirrors.
+[[nodiscard]] std::string cut_text(const DescribedLink& link);
 // With what is wrong with each below the table.
 void print_link_topics(const DescribedLink& link);
 // The ACLs, quotas and users that it copies, with the conflicts.

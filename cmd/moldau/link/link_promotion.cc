@@ -235,7 +235,32 @@ boost::json::object failed_over_document(const client::FailedOverTopic& failed) 
           {"source_heard_seconds_ago", seconds_or_null(failed.source_heard_ago)},
           {"offsets_age_seconds", seconds_or_null(failed.offsets_age)},
           {"aborted_transactions", failed.aborted_transactions},
+          {"at_cut", failed.at_cut},
+          {"side_topic", failed.side_topic.empty() ? boost::json::value()
+                                                   : boost::json::value(failed.side_topic)},
           {"partitions", std::move(partitions)}};
+}
+
+void print_cut(const client::FailoverClaims& claims) {
+  const auto whole = std::ranges::count(claims.promoted, true, &client::FailedOverTopic::at_cut);
+  for (const client::FailedOverTopic& failed : claims.promoted) {
+    const std::string name = escaped(failed.topic.name.value());
+    if (whole > 0 && !failed.at_cut) std::cout << name << ": it has not ended at the cut.\n";
+    if (failed.side_topic.empty()) continue;
+    std::cout << name << ": what lay beyond the cut counts as lost, and is kept in the topic "
+              << escaped(failed.side_topic) << ".\n";
+  }
+  if (whole == std::ssize(claims.promoted)) {
+    std::cout << "They end at a cut: in them each transaction is whole or absent"
+              << (claims.copies_no_groups || !claims.groups_left_out.empty()
+                      ? ""
+                      : ", with the offsets that the link copies")
+              << ".\nA group that commits outside of transactions may read records again.\n";
+    return;
+  }
+  std::cout << "Without a cut a transaction may have survived in only some of its partitions.\n"
+               "The offsets of groups may be older or newer than the records, so exactly-once work "
+               "of that time may repeat, or be skipped.\n";
 }
 
 void print_failed_over(const LinkOptions& options, const client::FailoverClaims& claims) {
@@ -259,16 +284,15 @@ void print_failed_over(const LinkOptions& options, const client::FailoverClaims&
   if (options.client.json) {
     return print_json(with_remarks({{"link", options.name},
                                     {"topics", std::move(topics)},
+                                    {"cut_age_seconds", seconds_or_null(claims.cut_age)},
                                     {"knows_source_topics", claims.knows_source_topics}},
                                    claims));
   }
   table.print();
   std::cout << "These topics are written here now. Whatever the source has taken since it was last "
-               "heard of is lost too,\nand a transaction may have survived in only some of its "
-               "partitions. Start producers and consumers anew.\n"
-               "The offsets of groups may be older than the records. A group reads again what it "
-               "has committed since then,\nso exactly-once work of that time may repeat.\n"
-               "A link from this cluster into the old one puts the lost records into a side topic "
+               "heard of is lost too.\n";
+  print_cut(claims);
+  std::cout << "A link from this cluster into the old one puts the lost records into a side topic "
                "there.\n";
   if (claims.knows_source_topics || !options.topics.empty()) return;
   std::cout << "The link does not know which other topics the source had.\n";
@@ -299,7 +323,15 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
 }
 
 rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
-  const auto claims = co_await client::fail_over(cluster, order_of(*options));
+  client::PromotionOrder order = order_of(*options);
+  order.latest = options->flag;
+  if (!order.latest && !options->client.json) {
+    const auto link = co_await client::describe_one_link(cluster, options->name, false);
+    if (!link) co_return failed(link.error());
+    if (const std::string cut = cut_text(*link); !cut.empty())
+      std::cout << printable(cut) << "\n" << std::flush;
+  }
+  const auto claims = co_await client::fail_over(cluster, std::move(order));
   if (!claims) co_return failed(claims.error());
   if (claims->outcome != PromotionOutcome::kDone) {
     co_return promotion_goes_on(*options, claims->trouble);

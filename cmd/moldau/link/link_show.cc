@@ -89,6 +89,8 @@ boost::json::object link_document(const DescribedLink& link) {
                                                {"problem", text_or_null(topic.problem)},
                                                {"side_topic", text_or_null(topic.side_topic)}},
                                               topic);
+    entry["at_cut"] = topic.at_cut;
+    entry["beyond_cut"] = topic.beyond_cut;
     add_stops_to(entry, topic);
     entry["partitions"] = std::move(partitions);
     topics.push_back(std::move(entry));
@@ -107,9 +109,40 @@ boost::json::object link_document(const DescribedLink& link) {
   document["groups"] = text_or_null(link.groups);
   document["bytes_per_second"] =
       number_or_null(link.bytes_per_second > 0 ? link.bytes_per_second : -1);
+  document["cut_age_seconds"] = nullptr;
+  if (link.cut_age_ms >= 0)
+    document["cut_age_seconds"] = static_cast<double>(link.cut_age_ms) / 1000;
+  document["cut_problem"] = text_or_null(link.cut_problem);
   document["copy"] = access_document(link);
   document["topics"] = std::move(topics);
   return document;
+}
+
+std::string cut_text(const DescribedLink& link) {
+  std::size_t mirrors = 0;
+  std::size_t at_cut = 0;
+  for (const auto& topic : link.topics) {
+    if (topic.partitions.empty() || topic.state == wire::link_word::kPromoted ||
+        topic.state == wire::link_word::kStandby)
+      continue;
+    ++mirrors;
+    if (topic.at_cut) ++at_cut;
+  }
+  if (mirrors == 0 || link.mode == "merge") return {};
+  std::string text = "No cut is complete yet, so a failover sets all transactions aside.";
+  if (at_cut == 0) {
+    text =
+        "There is no cut, so a failover can tear transactions, and exactly-once work can be "
+        "skipped or repeated.";
+  } else if (link.cut_age_ms >= 0) {
+    text = "A failover ends at a cut that is " +
+           human_duration(base::Milliseconds64(link.cut_age_ms)) + " old.";
+  }
+  if (at_cut > 0 && at_cut < mirrors) {
+    text += " It can tear the transactions of " + std::to_string(mirrors - at_cut) +
+            " topic(s) that the cut lacks.";
+  }
+  return link.cut_problem.empty() ? text : text + " " + link.cut_problem;
 }
 
 void print_link_topics(const DescribedLink& link) {
@@ -135,8 +168,11 @@ void print_link_topics(const DescribedLink& link) {
     if (!topic.problem.empty()) std::cout << name << ": " << printable(topic.problem) << "\n";
     print_skipped(topic);
     if (topic.side_topic.empty()) continue;
-    std::cout << name << ": the records that were here and that the source lacks are in the topic "
-              << escaped(topic.side_topic) << ".\n";
+    std::cout << name
+              << (topic.beyond_cut && topic.state == wire::link_word::kPromoted
+                      ? ": the records beyond the cut of its failover"
+                      : ": the records that were here and that the source lacks")
+              << " are in the topic " << escaped(topic.side_topic) << ".\n";
   }
 }
 
@@ -201,6 +237,7 @@ rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options) {
   }
   std::cout << "\n";
   print_link_topics(*link);
+  if (const std::string cut = cut_text(*link); !cut.empty()) std::cout << printable(cut) << "\n";
   print_link_access(*link);
   if (options->flag) print_link_partitions(*link);
   co_return kExitDone;

@@ -13,11 +13,13 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "base/trace.h"
+#include "config/link_settings.h"
 #include "metadata/deletion_debts.h"
 #include "metadata/era_of.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "rt/work.h"
+#include "wire/link_commands.h"
 
 namespace moldau::backup {
 namespace {
@@ -43,6 +45,15 @@ bool is_first_broker(const metadata::Image& image, base::BrokerId own) {
   return false;
 }
 
+// No backup has the ledger of a link, which changes with each cut.
+bool same_but_for_ledger(const metadata::ConfigResource& resource, const config::Values& a,
+                         const config::Values& b) {
+  const auto kept = std::views::filter(
+      [](const auto& one) { return !one.first.starts_with(wire::link_setting::kLedgerPrefix); });
+  return std::to_underlying(resource.type) == config::kLinkResourceType &&
+         std::ranges::equal(a | kept, b | kept);
+}
+
 // Each backup brings a step of the era, which must not call for the next backup.
 bool same_settings(const metadata::Image& a, const metadata::Image& b) {
   if (a.configs().same_as(b.configs())) return true;
@@ -50,7 +61,10 @@ bool same_settings(const metadata::Image& a, const metadata::Image& b) {
   auto other = b.configs().begin();
   for (const auto& [resource, values] : a.configs()) {
     if (resource != (*other).key) return false;
-    if (resource.type != metadata::kEraResource && !(values == (*other).value)) return false;
+    if (resource.type != metadata::kEraResource && !(values == (*other).value) &&
+        !same_but_for_ledger(resource, *values, *(*other).value)) {
+      return false;
+    }
     ++other;
   }
   return metadata::era_epoch_of(a) == metadata::era_epoch_of(b);

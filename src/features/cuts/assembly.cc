@@ -21,7 +21,7 @@ class TiedTopics {
     parents_[root(a)] = root(b);
   }
   void tie_to_producer(std::size_t topic, base::ProducerId producer) {
-    if (producer == base::kNoProducerId) return;
+    if (producer < base::ProducerId(0)) return;
     tie(topic, producers_.try_emplace(producer, topic).first->second);
   }
   [[nodiscard]] std::int32_t number(std::size_t topic) {

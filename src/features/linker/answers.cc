@@ -6,6 +6,7 @@
 #include "apis/api_context.h"
 #include "controller_server/admin_changes.h"
 #include "linker/commands.h"
+#include "links/cut_plan.h"
 #include "rt/call_all.h"
 #include "wire/link_commands.h"
 
@@ -136,6 +137,7 @@ rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
   const links::Reports reports = co_await home->gather(std::move(asked));
   for (std::size_t i = 0; i < specs.size(); ++i) {
     response.links.push_back(links::describe_link(*image, specs[i], reports, ends[i]));
+    links::tell_cut(response.links.back(), home->situation(*image, reports));
   }
   co_return response;
 }

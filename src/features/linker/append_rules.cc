@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "linker/refused_batches.h"
 #include "linker/writer_states.h"
+#include "links/stored_cut.h"
 #include "record/linked.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
@@ -187,6 +188,11 @@ class AppendRules final : public broker::PartitionFeature {
                           storage::LogOptions& options) const override {
     options.tombstones_kept_from =
         partition.config().link.tombstones_kept_from(partition.id().partition);
+    if (partition.config().link.state == config::LinkState::kOpen) return;
+    const broker::ImagePtr image = replicas_->image();
+    if (const metadata::Topic* topic = image->topic(partition.id().topic_id)) {
+      set_cut(options, *image, links::LocalTopic(*image, *topic), partition.id().partition);
+    }
   }
 
  private:
@@ -195,6 +201,16 @@ class AppendRules final : public broker::PartitionFeature {
 };
 
 }  // namespace
+
+void set_cut(storage::LogOptions& options, const metadata::Image& image,
+             const links::LocalTopic& topic, base::PartitionIndex partition) {
+  const links::PartitionCut cut =
+      links::cut_of(image, topic, static_cast<std::size_t>(partition.value()))
+          .value_or(links::PartitionCut{.end = base::Offset(INT64_MAX)});
+  options.cut_end = cut.end;
+  options.cut_stable =
+      base::planted(base::PlantedBug::kStableBeyondCut) ? base::Offset(INT64_MAX) : cut.stable;
+}
 
 std::unique_ptr<broker::PartitionFeature> make_append_rules(broker::ReplicaManager& replicas) {
   return std::make_unique<AppendRules>(replicas);

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "config/topic_config.h"
+#include "links/linked_topic.h"
 #include "replication/partition_feature.h"
 
 namespace moldau::broker {
@@ -18,6 +19,10 @@ namespace moldau::linker {
 [[nodiscard]] inline bool is_merged_table(const config::TopicConfig& config) {
   return config.link.merged && config.cleanup_compact;
 }
+
+// Gives a replica of a mirror its stored cut, and takes it from any other.
+void set_cut(storage::LogOptions& options, const metadata::Image& image,
+             const links::LocalTopic& topic, base::PartitionIndex partition);
 
 // For one loop.
 [[nodiscard]] std::unique_ptr<broker::PartitionFeature> make_append_rules(

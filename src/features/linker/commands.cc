@@ -7,12 +7,14 @@
 #include "apis/forward.h"
 #include "base/result.h"
 #include "linker/alter_link.h"
+#include "linker/cut_failover.h"
 #include "linker/intent.h"
 #include "linker/key_file.h"
 #include "linker/left_out.h"
 #include "linker/promotion_commands.h"
 #include "links/deletions.h"
 #include "links/stops.h"
+#include "links/stored_cut.h"
 #include "links/unreadable.h"
 #include "metadata/moldau_version.h"
 #include "wire/link_commands.h"
@@ -112,6 +114,7 @@ Planned<Intent> plan_link_change(const metadata::Image& image,
     links::set(change, links::kPausedSetting, "true");
   } else {
     for (const auto& [key, value] : link.settings) links::set(change, key, std::nullopt);
+    intent.changes = links::bequeath_cuts(image, link, change);
   }
   intent.changes.push_back(std::move(change));
   return intent;
@@ -265,6 +268,10 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
     LeftOutTopics left_out;
     if (command == LinkCommand::kForget) co_await left_out.update(&home->loop(), image.get());
     Intent intent = CO_TRY(plan_command(*image, *request, wanted, findings, left_out.get()));
+    if (command == LinkCommand::kDelete) {
+      const std::string why = co_await leave_cut_to_groups(home, image, request->name);
+      if (!why.empty()) co_return refuse_command(why + " Try again, or pause the link.");
+    }
     const std::vector<Home::Result> results = co_await home->store(std::move(intent.changes));
     const auto failed = std::ranges::find_if(
         results, [](const Home::Result& result) { return result.error_code != ErrorCode::kNone; });

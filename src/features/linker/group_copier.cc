@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
+
 namespace moldau::linker {
 namespace {
 
@@ -116,6 +118,32 @@ const GroupCopier::Known* GroupCopier::known(const base::GroupId& group,
   return found == offsets->second.end() ? nullptr : &found->second;
 }
 
+void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) const {
+  if (base::planted(base::PlantedBug::kOffsetsAheadOfCut)) return;
+  const broker::ImagePtr image = home_->broker().image();
+  std::map<base::TopicName, links::CutOffsets> cuts;
+  for (const auto& [name, topic] : pass.topics) {
+    const auto local = links::LocalTopic::find(*image, name.view());
+    auto cut = local && !topic.last ? links::cut_of(*image, *local) : std::nullopt;
+    if (cut) cuts[name] = std::move(cut->offsets);
+  }
+  for (auto& [group, offsets] : at_source.offsets) {
+    for (auto& [id, told] : std::exchange(offsets, {})) {
+      if (const auto cut = cuts.find(id.topic); cut != cuts.end()) {
+        const auto stored = cut->second.find({group, id.partition});
+        const bool has = stored != cut->second.end();
+        if (has ? stored->second != told.committed : told.committed.transactional) {
+          cuts_->renew();
+          pass.changed = true;
+          if (!has) continue;
+          if (told.committed.transactional) told.committed = stored->second;
+        }
+      }
+      offsets.emplace(id, std::move(told));
+    }
+  }
+}
+
 void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
   const std::string silent = "The source does not tell committed offsets: ";
   if (at_source.failure) pass.hold_all(silent + at_source.failure->message, false);
@@ -149,7 +177,8 @@ void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
       furthest = std::max(furthest, told.committed.offset);
       Known& offset = pass.offsets[group][id];
       offset.wanted = {.offset = std::min(told.committed.offset, end),
-                       .metadata = std::move(told.committed.metadata)};
+                       .metadata = std::move(told.committed.metadata),
+                       .transactional = told.committed.transactional};
       const Known* before = known(group, id);
       if (before == nullptr || before->wanted != offset.wanted) {
         pass.changed = true;
@@ -209,6 +238,10 @@ rt::Task<> GroupCopier::settle(client::Cluster* own, Pass* pass) const {
                          .coordinator = coordinators->at(group),
                          .offsets = std::move(news),
                          .copied = true});
+      for (const auto& [id, offset] : commits.back().offsets) {
+        if (offset.transactional && pass->topics.at(id.topic).last)
+          commits.back().evicts_for.insert(id.topic);
+      }
       committing.push_back(group);
     }
   }
@@ -314,6 +347,7 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   } else {
     at_source.failure = listed.error();
   }
+  keep_to_cut(pass, at_source);
   take_source(pass, std::move(at_source));
   co_await settle(own, &pass);
   if (last) co_await name_untold(own, &pass);

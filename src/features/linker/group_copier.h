@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "linker/cut_keeper.h"
 #include "linker/group_offsets.h"
 #include "links/description.h"
 
@@ -25,6 +26,8 @@ using MirroredTopics = std::map<base::TopicName, MirroredTopic>;
 
 class GroupCopier {
  public:
+  GroupCopier(Home& home, CutKeeper& cuts) : home_(&home), cuts_(&cuts) {}
+
   // A topic's groups as of the latest copy that had the topic.
   struct Standing {
     // Every group has its offsets, or is in `left`.
@@ -65,6 +68,8 @@ class GroupCopier {
   using KnownOffsets = std::map<base::GroupId, std::map<base::TopicPartition, Known>>;
   struct Pass;
 
+  // Puts the stored cut's offsets in the place of those that transactions have committed.
+  void keep_to_cut(Pass& pass, ReadOffsets& at_source) const;
   void take_source(Pass& pass, ReadOffsets at_source) const;
   rt::Task<> settle(client::Cluster* own, Pass* pass) const;
   // Before a promotion: the offsets here that came from the source, and that it does not tell now.
@@ -74,6 +79,8 @@ class GroupCopier {
                                    const base::TopicPartition& id) const;
   void finish(Pass& pass);
 
+  Home* home_;
+  CutKeeper* cuts_;
   std::string groups_;
   MirroredTopics topics_;
   KnownOffsets known_;

@@ -12,11 +12,15 @@
 #include "rt/call_all.h"
 #include "wire/find_coordinator_request.h"
 #include "wire/find_coordinator_response.h"
+#include "wire/leave_group_request.h"
+#include "wire/leave_group_response.h"
 #include "wire/offset_commit_request.h"
 #include "wire/offset_commit_response.h"
 #include "wire/offset_fetch_request.h"
 #include "wire/offset_fetch_response.h"
 #include "wire/offsets_digest_tag.h"
+#include "wire/streams_group_heartbeat_request.h"
+#include "wire/streams_group_heartbeat_response.h"
 
 namespace moldau::linker {
 namespace {
@@ -27,6 +31,8 @@ constexpr std::int16_t kOffsetsByNameVersion = 9;
 constexpr std::size_t kGroupsInRequestMax = 500;
 // For each coordinator when reading, and in all when committing.
 constexpr std::size_t kGroupRequestsAtOnce = 64;
+// A member may join again before the commit comes.
+constexpr int kEvictionsMax = 5;
 
 template <class Topics>
 void take_committed(const base::GroupId& group, wire::ErrorCode error, const Topics& topics,
@@ -40,7 +46,9 @@ void take_committed(const base::GroupId& group, wire::ErrorCode error, const Top
       } else if (partition.committed_offset >= base::Offset(0)) {
         found.offsets[group][{.topic = topic.name, .partition = partition.partition_index}] = {
             .committed = {.offset = partition.committed_offset,
-                          .metadata = partition.metadata.value_or("")},
+                          .metadata = partition.metadata.value_or(""),
+                          .transactional = wire::has_offset_tag(partition.unknown_tags,
+                                                                wire::kTransactionalOffsetTag)},
             .has_epoch = partition.committed_leader_epoch != base::kNoLeaderEpoch,
             .origin = wire::offset_origin_in(partition.unknown_tags)};
       }
@@ -67,8 +75,11 @@ rt::Task<client::ClientResult<void>> read_some_offsets(client::Channel* channel,
       asked.unknown_tags.push_back(
           {.tag = wire::kOffsetsDigestTag, .bytes = (*found->told)[groups[i]].digest});
     }
-    if (reading != OffsetReading::kOrigins) continue;
-    asked.unknown_tags.push_back({.tag = wire::kOffsetOriginTag, .bytes = {}});
+    if (reading == OffsetReading::kOrigins) {
+      asked.unknown_tags.push_back({.tag = wire::kOffsetOriginTag, .bytes = {}});
+    }
+    asked.unknown_tags.push_back({.tag = wire::kTransactionalOffsetTag, .bytes = {}});
+    std::ranges::sort(asked.unknown_tags, {}, &wire::UnknownTag::tag);
   }
   const auto response =
       CO_TRY(co_await channel->call<wire::OffsetFetchResponse>(std::move(request), version));
@@ -113,10 +124,11 @@ rt::Task<client::ClientResult<void>> read_offsets_at(client::Cluster* cluster,
   co_return {};
 }
 
-rt::Task<client::ClientResult<TopicErrors>> commit_group(client::Cluster* own, GroupCommit commit) {
+rt::Task<client::ClientResult<TopicErrors>> commit_once(client::Cluster* own, GroupCommit commit) {
   wire::OffsetCommitRequest request;
   request.group_id = std::move(commit.group);
   request.unknown_tags = wire::copied_offset_tags(commit.copied);
+  if (commit.last) request.unknown_tags.push_back({.tag = wire::kLastCopyTag, .bytes = {}});
   for (auto& [id, committed] : commit.offsets) {
     if (request.topics.empty() || request.topics.back().name != id.topic) {
       request.topics.emplace_back().name = id.topic;
@@ -125,6 +137,8 @@ rt::Task<client::ClientResult<TopicErrors>> commit_group(client::Cluster* own, G
     partition.partition_index = id.partition;
     partition.committed_offset = committed.offset;
     partition.committed_metadata = std::move(committed.metadata);
+    if (!committed.transactional) continue;
+    partition.unknown_tags.push_back({.tag = wire::kTransactionalOffsetTag, .bytes = {}});
   }
   const auto response = CO_TRY(co_await own->call_broker<wire::OffsetCommitResponse>(
       commit.coordinator, std::move(request), kOffsetsByNameVersion));
@@ -136,6 +150,41 @@ rt::Task<client::ClientResult<TopicErrors>> commit_group(client::Cluster* own, G
     }
   }
   co_return refused;
+}
+
+rt::Task<client::ClientResult<void>> evict_members(client::Cluster* own, base::GroupId group,
+                                                   base::BrokerId coordinator) {
+  const auto described = CO_TRY(co_await client::GroupAdmin(*own).describe(group));
+  wire::LeaveGroupRequest all;
+  all.group_id = group;
+  for (const client::DescribedMember& member : described.members) {
+    if (described.type != "streams") {
+      all.members.emplace_back().member_id = member.id;
+      continue;
+    }
+    wire::StreamsGroupHeartbeatRequest one;
+    one.group_id = group;
+    one.member_id = member.id;
+    one.member_epoch = -1;
+    CO_TRY(co_await own->call_broker<wire::StreamsGroupHeartbeatResponse>(coordinator,
+                                                                          std::move(one)));
+  }
+  if (all.members.empty()) co_return {};
+  CO_TRY(co_await own->call_broker<wire::LeaveGroupResponse>(coordinator, std::move(all)));
+  co_return {};
+}
+
+rt::Task<client::ClientResult<TopicErrors>> commit_group(client::Cluster* own, GroupCommit commit) {
+  const auto is_in_the_way = [&](const auto& one) {
+    return one.second == wire::ErrorCode::kGroupSubscribedToTopic &&
+           commit.evicts_for.contains(one.first);
+  };
+  for (int evictions = 0;; ++evictions) {
+    TopicErrors refused = CO_TRY(co_await commit_once(own, commit));
+    if (evictions == kEvictionsMax || std::ranges::none_of(refused, is_in_the_way))
+      co_return refused;
+    CO_TRY(co_await evict_members(own, commit.group, commit.coordinator));
+  }
 }
 
 }  // namespace

@@ -57,6 +57,10 @@ struct GroupCommit {
   base::BrokerId coordinator;
   GroupOffsets offsets;
   bool copied = false;  // from a source
+  bool last = false;    // a failover ends with these
+  // Members that read one of these topics are removed. They would repeat what transactions have
+  // committed at the source, and must join again to fetch these offsets.
+  std::set<base::TopicName> evicts_for;
 };
 
 // For each commit the topics that were refused. Leader epochs are another cluster's, and left out.

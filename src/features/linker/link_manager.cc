@@ -80,6 +80,7 @@ bool LinkManager::check(base::Instant since) {
 std::optional<links::LinkNote> LinkManager::note() const {
   std::optional<links::LinkNote> told = note_;
   if (!told) return told;
+  cuts_.tell(*told);
   for (links::TopicNote& topic : told->topics) {
     copier_.tell(topic, loop_->now());
     carrier_.tell(topic);
@@ -95,6 +96,7 @@ std::optional<links::LinkNote> LinkManager::note() const {
 rt::Task<> LinkManager::stop() {
   scope_.stop();
   if (source_ != nullptr) co_await source_->close();
+  co_await cuts_.stop();
   co_await scope_.join();
 }
 
@@ -167,11 +169,18 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
   problem = co_await copy_groups(round);
+  if (!link_.merges()) co_await follow_cuts(round);
   for (int attempt = 0; attempt < kChangeAttemptsMax; ++attempt) {
     if (!co_await carry_out(round)) break;
   }
   co_await look_for_late_records(round);
   co_return problem;
+}
+
+rt::Task<> LinkManager::follow_cuts(Round* round) {
+  links::CutScope topics = links::CutScope::of(*round->image, link_, round->topics, round->plans);
+  topics.listed = round->began;
+  co_await cuts_.follow(source_.get(), link_, std::move(topics), &round->reports);
 }
 
 void LinkManager::leave_out(Round& round) const {

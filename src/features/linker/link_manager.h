@@ -64,6 +64,7 @@ class LinkManager {
   rt::Task<std::string> take_round(Round* round);
   void leave_out(Round& round) const;
   void plan(Round& round);
+  rt::Task<> follow_cuts(Round* round);
   // False when there was nothing to store.
   rt::Task<bool> carry_out(Round* round);
   void take_refusal(Round& round, const base::TopicName& name, const links::Change& refused,
@@ -117,7 +118,8 @@ class LinkManager {
   std::set<base::TopicId> announced_;  // the source has heard that their copying begins
   AccessCopier access_{*home_};
   LeftOutTopics left_out_;
-  GroupCopier copier_;
+  CutKeeper cuts_{*home_};
+  GroupCopier copier_{*home_, cuts_};
   StateCarrier carrier_{*home_};
   TableScans table_scans_;
   std::string groups_problem_;  // of the copier's latest copy

@@ -9,6 +9,7 @@
 #include "config/tier_settings.h"
 #include "config/tls_settings.h"
 #include "linker/commands.h"
+#include "linker/cut_failover.h"
 #include "links/filling_plan.h"
 #include "links/residency_plan.h"
 #include "links/unreadable.h"
@@ -240,6 +241,7 @@ rt::Task<bool> LinkNode::take_transitions() {
     if (results[i].error_code == wire::ErrorCode::kNone || may_pass(results[i])) continue;
     problems[owners[i]] = "This cluster refuses its next step: " + results[i].error_message;
   }
+  problems.merge(co_await settle_at_cuts(&home_, image, &reports));
   transition_problems_ = std::move(problems);
   co_return true;
 }
@@ -362,6 +364,21 @@ rt::Task<wire::VisitSourceResponse> LinkNode::census(broker::RequestContext cont
   // With them, stop() closes the client of this cluster.
   if (with_hidden) make_loops();
   co_return co_await tell_census(&home_, std::move(context), with_hidden);
+}
+
+rt::Task<cuts::Result<cuts::Taken>> LinkNode::stored_cut(std::vector<base::TopicId> topics) {
+  links::Reports reports;
+  const auto read = [&] {
+    return links::cut_of_mirrors(home_.situation(*home_.broker().image(), reports), topics);
+  };
+  wire::Cut cut = read();
+  if (!cut.topics.empty()) {
+    // Only the notes of the manager, for the cut's age.
+    reports = co_await home_.gather({.topics = {base::TopicId()}, .with_notes = true});
+    cut = read();
+  }
+  const base::Milliseconds64 age(home_.loop().wall_now() - cut.time);
+  co_return cuts::Taken{.cut = std::move(cut), .age = age};
 }
 
 rt::Task<wire::VisitSourceResponse> LinkNode::visit(broker::AdmittedVisit visit) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "apis/feature.h"
+#include "cuts/cuts.h"
 #include "linker/append_rules.h"
 #include "linker/link_manager.h"
 #include "linker/link_requests.h"
@@ -19,7 +20,7 @@
 
 namespace moldau::linker {
 
-class LinkNode final : public broker::Feature {
+class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
  public:
   explicit LinkNode(broker::BrokerServices& broker);
 
@@ -43,6 +44,7 @@ class LinkNode final : public broker::Feature {
   rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request);
   rt::Task<wire::VisitSourceResponse> visit(broker::AdmittedVisit visit);
   rt::Task<wire::VisitSourceResponse> census(broker::RequestContext context, bool with_hidden);
+  rt::Task<cuts::Result<cuts::Taken>> stored_cut(std::vector<base::TopicId> topics) override;
   [[nodiscard]] Home& home() { return home_; }
 
  private:

@@ -11,6 +11,7 @@
 #include "linker/abort_markers.h"
 #include "linker/home.h"
 #include "links/plan.h"
+#include "links/trim_plan.h"
 #include "links/unreadable.h"
 #include "replication/route.h"
 
@@ -115,6 +116,7 @@ rt::Task<> LoopLinks::follow(broker::ImagePtr image, LinkRates rates) {
   wanted.specs.push_back({.name = std::string(links::kOwnCluster)});
   const std::set<base::TopicId> told = std::exchange(unreadable_, {});
   for (const links::LocalTopic& topic : links::linked_topics(*image)) {
+    move_cuts(*image, topic);
     if (const std::string problem = links::unreadable_problem(topic); !problem.empty()) {
       unreadable_.insert(topic.id());
       if (&loop() == &home_->loop() && !told.contains(topic.id())) {
@@ -128,6 +130,10 @@ rt::Task<> LoopLinks::follow(broker::ImagePtr image, LinkRates rates) {
     if (config::is_copying(topic.state())) want_mirror(wanted, topic);
     if (topic.state() == config::LinkState::kOpen && topic.merged()) want_merges(wanted, topic);
   }
+  std::erase_if(tails_, [&](const auto& one) {
+    const metadata::Topic* topic = image->topic(one.first.first.topic_id);
+    return topic == nullptr || links::LocalTopic(*image, *topic).step() > one.first.second.step;
+  });
   tables_ = std::move(wanted.tables);
   for (const auto& [id, table] : tables_) {
     table->keys_max = window_keys_max_ / std::min(tables_.size(), kWindowPartsMax);
@@ -156,7 +162,11 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
     if (state.link == links::kOwnCluster) {
       if (mirror == nullptr || !state.tail_of) return;
       target.source_name = base::TopicName(state.tail_of->name);
-      target.from = links::offset_at(mirror->from, index_of(target));
+      const links::Tail* tail = links::tail_at(state, index_of(target));
+      if (tail == nullptr && !state.tails.empty()) continue;
+      if (tail != nullptr) target.tail = *tail;
+      target.from =
+          tail != nullptr ? tail->first : links::offset_at(mirror->from, index_of(target));
     }
     give_note(target, topic);
     wanted.add(topic.link(), PullKind::kMirror, std::move(target));
@@ -247,8 +257,11 @@ void LoopLinks::take_step(const links::LocalTopic& topic) {
     // The markers of a promotion need the epoch of its term.
     if (partition->replica()->leader_epoch() < led.epoch) continue;
     if (topic.state() == config::LinkState::kClosing) end_transactions(*partition);
-    if (rewinding == nullptr) continue;
-    const std::optional<base::Offset> end = rewinding->end_of(index_of(led));
+    std::optional<base::Offset> end;
+    if (rewinding != nullptr) end = rewinding->end_of(index_of(led));
+    if (links::trim_stage(topic) == links::Trim::Stage::kRewinding) {
+      if (const links::Tail* tail = links::tail_at(topic.stored(), index_of(led))) end = tail->end;
+    }
     if (end && partition->log()->end_offset() > *end) {
       scope_.spawn(rewind(led.id, topic.step(), *end));
     }
@@ -308,6 +321,8 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       if (producer != base::kNoProducerId) tell_producer(told, producers.find(producer));
       const replica::MissingStart missing = partition->missing_start();
       told.damaged = partition->log()->is_damaged() || missing.from < missing.upto;
+      told.commits_end = producers.commits_end();
+      if (links::trim_stage(topic) == links::Trim::Stage::kFinding) tell_tail(*partition, told);
       told.imports = imports_of(*partition->log());
       told.replicas_agree = !replica.under_min_isr() &&
                             replica.followers_with(told.end).size() + 1 == replica.isr().size();

@@ -44,6 +44,15 @@ class LoopLinks {
   using PullerKey = std::tuple<std::string, std::string, std::string, PullKind>;
   using Tables = std::map<base::TopicIdPartition, std::shared_ptr<Table>>;
   struct Wanted;
+  // A search for a tail holds as long as these do.
+  struct TailTerms {
+    base::LeaderEpoch epoch;
+    std::int64_t step = 0;
+    base::Offset cut_end;
+    base::Offset log_end;
+
+    friend auto operator<=>(const TailTerms&, const TailTerms&) = default;
+  };
 
   // The partitions of the topic that this loop leads, with their leader epochs.
   [[nodiscard]] std::vector<PullTarget> led_of(const links::LocalTopic& topic) const;
@@ -59,6 +68,11 @@ class LoopLinks {
   void end_transactions(broker::Partition& partition);
   rt::Task<> rewind(base::TopicIdPartition id, std::int64_t step, base::Offset end);
 
+  // loop_links_cut.cc
+  void move_cuts(const metadata::Image& image, const links::LocalTopic& topic);
+  void tell_tail(const broker::Partition& partition, links::PartitionReport& told);
+  rt::Task<> find_tail(base::TopicIdPartition id, TailTerms terms);
+
   broker::ReplicaManager* replicas_;
   Home* home_;  // of loop 0
   std::string cluster_id_;
@@ -73,6 +87,9 @@ class LoopLinks {
   std::set<base::TopicIdPartition> loading_;
   std::set<base::TopicId> unreadable_;  // the log has told of them
   broker::PacedLog log_;
+  // Nothing while the search is under way; empty when there is no tail.
+  std::map<std::pair<base::TopicIdPartition, TailTerms>, std::optional<std::string>> tails_;
+  rt::Mutex finding_{replicas_->loop()};
   rt::Scope scope_;  // last: its frames use the members above
 };
 

@@ -11,6 +11,7 @@
 #include "linker/link_pattern.h"
 #include "links/promotion_record.h"
 #include "links/switchover_plan.h"
+#include "links/trim_plan.h"
 #include "metadata/acl.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
@@ -205,17 +206,28 @@ rt::Task<links::Reports> check_here(Home* home, const links::LinkSpec* link,
   }
 }
 
+std::optional<links::Change> begin_failover(const metadata::Image& image,
+                                            const links::LocalTopic& topic, bool latest) {
+  const links::Trim::Stage stage = links::trim_stage(topic);
+  // Until a side topic is there, the failover can still give up its cut.
+  const bool may_turn = stage == links::Trim::Stage::kFinding ||
+                        (stage == links::Trim::Stage::kSaving &&
+                         !links::LocalTopic::find(image, links::side_topic_name(topic)));
+  if (!config::is_copying(topic.state()) && (!latest || !may_turn)) return std::nullopt;
+  links::Change change = topic.step_to(links::Sealing{});
+  links::record_promotion(change, topic, wire::LinkCommand::kFailover);
+  if (latest) return change;
+  links::TopicState next = links::state_after(topic.settings(), change);
+  next.trim = links::first_trim(image, topic);
+  return topic.change_to(next);
+}
+
 // Nothing when the topic is where the command wants it.
 std::optional<links::Change> first_step(const links::LocalTopic& topic, wire::LinkCommand command,
                                         const SwitchoverFindings& findings) {
   const config::LinkState state = topic.state();
   if (command == wire::LinkCommand::kCancelSwitchover && state == config::LinkState::kDraining) {
     return topic.step_to(links::Mirror{});
-  }
-  if (command == wire::LinkCommand::kFailover && config::is_copying(state)) {
-    links::Change change = topic.step_to(links::Sealing{});
-    links::record_promotion(change, topic, command);
-    return change;
   }
   if (command != wire::LinkCommand::kSwitchover || state != config::LinkState::kMirror) {
     return std::nullopt;
@@ -284,6 +296,10 @@ Planned<Intent> plan_promotion(const metadata::Image& image, const wire::ManageL
       mirrors_for(image, request.name, findings.topics.empty() ? request.topics : findings.topics));
   const bool promotes =
       command == wire::LinkCommand::kSwitchover || command == wire::LinkCommand::kFailover;
+  if (command == wire::LinkCommand::kFailover && !request.latest) {
+    std::string why = links::split_refusal(image, request.name, mirrors);
+    if (!why.empty()) return refuse_command(std::move(why));
+  }
   Intent intent;
   for (const links::LocalTopic& topic : mirrors) {
     if (promotes && (topic.state() == config::LinkState::kSaving ||
@@ -291,7 +307,9 @@ Planned<Intent> plan_promotion(const metadata::Image& image, const wire::ManageL
       return refuse_command("The topic " + topic.name() +
                             " is giving up its divergent tail; try again when it is mirroring.");
     }
-    std::optional<links::Change> change = first_step(topic, command, findings);
+    std::optional<links::Change> change = command == wire::LinkCommand::kFailover
+                                              ? begin_failover(image, topic, request.latest)
+                                              : first_step(topic, command, findings);
     if (!change && command == wire::LinkCommand::kCancelSwitchover) continue;
     intent.topics.push_back(topic.topic().name);
     intent.steps.push_back(topic.step() + (change ? 1 : 0));

@@ -59,6 +59,7 @@ struct PullTarget {
   base::TopicName source_name;
   base::TopicId source_id;
   base::Offset from{0};          // a side topic's boundary
+  links::Tail tail;              // of the side topic of a failover
   links::Checkpoint checkpoint;  // of a merged topic
   links::Dispute dispute;        // the same
   links::StoredNote stored;

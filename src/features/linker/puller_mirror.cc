@@ -151,7 +151,7 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
         batch.header().base_offset < pull.cursor) {
       continue;
     }
-    stored.push_back(batch.stored());
+    stored.push_back(pull.target.tail.for_side_topic(batch.stored()));
   }
   // The source has nothing left, and its offsets shall go on here all the same.
   if (stored.empty() && end < pull.cursor && source_end == pull.cursor) {

@@ -99,6 +99,7 @@ std::string page_value(const Ledger& entries) { return base::to_base64(encode_le
 config::Values ledger_settings(const metadata::Image& image, std::string_view link) {
   config::Values settings;
   for (const auto& [key, value] : stored_settings(image, link)) {
+    if (key.starts_with("ledger.cut")) continue;  // stored_cut.h
     if (key.starts_with(wire::link_setting::kLedgerPrefix)) settings.emplace(key, value);
   }
   return settings;

@@ -13,6 +13,7 @@ namespace moldau::links {
 struct GroupOffset {
   base::Offset offset;
   std::string metadata;
+  bool transactional = false;  // a transaction has committed it, or its original
 
   friend bool operator==(const GroupOffset&, const GroupOffset&) = default;
 };

@@ -95,6 +95,13 @@ struct Plan {
 [[nodiscard]] std::string side_topic_name(const LocalTopic& topic);
 // What that side topic says of itself.
 [[nodiscard]] TailOf tail_mark(const LocalTopic& topic);
+// A mirror of the topic itself that begins at the boundary, or at the topic's tails: same bytes,
+// same offsets, and exactly once whatever crashes.
+[[nodiscard]] Change create_side_topic(const LocalTopic& topic, const Offsets& boundary);
+// Nothing once `side` has these partitions to their ends; until then what is to be done.
+[[nodiscard]] std::optional<std::vector<Change>> await_side_topic(
+    const Situation& situation, const LocalTopic& topic, const LocalTopic& side,
+    const std::vector<std::size_t>& with_tail);
 // Creates a topic with as many partitions and replicas, and with the same residency rule.
 [[nodiscard]] Change derived_topic(const LocalTopic& topic, std::string name);
 

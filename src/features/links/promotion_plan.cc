@@ -7,7 +7,9 @@
 #include "links/former_table.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
+#include "links/stored_cut.h"
 #include "links/succession.h"
+#include "links/trim_plan.h"
 #include "links/unreadable.h"
 
 namespace moldau::links {
@@ -43,25 +45,16 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
 Change begin_term(const Situation& situation, const LocalTopic& topic) {
   TopicState next = topic.next_step(Open{});
   note_new_term(next, situation, topic);
+  // A mirror of this topic may have copied the tail.
+  if (next.trim.has_tail && !next.rewound.empty()) next.rewound = next.term;
+  next.tails.clear();
   next.source.reset();
   next.synced.reset();
   next.filling = Filling::kNo;
   next.source_rules.erase(next.link);
   if (next.link == kOwnCluster) next.link.clear();
-  return topic.change_to(next);
-}
-
-// A mirror of the topic itself that begins at the boundary: same bytes, same offsets, and exactly
-// once whatever crashes.
-Change create_side_topic(const LocalTopic& topic, const Offsets& boundary) {
-  Change change = derived_topic(topic, side_topic_name(topic));
-  set(change, "cleanup.policy", "delete");
-  set(change, "retention.ms", "-1");
-  set(change, "retention.bytes", "-1");
-  write_first_state(change, {.phase = Mirror{.from = boundary},
-                             .link = std::string(kOwnCluster),
-                             .source = topic.id(),
-                             .tail_of = tail_mark(topic)});
+  Change change = topic.change_to(next);
+  drop_bequeathed_cut(change, topic);
   return change;
 }
 
@@ -111,18 +104,7 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
       std::optional<Change> lowered = compacted ? lower_boundary(topic, with_tail) : std::nullopt;
       return {lowered ? std::move(*lowered) : create_side_topic(topic, boundary)};
     }
-    // A side topic with a damaged state may never get the tail, or only seem to have it.
-    if (side->stored().tail_of != tail_mark(topic) || side->state() == config::LinkState::kFenced ||
-        !unreadable_problem(*side).empty()) {
-      return {pass_over_name(topic)};
-    }
-    if (config::is_copying(side->state())) {
-      for (const std::size_t i : with_tail) {
-        const PartitionReport* saved = situation.reports->of(*side, i);
-        if (saved == nullptr || saved->high_watermark < reports[i]->end) return {};
-      }
-      return {side->step_to(Sealing{})};
-    }
+    if (auto steps = await_side_topic(situation, topic, *side, with_tail)) return std::move(*steps);
   }
   // No offset is above the boundary's, so this much fits. Rewinding::end_of() knows the rest.
   if (!can_store(cut)) cut.resize(boundary.size());
@@ -163,6 +145,36 @@ std::string side_topic_name(const LocalTopic& topic) {
 
 TailOf tail_mark(const LocalTopic& topic) { return {topic.name(), topic.id()}; }
 
+Change create_side_topic(const LocalTopic& topic, const Offsets& boundary) {
+  Change change = derived_topic(topic, side_topic_name(topic));
+  set(change, "cleanup.policy", "delete");
+  set(change, "retention.ms", "-1");
+  set(change, "retention.bytes", "-1");
+  write_first_state(change, {.phase = Mirror{.from = boundary},
+                             .link = std::string(kOwnCluster),
+                             .source = topic.id(),
+                             .tails = boundary.empty() ? topic.stored().tails : Named<Tail>(),
+                             .tail_of = tail_mark(topic)});
+  return change;
+}
+
+std::optional<std::vector<Change>> await_side_topic(const Situation& situation,
+                                                    const LocalTopic& topic, const LocalTopic& side,
+                                                    const std::vector<std::size_t>& with_tail) {
+  // A side topic with a damaged state may never get the tail, or only seem to have it.
+  if (side.stored().tail_of != tail_mark(topic) || side.state() == config::LinkState::kFenced ||
+      !unreadable_problem(side).empty()) {
+    return std::vector{pass_over_name(topic)};
+  }
+  if (!config::is_copying(side.state())) return std::nullopt;
+  for (const std::size_t i : with_tail) {
+    const PartitionReport* saved = situation.reports->of(side, i);
+    if (saved == nullptr || saved->high_watermark < situation.reports->of(topic, i)->end)
+      return std::vector<Change>();
+  }
+  return std::vector{side.step_to(Sealing{})};
+}
+
 Change derived_topic(const LocalTopic& topic, std::string name) {
   Change change;
   change.name = std::move(name);
@@ -181,6 +193,7 @@ std::vector<Change> plan_transition(const Situation& situation, const LocalTopic
   if (reports.empty() || !all_committed(reports) || !unreadable_problem(topic).empty()) return {};
   switch (topic.state()) {
     case config::LinkState::kSealing:
+      if (is_trimming(topic)) return plan_trim(situation, topic, reports);
       return {note_boundary(situation, topic, reports)};
     case config::LinkState::kClosing:
       if (std::ranges::any_of(reports, &PartitionReport::has_producers)) return {};

@@ -57,6 +57,8 @@ void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand
                     .groups_left = static_cast<std::int32_t>(groups_left),
                     .damaged = damaged,
                     .saw_all_groups = saw_all_groups};
+  next.trim = {};
+  next.tails.clear();
   topic.write(change, next);
 }
 

@@ -181,6 +181,31 @@ std::string print(const Promotion& value) {
          (rest.empty() ? "" : ";" + rest);
 }
 
+bool parse(std::string_view text, Trim& value) {
+  const auto [stage, whole, has_tail] = first_fields<3>(text);
+  std::int8_t number = 0;
+  if (!parse_natural(stage, number) ||
+      std::cmp_greater(number, std::to_underlying(Trim::Stage::kDone)))
+    return false;
+  value = {.stage = static_cast<Trim::Stage>(number),
+           .whole = whole == "1",
+           .has_tail = has_tail == "1"};
+  return true;
+}
+
+std::string print(const Trim& value) {
+  return std::to_string(std::to_underlying(value.stage)) + (value.whole ? ";1" : ";0") +
+         (value.has_tail ? ";1" : ";0");
+}
+
+bool parse(std::string_view text, Tail& value) {
+  const std::optional<Tail> tail = Tail::parse(text.substr(0, text.find(';')));
+  value = tail.value_or(Tail());
+  return tail.has_value();
+}
+
+std::string print(const Tail& value) { return value.text(); }
+
 bool parse(std::string_view text, TailOf& value) {
   const auto [name, id] = first_fields<2>(text);
   value.name = name;

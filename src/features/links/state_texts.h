@@ -14,6 +14,8 @@ namespace moldau::links::texts {
 inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
 inline constexpr std::string_view kOwnSettingsKey = "moldau.link.settings.own";
 inline constexpr std::string_view kKeptSettingsKey = "moldau.link.settings.kept";
+inline constexpr std::string_view kTrimKey = "moldau.link.copy.trim";
+inline constexpr std::string_view kTailPrefix = "moldau.link.copy.tail.";
 // "ID;STEP". It counts only in that step.
 inline constexpr std::string_view kSwitchoverKey = "moldau.link.switchover";
 inline constexpr std::string_view kShownKey = "moldau.link.copy.shown";
@@ -61,6 +63,10 @@ inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
 [[nodiscard]] std::string print(const Reader& value);
 [[nodiscard]] bool parse(std::string_view text, Promotion& value);
 [[nodiscard]] std::string print(const Promotion& value);
+[[nodiscard]] bool parse(std::string_view text, Trim& value);
+[[nodiscard]] std::string print(const Trim& value);
+[[nodiscard]] bool parse(std::string_view text, Tail& value);
+[[nodiscard]] std::string print(const Tail& value);
 [[nodiscard]] bool parse(std::string_view text, TailOf& value);
 [[nodiscard]] std::string print(const TailOf& value);
 [[nodiscard]] bool parse(std::string_view text, Inherited& value);

@@ -36,6 +36,8 @@ void for_each_field(Row row) {
   row(config::kRewoundEpochKey, &TopicState::rewound_epoch);
   row(config::kTermEpochsKey, &TopicState::term_epochs);
   row(texts::kPromotionKey, &TopicState::promotion);
+  row(texts::kTrimKey, &TopicState::trim);
+  row(texts::kTailPrefix, &TopicState::tails);
   row(config::kLinkAbortedKey, &TopicState::aborted);
   row(config::kRestoredIdsKey, &TopicState::restored_ids);
   row(config::kRestoredPeersKey, &TopicState::restored_peers);

@@ -17,6 +17,7 @@
 #include "links/change.h"
 #include "links/lineage.h"
 #include "links/offsets.h"
+#include "links/tail.h"
 
 namespace moldau::links {
 
@@ -146,6 +147,18 @@ struct Promotion {
   friend bool operator==(const Promotion&, const Promotion&) = default;
 };
 
+// How far a failover at a cut has come while the topic is sealing, and afterwards what it has done.
+struct Trim {
+  // The numbers are stored (frozen).
+  enum class Stage : std::uint8_t { kNone, kFinding, kSaving, kRewinding, kDone };
+
+  Stage stage = Stage::kNone;
+  bool whole = false;  // the topic has reached the cut, and no transaction is torn
+  bool has_tail = false;
+
+  friend bool operator==(const Trim&, const Trim&) = default;
+};
+
 // The topic whose divergent tail a side topic holds.
 struct TailOf {
   std::string name;
@@ -213,6 +226,8 @@ struct TopicState {
   std::string term_epochs;
   std::optional<Promotion> promotion;
   std::optional<std::int64_t> aborted;  // transactions, by that promotion
+  Trim trim;                            // of that promotion
+  Named<Tail> tails;  // by partition, until it has ended; its side topic has them too
   std::vector<base::TopicId> restored_ids;
   std::vector<base::TopicId> restored_peers;
   std::optional<Lineage> restored;          // with which it came out of the store

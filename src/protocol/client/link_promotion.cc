@@ -321,6 +321,8 @@ FailedOverTopic failed_over_topic(const ToldTopic& topic, const ToldTopic* befor
     failed.source_heard_ago = base::Milliseconds64(heard_ms_ago);
   }
   if (topic.offsets_age_ms >= 0) failed.offsets_age = base::Milliseconds64(topic.offsets_age_ms);
+  failed.at_cut = topic.at_cut;
+  if (topic.beyond_cut) failed.side_topic = topic.side_topic;
   return failed;
 }
 
@@ -426,14 +428,19 @@ rt::Task<ClientResult<CancelClaims>> cancel_switchover(Cluster* cluster, Promoti
 
 rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrder order) {
   const ToldLink before = CO_TRY(co_await describe_one_link(cluster, order.link, true));
-  const Steps steps = steps_of(CO_TRY(co_await command_link(
-      cluster, link_request(LinkCommand::kFailover, order.link, order.topics))));
+  const base::Instant began = cluster->loop().now();
+  wire::ManageLinkRequest request = link_request(LinkCommand::kFailover, order.link, order.topics);
+  request.latest = order.latest;
+  const Steps steps = steps_of(CO_TRY(co_await command_link(cluster, std::move(request))));
   auto awaited = co_await await_promotion(cluster, &order, &steps, {});
   FailoverClaims claims;
   claims.trouble = awaited ? std::move(awaited->trouble) : awaited.error().message;
   if (!awaited || !claims.trouble.empty()) co_return claims;
   claims.outcome = PromotionOutcome::kDone;
   claims.state_left_out = state_left_by(before, steps);
+  if (before.cut_age_ms >= 0 && !order.latest)
+    claims.cut_age = base::Milliseconds64(before.cut_age_ms);
+  const auto took = std::chrono::ceil<base::Milliseconds64>(cluster->loop().now() - began);
   claims.knows_source_topics = !before.source_cluster_id.empty();
   claims.copies_no_groups = copies_no_groups(before);
   if (order.topics.empty()) claims.topics_left_out = noted_as_left_out(before, steps);
@@ -441,6 +448,11 @@ rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrde
   for (const ToldTopic& topic : awaited->link.topics) {
     if (!steps.contains(topic.name)) continue;
     claim_failed_over(topic, told_since(earlier, topic.name, -1), claims);
+    // The offsets that transactions have committed are those of the cut.
+    std::optional<base::Milliseconds64>& age = claims.promoted.back().offsets_age;
+    if (age && before.cut_age_ms >= 0)
+      age = std::max(*age, base::Milliseconds64(before.cut_age_ms) + took);
+    if (before.cut_age_ms < 0 && topic.at_cut) age.reset();
   }
   co_return claims;
 }

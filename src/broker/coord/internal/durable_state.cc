@@ -13,6 +13,9 @@
 namespace moldau::coord {
 namespace {
 
+// Of a copy whose original a transaction has committed.
+constexpr base::ProducerId kProducerAtSource{-2};
+
 CommittedOffset offset_of(const wire::OffsetCommitValue& value, std::uint64_t order) {
   return {.offset = value.offset,
           .leader_epoch = value.leader_epoch,
@@ -230,7 +233,9 @@ void DurableState::apply(const OffsetRecord& record, base::ProducerId producer_i
   if (record.value) {
     if (const PartitionOffsets* now = partition->second.latest()) next = *now;
     CommittedOffset offset = offset_of(*record.value, order_);
-    offset.producer_id = producer_id;
+    const bool elsewhere =
+        wire::has_offset_tag(record.value->unknown_tags, wire::kTransactionalOffsetTag);
+    offset.producer_id = elsewhere ? kProducerAtSource : producer_id;
     if (producer_id == base::kNoProducerId) {
       next.committed = std::move(offset);
     } else {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "config/link_settings.h"
 #include "coord/internal/consumer_step.h"
 #include "coord/internal/groups.h"
 #include "coord/internal/idle_times.h"
@@ -55,6 +56,25 @@ bool is_copy(const Request& request) {
 bool may_read(const GroupStatus& status, const base::TopicName& topic) {
   if (!status.exists || status.is_empty()) return false;
   return !status.knows_topics() || status.is_subscribed_to(topic);
+}
+
+// A copy that comes late must not replace the offsets with which a promotion has ended.
+template <class Request>
+bool is_late_copy(const Shard& shard, const Request& request, const base::TopicName& topic) {
+  using enum config::LinkState;
+  const config::TopicLink link =
+      config::topic_link_of(shard.image->configs(metadata::ResourceType::kTopic, topic.view()));
+  return link.state == kClosing || (link.state == kOpen && link.step > 0) ||
+         (link.state == kSealing &&
+          !wire::has_offset_tag(request.unknown_tags, wire::kLastCopyTag));
+}
+
+// A job's members would go on from older offsets, so the link has to remove them first.
+bool passes_members(const Shard& shard, const base::GroupId& group, const base::TopicName& topic,
+                    const auto& partition) {
+  return !wire::has_offset_tag(partition.unknown_tags, wire::kTransactionalOffsetTag) &&
+         returns_with_topic(shard, group, {topic, partition.partition_index},
+                            partition.committed_offset);
 }
 
 template <class Request>
@@ -200,6 +220,15 @@ wire::UnknownTags commit_tags(Upkeep& upkeep, const Moment& moment, bool copied,
   return tags;
 }
 
+wire::UnknownTags tags_of(const auto& partition, wire::UnknownTags tags) {
+  if (wire::marks_copied_offsets(tags) &&
+      wire::has_offset_tag(partition.unknown_tags, wire::kTransactionalOffsetTag)) {
+    tags.push_back({.tag = wire::kTransactionalOffsetTag, .bytes = {}});
+    std::ranges::sort(tags, {}, &wire::UnknownTag::tag);
+  }
+  return tags;
+}
+
 // Whether the commit was taken. `expires`: kNoTimestamp for the broker's retention.
 template <class Request>
 bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& request,
@@ -224,14 +253,14 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
     answers.topic_id = topic.topic_id;
+    const bool late = copied && is_late_copy(shard, request, topic.name);
     const bool read_here = copied && may_read(status_of(shard, request.group_id), topic.name);
     for (const auto& partition : topic.partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = partition.partition_index;
-      if (read_here &&
-          !returns_with_topic(shard, request.group_id, {topic.name, partition.partition_index},
-                              partition.committed_offset)) {
-        answer.error_code = ErrorCode::kGroupSubscribedToTopic;
+      if (late || (read_here && !passes_members(shard, request.group_id, topic.name, partition))) {
+        answer.error_code =
+            late ? ErrorCode::kUnstableOffsetCommit : ErrorCode::kGroupSubscribedToTopic;
         continue;
       }
       if (read_here) doubt_members(shard, request.group_id, step.moment.now);
@@ -250,7 +279,7 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
                                            .commit_timestamp = step.moment.wall,
                                            .expire_timestamp = expires,
                                            .topic_id = topic.topic_id,
-                                           .unknown_tags = tags}});
+                                           .unknown_tags = tags_of(partition, tags)}});
     }
   }
   shard.totals.offset_commits += step.records.size();
@@ -266,8 +295,13 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
 using ResponseTopic = wire::OffsetFetchResponse::OffsetFetchResponseTopics;
 using ResponsePartition = wire::OffsetFetchResponse::OffsetFetchResponsePartitions;
 
+struct AskedTags {
+  bool origin = false;
+  bool transactional = false;
+};
+
 ResponsePartition answer_of(base::PartitionIndex partition, const PartitionOffsets* offsets,
-                            const base::TopicId& topic_id, View view, bool with_origin) {
+                            const base::TopicId& topic_id, View view, AskedTags asked) {
   if (offsets == nullptr) return no_offset(partition);
   if (view == View::kLatest && !offsets->transactional.empty()) {
     return no_offset(partition, ErrorCode::kUnstableOffsetCommit);
@@ -282,9 +316,12 @@ ResponsePartition answer_of(base::PartitionIndex partition, const PartitionOffse
   response.committed_offset = committed.offset;
   response.committed_leader_epoch = committed.leader_epoch;
   response.metadata = committed.metadata;
-  if (with_origin) {
+  if (asked.origin) {
     response.unknown_tags.push_back(wire::offset_origin_tag(
         {.committed_at = committed.commit_timestamp, .copied = committed.copied}));
+  }
+  if (asked.transactional && committed.producer_id != base::kNoProducerId) {
+    response.unknown_tags.push_back({.tag = wire::kTransactionalOffsetTag, .bytes = {}});
   }
   return response;
 }
@@ -293,7 +330,7 @@ const PartitionOffsets* at(const Timeline<PartitionOffsets>& timeline, View view
   return view == View::kCommitted ? timeline.committed() : timeline.latest();
 }
 
-void fetch_all(const GroupEntry& entry, View view, bool with_origins,
+void fetch_all(const GroupEntry& entry, View view, AskedTags asked,
                OffsetFetchResponseGroup& response) {
   for (const auto& [name, partitions] : entry.topics) {
     ResponseTopic topic;
@@ -301,7 +338,7 @@ void fetch_all(const GroupEntry& entry, View view, bool with_origins,
     for (const auto& [partition, timeline] : partitions) {
       const PartitionOffsets* offsets = at(timeline, view);
       if (offsets == nullptr || !offsets->committed) continue;
-      topic.partitions.push_back(answer_of(partition, offsets, {}, view, with_origins));
+      topic.partitions.push_back(answer_of(partition, offsets, {}, view, asked));
     }
     if (!topic.partitions.empty()) response.topics.push_back(std::move(topic));
   }
@@ -383,9 +420,10 @@ OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
     const auto* group = view == View::kCommitted ? entry->group.committed() : entry->group.latest();
     if (group == nullptr) entry = nullptr;
   }
-  const bool with_origins = wire::asks_offset_origins(request.unknown_tags);
+  const AskedTags asked{wire::asks_offset_origins(request.unknown_tags),
+                        wire::has_offset_tag(request.unknown_tags, wire::kTransactionalOffsetTag)};
   if (!request.topics) {
-    if (entry != nullptr) fetch_all(*entry, view, with_origins, response);
+    if (entry != nullptr) fetch_all(*entry, view, asked, response);
     return response;
   }
   for (const auto& topic : *request.topics) {
@@ -404,8 +442,7 @@ OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
         const auto found = partitions->find(partition);
         if (found != partitions->end()) offsets = at(found->second, view);
       }
-      answers.partitions.push_back(
-          answer_of(partition, offsets, topic.topic_id, view, with_origins));
+      answers.partitions.push_back(answer_of(partition, offsets, topic.topic_id, view, asked));
     }
   }
   return response;

@@ -1,0 +1,189 @@
+// Brings the groups' offsets to a cut, and ends the stage in which a failover depends on it.
+#include "linker/cut_failover.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/planted.h"
+#include "base/result.h"
+#include "linker/group_offsets.h"
+#include "linker/share_offsets.h"
+#include "links/stored_cut.h"
+#include "links/trim_plan.h"
+
+namespace moldau::linker {
+namespace {
+
+struct TopicAtCut {
+  links::TopicCut cut;
+  base::Timestamp taken{INT64_MAX};
+  links::Offsets ends;  // where its partitions are truncated; -1 for those that are not
+};
+
+using TopicsAtCut = std::map<base::TopicName, TopicAtCut>;
+
+// Leaves out those that transactions have never used.
+TopicsAtCut topics_at_cut(const metadata::Image& image,
+                          const std::vector<links::LocalTopic>& topics) {
+  TopicsAtCut found;
+  for (const links::LocalTopic& topic : topics) {
+    std::optional<links::TopicCut> cut = links::cut_of(image, topic);
+    if (!cut || (!cut->has_commits && cut->offsets.empty() && cut->tie.empty())) continue;
+    if (base::planted(base::PlantedBug::kOffsetsAheadOfCut)) cut = links::TopicCut();
+    // A deleted link has left no offsets to compare with.
+    const bool lists_all =
+        cut->kind == links::CutKind::kComplete && links::find_link(image, topic.link());
+    const auto time = lists_all ? links::cut_time_of(image, topic) : std::nullopt;
+    found[topic.topic().name] = {.cut = std::move(*cut),
+                                 .taken = time.value_or(base::Timestamp(INT64_MAX))};
+  }
+  return found;
+}
+
+std::map<base::GroupId, GroupOffsets> offsets_to_give(const TopicsAtCut& topics, ReadOffsets here) {
+  std::map<base::GroupId, GroupOffsets> news;
+  for (const auto& [group, offsets] : here.offsets) {
+    for (const auto& [id, at] : offsets) {
+      const auto topic = topics.find(id.topic);
+      if (topic == topics.end()) continue;
+      const auto& [cut, taken, ends] = topic->second;
+      const auto i = static_cast<std::size_t>(id.partition.value());
+      if (i < ends.size() && ends[i] != base::kNoOffset && at.committed.offset > ends[i]) {
+        news[group][id].offset = ends[i];
+      }
+      // A switchover that did not end has copied the group's first commit, which is undone.
+      if (at.committed.transactional && at.origin && at.origin->copied &&
+          at.origin->committed_at > taken && !cut.offsets.contains({group, id.partition})) {
+        news[group][id].offset = base::kNoOffset;
+      }
+    }
+  }
+  for (const auto& [name, topic] : topics) {
+    for (const auto& [key, wanted] : topic.cut.offsets) {
+      const base::TopicPartition id{.topic = name, .partition = key.second};
+      const auto& own = here.offsets[key.first];
+      if (links::judge_offset(wanted, own.contains(id) ? &own.at(id) : nullptr, std::nullopt,
+                              topic.cut.since) == links::OffsetVerdict::kCommit) {
+        news[key.first][id] = wanted;
+      }
+    }
+  }
+  return news;
+}
+
+rt::Task<client::ClientResult<void>> give_offsets(client::Cluster* own, const TopicsAtCut* topics,
+                                                  bool last) {
+  const auto refused = [](const base::GroupId& group, wire::ErrorCode error) {
+    return client::fail(error, group_error_text(group, error));
+  };
+  Coordinators listed = CO_TRY(co_await list_consumer_groups(own, nullptr));
+  ReadOffsets here = co_await read_offsets(own, std::move(listed), OffsetReading::kOrigins);
+  if (here.failure) co_return std::unexpected(*here.failure);
+  if (const auto first = here.group_errors.begin(); first != here.group_errors.end()) {
+    co_return refused(first->first, first->second);
+  }
+  auto news = offsets_to_give(*topics, std::move(here));
+  std::vector<base::GroupId> groups;
+  for (const auto& [group, offsets] : news) groups.push_back(group);
+  const Coordinators coordinators = CO_TRY(co_await find_coordinators(own, groups));
+  std::vector<GroupCommit> commits;
+  for (auto& [group, offsets] : news) {
+    if (!coordinators.contains(group)) {
+      co_return refused(group, wire::ErrorCode::kCoordinatorNotAvailable);
+    }
+    commits.push_back({.group = group,
+                       .coordinator = coordinators.at(group),
+                       .offsets = std::move(offsets),
+                       .copied = true,
+                       .last = last});
+    for (const auto& [id, offset] : commits.back().offsets) {
+      if (last && offset.transactional) commits.back().evicts_for.insert(id.topic);
+    }
+  }
+  auto results = co_await commit_offsets(own, std::move(commits));
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const TopicErrors errors = CO_TRY(std::move(results[i]));
+    for (const auto& [topic, error] : errors) {
+      // Members find the truncation by its leader epoch.
+      if (error != wire::ErrorCode::kGroupSubscribedToTopic) co_return refused(groups[i], error);
+    }
+  }
+  co_return {};
+}
+
+rt::Task<std::string> bring_groups_to_cut(Home* home, const TopicsAtCut* topics, bool last) {
+  if (topics->empty()) co_return "";
+  const std::string cannot = "The groups cannot get the offsets of the cut: ";
+  client::Cluster* own = home->own_cluster().get();
+  if (own == nullptr) co_return cannot + "this broker is fenced.";
+  const auto given = co_await give_offsets(own, topics, last);
+  if (!given) co_return cannot + given.error().message + ".";
+  links::EndsByTopic ends;
+  for (const auto& [name, topic] : *topics) {
+    if (!topic.ends.empty()) ends[name] = topic.ends;
+  }
+  if (ends.empty()) co_return "";
+  const auto held = co_await cap_share_starts(own, std::move(ends));
+  co_return held.empty() ? "" : cannot + held.begin()->second + ".";
+}
+
+// No topic with transactions opens before the groups have the offsets of all.
+rt::Task<std::string> settle_link_at_cut(Home* home, links::Situation situation,
+                                         std::vector<links::LocalTopic> topics) {
+  TopicsAtCut used = topics_at_cut(*situation.image, topics);
+  std::vector<links::Change> plain;
+  std::vector<links::Change> others;
+  for (const links::LocalTopic& topic : topics) {
+    const std::optional<links::TopicState> next = links::with_tails_found(situation, topic);
+    if (!next) continue;
+    for (std::size_t i = 0; next->trim.has_tail && i < topic.partitions(); ++i) {
+      const links::Tail* tail = links::tail_at(*next, i);
+      used[topic.topic().name].ends.push_back(tail == nullptr ? base::kNoOffset : tail->end);
+    }
+    (used.contains(topic.topic().name) ? others : plain).push_back(topic.change_to(*next));
+  }
+  if (plain.empty() && others.empty()) co_return "";
+  if (const auto link = links::find_link(*situation.image, topics.front().link())) {
+    const auto pinned =
+        co_await home->store(std::vector(1, links::pin_cut(*situation.image, *link)));
+    if (pinned.front().error_code != wire::ErrorCode::kNone) {
+      co_return may_pass(pinned.front()) ? "" : pinned.front().error_message;
+    }
+  }
+  // What is not stored is planned again.
+  static_cast<void>(co_await home->store(std::move(plain)));
+  std::string problem = co_await bring_groups_to_cut(home, &used, true);
+  if (problem.empty()) static_cast<void>(co_await home->store(std::move(others)));
+  co_return problem;
+}
+
+}  // namespace
+
+rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(Home* home, broker::ImagePtr image,
+                                                                const links::Reports* reports) {
+  std::map<std::string, std::vector<links::LocalTopic>> by_link;
+  for (const links::LocalTopic& topic : links::linked_topics(*image)) {
+    if (links::trim_stage(topic) != links::Trim::Stage::kFinding) continue;
+    by_link[std::string(topic.link())].push_back(topic);
+  }
+  std::map<base::TopicName, std::string> problems;
+  for (const auto& [link, topics] : by_link) {
+    const std::string problem =
+        co_await settle_link_at_cut(home, home->situation(*image, *reports), topics);
+    if (problem.empty()) continue;
+    for (const links::LocalTopic& topic : topics) {
+      problems[topic.topic().name] =
+          problem + " To go on without the cut, run: moldau link failover " + link + " --latest";
+    }
+  }
+  co_return problems;
+}
+
+rt::Task<std::string> leave_cut_to_groups(Home* home, broker::ImagePtr image, std::string link) {
+  TopicsAtCut used = topics_at_cut(*image, links::topics_of_link(*image, link));
+  std::erase_if(used, [](const auto& one) { return one.second.cut.offsets.empty(); });
+  co_return co_await bring_groups_to_cut(home, &used, false);
+}
+
+}  // namespace moldau::linker

@@ -1,0 +1,321 @@
+// Compares the cuts of a source with what the mirrors have.
+#include "links/cut_plan.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/hash.h"
+#include "base/planted.h"
+#include "wire/link_commands.h"
+
+namespace moldau::links {
+namespace {
+
+bool ends_below(const TopicCut& cut, const TopicCut& other) {
+  for (std::size_t i = 0; i < other.partitions.size(); ++i) {
+    if (cut.at(i).end < other.at(i).end) return true;
+  }
+  return false;
+}
+
+std::optional<LocalTopic> mirror_in_scope(const metadata::Image& image, const LinkSpec& link,
+                                          const std::string& name, const base::TopicId& source) {
+  std::optional<LocalTopic> local = LocalTopic::find(image, name);
+  if (local && (!config::is_copying(local->state()) || local->link() != link.name ||
+                !local->has_source(source))) {
+    local.reset();
+  }
+  return local;
+}
+
+bool has_commits_beyond(const Reports& reports, const LocalTopic& topic, const TopicCut& cut) {
+  for (std::size_t i = 0; i < topic.partitions(); ++i) {
+    const PartitionReport* report = reports.of(topic, i);
+    if (report != nullptr && report->commits_end > cut.at(i).end) return true;
+  }
+  return false;
+}
+
+// Of a topic without transactions a cut needs only what transactions have read.
+Offsets ends_needed(const TopicCut& cut) {
+  Offsets needed;
+  for (const PartitionCut& one : cut.partitions) {
+    needed.push_back(cut.has_commits ? one.end : base::Offset(0));
+  }
+  for (const auto& [key, committed] : cut.offsets) {
+    const auto i = static_cast<std::size_t>(key.second.value());
+    if (i < needed.size()) needed[i] = std::clamp(committed.offset, needed[i], cut.at(i).end);
+  }
+  return needed;
+}
+
+std::string lack_of(const Reports& reports, const LocalTopic& mirror, const TopicCut& cut,
+                    const TopicCut& before) {
+  if (before.has_commits && ends_below(cut, before)) {
+    return "The source's cut of " + mirror.name() + " ends below the one that is stored here.";
+  }
+  const Offsets needed = ends_needed(cut);
+  const Offsets had = before.has_commits ? ends_needed(before) : Offsets();
+  for (std::size_t i = 0; i < needed.size(); ++i) {
+    if (needed[i] <= offset_at(had, i)) continue;
+    const std::string subject = "Partition " + std::to_string(i) + " of " + mirror.name();
+    const PartitionReport* report = i < mirror.partitions() ? reports.of(mirror, i) : nullptr;
+    if (report == nullptr) return subject + " has no leader here.";
+    if (report->high_watermark < needed[i]) {
+      return subject + " lacks " + std::to_string(needed[i] - report->high_watermark) +
+             " record(s) of the next cut.";
+    }
+    // A source that has lost records may have grown to the same end.
+    const PullReport* pull = pull_of(report, mirror.link());
+    if (pull == nullptr || pull->stopped || pull->unproved) {
+      return subject + " does not copy from the source at present.";
+    }
+  }
+  return {};
+}
+
+// What the mirrors would store of that cut, or why they cannot yet.
+std::expected<TopicCuts, std::string> cuts_at(const TopicCuts& stored, const Situation& situation,
+                                              const LinkSpec& link, const CutScope& scope,
+                                              const SourceCut& source) {
+  TopicCuts next;
+  for (auto [id, cut] : source.topics) {
+    const auto wanted = scope.wanted.find(id);
+    const bool known = wanted != scope.wanted.end();
+    if (!known && (source.came < scope.listed || std::ranges::count(scope.skipped, id) > 0))
+      continue;
+    const auto mirror =
+        known ? mirror_in_scope(*situation.image, link, wanted->second, id) : std::nullopt;
+    if (!mirror) {
+      if (!cut.has_commits && cut.offsets.empty()) continue;
+      return std::unexpected((known ? "The topic " + wanted->second : "A new topic") +
+                             " is not a mirror yet.");
+    }
+    const auto found = stored.find(mirror->name());
+    const TopicCut before = found == stored.end() ? TopicCut() : found->second;
+    cut.kind = found == stored.end() ? CutKind::kProvisional : CutKind::kComplete;
+    cut.id = mirror->id();
+    cut.since = mirror_since(*mirror);
+    cut.tie = before.tie;
+    cut.has_commits = cut.has_commits || before.has_commits ||
+                      has_commits_beyond(*situation.reports, *mirror, before);
+    if (!cut.partitions.empty()) {
+      std::string lack = lack_of(*situation.reports, *mirror, cut, before);
+      if (!lack.empty()) return std::unexpected(std::move(lack));
+      if (!cut.has_commits && before.kind == CutKind::kComplete) cut.partitions = before.partitions;
+    }
+    next[mirror->name()] = std::move(cut);
+  }
+  return next;
+}
+
+void take_cuts(TopicCuts& cuts, const TopicCuts& next, const CutScope& scope) {
+  std::set<std::string_view> wanted;
+  for (const auto& [id, name] : scope.wanted) wanted.insert(name);
+  bool moved = false;
+  for (const auto& [name, cut] : next) {
+    TopicCut& stored = cuts[name];
+    if (base::planted(base::PlantedBug::kCutNotRenewed) && stored.has_commits) return;
+    moved = moved || (cut.has_commits && cut.partitions != stored.partitions);
+    stored = cut;
+    if (cut.partitions.empty()) cuts.erase(name);
+  }
+  // The ends of a mirror that is copied no more fit the others' only until those move.
+  if (moved) std::erase_if(cuts, [&](const auto& one) { return !wanted.contains(one.first); });
+}
+
+// The source forgets its ties, so they are added to the stored ones.
+void take_ties(TopicCuts& cuts, const CutScope& scope, const SourceCut& source) {
+  std::map<std::string, const TopicCut*> firsts;
+  for (const auto& [id, told] : source.topics) {
+    const auto name = scope.wanted.find(id);
+    if (told.tie.empty() || name == scope.wanted.end() || !cuts.contains(name->second)) continue;
+    TopicCut& cut = cuts[name->second];
+    if (cut.tie.empty()) cut.tie = id.to_string();
+    const std::string from = cut.tie;
+    const std::string to = firsts.try_emplace(told.tie, &cut).first->second->tie;
+    if (from == to) continue;
+    for (auto& [other, one] : cuts) {
+      if (one.tie == from) one.tie = to;
+    }
+  }
+}
+
+const LinkNote* note_of_link(const Situation& situation, std::string_view name) {
+  const std::optional<LinkSpec> link = find_link(*situation.image, name);
+  return link ? situation.reports->note_of(name, link->get(kLinkIdSetting)) : nullptr;
+}
+
+// The manager also knows until when the source has committed nothing more.
+std::optional<base::Timestamp> cut_good_until(const Situation& situation, const LocalTopic& topic,
+                                              const LinkNote* note) {
+  const std::optional<base::Timestamp> stored = cut_time_of(*situation.image, topic);
+  if (note == nullptr || note->cut_age_ms < 0) return stored;
+  return std::max(stored, std::optional(situation.now - note->cut_age_ms));
+}
+
+}  // namespace
+
+SourceCut SourceCut::of(const wire::Cut& told, base::Timestamp time) {
+  SourceCut cut{.time = time};
+  const base::Offset zero(0);
+  for (const auto& topic : told.topics) {
+    TopicCut& one = cut.topics[topic.topic_id];
+    one.has_commits = topic.has_commits;
+    if (topic.tie >= 0) one.tie = std::to_string(topic.tie);
+    for (std::size_t i = 0; i < topic.ends.size(); ++i) {
+      const base::Offset end = std::max(topic.ends[i], zero);
+      one.partitions.push_back({end, std::clamp(offset_at(topic.stable_ends, i), zero, end)});
+    }
+  }
+  for (const auto& group : told.groups) {
+    for (const auto& one : group.offsets) {
+      const auto topic = cut.topics.find(one.topic_id);
+      if (!one.transactional || one.offset < zero || topic == cut.topics.end()) continue;
+      topic->second.offsets[{group.group_id, one.partition_index}] = {
+          .offset = one.offset, .metadata = one.metadata, .transactional = true};
+    }
+  }
+  return cut;
+}
+
+void add_pending(std::vector<SourceCut>& pending, SourceCut cut) {
+  // A source that has gone back writes other records at those offsets.
+  std::erase_if(pending, [&](const SourceCut& older) {
+    return std::ranges::any_of(older.topics, [&](const auto& one) {
+      const auto now = cut.topics.find(one.first);
+      return now != cut.topics.end() && ends_below(now->second, one.second);
+    });
+  });
+  pending.push_back(std::move(cut));
+  if (pending.size() <= kPendingCutsMax) return;
+  const auto gap = [](auto at) { return (at + 1)->time - (at - 1)->time; };
+  auto closest = pending.begin() + 1;
+  for (auto at = closest; at + 1 != pending.end(); ++at) {
+    if (gap(at) < gap(closest)) closest = at;
+  }
+  pending.erase(closest);
+}
+
+CutScope CutScope::of(const metadata::Image& image, const LinkSpec& link,
+                      const std::vector<SourceTopic>& topics,
+                      const std::map<base::TopicName, Plan>& plans) {
+  namespace words = wire::link_word;
+  CutScope scope;
+  for (const SourceTopic& source : topics) {
+    const std::string& name = source.name.value();
+    const auto planned = plans.find(source.name);
+    const std::string_view state = planned == plans.end() ? "" : planned->second.state;
+    const std::optional<LocalTopic> local = LocalTopic::find(image, name);
+    const bool comes = state == (local ? words::kFailingBack : words::kStarting);
+    if (!comes && !mirror_in_scope(image, link, name, source.id)) {
+      scope.skipped.push_back(source.id);
+      continue;
+    }
+    scope.wanted[source.id] = name;
+    if (!comes || planned->second.changes.empty()) continue;
+    TopicCut cut{.kind = local ? CutKind::kBoundary : CutKind::kEmpty, .id = source.id};
+    if (local) {
+      const TopicState next = state_after(local->settings(), planned->second.changes.front());
+      const auto* saving = next.in<Saving>();
+      if (saving == nullptr) continue;
+      for (const base::Offset end : saving->boundary) cut.partitions.push_back({end, end});
+    }
+    scope.beginning[name] = std::move(cut);
+  }
+  return scope;
+}
+
+void sweep_cuts(TopicCuts& cuts, const metadata::Image& image, const LinkSpec& link,
+                const CutScope& scope) {
+  std::erase_if(cuts, [&](const auto& one) {
+    if (one.second.is_before_first() && scope.beginning.contains(one.first)) return false;
+    const std::optional<LocalTopic> local = LocalTopic::find(image, one.first);
+    return !local || local->link() != link.name || !is_cut_of(one.second, *local);
+  });
+}
+
+CutProgress advance_cuts(TopicCuts& cuts, const Situation& situation, const LinkSpec& link,
+                         const CutScope& scope, const std::vector<SourceCut>& pending) {
+  CutProgress progress{.reached = pending.size()};
+  for (; progress.reached > 0; --progress.reached) {
+    auto next = cuts_at(cuts, situation, link, scope, pending[progress.reached - 1]);
+    if (next) {
+      take_cuts(cuts, *next, scope);
+      break;
+    }
+    progress.obstacle = std::move(next.error());
+  }
+  if (!pending.empty()) take_ties(cuts, scope, pending.back());
+  return progress;
+}
+
+wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::TopicId>& topics) {
+  wire::Cut told;
+  told.time = situation.now;
+  base::Fnv64 stamp;
+  std::map<std::string, std::int32_t> ties;
+  std::map<base::GroupId, wire::Cut::Group> groups;
+  for (const base::TopicId& id : topics) {
+    const metadata::Topic* found = situation.image->topic(id);
+    if (found == nullptr) continue;
+    const LocalTopic topic(*situation.image, *found);
+    if (topic.state() == config::LinkState::kOpen || topic.state() == config::LinkState::kFenced) {
+      continue;
+    }
+    auto& one = told.topics.emplace_back();
+    one.topic_id = id;
+    stamp.add(id.to_string());
+    const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
+    if (!cut || !cut->is_whole()) continue;
+    const auto time = cut_good_until(situation, topic, note_of_link(situation, topic.link()));
+    told.time = std::min(told.time, time.value_or(told.time));
+    one.has_commits = cut->has_commits;
+    if (!cut->tie.empty()) {
+      one.tie = ties.try_emplace(cut->tie, static_cast<std::int32_t>(ties.size())).first->second;
+    }
+    stamp.add(cut->tie);
+    stamp.add(cut_time_of(*situation.image, topic).value_or(base::kNoTimestamp).value());
+    for (std::size_t i = 0; i < topic.partitions(); ++i) {
+      one.ends.push_back(cut->at(i).end);
+      one.stable_ends.push_back(cut->at(i).stable);
+      stamp.add(one.ends.back().value());
+    }
+    for (const auto& [key, committed] : cut->offsets) {
+      groups[key.first].group_id = key.first;
+      groups[key.first].offsets.push_back({.topic_id = id,
+                                           .partition_index = key.second,
+                                           .offset = committed.offset,
+                                           .metadata = committed.metadata,
+                                           .transactional = true});
+    }
+  }
+  for (auto& [id, group] : groups) told.groups.push_back(std::move(group));
+  told.stamp = static_cast<std::int64_t>(stamp.value());
+  return told;
+}
+
+void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation) {
+  const LinkNote* note = note_of_link(situation, told.name);
+  if (note != nullptr) told.cut_problem = note->cut_problem;
+  for (auto& one : told.topics) {
+    const std::optional<LocalTopic> topic = LocalTopic::find(*situation.image, one.name.view());
+    if (!topic || topic->link() != told.name) continue;
+    if (topic->state() == config::LinkState::kOpen) {
+      const Trim& trim = topic->stored().trim;
+      one.at_cut = trim.stage == Trim::Stage::kDone && trim.whole;
+      one.beyond_cut = trim.stage == Trim::Stage::kDone && trim.has_tail;
+    }
+    const std::optional<TopicCut> cut = cut_of(*situation.image, *topic);
+    if (!cut || cut->kind == CutKind::kProvisional) continue;
+    one.at_cut = cut->is_whole();
+    one.beyond_cut = has_commits_beyond(*situation.reports, *topic, *cut);
+    const auto time = cut_good_until(situation, *topic, note);
+    if (time && cut->kind == CutKind::kComplete) {
+      told.cut_age_ms = std::max<std::int64_t>(situation.now - *time, 0);
+    }
+  }
+}
+
+}  // namespace moldau::links

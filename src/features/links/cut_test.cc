@@ -1,0 +1,162 @@
+// Which cut a link stores, for whom it counts, and what a failover finds beyond it.
+#include <gtest/gtest.h>
+
+#include "links/cut_plan.h"
+#include "links/trim_plan.h"
+#include "metadata/delta.h"
+#include "record/control.h"
+
+namespace moldau::links {
+namespace {
+
+class StoredCuts : public testing::Test {
+ protected:
+  StoredCuts() {
+    for (const std::string name : {"a", "b"}) {
+      add(wire::TopicRecord{.name = base::TopicName(name), .topic_id = id(1, name)});
+      wire::PartitionRecord partition;
+      partition.topic_id = id(1, name);
+      partition.partition_id = base::PartitionIndex(0);
+      partition.leader = base::BrokerId(1);
+      partition.replicas = partition.isr = {partition.leader};
+      add(partition);
+      Change change{.name = name};
+      write_first_state(change, {.phase = Mirror{}, .link = "eu", .source = id(2, name)});
+      store(change);
+      scope_.wanted[id(2, name)] = name;
+      cuts_[name].id = id(2, name);
+    }
+  }
+
+  static base::TopicId id(std::uint64_t cluster, const std::string& name) {
+    return base::TopicId(base::Uuid{.msb = cluster, .lsb = static_cast<std::uint64_t>(name[0])});
+  }
+  void add(wire::MetadataRecord record) {
+    ASSERT_TRUE(delta_.apply({.record = std::move(record)}).has_value());
+  }
+  void store(const Change& change) {
+    const auto of_topic = std::to_underlying(metadata::ResourceType::kTopic);
+    for (const auto& setting : change.settings) {
+      add(wire::ConfigRecord{.resource_type = change.of_link ? config::kLinkResourceType : of_topic,
+                             .resource_name = change.name,
+                             .name = setting.name,
+                             .value = setting.value});
+    }
+  }
+  void store_all() { store(store_cuts(delta_.image(), link_, cuts_, {}).value_or(Change())); }
+  LocalTopic local(std::string_view name) const {
+    return {delta_.image(), *delta_.image().topic(name)};
+  }
+  // Yields its part of "b", which has no commits.
+  TopicCut& source_cuts_at(std::int64_t end) {
+    SourceCut cut{.time = base::Timestamp(end)};
+    const PartitionCut at{base::Offset(end), base::Offset(end)};
+    cut.topics[id(2, "a")] = {.has_commits = true, .partitions = {at}};
+    cut.topics[id(2, "b")] = {.partitions = {at}};
+    add_pending(pending_, std::move(cut));
+    return pending_.back().topics[id(2, "b")];
+  }
+  // Yields the stored end of "a".
+  std::int64_t reach(std::int64_t a, std::int64_t b) {
+    wire::ReportLinksResponse response;
+    for (const auto& [name, end] : {std::pair("a", a), std::pair("b", b)}) {
+      response.partitions.push_back({.topic_id = id(1, name),
+                                     .high_watermark = base::Offset(end),
+                                     .pulls = {{.link = "eu"}}});
+    }
+    Reports reports;
+    reports.add(response);
+    const CutProgress progress = advance_cuts(
+        cuts_, {.image = &delta_.image(), .reports = &reports}, link_, scope_, pending_);
+    pending_.erase(pending_.begin(), pending_.begin() + static_cast<int>(progress.reached));
+    return cuts_["a"].at(0).end.value();
+  }
+
+  metadata::Delta delta_{metadata::Image()};
+  LinkSpec link_{.name = "eu"};
+  CutScope scope_;
+  TopicCuts cuts_;
+  std::vector<SourceCut> pending_;
+};
+
+TEST_F(StoredCuts, AMirrorThatAlwaysLagsCompletesCuts) {
+  for (std::int64_t end = 1; end < 2000; ++end) {
+    source_cuts_at(end);
+    ASSERT_LE(pending_.size(), kPendingCutsMax);
+    ASSERT_GE(reach(end - 300, 0), end - 360);
+  }
+}
+
+TEST_F(StoredCuts, APlainTopicCountsAsFarAsTransactionsHaveReadIt) {
+  source_cuts_at(10).offsets[{base::GroupId("job"), base::PartitionIndex(0)}].offset =
+      base::Offset(4);
+  EXPECT_EQ(reach(10, 3), 0);
+  EXPECT_EQ(reach(10, 4), 10);
+}
+
+TEST_F(StoredCuts, ANewTopicWithCommitsIsAwaited) {
+  source_cuts_at(10);
+  pending_.back().topics[id(2, "c")].has_commits = true;
+  EXPECT_EQ(reach(10, 10), 0);
+  scope_.skipped = {id(2, "c")};
+  EXPECT_EQ(reach(10, 10), 10);
+}
+
+TEST_F(StoredCuts, ASourceThatGoesBackLowersNothingAndVoidsItsPendingCuts) {
+  source_cuts_at(10);
+  source_cuts_at(20);
+  EXPECT_EQ(reach(10, 10), 10);
+  source_cuts_at(5);
+  EXPECT_EQ(reach(20, 20), 10);
+}
+
+TEST_F(StoredCuts, AMirrorFromBeforeCutsFailsOverOnlyAtItsSecond) {
+  cuts_.clear();
+  for (const Trim::Stage stage : {Trim::Stage::kNone, Trim::Stage::kFinding}) {
+    source_cuts_at(10);
+    reach(10, 10);
+    store_all();
+    EXPECT_EQ(first_trim(delta_.image(), local("a")).stage, stage);
+  }
+}
+
+TEST_F(StoredCuts, ACutIsReadAsItWasStoredUntilItsTopicFailsBack) {
+  TopicCut& cut = cuts_["a"] = {.kind = CutKind::kComplete, .id = id(1, "a"), .tie = "t"};
+  for (int i = 0; i < 200; ++i) {
+    cut.partitions.push_back({base::Offset(i + 7), base::Offset(i)});
+    cut.offsets[{base::GroupId(i % 2 == 0 ? "x;," : "y"), base::PartitionIndex(i)}] = {
+        base::Offset(i), std::string(static_cast<std::size_t>(i), ';'), true};
+  }
+  store_all();
+  EXPECT_EQ(cuts_in_ledger(delta_.image(), "eu"), cuts_);
+  EXPECT_EQ(cut_of(delta_.image(), local("a"), 130), cut.at(130));
+  TopicState next = local("a").stored();
+  next.since = base::Timestamp(5);
+  store(local("a").change_to(next));
+  EXPECT_EQ(cut_of(delta_.image(), local("a")), std::nullopt);
+}
+
+TEST(Tails, BeginAtTheFirstCommitOfRecordsBeyondTheCut) {
+  // A producer's record, commit or abort. The second commit of producer 2 is a repeated marker.
+  const std::vector<std::pair<int, char>> log = {{2, 'r'}, {1, 'r'}, {2, 'c'}, {2, 'c'},
+                                                 {2, 'r'}, {2, 'a'}, {2, 'r'}, {2, 'c'}};
+  TailSearch search(base::Offset(3));
+  std::vector<record::StoredBatch> batches;
+  Tail tail;
+  for (const auto& [producer, what] : log) {
+    record::StoredBatch batch = record::end_txn_batch({.committed = what == 'c',
+                                                       .producer_id = base::ProducerId(producer),
+                                                       .producer_epoch = base::ProducerEpoch(0)});
+    batch.header.base_offset = base::Offset(std::ssize(batches));
+    if (what == 'r') batch.header.attributes.bits = record::BatchAttributes::kTransactionalBit;
+    ASSERT_EQ(tail, Tail());
+    tail = search.take(batches.emplace_back(batch)).value_or(Tail());
+  }
+  EXPECT_EQ(tail.text(), "1,7,1,1,2,6");
+  EXPECT_EQ(tail.for_side_topic(batches[1]).header.record_count, 1);
+  EXPECT_EQ(tail.for_side_topic(batches[4]).header.record_count, 0);
+  EXPECT_EQ(tail.for_side_topic(batches[6]).header.record_count, 1);
+}
+
+}  // namespace
+}  // namespace moldau::links

@@ -1,0 +1,235 @@
+// The texts of a stored cut; docs/formats.md describes them.
+#include "links/stored_cut.h"
+
+#include <algorithm>
+
+#include "base/base64.h"
+#include "links/description.h"
+
+namespace moldau::links {
+namespace {
+
+// Frozen. A topic's keys go on with its name and a slash.
+constexpr std::string_view kLedgerCutPrefix = "ledger.cut.";
+constexpr std::string_view kBequeathedPrefix = "moldau.link.last.cut.";
+constexpr std::string_view kCutSerialKey = "ledger.cuts";
+constexpr std::size_t kCutPartitionsInPage = 64;
+constexpr std::size_t kCutOffsetsPageBytes = 8'000;
+
+const config::Values& ledger_of_link(const metadata::Image& image [[clang::lifetimebound]],
+                                     std::string_view link) {
+  return image.configs(static_cast<metadata::ResourceType>(config::kLinkResourceType), link);
+}
+
+struct CutPlace {
+  const config::Values* values = nullptr;
+  std::string prefix;
+
+  [[nodiscard]] std::string_view text(const std::string& key) const {
+    return config::text_at(*values, prefix + key);
+  }
+};
+
+CutPlace place_of_cut(const metadata::Image& image, const LocalTopic& topic) {
+  const config::Values& ledger = ledger_of_link(image, topic.link());
+  if (ledger.empty()) return {&topic.settings(), std::string(kBequeathedPrefix)};
+  return {&ledger, std::string(kLedgerCutPrefix)};
+}
+
+std::optional<TopicCut> read_cut_head(std::string_view text) {
+  const std::vector<std::string_view> fields = config::fields_of(text, ';');
+  if (fields.size() < 4) return std::nullopt;
+  const std::int64_t kind = config::whole_number_of(fields[0]).value_or(-1);
+  const std::optional<std::int64_t> since = config::whole_number_of(fields[2]);
+  if (kind < 0 || kind > std::to_underlying(CutKind::kComplete) || !since) return std::nullopt;
+  return TopicCut{.kind = static_cast<CutKind>(kind),
+                  .id = base::TopicId(base::Uuid::parse(fields[1]).value_or(base::Uuid())),
+                  .since = base::Timestamp(*since),
+                  .has_commits = fields[3] == "1",
+                  .tie = std::string(fields.size() > 4 ? fields[4] : "")};
+}
+
+bool read_cut_ends(std::string_view page, std::vector<PartitionCut>& partitions) {
+  const Offsets numbers = config::offsets_of(page);
+  for (std::size_t i = 0; i + 1 < numbers.size(); i += 2) {
+    partitions.push_back({.end = numbers[i], .stable = numbers[i] - numbers[i + 1].value()});
+  }
+  return numbers.empty() == page.empty() && numbers.size() % 2 == 0;
+}
+
+bool read_cut_offsets(std::string_view text, CutOffsets& offsets) {
+  base::GroupId group;
+  for (const std::string_view entry : config::fields_of(text, ';')) {
+    std::vector<std::string_view> fields = config::fields_of(entry, ',');
+    fields.resize(4);
+    std::optional<std::string> name = base::from_base64(fields[0]);
+    const std::optional<std::int64_t> partition = config::whole_number_of(fields[1]);
+    const std::optional<std::int64_t> offset = config::whole_number_of(fields[2]);
+    std::optional<std::string> metadata = base::from_base64(fields[3]);
+    if (!name || !partition || !offset || !metadata) return false;
+    if (!name->empty()) group = base::GroupId(std::move(*name));
+    offsets[{group, base::PartitionIndex(static_cast<std::int32_t>(*partition))}] = {
+        .offset = base::Offset(*offset), .metadata = std::move(*metadata), .transactional = true};
+  }
+  return true;
+}
+
+// A cut that cannot be read is none, and nothing is truncated by it.
+std::optional<TopicCut> read_topic_cut(const CutPlace& place, const std::string& name) {
+  std::optional<TopicCut> cut = read_cut_head(place.text(name + "/"));
+  if (!cut) return cut;
+  std::string offsets;
+  for (std::size_t page = 0;; ++page) {
+    const std::string_view ends = place.text(name + "/e" + std::to_string(page));
+    const std::string_view groups = place.text(name + "/g" + std::to_string(page));
+    if (ends.empty() && groups.empty()) break;
+    if (!read_cut_ends(ends, cut->partitions)) return std::nullopt;
+    offsets += groups;
+  }
+  if (!read_cut_offsets(offsets, cut->offsets)) return std::nullopt;
+  return cut;
+}
+
+void write_topic_cut(config::Values& values, const std::string& stem, const TopicCut& cut) {
+  values[stem + "/"] = std::to_string(std::to_underlying(cut.kind)) + ";" + cut.id.to_string() +
+                       ";" + std::to_string(cut.since.value()) + (cut.has_commits ? ";1;" : ";0;") +
+                       cut.tie;
+  for (std::size_t i = 0; i < cut.partitions.size(); ++i) {
+    const auto& [end, stable] = cut.partitions[i];
+    std::string& page = values[stem + "/e" + std::to_string(i / kCutPartitionsInPage)];
+    page += (page.empty() ? "" : ",") + std::to_string(end.value()) + "," +
+            std::to_string(end - stable);
+  }
+  std::string text;
+  std::string_view group;
+  for (const auto& [key, committed] : cut.offsets) {
+    if (std::exchange(group, key.first.view()) != key.first.view()) text += base::to_base64(group);
+    text += "," + std::to_string(key.second.value()) + "," +
+            std::to_string(committed.offset.value()) + "," + base::to_base64(committed.metadata) +
+            ";";
+  }
+  for (std::size_t at = 0; at < text.size(); at += kCutOffsetsPageBytes) {
+    values[stem + "/g" + std::to_string(at / kCutOffsetsPageBytes)] =
+        text.substr(at, kCutOffsetsPageBytes);
+  }
+}
+
+// Makes `wanted` the only settings with that prefix.
+void replace_settings(Change& change, const config::Values& before, std::string_view prefix,
+                      const config::Values& wanted) {
+  for (auto at = before.lower_bound(prefix); at != before.end() && at->first.starts_with(prefix);
+       ++at) {
+    if (!wanted.contains(at->first))
+      change.settings.push_back({.name = at->first, .value = std::nullopt});
+  }
+  for (const auto& [key, value] : wanted) {
+    if (config::text_at(before, key) != value)
+      change.settings.push_back({.name = key, .value = value});
+  }
+}
+
+}  // namespace
+
+base::Timestamp mirror_since(const LocalTopic& topic) {
+  return topic.stored().since.value_or(base::Timestamp(0));
+}
+
+bool is_cut_of(const TopicCut& cut, const LocalTopic& topic) {
+  using enum config::LinkState;
+  if (topic.state() == kOpen || topic.state() == kFenced || topic.state() == kClosing) return false;
+  if (cut.is_before_first()) return topic.has_source(cut.id);
+  return cut.id == topic.id() && cut.since == mirror_since(topic);
+}
+
+TopicCuts cuts_in_ledger(const metadata::Image& image, std::string_view link) {
+  const CutPlace place{&ledger_of_link(image, link), std::string(kLedgerCutPrefix)};
+  TopicCuts cuts;
+  for (const auto& [key, value] : *place.values) {
+    if (!key.starts_with(place.prefix) || !key.ends_with('/')) continue;
+    const std::string name = key.substr(place.prefix.size(), key.size() - place.prefix.size() - 1);
+    if (std::optional<TopicCut> cut = read_topic_cut(place, name)) cuts[name] = std::move(*cut);
+  }
+  return cuts;
+}
+
+std::optional<TopicCut> cut_of(const metadata::Image& image, const LocalTopic& topic) {
+  std::optional<TopicCut> cut = read_topic_cut(place_of_cut(image, topic), topic.name());
+  if (cut && !is_cut_of(*cut, topic)) cut.reset();
+  return cut;
+}
+
+std::optional<PartitionCut> cut_of(const metadata::Image& image, const LocalTopic& topic,
+                                   std::size_t partition) {
+  const CutPlace place = place_of_cut(image, topic);
+  std::optional<TopicCut> cut = read_cut_head(place.text(topic.name() + "/"));
+  if (!cut || !is_cut_of(*cut, topic)) return std::nullopt;
+  const std::string key = topic.name() + "/e" + std::to_string(partition / kCutPartitionsInPage);
+  if (!read_cut_ends(place.text(key), cut->partitions)) return std::nullopt;
+  return cut->at(partition % kCutPartitionsInPage);
+}
+
+std::optional<base::Timestamp> cut_time_of(const metadata::Image& image, const LocalTopic& topic) {
+  return config::whole_number_of(place_of_cut(image, topic).text("time"))
+      .transform([](std::int64_t time) { return base::Timestamp(time); });
+}
+
+Change pin_cut(const metadata::Image& image, const LinkSpec& link) {
+  // Its text keeps its length, so that a cluster with full metadata can fail over.
+  constexpr std::int64_t kFirstSerial = 1'000'000'000'000;
+  const std::string_view serial = config::text_at(ledger_of_link(image, link.name), kCutSerialKey);
+  Change change;
+  change.of_link = true;
+  change.name = link.name;
+  change.expected = {
+      {.name = std::string(kLinkIdSetting), .value = std::string(link.get(kLinkIdSetting))},
+      {.name = std::string(kCutSerialKey), .value = std::string(serial)}};
+  set(change, kCutSerialKey,
+      std::to_string(config::whole_number_of(serial).value_or(kFirstSerial) + 1));
+  return change;
+}
+
+std::optional<Change> store_cuts(const metadata::Image& image, const LinkSpec& link,
+                                 const TopicCuts& cuts, std::optional<base::Timestamp> time) {
+  const CutPlace place{&ledger_of_link(image, link.name), std::string(kLedgerCutPrefix)};
+  config::Values wanted;
+  for (const auto& [name, cut] : cuts) write_topic_cut(wanted, place.prefix + name, cut);
+  const std::string when = time ? std::to_string(time->value()) : std::string(place.text("time"));
+  if (!cuts.empty() && !when.empty()) wanted[place.prefix + "time"] = when;
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : wanted) bytes += link.name.size() + key.size() + value.size();
+  if (bytes > kStoredCutBytesMax) return std::nullopt;
+  Change change = pin_cut(image, link);
+  replace_settings(change, *place.values, place.prefix, wanted);
+  return change;
+}
+
+std::vector<Change> bequeath_cuts(const metadata::Image& image, const LinkSpec& link,
+                                  Change& deletion) {
+  deletion.expected = pin_cut(image, link).expected;
+  const std::string prefix(kBequeathedPrefix);
+  std::vector<Change> changes;
+  for (const LocalTopic& topic : topics_of_link(image, link.name)) {
+    if (topic.link() != link.name) continue;
+    config::Values wanted;
+    if (std::optional<TopicCut> cut = cut_of(image, topic)) {
+      // Whoever may describe the topic reads its settings.
+      cut->offsets.clear();
+      write_topic_cut(wanted, prefix + topic.name(), *cut);
+      if (const auto time = cut_time_of(image, topic)) {
+        wanted[prefix + "time"] = std::to_string(time->value());
+      }
+    }
+    Change change = topic.change();
+    // The link goes whatever step the topic has taken meanwhile.
+    change.expected.clear();
+    replace_settings(change, topic.settings(), prefix, wanted);
+    if (!change.settings.empty()) changes.push_back(std::move(change));
+  }
+  return changes;
+}
+
+void drop_bequeathed_cut(Change& change, const LocalTopic& topic) {
+  replace_settings(change, topic.settings(), kBequeathedPrefix, {});
+}
+
+}  // namespace moldau::links

@@ -1,0 +1,128 @@
+// The stages of a failover at a cut.
+#include "links/trim_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "links/description.h"
+#include "links/stored_cut.h"
+#include "links/succession.h"
+#include "links/unreadable.h"
+
+namespace moldau::links {
+namespace {
+
+// A failover must not wait for a broker that is down.
+Change side_topic_for_tails(const metadata::Image& image, const LocalTopic& topic) {
+  Change change = create_side_topic(topic, {});
+  const config::Residency rule = config::Residency::of_topic(topic.settings());
+  std::int16_t replicas = 0;
+  for (const auto& [id, broker] : image.brokers()) {
+    if (replicas < change.replication_factor && broker.active() &&
+        rule.allows(config::region_of_rack(broker.rack))) {
+      ++replicas;
+    }
+  }
+  change.replication_factor = replicas;
+  return change;
+}
+
+}  // namespace
+
+Trim::Stage trim_stage(const LocalTopic& topic) {
+  return topic.state() == config::LinkState::kSealing ? topic.stored().trim.stage
+                                                      : Trim::Stage::kNone;
+}
+
+bool is_trimming(const LocalTopic& topic) {
+  return trim_stage(topic) != Trim::Stage::kNone && trim_stage(topic) != Trim::Stage::kDone;
+}
+
+const Tail* tail_at(const TopicState& state, std::size_t partition) {
+  const auto found = state.tails.find(std::to_string(partition));
+  return found == state.tails.end() ? nullptr : &found->second;
+}
+
+Trim first_trim(const metadata::Image& image, const LocalTopic& mirror) {
+  const std::optional<TopicCut> cut = cut_of(image, mirror);
+  if (!cut || cut->kind == CutKind::kProvisional) return {};
+  return {.stage = Trim::Stage::kFinding};
+}
+
+std::string split_refusal(const metadata::Image& image, const std::string& link,
+                          const std::vector<LocalTopic>& mirrors) {
+  std::map<std::string, std::string> ties;
+  std::set<base::TopicId> named;
+  for (const LocalTopic& topic : mirrors) {
+    named.insert(topic.id());
+    const std::optional<TopicCut> cut = cut_of(image, topic);
+    if (cut && !cut->tie.empty()) ties[cut->tie] = topic.name();
+  }
+  for (const LocalTopic& other : topics_of_link(image, link)) {
+    if (named.contains(other.id()) || !config::is_copying(other.state())) continue;
+    const std::optional<TopicCut> cut = cut_of(image, other);
+    if (!cut || !ties.contains(cut->tie)) continue;
+    return "Transactions tie the topic " + ties[cut->tie] + " to " + other.name() +
+           ", and a failover of only one could tear them. Add --topic " + other.name() +
+           ", or accept that with --latest.";
+  }
+  return {};
+}
+
+std::optional<TopicState> with_tails_found(const Situation& situation, const LocalTopic& topic) {
+  const auto reports = situation.reports->all_of(topic);
+  if (reports.empty() || !unreadable_problem(topic).empty()) return std::nullopt;
+  TopicState next = topic.next_step(Sealing{});
+  next.trim = {};
+  next.tails.clear();
+  const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
+  const auto is_old = [](const auto* report) { return report->commits_end == base::kNoOffset; };
+  if (!cut || cut->kind == CutKind::kProvisional || std::ranges::any_of(reports, is_old))
+    return next;
+  next.trim.whole = cut->is_whole();
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    const PartitionReport& report = *reports[i];
+    const base::Offset end = cut->at(i).end;
+    if (report.high_watermark != report.end || report.tail_beyond != end) return std::nullopt;
+    if (report.end < end && (cut->has_commits || report.commits_end > base::Offset(0))) {
+      next.trim.whole = false;
+    }
+    if (std::optional<Tail> tail = Tail::parse(report.tail)) {
+      next.tails[std::to_string(i)] = std::move(*tail);
+    }
+  }
+  next.trim.has_tail = !next.tails.empty();
+  next.trim.stage = next.trim.has_tail ? Trim::Stage::kSaving : Trim::Stage::kDone;
+  return next;
+}
+
+std::vector<Change> plan_trim(const Situation& situation, const LocalTopic& topic,
+                              const std::vector<const PartitionReport*>& reports) {
+  if (trim_stage(topic) == Trim::Stage::kFinding) return {};
+  std::vector<std::size_t> with_tail;
+  bool truncated = true;
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    const Tail* tail = tail_at(topic.stored(), i);
+    if (tail == nullptr) continue;
+    with_tail.push_back(i);
+    truncated = truncated && reports[i]->end <= tail->end && reports[i]->replicas_agree;
+  }
+  TopicState next = topic.next_step(Sealing{});
+  if (trim_stage(topic) == Trim::Stage::kSaving) {
+    const auto side = LocalTopic::find(*situation.image, side_topic_name(topic));
+    if (!side) return {side_topic_for_tails(*situation.image, topic)};
+    if (auto steps = await_side_topic(situation, topic, *side, with_tail)) return std::move(*steps);
+    next.trim.stage = Trim::Stage::kRewinding;
+    note_rewind(next, situation, topic);
+    return {topic.change_to(next)};
+  }
+  if (!truncated) return {};
+  next.trim.stage = Trim::Stage::kDone;
+  Change change = topic.change_to(next);
+  change.new_leader_epochs = true;
+  return {std::move(change)};
+}
+
+}  // namespace moldau::links
