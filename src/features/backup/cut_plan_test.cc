@@ -16,10 +16,10 @@ class CutPlan : public testing::Test {
   }
   [[nodiscard]] wire::Cut::Committed then(std::int32_t index, std::int64_t offset,
                                           bool in_txn) const {
-    return {id_, base::PartitionIndex(index), Offset(offset), "", in_txn};
+    return {id_, base::PartitionIndex(index), Offset(offset), "", in_txn, {}};
   }
   static wire::TierGroups::Partition later(std::int32_t index, std::int64_t offset, bool in_txn) {
-    return {base::PartitionIndex(index), Offset(offset), "", in_txn};
+    return {base::PartitionIndex(index), Offset(offset), "", in_txn, {}};
   }
 
   base::TopicId id_{base::Uuid{.msb = 1, .lsb = 1}};
