@@ -149,6 +149,8 @@ def test_the_former_writer_and_a_chain_follow_a_failover_at_a_cut(folder):
         eu.link_from(us, "orders|invoices")
         for region in (eu, asia):
             wait_for_committed(region, "invoices", 3)
+        side = eu.wait_for_state("us", "invoices", "mirroring")["side_topic"]
+        expect("second" in str(eu.values(side, *COMMITTED)), "the side topic lacks the transaction")
         us[1].kill()
         for region in (eu, asia):
             expect(fail_over(region, "us")["invoices"]["at_cut"], region.name)

@@ -104,7 +104,7 @@ rt::Task<bool> CutKeeper::ask() {
     if (!options || scope_.stop_requested()) co_return false;
     source_ = std::make_unique<client::Cluster>(*loop_, std::move(*options));
   }
-  if (outdated_ && pending_.empty() && loop_->now() >= renew_at_) stamp_ = 0;
+  if (outdated_ && loop_->now() >= renew_at_) stamp_ = 0;
   wire::TakeCutRequest request;
   request.pattern = link_.get(wire::link_setting::kTopics);
   request.skipped = topics_.skipped;

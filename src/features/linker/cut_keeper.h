@@ -1,6 +1,5 @@
 // CutKeeper asks the source of one link for cuts, and stores the newest that the mirrors have
-// reached. It stores them also when the source has stopped responding. Loop 0; stop() is awaited
-// before its end.
+// reached. Loop 0; stop() is awaited before its end.
 #pragma once
 
 #include <cstdint>

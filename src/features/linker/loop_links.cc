@@ -163,10 +163,14 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
       if (mirror == nullptr || !state.tail_of) return;
       target.source_name = base::TopicName(state.tail_of->name);
       const links::Tail* tail = links::tail_at(state, index_of(target));
-      if (tail == nullptr && !state.tails.empty()) continue;
-      if (tail != nullptr) target.tail = *tail;
-      target.from =
-          tail != nullptr ? tail->first : links::offset_at(mirror->from, index_of(target));
+      if (tail == nullptr && !state.tails.empty() && mirror->from.empty()) continue;
+      target.from = links::offset_at(mirror->from, index_of(target));
+      if (tail != nullptr) {
+        target.tail = *tail;
+        // A table's boundary may have been lowered.
+        if (!mirror->from.empty()) target.tail.end = target.from;
+        target.from = std::min(tail->first, target.tail.end);
+      }
     }
     give_note(target, topic);
     wanted.add(topic.link(), PullKind::kMirror, std::move(target));
@@ -322,7 +326,7 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       const replica::MissingStart missing = partition->missing_start();
       told.damaged = partition->log()->is_damaged() || missing.from < missing.upto;
       told.commits_end = producers.commits_end();
-      if (links::trim_stage(topic) == links::Trim::Stage::kFinding) tell_tail(*partition, told);
+      if (topic.state() == config::LinkState::kSealing) tell_tail(topic, *partition, told);
       told.imports = imports_of(*partition->log());
       told.replicas_agree = !replica.under_min_isr() &&
                             replica.followers_with(told.end).size() + 1 == replica.isr().size();

@@ -70,7 +70,8 @@ class LoopLinks {
 
   // loop_links_cut.cc
   void move_cuts(const metadata::Image& image, const links::LocalTopic& topic);
-  void tell_tail(const broker::Partition& partition, links::PartitionReport& told);
+  void tell_tail(const links::LocalTopic& topic, const broker::Partition& partition,
+                 links::PartitionReport& told);
   rt::Task<> find_tail(base::TopicIdPartition id, TailTerms terms);
 
   broker::ReplicaManager* replicas_;

@@ -6,6 +6,7 @@
 #include "linker/append_rules.h"
 #include "linker/loop_links.h"
 #include "links/batches.h"
+#include "links/trim_plan.h"
 
 namespace moldau::linker {
 namespace {
@@ -24,8 +25,17 @@ void LoopLinks::move_cuts(const metadata::Image& image, const links::LocalTopic&
   }
 }
 
-void LoopLinks::tell_tail(const broker::Partition& partition, links::PartitionReport& told) {
+void LoopLinks::tell_tail(const links::LocalTopic& topic, const broker::Partition& partition,
+                          links::PartitionReport& told) {
   const storage::Log& log = *partition.log();
+  // The partition's settings may be ahead of the image, or behind it.
+  told.step = std::min(told.step, topic.step());
+  if (links::trim_stage(topic) != links::Trim::Stage::kFinding) {
+    std::map<base::ProducerId, base::Offset> open;
+    for (const auto& [began, id] : log.producers().open_transactions()) open[id] = began;
+    if (!open.empty()) told.tail = links::Tail::of(told.end, std::move(open)).text();
+    return;
+  }
   const TailTerms terms{told.leader_epoch, told.step, log.options().cut_end, log.end_offset()};
   if (!log.held_for_cut()) {
     told.tail_beyond = terms.cut_end;

@@ -91,6 +91,7 @@ std::optional<links::PullReport> Puller::report(const broker::Partition& partiti
                          : pull.target.stored.note.owed_from >= base::Offset(0);
   told.unproved = !pull.prepared || pull.proving || stop || !shown;
   told.source_end = pull.source_end;
+  told.compacted_upto = std::min(pull.compacted_upto, pull.source_end);
   told.source_end_age_ms = milliseconds_in(loop_->now() - pull.heard_at);
   told.behind_ms = milliseconds_in(loop_->now() - pull.caught_up_at);
   told.stopped = pull.stopped || stop;

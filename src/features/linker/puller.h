@@ -116,8 +116,9 @@ class Puller {
     std::optional<Doubt> doubt;              // meanwhile it is in no lane
     std::optional<links::CopyNote> wanted;   // in the place of the stored one
     std::optional<links::CopyNote> sent;     // to the controller
-    bool takes_own = false;      // a table takes back its own writes, until it has all of its peer
-    base::Offset new_start{-1};  // of a mirror that has begun above offset 0
+    bool takes_own = false;  // a table takes back its own writes, until it has all of its peer
+    base::Offset compacted_upto{0};  // as in its report
+    base::Offset new_start{-1};      // of a mirror that has begun above offset 0
     base::Timestamp complete_at{0};  // when a mirror last had all of its source
     links::Checkpoint pending;       // committed once the high watermark has reached its own_end
     links::Checkpoint committed;

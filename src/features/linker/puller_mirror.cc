@@ -16,6 +16,7 @@ namespace moldau::linker {
 rt::Task<bool> Puller::prepare_mirror(PullRef pull, broker::Partition* partition) {
   storage::Log* log = partition->log();
   const base::Offset end = log->end_offset();
+  pull->compacted_upto = log->compaction_marks().compacted_upto;
   links::Mark last{.end = std::max(end, pull->target.from)};
   if (end > log->log_start_offset()) {
     if (base::planted(base::PlantedBug::kMirrorSkipsBatch)) {
@@ -161,6 +162,8 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
   if (!abort_purged(pull, *partition->log(), purged, stored)) return false;
   if (!append(pull, *partition, std::move(stored))) return false;
   partition->log()->bound_fetched_gaps(source_end);
+  if (links::has_holes(batches, pull.cursor) && partition->config().cleanup_compact)
+    pull.compacted_upto = source_end;
   if (end == base::Offset(0) && pull.cursor > end) pull.new_start = pull.cursor;
   if (!batches.empty()) advance(pull, links::Mark::of(batches.back().header()));
   return true;

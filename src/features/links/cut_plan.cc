@@ -71,6 +71,10 @@ std::string lack_of(const Reports& reports, const LocalTopic& mirror, const Topi
     if (pull == nullptr || pull->stopped || pull->unproved) {
       return subject + " does not copy from the source at present.";
     }
+    // A key would have no value at all once its newer one is set aside.
+    if (cut.has_commits && pull->compacted_upto > needed[i]) {
+      return subject + " was compacted at the source since the next cut was taken.";
+    }
   }
   return {};
 }
@@ -280,6 +284,7 @@ wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::Top
     for (std::size_t i = 0; i < topic.partitions(); ++i) {
       one.ends.push_back(cut->at(i).end);
       one.stable_ends.push_back(cut->at(i).stable);
+      one.commit_ends.push_back(cut->has_commits ? cut->at(i).end : base::Offset(0));
       stamp.add(one.ends.back().value());
     }
     for (const auto& [key, committed] : cut->offsets) {
@@ -298,10 +303,10 @@ wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::Top
 
 void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation) {
   const LinkNote* note = note_of_link(situation, told.name);
-  if (note != nullptr) told.cut_problem = note->cut_problem;
   for (auto& one : told.topics) {
     const std::optional<LocalTopic> topic = LocalTopic::find(*situation.image, one.name.view());
     if (!topic || topic->link() != told.name) continue;
+    if (note != nullptr && config::is_copying(topic->state())) told.cut_problem = note->cut_problem;
     if (topic->state() == config::LinkState::kOpen) {
       const Trim& trim = topic->stored().trim;
       one.at_cut = trim.stage == Trim::Stage::kDone && trim.whole;

@@ -62,7 +62,7 @@ class StoredCuts : public testing::Test {
     for (const auto& [name, end] : {std::pair("a", a), std::pair("b", b)}) {
       response.partitions.push_back({.topic_id = id(1, name),
                                      .high_watermark = base::Offset(end),
-                                     .pulls = {{.link = "eu"}}});
+                                     .pulls = {{.link = "eu", .compacted_upto = compacted_upto_}}});
     }
     Reports reports;
     reports.add(response);
@@ -74,6 +74,7 @@ class StoredCuts : public testing::Test {
 
   metadata::Delta delta_{metadata::Image()};
   LinkSpec link_{.name = "eu"};
+  base::Offset compacted_upto_{0};
   CutScope scope_;
   TopicCuts cuts_;
   std::vector<SourceCut> pending_;
@@ -92,6 +93,14 @@ TEST_F(StoredCuts, APlainTopicCountsAsFarAsTransactionsHaveReadIt) {
       base::Offset(4);
   EXPECT_EQ(reach(10, 3), 0);
   EXPECT_EQ(reach(10, 4), 10);
+}
+
+TEST_F(StoredCuts, ACutThatTheSourcesCompactionHasPassedIsNotStored) {
+  compacted_upto_ = base::Offset(15);
+  source_cuts_at(10);
+  EXPECT_EQ(reach(20, 20), 0);
+  source_cuts_at(15);
+  EXPECT_EQ(reach(20, 20), 15);
 }
 
 TEST_F(StoredCuts, ANewTopicWithCommitsIsAwaited) {

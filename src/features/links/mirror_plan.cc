@@ -12,6 +12,7 @@
 #include "links/restored_term.h"
 #include "links/settings_plan.h"
 #include "links/succession.h"
+#include "links/trim_plan.h"
 #include "links/unreadable.h"
 #include "wire/link_commands.h"
 
@@ -97,6 +98,12 @@ Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopi
   next.link = link.name;
   next.source = source.id;
   next.aborted.reset();
+  next.trim = {};
+  next.tails.clear();
+  for (std::size_t i = 0; i < boundary.size(); ++i) {
+    const Tail* tail = tail_at(source.state, i);
+    if (tail != nullptr && tail->end == boundary[i]) next.tails[std::to_string(i)] = *tail;
+  }
   Change change = local.change();
   keep_settings(change, next, situation, link, local, source);
   local.write(change, next);

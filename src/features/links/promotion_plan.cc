@@ -36,6 +36,10 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
   }
   TopicState next = topic.next_step(Closing{.ends = ends});
   next.aborted = open;
+  next.tails.clear();
+  for (std::size_t i = 0; i < reports.size() && next.link != kOwnCluster; ++i) {
+    if (auto tail = Tail::parse(reports[i]->tail)) next.tails[std::to_string(i)] = std::move(*tail);
+  }
   note_imports(next, situation, topic, reports);
   Change change = topic.change_to(next);
   begin_epochs(change, topic, ends);
@@ -47,7 +51,6 @@ Change begin_term(const Situation& situation, const LocalTopic& topic) {
   note_new_term(next, situation, topic);
   // A mirror of this topic may have copied the tail.
   if (next.trim.has_tail && !next.rewound.empty()) next.rewound = next.term;
-  next.tails.clear();
   next.source.reset();
   next.synced.reset();
   next.filling = Filling::kNo;
@@ -127,6 +130,7 @@ std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& t
   // A partition that has kept its records still lacks what was deleted while it was away.
   if (!next.synced) next.synced = situation.now;
   next.since = situation.now;
+  next.tails.clear();
   Change change = topic.change_to(next);
   change.new_leader_epochs = true;
   return {std::move(change)};
@@ -153,7 +157,7 @@ Change create_side_topic(const LocalTopic& topic, const Offsets& boundary) {
   write_first_state(change, {.phase = Mirror{.from = boundary},
                              .link = std::string(kOwnCluster),
                              .source = topic.id(),
-                             .tails = boundary.empty() ? topic.stored().tails : Named<Tail>(),
+                             .tails = topic.stored().tails,
                              .tail_of = tail_mark(topic)});
   return change;
 }

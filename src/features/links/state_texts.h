@@ -15,7 +15,7 @@ inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
 inline constexpr std::string_view kOwnSettingsKey = "moldau.link.settings.own";
 inline constexpr std::string_view kKeptSettingsKey = "moldau.link.settings.kept";
 inline constexpr std::string_view kTrimKey = "moldau.link.copy.trim";
-inline constexpr std::string_view kTailPrefix = "moldau.link.copy.tail.";
+inline constexpr std::string_view kTailPrefix = "moldau.link.tails.";
 // "ID;STEP". It counts only in that step.
 inline constexpr std::string_view kSwitchoverKey = "moldau.link.switchover";
 inline constexpr std::string_view kShownKey = "moldau.link.copy.shown";

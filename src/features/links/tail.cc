@@ -1,12 +1,20 @@
 #include "links/tail.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "config/link_settings.h"
 #include "record/control.h"
 
 namespace moldau::links {
+
+Tail Tail::of(base::Offset end, std::map<base::ProducerId, base::Offset> open) {
+  Tail tail{.first = end, .end = end};
+  for (const auto& [producer, began] : open) tail.first = std::min(tail.first, began);
+  if (open.size() <= kTailTransactionsMax) tail.open = std::move(open);
+  return tail;
+}
 
 std::string Tail::text() const {
   std::string text = std::to_string(first.value()) + "," + std::to_string(end.value());
@@ -57,10 +65,7 @@ std::optional<Tail> TailSearch::take(const record::StoredBatch& batch) {
     open_.erase(header.producer_id);
     return std::nullopt;
   }
-  Tail tail{.first = header.base_offset, .end = header.base_offset};
-  for (const auto& [producer, began] : open_) tail.first = std::min(tail.first, began);
-  if (open_.size() <= kTailTransactionsMax) tail.open = open_;
-  return tail;
+  return Tail::of(header.base_offset, open_);
 }
 
 }  // namespace moldau::links

@@ -22,6 +22,7 @@ struct Tail {
   // The transactions that are open at `end`, with their first offsets; empty when too many are.
   std::map<base::ProducerId, base::Offset> open;
 
+  [[nodiscard]] static Tail of(base::Offset end, std::map<base::ProducerId, base::Offset> open);
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static std::optional<Tail> parse(std::string_view text);
   // Without its records if the topic keeps them: they must not be written twice.

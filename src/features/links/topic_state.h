@@ -227,7 +227,9 @@ struct TopicState {
   std::optional<Promotion> promotion;
   std::optional<std::int64_t> aborted;  // transactions, by that promotion
   Trim trim;                            // of that promotion
-  Named<Tail> tails;  // by partition, until it has ended; its side topic has them too
+  // By partition: what a side topic is to take. After a promotion, the transactions that it has
+  // aborted, so that the former writer can save them whole.
+  Named<Tail> tails;
   std::vector<base::TopicId> restored_ids;
   std::vector<base::TopicId> restored_peers;
   std::optional<Lineage> restored;          // with which it came out of the store
