@@ -5,6 +5,7 @@ one element, and each topic, group and transactional id is the one of `names`.
 """
 
 import dataclasses
+import functools
 import io
 import pathlib
 import socket
@@ -41,6 +42,13 @@ class Names:
 
     def texts(self):
         return self.topic_name, self.group_id, self.transactional_id
+
+
+@functools.cache
+def own_message(kind, name):
+    """Of schema/own."""
+    return next(each for each in parse_all(SCHEMAS / "own")
+                if each.kind == kind and name in (each.name, each.api))
 
 
 def varint(number):
@@ -194,7 +202,8 @@ class Connection:
         """None when the server closes the connection instead of a response."""
         if self.stream is None:
             self.open()
-        request, response = REQUESTS[api], RESPONSES[api]
+        request = REQUESTS.get(api) or own_message("request", api)
+        response = RESPONSES.get(api) or own_message("response", api)
         frame = (struct.pack(">hhih4s", request.key, version, 1, 4, b"test")
                  + b"\0" * is_flexible(request, version)
                  + Writer(request, version, names or Names()).structure(request.body, given))

@@ -1,0 +1,65 @@
+"""Transactions step by step, and the cuts that a node gives."""
+
+import collections
+
+from harness import CommandError
+from share_wire import ask, batch
+
+# isort: split
+from messages import Reader, leaves, own_message
+
+
+def take_cut(node, pattern, known=0, groups=".*"):
+    """None when the known one is current. Its topics are by their names."""
+    response = ask(node, "TakeCut", 0, topics=[], skipped=[], pattern=pattern, groups=groups,
+                   known_stamp=known)
+    if response["error_code"] != 0:
+        raise CommandError(response["error_message"])
+    if not response["cut"]:
+        return None
+    message = own_message("data", "Cut")
+    cut = Reader(response["cut"], message, 0).structure(message.body)
+    names = {each["topic_id"]: each["name"]
+             for each in ask(node, "Metadata", 12, topics=None)["topics"]}
+    return cut | {"topics": {names.get(each["topic_id"]): each for each in cut["topics"]}}
+
+
+class Transactions:
+    """A transactional producer, which writes to partition 0."""
+
+    def __init__(self, cluster, name):
+        self.cluster, self.sequences = cluster, collections.Counter()
+        self.producer = {"transactional_id": name}
+        self.coordinator = self.find(name, 1)
+        given = self.insist(self.coordinator, "InitProducerId", 2, transaction_timeout_ms=600_000)
+        self.producer |= {key: given[key] for key in ("producer_id", "producer_epoch")}
+
+    def insist(self, node, api, version, **given):
+        def attempt():
+            response = ask(node, api, version, **self.producer, **given)
+            if any(value for path, value in leaves(response) if path.endswith("error_code")):
+                raise CommandError(str(response))
+            return response
+
+        return self.cluster.wait(f"{api} succeeds", attempt)
+
+    def find(self, key, kind):
+        found = self.insist(self.cluster[1], "FindCoordinator", 3, key=key, key_type=kind)
+        return self.cluster[found["node_id"]]
+
+    def send(self, topic, value):
+        self.insist(self.coordinator, "AddPartitionsToTxn", 3, name=topic, **{
+            f"v3_and_below_{key}": each for key, each in self.producer.items()})
+        records = batch(value.encode(), transactional=True, producer=(
+            self.producer["producer_id"], self.producer["producer_epoch"], self.sequences[topic]))
+        self.insist(self.cluster.leader(topic), "Produce", 9, acks=-1, name=topic, records=records)
+        self.sequences[topic] += 1
+
+    def send_offset(self, group, topic, offset):
+        node = self.find(group, 0)
+        self.insist(self.coordinator, "AddOffsetsToTxn", 3, group_id=group)
+        self.insist(node, "TxnOffsetCommit", 3, group_id=group, member_id="", name=topic,
+                    committed_offset=offset)
+
+    def end(self, commit=True):
+        self.insist(self.coordinator, "EndTxn", 3, committed=commit)

@@ -1,0 +1,93 @@
+"""A restore has each transaction whole or not at all."""
+
+from cut_wire import Transactions
+from harness import expect, guards
+from sites import Site, found
+from test_restore import committed
+
+
+def visible(site, topic):
+    return site.read(topic, "--isolation", "read_committed")
+
+
+def transfer(bank, name, order, commit=True):
+    bank.send("debits", name)
+    bank.send("credits", name)
+    bank.send_offset("bank", "orders", order)
+    bank.end(commit)
+
+
+def tear_in_the_store(old):
+    """An open transaction keeps the later debits from the store, which gets their credits."""
+    for topic in ("orders", "debits"):
+        old.tiered(topic)
+    old.tiered("credits", 2)
+    old.write("orders", ["a", "b"])
+    bank = Transactions(old, "bank")
+    transfer(bank, "first", 1)
+    old.tier("sync")
+    Transactions(old, "fees").send("debits", "fee")
+    bank.send("credits", "early")
+    old.write("credits", ["plain before"], "-p", 0)
+    transfer(bank, "second", 2)
+    transfer(bank, "aborted", 3, commit=False)
+    old.write("credits", ["plain behind"], "-p", 0)
+    old.write("orders", ["c"])
+    old.run("group", "reset", "plain", "-t", "orders", "--to", 3, "--execute")
+
+    def is_stored():
+        result = old.tier("sync", "--timeout", 1, status=1)
+        return [each["subject"] for each in result["findings"] if not each["safe"]] == ["debits-0"]
+
+    old.wait("the store has all but the debits", is_stored)
+    old.lose()
+
+
+@guards("restore")
+def test_a_restore_ends_at_a_cut_and_sets_the_rest_aside(folder):
+    with Site(folder, "old") as old:
+        tear_in_the_store(old)
+    with Site(folder, "spare") as spare:
+        result = spare.restore(old, "--topic", "credits")
+        expect(visible(spare, "credits") == ["first", "plain before"], visible(spare, "credits"))
+        expect("leaves it out" in found(result, "transaction", "topic debits")[0], result)
+        spare.tier("check", "--read-all")
+        spare.run("topic", "delete", "credits")
+        expect("can tear" in found(spare.restore(old, "--latest"), "transaction")[0], "no warning")
+        expect(len(visible(spare, "credits")) == 5, visible(spare, "credits"))
+    with Site(folder, "new") as new:
+        listed = new.tier("restore", status=1)
+        expect("debits-0" in found(listed, "transaction", old.id)[0], listed)
+        for _ in range(2):
+            result = new.restore(old, "--take-over")
+        expect(result["backups"][0]["cut_age_ms"] > result["backups"][0]["age_ms"], result)
+        seen = [visible(new, topic) for topic in ("debits", "credits", "orders")]
+        expect(seen == [["first"], ["first", "plain before"], ["a", "b", "c"]], seen)
+        offsets = [committed(new, group)["orders", 0] for group in ("bank", "plain")]
+        expect(offsets == [1, 3], offsets)
+        command = found(result, "transaction", "topic credits")[0].split("`")[1].split()
+        new.run(*command[1:])
+        aside = new.read(command[-1], "--json")
+        new.write("credits", aside, "--json-lines")
+        expect(sorted(visible(new, "credits")) == [
+            "early", "first", "plain before", "plain behind", "second"], aside)
+        new.tier("sync")
+        new.tier("check", "--read-all")
+
+
+@guards("restore")
+def test_compaction_keeps_the_values_of_the_cut(folder):
+    settings = {"log.cleaner.backoff.ms": 100}
+    with Site(folder, "old", 1, settings) as old:
+        for topic, options in (("table", ["--transactional-id", "job"]), ("witness", [])):
+            old.tiered(topic, 1, "cleanup.policy=compact", "segment.ms=1",
+                       "min.cleanable.dirty.ratio=0")
+            for value in "123":
+                old.write(topic, [f"key:{value}"], "-K", ":", *options)
+        old.wait("a table without transactions is compacted",
+                 lambda: "1" not in old.read("witness"))
+        expect(old.read("table") == ["1", "2", "3"], old.read("table"))
+        old[1].stop()
+        old[1].settings["moldau.tier.sync.ms"] = 500
+        old.start()
+        old.wait("the cut has passed the old value", lambda: "1" not in old.read("table"))
