@@ -6,6 +6,7 @@
 
 #include "client/tier_admin.h"
 #include "links/lineage.h"
+#include "links/topic_state.h"
 #include "sim/runtime/bucket.h"
 #include "sim/scenario/balancer.h"
 #include "sim/scenario/failover_clients.h"
@@ -299,9 +300,9 @@ class FailoverWorld {
           !std::ranges::equal(records, found.mirror[id], {}, &Posting::value, &Posting::value)) {
         return "the mirror of " + id.to_string() + " differs from its source";
       }
-      const auto lineage =
-          links::Lineage::of(image->topic(id.topic.view())->id,
-                             image->configs(metadata::ResourceType::kTopic, id.topic.view()), "");
+      const auto lineage = links::Lineage::of(
+          image->topic(id.topic.view())->id,
+          links::read_state(image->configs(metadata::ResourceType::kTopic, id.topic.view())), "");
       const auto index = static_cast<std::size_t>(id.partition.value());
       if (index >= lineage.last().starts.size()) return id.to_string() + " has begun no term";
       found.term_starts[id] = lineage.last().starts[index];
