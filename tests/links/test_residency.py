@@ -138,3 +138,17 @@ def test_the_region_of_a_link_is_bound_to_its_principal(folder):
                    f"moldau.residency.principals=User:CN=london={region}")
             uk.wait_for_state("eu", "patients", state, "region us" if region == "us" else "")
         uk.wait("the record", lambda: uk.values("patients") == ["a"])
+
+
+@guards("residency")
+def test_a_fetch_that_waits_gets_no_record_once_its_reader_is_abroad(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk:
+        eu.create_topic("patients", 1, *IN_EU)
+        uk.link_from(eu, "patients")
+        uk.wait_for_no_lag("eu", "patients")
+        eu.write("patients", ["before"])
+        uk.wait("the link copies", lambda: uk.values("patients"))
+        eu.run("config", "set", "broker", "all", "moldau.residency.principals=User:ANONYMOUS=us")
+        eu.write("patients", ["after"])
+        uk.wait_for_state("eu", "patients", "refused")
+        expect(uk.values("patients") == ["before"], "a record has gone abroad")
