@@ -1,8 +1,8 @@
 """A link takes no record twice, and nothing old, from a cluster that has gone back or forked."""
 
 from harness import expect, guards
-from regions import Region, merge_all, wait_until_merged
-from test_continuity import EAGER, KEYED, back_up, restart, restore
+from regions import Region, merge_all, numbered, wait_until_merged
+from test_continuity import EAGER, KEYED, back_up, names, restart, restore
 from test_standby import Guarded, pass_marker
 
 
@@ -108,8 +108,8 @@ def test_a_mirror_gets_back_what_it_compacted_before_its_source_was_restored(fol
             return "first" not in us.values("t")
 
         eu.create_topic("t", 1)
-        for line in ("a:first", "b:second"):
-            eu.write("t", [line], *KEYED)
+        eu.write("t", ["a:first"], *KEYED)
+        eu.write("t", numbered("kept", 0, 100), *KEYED)
         back_up(eu)
         eu.run("config", "set", "topic", "t", "cleanup.policy=compact", "segment.ms=1",
                "min.cleanable.dirty.ratio=0")
@@ -127,7 +127,7 @@ def test_a_mirror_gets_back_what_it_compacted_before_its_source_was_restored(fol
         us.run("link", "rejoin", "eu")
         eu.write("t", ["d:later"], *KEYED)
         us.wait_for_no_lag("eu", "t")
-        ends_with(us, "t", "later", ["first", "second"])
+        ends_with(us, "t", "later", ["first", *names("kept", 100)])
 
 
 @guards("one-writer")
