@@ -12,6 +12,11 @@
 namespace moldau::cuts {
 namespace {
 
+using Places = std::map<base::TopicId, std::size_t>;
+
+// An offset that a transaction has committed at a link's source has a negative one.
+bool is_own(base::ProducerId producer) { return producer > base::kNoProducerId; }
+
 // Disjoint sets of a cut's topics, by their places in it.
 class TiedTopics {
  public:
@@ -37,6 +42,50 @@ class TiedTopics {
   std::map<std::size_t, std::size_t> parents_;
   std::map<base::ProducerId, std::size_t> producers_;
 };
+
+void take_mirrored_topics(wire::Cut& cut, const wire::Cut& mirrored, const Places& places,
+                          TiedTopics& tied) {
+  std::map<std::int32_t, std::size_t> firsts;
+  for (const wire::Cut::Topic& topic : mirrored.topics) {
+    const std::size_t place = places.at(topic.topic_id);
+    cut.topics[place] = topic;
+    if (topic.tie >= 0) tied.tie(place, firsts.try_emplace(topic.tie, place).first->second);
+  }
+}
+
+std::vector<wire::Cut::Group> groups_at_cut(std::vector<Report::Group> read,
+                                            const wire::Cut& mirrored) {
+  std::set<base::TopicId> covered;
+  for (const wire::Cut::Topic& topic : mirrored.topics) {
+    if (!topic.ends.empty()) covered.insert(topic.topic_id);
+  }
+  std::map<base::GroupId, std::map<base::TopicIdPartition, wire::Cut::Committed>> all;
+  for (const wire::Cut::Group& group : mirrored.groups) {
+    for (const auto& one : group.offsets)
+      all[group.group_id][{one.topic_id, one.partition_index}] = one;
+  }
+  for (Report::Group& group : read) {
+    auto& offsets = all[group.group_id];
+    for (Report::Committed& one : group.offsets) {
+      const base::TopicIdPartition id{one.topic_id, one.partition_index};
+      const bool transactional = one.producer_id != base::kNoProducerId;
+      // It may have been copied from a later cut.
+      const bool copied = transactional && covered.contains(id.topic_id);
+      if (!is_own(one.producer_id) && (copied || offsets.contains(id))) continue;
+      offsets[id] = {.topic_id = id.topic_id,
+                     .partition_index = id.partition,
+                     .offset = one.offset,
+                     .metadata = std::move(one.metadata),
+                     .transactional = transactional};
+    }
+  }
+  std::vector<wire::Cut::Group> groups;
+  for (auto& [name, offsets] : all) {
+    groups.push_back({.group_id = name});
+    for (auto& [id, one] : offsets) groups.back().offsets.push_back(std::move(one));
+  }
+  return groups;
+}
 
 }  // namespace
 
@@ -101,9 +150,9 @@ std::int64_t stamp_of(const TopicList& topics, const Report& coordinators) {
 }
 
 wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
-                   const std::vector<Report::Tie>& ties) {
+                   const std::vector<Report::Tie>& ties, const wire::Cut& mirrored) {
   wire::Cut cut;
-  std::map<base::TopicId, std::size_t> places;
+  Places places;
   for (const base::TopicId& id : topics) {
     places[id] = cut.topics.size();
     cut.topics.push_back({.topic_id = id});
@@ -125,41 +174,16 @@ wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
       tied.tie_to_producer(places[id], tie.producer_id);
     }
   }
-  for (Report::Group& group : read.groups) {
-    cut.groups.push_back({.group_id = std::move(group.group_id)});
-    for (Report::Committed& one : group.offsets) {
-      if (!places.contains(one.topic_id)) continue;
-      tied.tie_to_producer(places[one.topic_id], one.producer_id);
-      cut.groups.back().offsets.push_back(
-          {.topic_id = one.topic_id,
-           .partition_index = one.partition_index,
-           .offset = one.offset,
-           .metadata = std::move(one.metadata),
-           .transactional = one.producer_id != base::kNoProducerId});
+  for (const Report::Group& group : read.groups) {
+    for (const Report::Committed& one : group.offsets) {
+      if (places.contains(one.topic_id))
+        tied.tie_to_producer(places[one.topic_id], one.producer_id);
     }
   }
+  take_mirrored_topics(cut, mirrored, places, tied);
   for (std::size_t i = 0; i < cut.topics.size(); ++i) cut.topics[i].tie = tied.number(i);
+  cut.groups = groups_at_cut(std::move(read.groups), mirrored);
   return cut;
-}
-
-void add_cut(wire::Cut& cut, wire::Cut other) {
-  cut.stamp ^= other.stamp;
-  // The ties of an assembled cut are places in it.
-  const auto first_tie = static_cast<std::int32_t>(cut.topics.size());
-  std::map<std::int32_t, std::int32_t> ties;
-  for (wire::Cut::Topic& topic : other.topics) {
-    const std::int32_t next = first_tie + static_cast<std::int32_t>(ties.size());
-    if (topic.tie >= 0) topic.tie = ties.try_emplace(topic.tie, next).first->second;
-    cut.topics.push_back(std::move(topic));
-  }
-  if (other.groups.empty()) return;
-  std::map<base::GroupId, std::size_t> places;
-  for (std::size_t i = 0; i < cut.groups.size(); ++i) places[cut.groups[i].group_id] = i;
-  for (wire::Cut::Group& group : other.groups) {
-    const auto [place, added] = places.try_emplace(group.group_id, cut.groups.size());
-    if (added) cut.groups.push_back({.group_id = group.group_id});
-    std::ranges::move(group.offsets, std::back_inserter(cut.groups[place->second].offsets));
-  }
 }
 
 }  // namespace moldau::cuts

@@ -31,11 +31,9 @@ using TopicList = std::vector<const metadata::Topic*>;
 // Changes with the coordinators' stamp, and with the partitions that are asked for.
 [[nodiscard]] std::int64_t stamp_of(const TopicList& topics, const Report& coordinators);
 
-// Without stamp and time. `read` has passed check_leaders().
+// Without stamp and time. `read` has passed check_leaders(). Of the topics in `mirrored`, that cut
+// gives the ends, and each offset that no transaction of this cluster has committed.
 [[nodiscard]] wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
-                                 const std::vector<Report::Tie>& ties);
-
-// Adds a cut of other topics.
-void add_cut(wire::Cut& cut, wire::Cut other);
+                                 const std::vector<Report::Tie>& ties, const wire::Cut& mirrored);
 
 }  // namespace moldau::cuts

@@ -38,24 +38,14 @@ class NodeCuts final : public Cuts {
 
 rt::Task<Result<Taken>> NodeCuts::take(Question question) {
   if (!node_->serving()) co_return std::unexpected(Failure{.why = "the broker does not serve"});
-  std::set<base::TopicId> own(question.topics.begin(), question.topics.end());
+  const std::set<base::TopicId> distinct(question.topics.begin(), question.topics.end());
+  question.topics.assign(distinct.begin(), distinct.end());
   Taken taken;
-  if (mirrored_ != nullptr)
-    taken = CO_TRY(co_await mirrored_->stored_cut({own.begin(), own.end()}));
+  if (mirrored_ != nullptr) taken = CO_TRY(co_await mirrored_->stored_cut(question.topics));
   wire::Cut stored = std::exchange(taken.cut, std::nullopt).value_or(wire::Cut());
   if (!question.with_groups) stored.groups.clear();
-  for (const wire::Cut::Topic& topic : stored.topics) own.erase(topic.topic_id);
-  if (!own.empty()) {
-    question.topics.assign(own.begin(), own.end());
-    question.known_stamp ^= stored.stamp;
-    taken.cut = CO_TRY(co_await taker_.take(std::move(question)));
-  } else if (question.known_stamp == 0 || question.known_stamp != stored.stamp) {
-    taken.cut = wire::Cut{.time = node_->loop0().wall_now()};
-  }
-  if (taken.cut) {
-    taken.cut->time = base::Timestamp(taken.cut->time.value() - taken.age.count());
-    add_cut(*taken.cut, std::move(stored));
-  }
+  taken.cut = CO_TRY(co_await taker_.take(std::move(question), std::move(stored)));
+  if (taken.cut) taken.cut->time = taken.cut->time - taken.age.count();
   co_return taken;
 }
 

@@ -22,6 +22,8 @@ constexpr base::Duration kHoldTimeSavedMax = std::chrono::milliseconds(600);
 constexpr base::Duration kHoldChargeMin = std::chrono::milliseconds(5);
 constexpr std::size_t kAskersWaitingMax = 64;
 constexpr base::Duration kTurnWaitMax = std::chrono::seconds(3);
+// Who may read no topic causes no work.
+constexpr std::int64_t kStampOfNothing = 1;
 constexpr int kHoldAttemptsMax = 3;
 constexpr std::uint64_t kHoldRetryMsMax = 80;
 
@@ -122,15 +124,19 @@ rt::Task<Result<void>> Taker::read_in_turn(Round* round) {
   }
 }
 
-rt::Task<Result<std::optional<wire::Cut>>> Taker::take(Question question) {
+rt::Task<Result<std::optional<wire::Cut>>> Taker::take(Question question, wire::Cut mirrored) {
   broker::ImagePtr image = node_->image();
   Round round{
       .request = {.topics = std::move(question.topics), .with_groups = question.with_groups}};
+  if (round.request.topics.empty()) {
+    if (question.known_stamp == kStampOfNothing) co_return std::nullopt;
+    co_return wire::Cut{.stamp = kStampOfNothing, .time = node_->loop0().wall_now()};
+  }
   round.holders = CO_TRY(leaders_of(topics_to_hold(*image)));
   const Report looked = CO_TRY(co_await ask(round.holders, Step::kLook, round.request));
   CO_TRY(from_leaders(topics_to_hold(*image), looked));
   TopicList topics = topics_to_read(*image, round.request);
-  if (question.known_stamp == stamp_of(topics, looked)) {
+  if (question.known_stamp == (stamp_of(topics, looked) ^ mirrored.stamp)) {
     // Its metadata may lack the coordinators that commit now.
     if (node_->cut_off()) co_return no_cut("the broker hears of no controller");
     co_return std::nullopt;
@@ -146,8 +152,9 @@ rt::Task<Result<std::optional<wire::Cut>>> Taker::take(Question question) {
   topics = topics_to_read(*image, round.request);
   CO_TRY(from_leaders(topics_to_hold(*image), round.held));
   CO_TRY(from_leaders(topics, round.read));
-  wire::Cut cut = assemble(round.request.topics, std::move(round.read), round.released.ties);
-  cut.stamp = stamp_of(topics, round.held);
+  wire::Cut cut =
+      assemble(round.request.topics, std::move(round.read), round.released.ties, mirrored);
+  cut.stamp = stamp_of(topics, round.held) ^ mirrored.stamp;
   cut.time = round.time;
   co_return std::move(cut);
 }

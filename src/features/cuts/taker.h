@@ -1,4 +1,4 @@
-// Taker takes cuts of topics that this cluster writes, one at a time and in the order of asking.
+// Taker takes cuts, one at a time and in the order of asking.
 // Its holds get a tenth of the time at most, whoever asks. Loop 0.
 #pragma once
 
@@ -21,7 +21,7 @@ class Taker {
   explicit Taker(broker::BrokerServices& node);
 
   // The topics are distinct. Nothing when the known cut still has every transaction.
-  rt::Task<Result<std::optional<wire::Cut>>> take(Question question);
+  rt::Task<Result<std::optional<wire::Cut>>> take(Question question, wire::Cut mirrored);
   void stop() { stop_.request_stop(); }
 
  private:
