@@ -29,6 +29,10 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/log/tiering/debts.cc ${src}/log/tiering/era_gate.cc
           ${src}/log/tiering/inherited_producers.cc ${src}/log/tiering/tier.cc
           ${src}/broker/replica/log_claim.cc ${src}/kraft/raft/internal/restored_voters.cc
+          ${src}/broker/coordinator/commit_gate.cc ${src}/broker/replica/term_ends.cc
+          ${src}/features/linker/abort_markers.cc ${src}/features/linker/cut_failover.cc
+          ${src}/features/linker/group_copier.cc ${src}/features/linker/loop_links_cut.cc
+          ${src}/features/links/cut_plan.cc ${src}/features/links/epoch_plan.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

@@ -137,6 +137,17 @@ INSTANTIATE_TEST_SUITE_P(OfLinks, PlantedBugs,
                                            Plant{PlantedBug::kLinksFromAnywhere, "residency"}));
 
 INSTANTIATE_TEST_SUITE_P(
+    OfAFailover, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kMarkersNotHeld, "failover", "torn: "},
+                      Plant{PlantedBug::kOffsetsAheadOfCut, "failover", "once: "},
+                      Plant{PlantedBug::kStableBeyondCut, "failover", "unsaid: "},
+                      Plant{PlantedBug::kCutNotRenewed, "failover", "cut age: "},
+                      Plant{PlantedBug::kEpochsNotRaised, "failover", "epochs: "},
+                      Plant{PlantedBug::kEpochEndsFromLog, "failover", "position: "},
+                      Plant{PlantedBug::kProducersReset, "failover", "acknowledged: "},
+                      Plant{PlantedBug::kFenceFailsProducers, "failover", "no fatal: "}));
+
+INSTANTIATE_TEST_SUITE_P(
     OfTransactions, PlantedBugs,
     ::testing::Values(
         Plant{PlantedBug::kEveryProduceVerified, "late-produce"},

@@ -149,7 +149,6 @@ class FailoverWorld {
 
   bool maybe_turn_early() {
     if (!rng().chance(1, 4)) return true;
-    handover_.turned_early = true;
     regions_.loop().mark("failover: turned early");
     turn();
     return run_up_to(1500ms);

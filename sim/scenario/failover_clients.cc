@@ -115,10 +115,11 @@ rt::Task<> FailoverClients::send(std::string name) {
 }
 
 // A transaction that is open at a promotion fails, with an error after which clients abort.
-void FailoverClients::note_failed_transaction(const std::string& name,
-                                              const client::ClientError& error) {
+void FailoverClients::note_failure(const client::TransactionalProducer& producer,
+                                   const std::string& name, const client::ClientError& error) {
   note(name + " fails: " + error.message);
-  if (error.code == wire::ErrorCode::kPolicyViolation) {
+  if (error.code == wire::ErrorCode::kPolicyViolation ||
+      producer.state() == client::TransactionState::kNeedsInit) {
     ledger_->fatal_errors.push_back(name + ": " + error.message);
   }
 }
@@ -129,7 +130,7 @@ rt::Task<> FailoverClients::recover(client::TransactionalProducer* producer, std
     const auto done =
         co_await (producer->state() == kMustAbort ? producer->abort() : producer->init());
     if (done) continue;
-    note_failed_transaction(name, done.error());
+    note_failure(*producer, name, done.error());
     co_await idle(300ms);
   }
   ledger_->producers[producer->producer_id()].insert(name);
@@ -145,7 +146,7 @@ rt::Task<> FailoverClients::tell(std::string name, int version) {
     ++busy_;
     const std::string transaction = fmt::format("{}:{}", name, number++);
     const auto done = co_await transfer(&producer, transaction);
-    if (!done) note_failed_transaction(transaction, done.error());
+    if (!done) note_failure(producer, transaction, done.error());
     --busy_;
   }
 }
@@ -162,8 +163,11 @@ FailoverClients::Outcome FailoverClients::transfer(client::TransactionalProducer
   }
   CO_TRY(co_await producer->flush());
   if (rng_.chance(1, 8)) co_return co_await producer->abort();
-  noted.commit_asked = true;
-  CO_TRY(co_await producer->commit());
+  noted.may_commit = true;
+  if (const auto ended = co_await producer->commit(); !ended) {
+    noted.may_commit = producer->state() != client::TransactionState::kMustAbort;
+    co_return ended;
+  }
   for (const std::string& value : noted.values) ledger_->acknowledged[value] = world_->now();
   note(name + " is committed");
   co_return {};
@@ -188,7 +192,7 @@ rt::Task<> FailoverClients::run_job(int version) {
       inputs.emplace_back(reading, one.partition, std::max(one.offset, base::Offset(0)));
     }
     const auto done = co_await process(&producer, &inputs);
-    if (!done) note_failed_transaction("job", done.error());
+    if (!done) note_failure(producer, "job", done.error());
   }
 }
 

@@ -49,7 +49,8 @@ class FailoverClients {
 
   rt::Task<> idle(base::Duration longest);
   void note(const std::string& text);
-  void note_failed_transaction(const std::string& name, const client::ClientError& error);
+  void note_failure(const client::TransactionalProducer& producer, const std::string& name,
+                    const client::ClientError& error);
   [[nodiscard]] client::ClusterOptions at_address(std::string name) const;
   [[nodiscard]] record::NewRecord record_of(const std::string& value) const;
   [[nodiscard]] rt::Loop& loop() const { return machine_->loop(0); }

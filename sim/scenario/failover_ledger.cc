@@ -23,7 +23,7 @@ struct FailoverRules {
       const auto visible = std::ranges::count_if(
           one.values, [this](const std::string& value) { return there.contains(value); });
       if (visible == 0) continue;
-      if (!one.commit_asked) return name + " is visible, and nobody has committed it";
+      if (!one.may_commit) return name + " is visible, and its producer knows it as aborted";
       if (visible < std::ssize(one.values)) return "only a part of " + name + " is visible";
     }
     return {};
@@ -80,8 +80,7 @@ struct FailoverRules {
     if (!ledger->resets.empty()) return ledger->resets.front();
     for (const auto& [id, offset] : ledger->went_back) {
       const base::Offset start = regions->term_starts.at(id);
-      // A mirror that lags sends a consumer back to its own end.
-      if (offset == start || handover->turned_early) continue;
+      if (offset == start) continue;
       return fmt::format("a consumer of {} went back to {}, and the term starts at {}",
                          id.to_string(), offset.value(), start.value());
     }

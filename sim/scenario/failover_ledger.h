@@ -35,7 +35,6 @@ struct Handover {
   base::Instant loses_from{};
   base::Instant loses_until{};
   bool source_is_gone = false;  // else they are in a side topic
-  bool turned_early = false;    // clients have met the mirror before its promotion
 };
 
 // Each record has a value of its own, and is known by it.
@@ -48,7 +47,7 @@ struct FailoverLedger {
 
   struct Transaction {
     std::vector<std::string> values;
-    bool commit_asked = false;
+    bool may_commit = false;  // that was asked for, and not denied
   };
 
   std::map<std::string, base::Instant> acknowledged;
