@@ -2,6 +2,7 @@
 #include "linker/cut_failover.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -11,9 +12,13 @@
 #include "linker/share_offsets.h"
 #include "links/stored_cut.h"
 #include "links/trim_plan.h"
+#include "rt/sleep.h"
 
 namespace moldau::linker {
 namespace {
+
+constexpr base::Duration kCoordinatorsPatience = std::chrono::seconds(10);
+constexpr base::Duration kCoordinatorsPause = std::chrono::milliseconds(100);
 
 struct TopicAtCut {
   links::TopicCut cut;
@@ -183,7 +188,14 @@ rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(Home* home, brok
 rt::Task<std::string> leave_cut_to_groups(Home* home, broker::ImagePtr image, std::string link) {
   TopicsAtCut used = topics_at_cut(*image, links::topics_of_link(*image, link));
   std::erase_if(used, [](const auto& one) { return one.second.cut.offsets.empty(); });
-  co_return co_await bring_groups_to_cut(home, &used, false);
+  const base::Instant deadline = home->loop().now() + kCoordinatorsPatience;
+  for (;;) {
+    std::string problem = co_await bring_groups_to_cut(home, &used, false);
+    if (problem.empty() || home->loop().now() >= deadline || !home->broker().serving()) {
+      co_return problem;
+    }
+    co_await rt::sleep_for(home->loop(), kCoordinatorsPause);
+  }
 }
 
 }  // namespace moldau::linker
