@@ -72,7 +72,11 @@ Plan stop_beyond_restore(const Situation& situation, const LinkSpec& link, const
     return {.state = wire::link_word::kStarting, .changes = {std::move(change)}};
   }
   return {.state = wire::link_word::kStopped,
-          .problem = "The source was restored, and lacks records that the mirror has."};
+          .problem =
+              "The source was restored, and lacks records that the mirror has. To make the mirror "
+              "writable as it is, use moldau link failover. To move them into a side topic, and "
+              "mirror the source again: moldau link rejoin " +
+              link.name};
 }
 
 }  // namespace moldau::links
