@@ -41,6 +41,7 @@ Regions::Adjust failover_settings(bool tiered) {
         {"listener.name.public.moldau.routing", "any"},
         {"transaction.state.log.num.partitions", "2"},
         {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"},
+        {"transaction.max.timeout.ms", "10000"},
         {"log.cleaner.backoff.ms", "2000"},
         {"remote.log.storage.system.enable", tiered ? "true" : "false"},
         {"moldau.tier.sync.ms", "2000"}};
@@ -318,8 +319,8 @@ class FailoverWorld {
         const base::TopicPartition id{topic->name, index};
         auto all = regions_.run(read_to_end(&regions_.cluster(region), id));
         if (!all)
-          return fmt::format("{} in {} cannot be read to its end", id.to_string(),
-                             kRegionNames.at(region));
+          return fmt::format("{} in {} cannot be read to its end: {}", id.to_string(),
+                             kRegionNames.at(region), all.error());
         if (is_side) {
           for (const Posting& one : *all) aside.insert(one.value);
         } else {

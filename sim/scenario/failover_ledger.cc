@@ -80,7 +80,8 @@ struct FailoverRules {
     if (!ledger->resets.empty()) return ledger->resets.front();
     for (const auto& [id, offset] : ledger->went_back) {
       const base::Offset start = regions->term_starts.at(id);
-      if (offset == start) continue;
+      // Markers may lie between the two. A record there would be missed.
+      if (offset >= start) continue;
       return fmt::format("a consumer of {} went back to {}, and the term starts at {}",
                          id.to_string(), offset.value(), start.value());
     }

@@ -65,21 +65,22 @@ rt::Task<ValidatingReader::Polled> ValidatingReader::fetch(base::TopicId topic) 
   co_return {.records = std::move(got->postings), .at_end = position_ >= got->high_watermark};
 }
 
-rt::Task<std::optional<std::vector<Posting>>> read_to_end(client::Cluster* cluster,
-                                                          base::TopicPartition partition) {
+rt::Task<std::expected<std::vector<Posting>, std::string>> read_to_end(
+    client::Cluster* cluster, base::TopicPartition partition) {
   constexpr int kIdlePollsMax = 3;
   ValidatingReader reader(*cluster, std::move(partition), base::Offset(0));
   std::vector<Posting> records;
   for (int idle = 0; idle < kIdlePollsMax;) {
     const base::Offset before = reader.position();
     const ValidatingReader::Polled polled = co_await reader.poll();
+    if (!polled.reset.empty()) co_return std::unexpected(polled.reset);
     if (polled.went_back) break;
     records.insert(records.end(), polled.records.begin(), polled.records.end());
     if (polled.at_end) co_return records;
     idle = reader.position() == before ? idle + 1 : 0;
     if (idle > 0) co_await rt::sleep_for(cluster->loop(), std::chrono::milliseconds(100));
   }
-  co_return std::nullopt;
+  co_return std::unexpected(fmt::format("nothing comes at offset {}", reader.position().value()));
 }
 
 }  // namespace moldau::sim

@@ -2,7 +2,7 @@
 // it asks each new leader where the epoch of its last batch has ended (KIP-320). One loop.
 #pragma once
 
-#include <optional>
+#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
@@ -45,8 +45,8 @@ class ValidatingReader {
   record::CodecContexts codecs_;
 };
 
-// All records up to the high watermark; nothing if they cannot be read now.
-rt::Task<std::optional<std::vector<Posting>>> read_to_end(client::Cluster* cluster,
-                                                          base::TopicPartition partition);
+// All records up to the high watermark, or why they cannot be read now.
+rt::Task<std::expected<std::vector<Posting>, std::string>> read_to_end(
+    client::Cluster* cluster, base::TopicPartition partition);
 
 }  // namespace moldau::sim
