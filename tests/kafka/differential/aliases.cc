@@ -86,17 +86,17 @@ base::ByteChain replace_producers(const base::ByteChain& batches, const Translat
 
 base::ProducerId Aliases::alias(base::ProducerId id) {
   if (id.value() < kClockedProducerIdMin) return id;
-  const auto at = std::ranges::find(producer_blocks_, id.value() / kProducerIdsInBlock);
-  const std::int64_t number = at - producer_blocks_.begin();
-  if (at == producer_blocks_.end()) producer_blocks_.push_back(id.value() / kProducerIdsInBlock);
-  return base::ProducerId((number * kProducerIdsInBlock) + (id.value() % kProducerIdsInBlock));
+  auto at = std::ranges::find_if(producer_blocks_, [id](std::int64_t first) {
+    return id.value() >= first && id.value() - first < kProducerIdsInBlock;
+  });
+  if (at == producer_blocks_.end()) at = producer_blocks_.insert(at, id.value());
+  return id - *at + ((at - producer_blocks_.begin()) * kProducerIdsInBlock);
 }
 
 base::ProducerId Aliases::actual(base::ProducerId alias) const {
   const auto number = static_cast<std::size_t>(alias.value() / kProducerIdsInBlock);
   if (alias.value() < 0 || number >= producer_blocks_.size()) return alias;
-  return base::ProducerId((producer_blocks_[number] * kProducerIdsInBlock) +
-                          (alias.value() % kProducerIdsInBlock));
+  return base::ProducerId(producer_blocks_[number] + (alias.value() % kProducerIdsInBlock));
 }
 
 base::ByteChain Aliases::alias(const base::ByteChain& batches) {
