@@ -78,8 +78,8 @@ class TwoRegions(contextlib.ExitStack):
 
     def wait_for_standby(self):
         for topic in self.writer.query("topic", "list"):
-            if re.fullmatch(LINKED, topic["name"]):
-                self.standby.wait_for_state(self.writer.name, topic["name"], "mirroring")
+            if re.fullmatch(LINKED, topic["topic"]):
+                self.standby.wait_for_state(self.writer.name, topic["topic"], "mirroring")
 
     def promote(self, command):
         self.writer, self.standby = self.standby, self.writer
@@ -139,8 +139,8 @@ class Bank(TwoRegions):
         self.wait_for_standby()
         saved = {value for region in (self.writer, self.standby)
                  for topic in region.query("topic", "list")
-                 if topic["name"].startswith("transfers.")
-                 for value in region.values(topic["name"])}
+                 if topic["topic"].startswith("transfers.")
+                 for value in region.values(topic["topic"])}
         expect(self.lost <= saved, f"no side topic has {self.lost - saved}")
         self.switch_over()
 

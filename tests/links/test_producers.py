@@ -131,6 +131,7 @@ def test_no_cluster_tells_the_wrong_outcome_after_a_failover(folder):
         same([one.send(eu, "x") for one in cut_off], [NONE, NONE])
         us.wait("the copy", lambda: len(us.values("orders", "--isolation", "read_uncommitted")) > 3)
         us.run("link", "failover", "eu")
+        same([one.send(us, "x") for one in cut_off], [ABORTABLE, ABORTABLE])
         same([one.end(us) for one in done], [INVALID_TXN_STATE, NONE])
         eu.wait_for_state("us", "orders", "mirroring")
         for region in (eu, us):

@@ -6,10 +6,13 @@
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "apis/coordinator_topic.h"
 #include "apis/on_partition.h"
 #include "apis/transactions/transactions.h"
 #include "base/backoff.h"
 #include "coordinator/transaction_partition.h"
+#include "replication/topic_lookup.h"
+#include "rt/call.h"
 #include "rt/sleep.h"
 #include "rt/sync.h"
 #include "wire/add_partitions_to_txn_request.h"
@@ -133,6 +136,11 @@ rt::Task<wire::ErrorCode> TxnVerifier::verify(TxnClaim claim) {
 rt::Task<wire::ErrorCode> TxnVerifier::ask(const TxnClaim* claim) {
   if (scope_.stop_requested()) co_return wire::ErrorCode::kNotLeaderOrFollower;
   const auto coordinator = transaction_coordinator_of(*shard_->image(), claim->transactional_id);
+  if (shard_->image()->topic(kTransactionsTopic) == nullptr) {
+    // A producer that comes from another cluster has not looked for its coordinator here.
+    BrokerServices& broker = shard_->broker();
+    co_await rt::call(scope_.loop(), broker.loop0(), broker.transactions_topic().create());
+  }
   if (!coordinator) co_return wire::ErrorCode::kCoordinatorNotAvailable;
   const auto question = std::make_shared<Question>(scope_.loop(), *claim);
   Queue& queue = queues_[*coordinator];
