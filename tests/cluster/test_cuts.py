@@ -59,7 +59,8 @@ def test_a_half_marked_transaction_holds_back_only_the_cuts_of_its_topics(folder
         job.send("near", "a")
         job.send_offset("g", "input", 0)
         cluster.start()
-        cluster.create_topic("far", 1, "--replicas", 2, "--config", "min.insync.replicas=2")
+        cluster.create_topic("far", 1, "--replication-factor", 2,
+                             "--config", "min.insync.replicas=2")
         job.send("far", "a")
         second.stop()
         job.end()
