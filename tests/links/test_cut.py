@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import signal
 import subprocess
 
 from harness import MOLDAU, expect, guards, thorough
@@ -132,6 +133,26 @@ def test_a_chain_passes_its_cut_on_and_a_deleted_link_leaves_it(folder):
         done = fail_over(us, "eu", "--latest")
         expect(not done["invoices"]["at_cut"], done)
         expect(len(us.values("invoices", *COMMITTED)) == 2, "--latest has gone back")
+
+
+@guards("link-cut")
+def test_a_job_that_has_come_early_gets_the_offsets_of_the_cut(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        begin(eu, us)
+        us.wait("its offset", lambda: us.committed("billing"))
+        command = [MOLDAU, "consume", "orders", "--group", "billing", "-b", us.bootstrap]
+        with subprocess.Popen(command) as member:
+            try:
+                us.wait("a member",
+                        lambda: us.query("group", "describe", "billing")[0]["state"] == "Stable")
+                member.send_signal(signal.SIGSTOP)
+                bill(eu, "second")
+                wait_for_committed(us, "invoices", 2)
+                done = us.query("link", "failover", "eu")
+                expect(us.committed("billing") == {("orders", 0): 2}, done)
+                expect(not done["groups_left_out"], done)
+            finally:
+                member.kill()
 
 
 @thorough

@@ -207,7 +207,7 @@ def test_a_failover_tells_the_age_of_offsets_and_no_switchover_claims_its_topics
         expect(told["offsets_age_seconds"] > 0, told)
         us[1].stop()
         us.start(us[1])
-        said = us.run("link", "failover", "eu").stdout
+        said = us.run("link", "failover", "eu", "--latest").stdout
         expect("exactly-once" in said and "does not know which other topics" in said, said)
         expect(" ago" not in said, said)
         eu.start()

@@ -106,12 +106,15 @@ rt::Task<client::ClientResult<void>> give_offsets(client::Cluster* own, const To
       if (last && offset.transactional) commits.back().evicts_for.insert(id.topic);
     }
   }
-  auto results = co_await commit_offsets(own, std::move(commits));
+  auto results = co_await commit_offsets(own, commits);
   for (std::size_t i = 0; i < results.size(); ++i) {
     const TopicErrors errors = CO_TRY(std::move(results[i]));
     for (const auto& [topic, error] : errors) {
       // Members find the truncation by its leader epoch.
-      if (error != wire::ErrorCode::kGroupSubscribedToTopic) co_return refused(groups[i], error);
+      if (error != wire::ErrorCode::kGroupSubscribedToTopic ||
+          commits[i].evicts_for.contains(topic)) {
+        co_return refused(groups[i], error);
+      }
     }
   }
   co_return {};

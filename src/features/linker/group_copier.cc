@@ -86,6 +86,10 @@ void GroupCopier::Pass::take_commit(const base::GroupId& group, const TopicError
     const auto error = refused.find(id.topic);
     if (error == refused.end()) {
       offset.settled = true;
+    } else if (error->second == wire::ErrorCode::kGroupSubscribedToTopic &&
+               offset.wanted.transactional && !topics.at(id.topic).last) {
+      // The group is not left out, since a promotion removes its members.
+      standings[id.topic].complete = false;
     } else if (error->second == wire::ErrorCode::kGroupSubscribedToTopic) {
       offset.left = "Its members read the topic here, and the source has later offsets.";
     } else if (error->second == wire::ErrorCode::kUnknownMemberId) {

@@ -349,9 +349,16 @@ rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest re
     const bool checking = name == request.checked_link && manager->check(home_.loop().now() - age);
     if (!note) continue;
     note->checking = checking;
-    for (links::TopicNote& topic : note->topics) {
-      const auto problem = transition_problems_.find(topic.name);
-      if (problem != transition_problems_.end()) topic.problem = problem->second;
+    const broker::ImagePtr image = home_.broker().image();
+    for (const auto& [topic, problem] : transition_problems_) {
+      const auto noted = std::ranges::find(note->topics, topic, &links::TopicNote::name);
+      const auto local = links::LocalTopic::find(*image, topic.view());
+      if (noted != note->topics.end()) {
+        noted->problem = problem;
+      } else if (local && local->link() == name) {
+        // A manager that has never reached its source knows no topics.
+        note->topics.push_back({.name = topic, .problem = problem});
+      }
     }
     response.notes.push_back(std::move(*note));
   }
