@@ -85,9 +85,15 @@ void Log::set_options(const LogOptions& options) {
     tier.saved = false;
   }
   if (changed.cut_end < state_->options->cut_end) state_->stable_before_hold = {};
+  LogOptions at_new_cut = *state_->options;
+  at_new_cut.cut_end = changed.cut_end;
+  at_new_cut.cut_stable = changed.cut_stable;
+  const bool only_cut_moves = changed == at_new_cut && changed != *state_->options;
   state_->options = state_->store->share(changed);
-  state_->retention_due = base::Timestamp(0);
   state_->cleaning_due = base::Timestamp(0);
+  // That happens every second, and is no reason to try a failed compaction again.
+  if (only_cut_moves) return;
+  state_->retention_due = base::Timestamp(0);
   state_->cleaning_put_off = {};
   state_->uncleanable = false;
   if (log_start_offset() <= start) return;
