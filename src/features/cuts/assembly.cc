@@ -48,7 +48,12 @@ void take_mirrored_topics(wire::Cut& cut, const wire::Cut& mirrored, const Place
   std::map<std::int32_t, std::size_t> firsts;
   for (const wire::Cut::Topic& topic : mirrored.topics) {
     const std::size_t place = places.at(topic.topic_id);
-    cut.topics[place] = topic;
+    const wire::Cut::Topic read = std::exchange(cut.topics[place], topic);
+    // The stored ends of a mirror without commits stand still, but transactions read on in it.
+    for (std::size_t i = 0; i < std::min(topic.ends.size(), read.ends.size()); ++i) {
+      if (topic.has_commits || read.commit_ends[i] > topic.ends[i]) continue;
+      cut.topics[place].ends[i] = std::max(topic.ends[i], read.ends[i]);
+    }
     if (topic.tie >= 0) tied.tie(place, firsts.try_emplace(topic.tie, place).first->second);
   }
 }

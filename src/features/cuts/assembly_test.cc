@@ -25,6 +25,12 @@ TEST(Assembly, ADeposedLeaderSpeaksForNoPartition) {
   EXPECT_FALSE(check_leaders({&topic}, {.partitions = {deposed, present}}));
 }
 
+TEST(Assembly, AMirrorWithoutCommitsEndsAtItsHighWatermark) {
+  const Report read{.partitions = {{.topic_id = kInput, .end = Offset(9)}}};
+  const wire::Cut mirrored{.topics = {{.topic_id = kInput, .ends = {Offset(5)}}}};
+  EXPECT_EQ(assemble({kInput}, read, {}, mirrored).topics.at(0).ends, std::vector{Offset(9)});
+}
+
 TEST(Assembly, AJobThatReadsAMirrorKeepsItsOffsets) {
   const auto group = [](const char* name, std::int64_t producer) {
     return Report::Group{
@@ -32,7 +38,7 @@ TEST(Assembly, AJobThatReadsAMirrorKeepsItsOffsets) {
         .offsets = {
             {.topic_id = kInput, .offset = Offset(4), .producer_id = base::ProducerId(producer)}}};
   };
-  const Report read{.partitions = {{.topic_id = kInput, .end = Offset(9)},
+  const Report read{.partitions = {{.topic_id = kInput, .end = Offset(9), .commit_end = Offset(8)},
                                    {.topic_id = kOutput, .end = Offset(3)}},
                     .groups = {group("copied", -2), group("job", 7)}};
   const wire::Cut mirrored{.topics = {{.topic_id = kInput, .ends = {Offset(5)}}},
