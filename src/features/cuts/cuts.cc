@@ -21,6 +21,9 @@
 namespace moldau::cuts {
 namespace {
 
+// So one client cannot fill the taker's queue, in which the links and the backup wait too.
+constexpr std::size_t kAskersOfPrincipalMax = 16;
+
 class NodeCuts final : public Cuts {
  public:
   explicit NodeCuts(broker::BrokerServices& node) : node_(&node), taker_(node) {}
@@ -28,13 +31,25 @@ class NodeCuts final : public Cuts {
   void add_apis(broker::ApiTable& table) override;
   void stop() override { taker_.stop(); }
   rt::Task<Result<Taken>> take(Question question) override;
+  rt::Task<Result<Taken>> take_for(std::string principal, Question question);
   void set_mirrored(MirroredCuts& mirrored) override { mirrored_ = &mirrored; }
 
  private:
   broker::BrokerServices* node_;
   Taker taker_;
   MirroredCuts* mirrored_ = nullptr;
+  std::multiset<std::string> askers_;
 };
+
+rt::Task<Result<Taken>> NodeCuts::take_for(std::string principal, Question question) {
+  if (askers_.count(principal) >= kAskersOfPrincipalMax) {
+    co_return std::unexpected(Failure{.why = principal + " asks this broker for too many at once"});
+  }
+  const auto asker = askers_.insert(std::move(principal));
+  Result<Taken> taken = co_await take(std::move(question));
+  askers_.erase(asker);
+  co_return taken;
+}
 
 rt::Task<Result<Taken>> NodeCuts::take(Question question) {
   if (!node_->serving()) co_return std::unexpected(Failure{.why = "the broker does not serve"});
@@ -103,7 +118,7 @@ rt::Task<Result<void>> keep_chosen_groups(broker::ApiContext* shard,
   co_return Result<void>();
 }
 
-rt::Task<Result<wire::TakeCutResponse>> cut_for(Cuts* cuts, broker::ApiContext* shard,
+rt::Task<Result<wire::TakeCutResponse>> cut_for(NodeCuts* cuts, broker::ApiContext* shard,
                                                 broker::RequestContext context,
                                                 wire::TakeCutRequest request) {
   // A cut that was taken for another pattern lacks groups.
@@ -115,8 +130,9 @@ rt::Task<Result<wire::TakeCutResponse>> cut_for(Cuts* cuts, broker::ApiContext* 
   Question question{.topics = topics,
                     .with_groups = !request.groups.empty(),
                     .known_stamp = request.known_stamp ^ of_pattern};
-  Taken taken = CO_TRY(
-      co_await rt::call(shard->loop(), shard->broker().loop0(), cuts->take(std::move(question))));
+  Taken taken =
+      CO_TRY(co_await rt::call(shard->loop(), shard->broker().loop0(),
+                               cuts->take_for(context.principal.to_string(), std::move(question))));
   if (!taken.cut) co_return wire::TakeCutResponse{.age_ms = taken.age};
   wire::Cut cut = std::move(*taken.cut);
   cut.stamp ^= of_pattern;
