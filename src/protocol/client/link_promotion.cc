@@ -23,6 +23,8 @@ using Steps = std::map<base::TopicName, std::int64_t>;
 
 constexpr base::Duration kPromotionLook = std::chrono::milliseconds(100);
 constexpr base::Duration kConfirmationTimeMax = std::chrono::seconds(10);
+// The cut of a healthy link is younger.
+constexpr base::Duration kNextCutWaitMax = std::chrono::seconds(3);
 // Looks for which a halt has to last: the manager's notes are a round old, and a broker of 0.3.0
 // does not tell whether it has heard of the command.
 constexpr int kLooksUntilBelieved = 15;
@@ -291,6 +293,24 @@ bool ends_are_comparable(const ToldTopic& topic) {
                              &wire::DescribeLinksResponse::Stop::kind) == 0);
 }
 
+// While the source still gives cuts, the next one has the transactions that were just copied.
+rt::Task<ClientResult<ToldLink>> describe_at_next_cut(Cluster* cluster,
+                                                      const PromotionOrder* order) {
+  const auto would_lose = [](const ToldTopic& topic) {
+    return topic.beyond_cut && topic.state == link_word::kMirroring;
+  };
+  for (const base::Instant began = cluster->loop().now();;) {
+    const base::Duration waited = cluster->loop().now() - began;
+    ToldLink link = CO_TRY(co_await describe_one_link(cluster, order->link, true));
+    const base::Duration age = link.cut_age_ms < 0 ? waited : base::Milliseconds64(link.cut_age_ms);
+    if (order->latest || age < waited || age >= kNextCutWaitMax ||
+        link.state == link_word::kRetrying || std::ranges::none_of(link.topics, would_lose) ||
+        !co_await rt::sleep_for(cluster->loop(), kPromotionLook, cluster->token())) {
+      co_return link;
+    }
+  }
+}
+
 // The leaders forget what they have heard of the source when they stop fetching, so `before`
 // counts.
 FailedOverTopic failed_over_topic(const ToldTopic& topic, const ToldTopic* before) {
@@ -427,7 +447,7 @@ rt::Task<ClientResult<CancelClaims>> cancel_switchover(Cluster* cluster, Promoti
 }
 
 rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrder order) {
-  const ToldLink before = CO_TRY(co_await describe_one_link(cluster, order.link, true));
+  const ToldLink before = CO_TRY(co_await describe_at_next_cut(cluster, &order));
   const base::Instant began = cluster->loop().now();
   wire::ManageLinkRequest request = link_request(LinkCommand::kFailover, order.link, order.topics);
   request.latest = order.latest;
