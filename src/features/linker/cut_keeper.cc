@@ -15,6 +15,8 @@ namespace {
 
 constexpr base::Duration kCutPeriod = std::chrono::milliseconds(800);
 constexpr base::Duration kCutPeriodMax = std::chrono::seconds(30);
+// Links that began together would always ask together, and the source would refuse the same ones.
+constexpr std::uint64_t kCutSpreadMs = 50;
 // Both sides look at all partitions for a cut.
 constexpr base::Duration kCutPeriodPerPartition = std::chrono::microseconds(200);
 constexpr base::Duration kCutRenewalPeriod = std::chrono::seconds(5);
@@ -93,7 +95,8 @@ rt::Task<> CutKeeper::keep_asking() {
       continue;
     }
     if (co_await ask()) news_.notify_all();
-    co_await rt::sleep_until(*loop_, began + cut_period_for(partitions_), scope_.token());
+    const auto early = std::chrono::milliseconds(loop_->rng().below(kCutSpreadMs));
+    co_await rt::sleep_until(*loop_, began + cut_period_for(partitions_) - early, scope_.token());
   }
 }
 
@@ -207,6 +210,7 @@ rt::Task<> CutKeeper::store_reached(links::TopicCuts beginning) {
   const bool stored = cuts == before || co_await store(image, &cuts, time);
   if (stored && time) {
     good_until_ = time;
+    if (progress.keeps_last) --progress.reached;
     pending_.erase(pending_.begin(),
                    pending_.begin() + static_cast<std::ptrdiff_t>(progress.reached));
   }

@@ -180,6 +180,17 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
 rt::Task<> LinkManager::follow_cuts(Round* round) {
   links::CutScope topics = links::CutScope::of(*round->image, link_, round->topics, round->plans);
   topics.listed = round->began;
+  // Each round plans anew a mirror that this cluster refuses to create. No cut may wait for it.
+  for (std::size_t i = 0; note_ && i < note_->topics.size(); ++i) {
+    const links::TopicNote& last = note_->topics[i];
+    const auto cut = topics.beginning.find(last.name.view());
+    if (last.state != wire::link_word::kRefused || cut == topics.beginning.end() ||
+        cut->second.kind != links::CutKind::kEmpty) {
+      continue;
+    }
+    topics.wanted.erase(cut->second.id);
+    topics.skipped.push_back(cut->second.id);
+  }
   co_await cuts_.follow(source_.get(), link_, std::move(topics), &round->reports);
 }
 

@@ -2,6 +2,7 @@
 #include "links/cut_plan.h"
 
 #include <algorithm>
+#include <chrono>
 #include <set>
 #include <utility>
 
@@ -11,6 +12,9 @@
 
 namespace moldau::links {
 namespace {
+
+// For so long a cut waits for the first copy of a mirror that the others do not depend on.
+constexpr base::Duration kNewcomerPatience = std::chrono::seconds(3);
 
 bool ends_below(const TopicCut& cut, const TopicCut& other) {
   for (std::size_t i = 0; i < other.partitions.size(); ++i) {
@@ -79,12 +83,50 @@ std::string lack_of(const Reports& reports, const LocalTopic& mirror, const Topi
   return {};
 }
 
+// A first copy can take days. These topics of the source's cut stay without a cut meanwhile, so
+// that the older mirrors go on: the new mirrors that lack it, with those that are tied to them.
+std::set<base::TopicId> late_newcomers(const TopicCuts& stored, const Situation& situation,
+                                       const LinkSpec& link, const CutScope& scope,
+                                       const SourceCut& source) {
+  if (scope.listed < source.came + kNewcomerPatience) return {};
+  struct Tied {
+    std::set<base::TopicId> topics;
+    bool has_older = false;
+    bool lacks = false;
+  };
+  std::map<std::string, Tied> ties;
+  bool older_wait = false;
+  for (const auto& [id, cut] : source.topics) {
+    const auto name = scope.wanted.find(id);
+    if (name == scope.wanted.end()) continue;
+    Tied& tied = ties[cut.tie.empty() ? id.to_string() : cut.tie];
+    tied.topics.insert(id);
+    const auto found = stored.find(name->second);
+    const CutKind kind = found == stored.end() ? CutKind::kEmpty : found->second.kind;
+    if (kind == CutKind::kComplete || kind == CutKind::kBoundary) {
+      tied.has_older = true;
+      older_wait = older_wait || cut.has_commits;
+    } else if (const auto mirror = mirror_in_scope(*situation.image, link, name->second, id)) {
+      TopicCut needed = cut;
+      needed.has_commits = cut.has_commits || has_commits_beyond(*situation.reports, *mirror, {});
+      tied.lacks = tied.lacks || !lack_of(*situation.reports, *mirror, needed, {}).empty();
+    }
+  }
+  std::set<base::TopicId> late;
+  for (auto& [tie, tied] : ties) {
+    if (older_wait && tied.lacks && !tied.has_older) late.merge(tied.topics);
+  }
+  return late;
+}
+
 // What the mirrors would store of that cut, or why they cannot yet.
 std::expected<TopicCuts, std::string> cuts_at(const TopicCuts& stored, const Situation& situation,
                                               const LinkSpec& link, const CutScope& scope,
-                                              const SourceCut& source) {
+                                              const SourceCut& source,
+                                              const std::set<base::TopicId>& late) {
   TopicCuts next;
   for (auto [id, cut] : source.topics) {
+    if (late.contains(id)) cut = TopicCut();
     const auto wanted = scope.wanted.find(id);
     const bool known = wanted != scope.wanted.end();
     if (!known && (source.came < scope.listed || std::ranges::count(scope.skipped, id) > 0))
@@ -114,7 +156,8 @@ std::expected<TopicCuts, std::string> cuts_at(const TopicCuts& stored, const Sit
   return next;
 }
 
-void take_cuts(TopicCuts& cuts, const TopicCuts& next, const CutScope& scope) {
+void take_cuts(TopicCuts& cuts, const TopicCuts& next, const metadata::Image& image,
+               const CutScope& scope) {
   std::set<std::string_view> wanted;
   for (const auto& [id, name] : scope.wanted) wanted.insert(name);
   bool moved = false;
@@ -125,8 +168,15 @@ void take_cuts(TopicCuts& cuts, const TopicCuts& next, const CutScope& scope) {
     stored = cut;
     if (cut.partitions.empty()) cuts.erase(name);
   }
-  // The ends of a mirror that is copied no more fit the others' only until those move.
-  if (moved) std::erase_if(cuts, [&](const auto& one) { return !wanted.contains(one.first); });
+  if (!moved) return;
+  // The ends of a mirror that the cut leaves out fit the others' no more. A failover that has begun
+  // still needs them, to keep readers from its tail.
+  std::erase_if(cuts, [&](const auto& one) {
+    const auto& [name, cut] = one;
+    if (next.contains(name) || (cut.is_before_first() && wanted.contains(name))) return false;
+    const std::optional<LocalTopic> local = LocalTopic::find(image, name);
+    return local && config::is_copying(local->state());
+  });
 }
 
 // The source forgets its ties, so they are added to the stored ones.
@@ -244,9 +294,12 @@ CutProgress advance_cuts(TopicCuts& cuts, const Situation& situation, const Link
                          const CutScope& scope, const std::vector<SourceCut>& pending) {
   CutProgress progress{.reached = pending.size()};
   for (; progress.reached > 0; --progress.reached) {
-    auto next = cuts_at(cuts, situation, link, scope, pending[progress.reached - 1]);
+    const SourceCut& source = pending[progress.reached - 1];
+    const std::set<base::TopicId> late = late_newcomers(cuts, situation, link, scope, source);
+    auto next = cuts_at(cuts, situation, link, scope, source, late);
     if (next) {
-      take_cuts(cuts, *next, scope);
+      progress.keeps_last = !late.empty();
+      take_cuts(cuts, *next, *situation.image, scope);
       break;
     }
     progress.obstacle = std::move(next.error());
@@ -314,7 +367,7 @@ void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situatio
     }
     const std::optional<TopicCut> cut = cut_of(*situation.image, *topic);
     if (!cut || cut->kind == CutKind::kProvisional) continue;
-    one.at_cut = cut->is_whole();
+    one.at_cut = fits_other_mirrors(*situation.image, *topic, *cut);
     one.beyond_cut = has_commits_beyond(*situation.reports, *topic, *cut);
     const auto time = cut_good_until(situation, *topic, note);
     if (time && cut->kind == CutKind::kComplete) {

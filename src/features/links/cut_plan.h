@@ -48,6 +48,7 @@ void sweep_cuts(TopicCuts& cuts, const metadata::Image& image, const LinkSpec& l
 
 struct CutProgress {
   std::size_t reached = 0;  // so many of the pending cuts are done with
+  bool keeps_last = false;  // but a new mirror has yet to reach the last of those
   std::string obstacle;     // of the next one
 };
 

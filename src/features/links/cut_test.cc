@@ -111,6 +111,35 @@ TEST_F(StoredCuts, ANewTopicWithCommitsIsAwaited) {
   EXPECT_EQ(reach(10, 10), 10);
 }
 
+TEST_F(StoredCuts, AFirstCopyHoldsBackOnlyTheMirrorsThatAreTiedToIt) {
+  cuts_["a"].kind = CutKind::kComplete;
+  TopicCut& newcomer = source_cuts_at(10);
+  newcomer.has_commits = true;
+  EXPECT_EQ(reach(10, 1), 0);
+  scope_.listed = scope_.listed + std::chrono::minutes(1);
+  newcomer.tie = pending_.back().topics[id(2, "a")].tie = "0";
+  EXPECT_EQ(reach(10, 1), 0);
+  newcomer.tie = "1";
+  EXPECT_EQ(reach(10, 1), 10);
+  EXPECT_FALSE(cuts_.contains("b"));
+  source_cuts_at(20).has_commits = true;
+  EXPECT_EQ(reach(20, 20), 20);
+  EXPECT_EQ(cuts_["b"].kind, CutKind::kProvisional);
+}
+
+TEST_F(StoredCuts, AMirrorThatTheSourceLeavesOutKeepsItsCutOnlyInAFailover) {
+  for (const std::int64_t end : {10, 30}) {
+    source_cuts_at(end);
+    reach(end, end);
+    const bool fails_over = end == 30;
+    if (fails_over) store(local("b").step_to(Sealing{}));
+    source_cuts_at(end + 1);
+    pending_.back().topics.erase(id(2, "b"));
+    EXPECT_EQ(reach(end + 1, end), end + 1);
+    EXPECT_EQ(cuts_.contains("b"), fails_over);
+  }
+}
+
 TEST_F(StoredCuts, ASourceThatGoesBackLowersNothingAndVoidsItsPendingCuts) {
   source_cuts_at(10);
   source_cuts_at(20);

@@ -173,6 +173,12 @@ std::optional<base::Timestamp> cut_time_of(const metadata::Image& image, const L
       .transform([](std::int64_t time) { return base::Timestamp(time); });
 }
 
+bool fits_other_mirrors(const metadata::Image& image, const LocalTopic& topic,
+                        const TopicCut& cut) {
+  // The source of a new mirror may be older than the cut that the others have reached.
+  return cut.is_whole() && (cut.kind != CutKind::kEmpty || !cut_time_of(image, topic));
+}
+
 Change pin_cut(const metadata::Image& image, const LinkSpec& link) {
   // Its text keeps its length, so that a cluster with full metadata can fail over.
   constexpr std::int64_t kFirstSerial = 1'000'000'000'000;

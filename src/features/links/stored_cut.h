@@ -74,6 +74,9 @@ using TopicCuts = std::map<std::string, TopicCut, std::less<>>;  // by name
 // The topic's cut has all that was committed before this, by this cluster's clock.
 [[nodiscard]] std::optional<base::Timestamp> cut_time_of(const metadata::Image& image,
                                                          const LocalTopic& topic);
+// Whether the topic's cut has the same transactions as those of its link's other mirrors.
+[[nodiscard]] bool fits_other_mirrors(const metadata::Image& image, const LocalTopic& topic,
+                                      const TopicCut& cut);
 
 // Changes no cut, and makes each change of one fail that was planned on this image or before.
 [[nodiscard]] Change pin_cut(const metadata::Image& image, const LinkSpec& link);

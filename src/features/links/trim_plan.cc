@@ -81,7 +81,7 @@ std::optional<TopicState> with_tails_found(const Situation& situation, const Loc
   const auto is_old = [](const auto* report) { return report->commits_end == base::kNoOffset; };
   if (!cut || cut->kind == CutKind::kProvisional || std::ranges::any_of(reports, is_old))
     return next;
-  next.trim.whole = cut->is_whole();
+  next.trim.whole = fits_other_mirrors(*situation.image, topic, *cut);
   for (std::size_t i = 0; i < reports.size(); ++i) {
     const PartitionReport& report = *reports[i];
     const base::Offset end = cut->at(i).end;

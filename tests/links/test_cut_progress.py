@@ -1,0 +1,71 @@
+"""What must not hold a link's cut back, and what a failover claims for a mirror outside of it."""
+
+import os
+
+from cut_wire import Transactions
+from harness import expect, guards, thorough
+from regions import Region
+from test_cut import COMMITTED, begin, fail_over, hold_the_cut, wait_for_committed
+
+
+def commit(producer, *topics):
+    for topic in topics:
+        producer.send(topic, "paid")
+    producer.end()
+
+
+@guards("link-cut")
+def test_a_topic_that_the_cluster_refuses_holds_back_no_cut(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", 1, {"moldau.partitions.max": 2}) as us:
+        eu.create_topic("small", 1)
+        eu.create_topic("large", 3)
+        commit(Transactions(eu, "bank"), "small", "large")
+        us.link_from(eu, ".*")
+        wait_for_committed(us, "small", 1)
+
+
+@thorough
+def test_a_failover_without_lag_from_a_running_source_keeps_every_transaction(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("t", 1)
+        us.link_from(eu, "t")
+        bank = Transactions(eu, "bank")
+        commit(bank, "t")
+        wait_for_committed(us, "t", 1)
+        commit(bank, "t")
+        us.wait("the marker is copied", lambda: len(us.batches("t", 0)) == 4)
+        done = fail_over(us, "eu")
+        expect(len(us.values("t", *COMMITTED)) == 2, done)
+
+
+@thorough
+def test_a_first_copy_holds_back_no_other_application(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        for topic in ("t", "archive"):
+            eu.create_topic(topic, 1)
+        archivist, bank = Transactions(eu, "archivist"), Transactions(eu, "bank")
+        for _ in range(400):
+            archivist.send("archive", os.urandom(25_000).hex())
+        archivist.end()
+        us.link_from(eu, "t", "--bytes-per-second", 100_000)
+        commit(bank, "t")
+        wait_for_committed(us, "t", 1)
+        us.run("link", "alter", "eu", "--topics", "t|archive")
+        us.wait_for_state("eu", "archive", "mirroring")
+        commit(bank, "t")
+        wait_for_committed(us, "t", 2)
+        expect(not us.wait_for_state("eu", "archive", "mirroring")["at_cut"], us.link("eu"))
+        us.run("link", "alter", "eu", "--bytes-per-second", 0)
+        us.wait("it joins the cut",
+                lambda: us.wait_for_state("eu", "archive", "mirroring")["at_cut"])
+
+
+@thorough
+def test_a_mirror_that_is_copied_afresh_is_not_at_the_older_cut(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        begin(eu, us)
+        hold_the_cut(eu, us)
+        us.run("topic", "delete", "invoices")
+        us.wait("it is copied again", lambda: us.values("invoices"))
+        done = fail_over(us, "eu")
+        expect(done["orders"]["at_cut"] and not done["invoices"]["at_cut"], done)
