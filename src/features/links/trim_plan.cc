@@ -14,18 +14,10 @@
 namespace moldau::links {
 namespace {
 
-// A failover must not wait for a broker that is down.
-Change side_topic_for_tails(const metadata::Image& image, const LocalTopic& topic) {
+// Its replicas may be placed on brokers that are down, and a failover must not wait for those.
+Change side_topic_for_tails(const LocalTopic& topic) {
   Change change = create_side_topic(topic, {});
-  const config::Residency rule = config::Residency::of_topic(topic.settings());
-  std::int16_t replicas = 0;
-  for (const auto& [id, broker] : image.brokers()) {
-    if (replicas < change.replication_factor && broker.active() &&
-        rule.allows(config::region_of_rack(broker.rack))) {
-      ++replicas;
-    }
-  }
-  change.replication_factor = replicas;
+  set(change, "min.insync.replicas", "1");
   return change;
 }
 
@@ -112,7 +104,7 @@ std::vector<Change> plan_trim(const Situation& situation, const LocalTopic& topi
   TopicState next = topic.next_step(Sealing{});
   if (trim_stage(topic) == Trim::Stage::kSaving) {
     const auto side = LocalTopic::find(*situation.image, side_topic_name(topic));
-    if (!side) return {side_topic_for_tails(*situation.image, topic)};
+    if (!side) return {side_topic_for_tails(topic)};
     if (auto steps = await_side_topic(situation, topic, *side, with_tail)) return std::move(*steps);
     next.trim.stage = Trim::Stage::kRewinding;
     note_rewind(next, situation, topic);
