@@ -140,3 +140,19 @@ def test_no_cluster_tells_the_wrong_outcome_after_a_failover(folder):
             one.recover(us)
             same([one.send(us, one.name), one.end(us)], [NONE, NONE])
         has_committed(us, ["done1", "done2", "open1", "open2"])
+
+
+def test_failing_back_does_not_wait_for_the_offsets_of_a_producer_that_has_left(folder):
+    with linked(folder) as (eu, us):
+        job = Producer(eu, "job")
+        us.wait_for_no_lag("eu", "orders")
+        eu.run("link", "pause", "us")
+        us.run("link", "switchover", "eu")
+        eu.run("group", "reset", "job", "--topic", "orders", "--to", 0, "--execute")
+        said = settled(eu, lambda: ask(
+            eu[1], "TxnOffsetCommit", 5, transactional_id="job", group_id="job", **job.identity,
+            topics=[{"name": "orders", "partitions": [{"partition_index": 0}]}],
+        )["topics"][0]["partitions"][0])
+        same(said["error_code"], NONE)
+        eu.run("link", "resume", "us")
+        eu.wait_for_state("us", "orders", "mirroring")

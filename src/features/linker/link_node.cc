@@ -23,6 +23,8 @@ namespace {
 constexpr base::Duration kTransitionLook = std::chrono::milliseconds(50);
 // After a step that failed.
 constexpr base::Duration kTransitionRetry = std::chrono::seconds(1);
+// A producer that is still here ends its transaction sooner.
+constexpr base::Milliseconds64 kAbandonedAfter{3'000};
 // A mirror that is filling is looked at after this part of the time that it has taken so far.
 constexpr int kFillingLookShare = 10;
 constexpr base::Duration kFillingLookMax = std::chrono::milliseconds(500);
@@ -34,6 +36,13 @@ std::vector<links::LocalTopic> topics_in_transition(const metadata::Image& image
     return !links::is_in_transition(topic.state()) || !links::unreadable_problem(topic).empty();
   });
   return topics;
+}
+
+bool is_failing_back(const metadata::Image& image) {
+  return std::ranges::any_of(links::linked_topics(image), [](const links::LocalTopic& topic) {
+    return topic.state() == config::LinkState::kSaving ||
+           topic.state() == config::LinkState::kRewinding;
+  });
 }
 
 bool has_work_for_links(const metadata::Image& image) {
@@ -155,6 +164,7 @@ rt::Task<> LinkNode::follow() {
     if (scope_.stop_requested()) break;
     keep_managers(*image);
     const bool moving = !topics_in_transition(*image).empty();
+    if (moving && !std::exchange(aborting_abandoned_, true)) scope_.spawn(abort_abandoned());
     if (links::manager_in(*image) == home_.broker().node_id()) {
       if (moving && !std::exchange(in_transitions_, true)) scope_.spawn(run_transitions());
       if (!links::filling_mirrors(*image).empty() && !std::exchange(watching_fillings_, true)) {
@@ -169,6 +179,18 @@ rt::Task<> LinkNode::follow() {
     co_await pause_.wait(moving ? loop.now() + kTransitionLook : base::kNever, scope_.token());
   }
   following_ = false;
+}
+
+rt::Task<> LinkNode::abort_abandoned() {
+  const bool failed_back = is_failing_back(*home_.broker().image());
+  const bool slept = co_await rt::sleep_for(home_.loop(), kAbandonedAfter, scope_.token());
+  if (slept && failed_back && is_failing_back(*home_.broker().image())) {
+    for (std::size_t i = 0; i < promotions_.size() && !scope_.stop_requested(); ++i) {
+      co_await rt::call(home_.loop(), loops_[i]->loop(),
+                        promotions_[i]->abort_abandoned(kAbandonedAfter));
+    }
+  }
+  aborting_abandoned_ = false;
 }
 
 void LinkNode::keep_managers(const metadata::Image& image) {

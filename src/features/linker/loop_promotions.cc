@@ -4,9 +4,12 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "apis/api_context.h"
+#include "apis/transactions/transactions.h"
 #include "coordinator/transaction_host.h"
+#include "replication/topic_lookup.h"
 #include "rt/call.h"
 
 namespace moldau::linker {
@@ -65,6 +68,32 @@ rt::Task<std::optional<txn::Past>> LoopPromotions::past_of(base::ProducerId prod
   --looks_;
   if (pasts_settings_.same_as(image->configs())) pasts_[producer] = past;
   co_return past;
+}
+
+rt::Task<> LoopPromotions::abort_abandoned(base::Milliseconds64 age) {
+  const base::Timestamp before = shard_->loop().wall_now() - age.count();
+  std::vector<txn::Request> fences;
+  const auto look_at = [&](const base::TransactionalId& id, const txn::Transaction& one) {
+    if (one.state != txn::State::kOngoing || one.started > before) return;
+    const auto of_offsets = std::ranges::count_if(one.partitions, [](const auto& partition) {
+      return partition.topic.view() == broker::kOffsetsTopic;
+    });
+    if (of_offsets == 0 || (of_offsets < std::ssize(one.partitions) && !has_overtaken(one))) return;
+    fences.push_back(
+        {.id = id, .body = txn::Init{.timeout = one.timeout, .current = one.producer}});
+  };
+  shard_->transactions().for_each([&](const txn::TransactionCoordinator& coordinator) {
+    if (coordinator.open_count() > 0) coordinator.for_each(look_at);
+  });
+  for (txn::Request& fence : fences) {
+    const auto place = broker::locate_transaction_coordinator(*shard_, fence.id);
+    if (!place) continue;
+    LOG_INFO(shard_->loop().log(), "link",
+             "fencing the transactional id {}: failing back waits for its offsets",
+             fence.id.view());
+    // After a failure the next look tries again.
+    static_cast<void>(co_await shard_->transactions().serve(place->id, std::move(fence)));
+  }
 }
 
 }  // namespace moldau::linker
