@@ -164,9 +164,10 @@ std::string judge_no_change(const CommandScene& scene) {
   if (!scene.settled) return "";
   for (const auto& [name, told] : concerned(scene)) {
     const SeenTopic* source = scene.before.topic(scene.route.from, name);
-    const bool refused = name == scene.raced && source != nullptr && source->writable &&
-                         std::ranges::any_of(scene.racing, &SentRecord::refused);
-    if (refused || (is_fenced(scene, scene.after, name) && !is_fenced(scene, scene.before, name))) {
+    const SeenTopic* later = scene.after.topic(scene.route.from, name);
+    const bool closed = name == scene.raced && source != nullptr && source->writable &&
+                        later != nullptr && later->step > source->step;
+    if (closed || (is_fenced(scene, scene.after, name) && !is_fenced(scene, scene.before, name))) {
       return "fenced: a command that was to change nothing has fenced " + name;
     }
     const SeenTopic* was = scene.before.topic(scene.route.into, name);

@@ -88,6 +88,7 @@ RegionsView OperatorDesk::glance() const {
           .merged = link.merged,
           .residency = std::string(config::text_at(settings, config::kResidencyKey)),
           .fence = std::string(config::text_at(settings, config::kLinkFenceKey)),
+          .step = link.step,
           .logs = std::vector<SeenLog>(topic->partitions.size())};
     }
   }
@@ -167,8 +168,6 @@ rt::Task<> OperatorDesk::write(client::Cluster* cluster, std::string topic,
       if (delivery.base_offset) {
         one.acknowledged = world_->world().now();
         one.record.offset = delivery.base_offset->value() + static_cast<std::int64_t>(i);
-      } else {
-        one.refused = delivery.base_offset.error().code == wire::ErrorCode::kPolicyViolation;
       }
     }
   });

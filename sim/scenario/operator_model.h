@@ -19,7 +19,6 @@ namespace moldau::sim {
 struct SentRecord {
   SeenRecord record;  // with its offset once it is acknowledged
   std::optional<base::Instant> acknowledged;
-  bool refused = false;  // because the topic takes no writes
 };
 
 class OperatorModel {

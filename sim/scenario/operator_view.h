@@ -40,7 +40,8 @@ struct SeenTopic {
   bool merged = false;
   bool led = true;  // else some logs are missing here
   std::string residency;
-  std::string fence;  // as it is stored, with the id of the mirror that has set it
+  std::string fence;      // as it is stored, with the id of the mirror that has set it
+  std::int64_t step = 0;  // a fence raises it, and so does its end
   std::vector<SeenLog> logs;
   std::vector<SeenRecord> records;  // by partition and offset
 
