@@ -25,7 +25,7 @@ constexpr base::Duration kTwoCuts = 2200ms;  // with the time to take and to sto
 constexpr base::Duration kRestWithin = 40s;
 
 std::array<std::size_t, kRegions> failover_nodes(std::uint64_t seed) {
-  return {seed % 2 == 0 ? 3U : 1U, seed % 3 == 0 ? 3U : 1U, 0};
+  return {seed % 4 == 2 ? 3U : 1U, seed % 3 == 0 ? 3U : 1U, 0};
 }
 
 Regions::Adjust failover_settings(bool tiered) {
@@ -317,7 +317,11 @@ class FailoverWorld {
       const bool is_side = !topics_.contains(topic->name.value());
       for (const auto& [index, partition] : topic->partitions) {
         const base::TopicPartition id{topic->name, index};
-        auto all = regions_.run(read_to_end(&regions_.cluster(region), id));
+        // A side topic has its records at their former offsets, and nothing before.
+        const auto logs = is_side ? regions_.logs(region, id.topic.value(), index.value())
+                                  : std::vector<ReplicaLog>();
+        const base::Offset from = logs.empty() ? base::Offset(0) : logs.front().start;
+        auto all = regions_.run(read_to_end(&regions_.cluster(region), id, from));
         if (!all)
           return fmt::format("{} in {} cannot be read to its end: {}", id.to_string(),
                              kRegionNames.at(region), all.error());

@@ -66,9 +66,9 @@ rt::Task<ValidatingReader::Polled> ValidatingReader::fetch(base::TopicId topic) 
 }
 
 rt::Task<std::expected<std::vector<Posting>, std::string>> read_to_end(
-    client::Cluster* cluster, base::TopicPartition partition) {
+    client::Cluster* cluster, base::TopicPartition partition, base::Offset from) {
   constexpr int kIdlePollsMax = 3;
-  ValidatingReader reader(*cluster, std::move(partition), base::Offset(0));
+  ValidatingReader reader(*cluster, std::move(partition), from);
   std::vector<Posting> records;
   for (int idle = 0; idle < kIdlePollsMax;) {
     const base::Offset before = reader.position();

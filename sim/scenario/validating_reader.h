@@ -47,6 +47,6 @@ class ValidatingReader {
 
 // All records up to the high watermark, or why they cannot be read now.
 rt::Task<std::expected<std::vector<Posting>, std::string>> read_to_end(
-    client::Cluster* cluster, base::TopicPartition partition);
+    client::Cluster* cluster, base::TopicPartition partition, base::Offset from);
 
 }  // namespace moldau::sim
