@@ -253,6 +253,7 @@ rt::Task<bool> LinkManager::carry_out(Round* round) {
   const std::vector<Home::Result> results = co_await home_->store(changes);
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (results[i].error_code == wire::ErrorCode::kNone) {
+      if (links::changes_only_epochs(changes[i])) continue;
       round->changed = round->changed || round->plans[owners[i]].state != wire::link_word::kMerging;
     } else if (!may_pass(results[i])) {
       take_refusal(*round, owners[i], changes[i], results[i].error_message);
@@ -276,6 +277,8 @@ void LinkManager::take_refusal(Round& round, const base::TopicName& name,
   const auto fallback = links::plan_fallback(round.situation, link_, *mirror, *source, refused);
   std::vector<links::Change>& instead = round.refused[name];
   instead.insert(instead.begin(), fallback.begin(), fallback.end());
+  if (auto epochs = links::epochs_alone(refused))
+    instead.insert(instead.begin(), std::move(*epochs));
 }
 
 void LinkManager::keep_notes(const Round& round, std::string problem) {

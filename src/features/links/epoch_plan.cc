@@ -76,15 +76,13 @@ void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mir
   plan.changes.front().term_epochs = takes_terms ? source.state.term_epochs : known;
 }
 
-void keep_epochs(Plan& plan, const Change& refused) {
-  if (refused.leader_epochs.empty() || refused.topic_id.is_zero() || changes_only_epochs(refused))
-    return;
-  if (plan.changes.empty()) {
-    plan.changes.push_back(
-        {.name = refused.name, .topic_id = refused.topic_id, .expected = refused.expected});
+std::optional<Change> epochs_alone(Change refused) {
+  if (refused.leader_epochs.empty() || refused.topic_id.is_zero() || changes_only_epochs(refused)) {
+    return std::nullopt;
   }
-  plan.changes.front().leader_epochs = refused.leader_epochs;
-  plan.changes.front().term_epochs = refused.term_epochs;
+  refused.settings.clear();
+  refused.partitions = 0;
+  return refused;
 }
 
 bool changes_only_epochs(const Change& change) {

@@ -3,6 +3,7 @@
 // cluster (config/term_epochs.h). Pure; any loop.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "links/plan.h"
@@ -19,8 +20,8 @@ void take_epochs(Change& change, const SourceTopic& source);
 // Adds to the plan of a mirror that follows this source.
 void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mirror,
                    const SourceTopic& source);
-// Adds the epochs of a refused change to what the plan has in its place.
-void keep_epochs(Plan& plan, const Change& refused);
+// A refused setting must not hold the epochs up. Nothing when they are not worth another attempt.
+[[nodiscard]] std::optional<Change> epochs_alone(Change refused);
 // A controller before 0.9.0 accepts such a change and stores nothing, so it is no progress.
 [[nodiscard]] bool changes_only_epochs(const Change& change);
 
