@@ -1,5 +1,6 @@
 #include "cmd/moldau/records/consume_run.h"
 
+#include <iostream>
 #include <utility>
 
 #include "cmd/moldau/common/output.h"
@@ -25,6 +26,11 @@ bool has_lost_place(const client::ClientError& error) {
   using wire::ErrorCode;
   return error.code == ErrorCode::kRebalanceInProgress ||
          error.code == ErrorCode::kIllegalGeneration || error.code == ErrorCode::kUnknownMemberId;
+}
+
+void tell_of_failover(const std::string& truncation) {
+  std::cerr << "moldau: another cluster has taken over, and " << truncation
+            << "; reading goes on from there\n";
 }
 
 }  // namespace
@@ -58,7 +64,8 @@ rt::Task<ClientResult<void>> ConsumeRun::check_plan() {
 }
 
 rt::Task<ClientResult<void>> ConsumeRun::read_topics() {
-  client::Consumer consumer(*cluster_, {.read_committed = plan_.read_committed});
+  client::Consumer consumer(
+      *cluster_, {.read_committed = plan_.read_committed, .on_failover = tell_of_failover});
   Result result;
   for (const base::TopicName& topic : plan_.topics) {
     if (result) result = co_await consumer.assign(topic, plan_.partitions, plan_.from);

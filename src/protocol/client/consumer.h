@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <limits>
 #include <map>
 #include <optional>
@@ -44,6 +45,9 @@ struct ConsumerOptions {
   std::size_t unpacked_bytes_max = record::kDecompressedBytesMax;
   OutOfRange out_of_range = OutOfRange::kFail;
   bool read_committed = false;
+  // With it, even kFail goes on in a cluster that has taken the topic over and lacks records that
+  // were read. It is told of them.
+  std::function<void(const std::string&)> on_failover = nullptr;
 };
 
 // Where reading begins.
@@ -138,6 +142,7 @@ class Consumer {
     bool has_fetched = false;                                // records
     std::optional<Backoff> backoff;
     base::Instant not_before{};
+    bool turned = false;  // to a mirror or a restored topic
     bool fetching = false;
     bool failed = false;
   };

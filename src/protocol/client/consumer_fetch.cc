@@ -42,13 +42,15 @@ void Consumer::start_fetches() {
       continue;
     }
     partition.asked_epoch = info->partitions[index].leader_epoch;
+    if (partition.cluster_id.empty()) partition.cluster_id = cluster_->cluster_id();
     if (std::exchange(partition.topic_id, info->id) != info->id) {
       // A topic that was created again has new epochs. A mirror or a restored topic continues them.
-      const bool turned =
-          std::exchange(partition.cluster_id, cluster_->cluster_id()) != cluster_->cluster_id();
+      const std::string before = std::exchange(partition.cluster_id, cluster_->cluster_id());
       const std::int64_t rise =
           std::int64_t{partition.asked_epoch.value()} - partition.fetched_epoch.value();
-      if (!turned && rise < kEpochsOfRestoreMin) partition.fetched_epoch = base::kNoLeaderEpoch;
+      partition.turned = partition.fetched_epoch != base::kNoLeaderEpoch &&
+                         (before != partition.cluster_id || rise >= kEpochsOfRestoreMin);
+      if (!partition.turned) partition.fetched_epoch = base::kNoLeaderEpoch;
     }
     wanted[info->partitions[index].leader].push_back(id);
   }
@@ -203,15 +205,17 @@ void Consumer::take_truncation(const base::TopicPartition& id, Partition& partit
   });
   partition.fetch_from = partition.position;
   if (end >= partition.position) return;
-  if (options_.out_of_range != OutOfRange::kFail) {
-    partition.fetch_from = partition.position = end;
-    return;
+  std::string message = id.to_string() + " was truncated to offset " + std::to_string(end.value()) +
+                        " after it was read up to " + std::to_string(partition.position.value());
+  // An end in the lost records might never be reached.
+  if (partition.turned && !partition.ends_there && options_.on_failover) {
+    options_.on_failover(message);
+  } else if (options_.out_of_range == OutOfRange::kFail) {
+    return fail_partition(id, {.kind = ClientErrorKind::kBroker,
+                               .code = wire::ErrorCode::kOffsetOutOfRange,
+                               .message = std::move(message)});
   }
-  fail_partition(
-      id, {.kind = ClientErrorKind::kBroker,
-           .code = wire::ErrorCode::kOffsetOutOfRange,
-           .message = id.to_string() + " was truncated to offset " + std::to_string(end.value()) +
-                      " after it was read up to " + std::to_string(partition.position.value())});
+  partition.fetch_from = partition.position = end;
 }
 
 void Consumer::take_error(const base::TopicPartition& id, Partition& partition,
