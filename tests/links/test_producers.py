@@ -142,17 +142,25 @@ def test_no_cluster_tells_the_wrong_outcome_after_a_failover(folder):
         has_committed(us, ["done1", "done2", "open1", "open2"])
 
 
-def test_failing_back_does_not_wait_for_the_offsets_of_a_producer_that_has_left(folder):
+def leave_offsets(region):
+    job = Producer(region, "job")
+    said = settled(region, lambda: ask(
+        region[1], "TxnOffsetCommit", 5, transactional_id="job", group_id="job", **job.identity,
+        topics=[{"name": "orders", "partitions": [{"partition_index": 0}]}],
+    )["topics"][0]["partitions"][0])
+    same(said["error_code"], NONE)
+
+
+def test_nothing_waits_for_the_offsets_of_a_producer_that_has_left(folder):
     with linked(folder) as (eu, us):
-        job = Producer(eu, "job")
+        eu.run("group", "reset", "job", "--topic", "orders", "--to", 0, "--execute")
         us.wait_for_no_lag("eu", "orders")
         eu.run("link", "pause", "us")
         us.run("link", "switchover", "eu")
-        eu.run("group", "reset", "job", "--topic", "orders", "--to", 0, "--execute")
-        said = settled(eu, lambda: ask(
-            eu[1], "TxnOffsetCommit", 5, transactional_id="job", group_id="job", **job.identity,
-            topics=[{"name": "orders", "partitions": [{"partition_index": 0}]}],
-        )["topics"][0]["partitions"][0])
-        same(said["error_code"], NONE)
+        leave_offsets(eu)
         eu.run("link", "resume", "us")
         eu.wait_for_state("us", "orders", "mirroring")
+        leave_offsets(eu)
+        eu.run("link", "switchover", "us")
+        eu.wait("the abort", lambda: "CompleteAbort" in str(
+            ask(eu[1], "DescribeTransactions", 0, transactional_ids=["job"])))

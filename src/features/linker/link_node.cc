@@ -45,6 +45,14 @@ bool is_failing_back(const metadata::Image& image) {
   });
 }
 
+bool is_promoted_again(const metadata::Image& image) {
+  return std::ranges::any_of(links::linked_topics(image), [](const links::LocalTopic& topic) {
+    return (topic.state() == config::LinkState::kSealing ||
+            topic.state() == config::LinkState::kClosing) &&
+           topic.stored().since.has_value();
+  });
+}
+
 bool has_work_for_links(const metadata::Image& image) {
   return !links::links_in(image).empty() || !topics_in_transition(image).empty() ||
          !links::filling_mirrors(image).empty() || !links::rules_to_inherit(image).empty();
@@ -154,6 +162,8 @@ void LinkNode::make_loops() {
 rt::Task<> LinkNode::follow() {
   make_loops();
   rt::Loop& loop = home_.loop();
+  base::Instant next_abort = loop.now();
+  bool returns = false;
   while (!scope_.stop_requested()) {
     changed_ = false;
     const broker::ImagePtr image = home_.broker().image();
@@ -164,7 +174,12 @@ rt::Task<> LinkNode::follow() {
     if (scope_.stop_requested()) break;
     keep_managers(*image);
     const bool moving = !topics_in_transition(*image).empty();
-    if (moving && !std::exchange(aborting_abandoned_, true)) scope_.spawn(abort_abandoned());
+    if (moving && loop.now() >= next_abort && is_failing_back(*image)) {
+      next_abort = loop.now() + kAbandonedAfter;
+      scope_.spawn(abort_abandoned(true));
+    }
+    const bool returned = std::exchange(returns, moving && is_promoted_again(*image));
+    if (returns && !returned) scope_.spawn(abort_abandoned(false));
     if (links::manager_in(*image) == home_.broker().node_id()) {
       if (moving && !std::exchange(in_transitions_, true)) scope_.spawn(run_transitions());
       if (!links::filling_mirrors(*image).empty() && !std::exchange(watching_fillings_, true)) {
@@ -181,16 +196,13 @@ rt::Task<> LinkNode::follow() {
   following_ = false;
 }
 
-rt::Task<> LinkNode::abort_abandoned() {
-  const bool failed_back = is_failing_back(*home_.broker().image());
-  const bool slept = co_await rt::sleep_for(home_.loop(), kAbandonedAfter, scope_.token());
-  if (slept && failed_back && is_failing_back(*home_.broker().image())) {
-    for (std::size_t i = 0; i < promotions_.size() && !scope_.stop_requested(); ++i) {
-      co_await rt::call(home_.loop(), loops_[i]->loop(),
-                        promotions_[i]->abort_abandoned(kAbandonedAfter));
-    }
+rt::Task<> LinkNode::abort_abandoned(bool if_failing_back) {
+  if (!co_await rt::sleep_for(home_.loop(), kAbandonedAfter, scope_.token())) co_return;
+  if (if_failing_back && !is_failing_back(*home_.broker().image())) co_return;
+  for (std::size_t i = 0; i < promotions_.size() && !scope_.stop_requested(); ++i) {
+    co_await rt::call(home_.loop(), loops_[i]->loop(),
+                      promotions_[i]->abort_abandoned(kAbandonedAfter));
   }
-  aborting_abandoned_ = false;
 }
 
 void LinkNode::keep_managers(const metadata::Image& image) {

@@ -59,8 +59,8 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   rt::Task<> watch_fillings();
   // Gives derived topics the rules that their origins have got since.
   rt::Task<> pass_rules_on();
-  // While a topic takes long to fail back.
-  rt::Task<> abort_abandoned();
+  // After a pause: while a topic takes long to fail back, and once when it is promoted again.
+  rt::Task<> abort_abandoned(bool if_failing_back);
   rt::Task<> stop_all();
 
   Home home_;
@@ -69,7 +69,6 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   bool following_ = false;
   bool changed_ = false;
   bool in_transitions_ = false;
-  bool aborting_abandoned_ = false;
   bool watching_fillings_ = false;
   bool passing_rules_on_ = false;
   rt::Signal pause_{home_.loop()};

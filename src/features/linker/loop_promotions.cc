@@ -89,7 +89,7 @@ rt::Task<> LoopPromotions::abort_abandoned(base::Milliseconds64 age) {
     const auto place = broker::locate_transaction_coordinator(*shard_, fence.id);
     if (!place) continue;
     LOG_INFO(shard_->loop().log(), "link",
-             "fencing the transactional id {}: failing back waits for its offsets",
+             "fencing the transactional id {}: its offsets hold up a linked topic",
              fence.id.view());
     // After a failure the next look tries again.
     static_cast<void>(co_await shard_->transactions().serve(place->id, std::move(fence)));

@@ -18,8 +18,8 @@ class LoopPromotions final : public broker::Promotions {
   [[nodiscard]] bool has_overtaken(const txn::Transaction& open) override;
   rt::Task<std::optional<txn::Past>> past_of(base::ProducerId producer) override;
 
-  // Failing back waits for offsets in open transactions, whose producers have gone to the new
-  // writer. Aborts those of this age that write a topic of that writer, or no topic.
+  // Failing back and groups wait for offsets in open transactions, whose producers have gone to the
+  // new writer. Aborts those of this age that write a topic of that writer, or no topic.
   rt::Task<> abort_abandoned(base::Milliseconds64 age);
 
  private:
