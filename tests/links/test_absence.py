@@ -132,7 +132,7 @@ def test_a_tiered_mirror_stops_if_it_may_have_missed_a_marker(folder):
         us[1].kill()
         us.start()
         eu.write("barred", ["lea:last"], *KEYED)
-        us.wait("the last record is copied", lambda: "last" in us.values("barred"))
+        us.wait("the last record is stable", lambda: "last" in us.values("barred", *COMMITTED))
         read = set(us.values("barred", *COMMITTED))
         expect(read >= {"kept", "committed", "last"} and not read & {"aborted", "abandoned"}, read)
 
