@@ -68,3 +68,6 @@ def test_damage_that_nobody_has_read_is_found_and_the_good_copy_stays(folder):
         expect("second" in eu.values("orders"), "the former writer has given the record up")
         side = eu.wait_for_state("us", "table", "mirroring")["side_topic"]
         expect("second" in eu.values(side), "the table was copied afresh without the record")
+        # They do not expire, and do not depend on a trace of the damage.
+        kept = {file.name.split(".")[0]: file.read_bytes() for file in eu[1].data.glob("*.dropped")}
+        expect(list(kept) == ["table-0"] and b"first" in kept["table-0"], list(kept))

@@ -128,6 +128,7 @@ def test_a_mirror_gets_back_what_it_compacted_before_its_source_was_restored(fol
         eu.write("t", ["d:later"], *KEYED)
         us.wait_for_no_lag("eu", "t")
         ends_with(us, "t", "later", ["first", *names("kept", 100)])
+        expect(any(us[1].data.glob("t-0.0-*.dropped")), "what the side topic lacks will expire")
 
 
 @guards("one-writer")

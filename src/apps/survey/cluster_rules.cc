@@ -142,8 +142,8 @@ constexpr HealthRule kHealthRules[] = {
      "set the clocks of all nodes right (timedatectl, chronyc tracking), and start the nodes that "
      "are away; expiry then goes on by itself"},
     {broker::HealthKind::kRecordsDropped, Gravity::kWarning,
-     "The replica followed a leader that lacked them, or was damaged. No consumer gets them from "
-     "these files, which may be their only copy.",
+     "The replica followed a leader that lacked them, was damaged, or a link has copied its table "
+     "afresh. No consumer gets them from these files, which may be their only copy.",
      "read each file on that broker with `moldau log dump FILE --records`, produce again what the "
      "topic lacks, then remove the file"},
     {broker::HealthKind::kRecordsUnconfirmed, Gravity::kNote,
