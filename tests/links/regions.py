@@ -4,6 +4,7 @@ import base64
 import json
 import pathlib
 import sys
+import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / "tests" / folder) for folder in ("", "balancers", "kafka")]
@@ -19,6 +20,8 @@ __all__ = ["balancers", "free_ports", "pair"]
 
 # Before the checksum's range stands the leader epoch, which each cluster sets by itself.
 EPOCH_AT = slice(12, 16)
+# For so long a switchover waits for the leaders to read their logs.
+LOOK_SECONDS_MAX = 10
 
 
 class Region(Cluster):
@@ -89,6 +92,13 @@ class Region(Cluster):
         (described,) = self.query("group", "describe", group)
         return {(each["topic"], each["partition"]): each["committed"]
                 for each in described["partitions"]}
+
+    def switch_over_without_loss(self, link):
+        """Of small topics. Only a machine that stalls for the whole look leaves them unread."""
+        began = time.monotonic()
+        said = self.run("link", "switchover", link).stdout
+        stalled = time.monotonic() - began >= LOOK_SECONDS_MAX and "were not read" in said
+        expect(("All records were copied" if stalled else "Nothing was lost") in said, said)
 
     def refuses(self, saying, *arguments, **options):
         said = self.run(*arguments, status=1, **options).stderr

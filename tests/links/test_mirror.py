@@ -56,7 +56,7 @@ def test_a_switchover_loses_nothing_and_goes_back(folder):
         us.wait_for_state("eu", "orders", "mirroring")
         for old, new, prefix in ((eu, us, "b"), (us, eu, "c")):
             old.write("orders", numbered(prefix, 0, 100), *KEYED)
-            expect("Nothing was lost" in new.run("link", "switchover", old.name).stdout, "no word")
+            new.switch_over_without_loss(old.name)
             old.refuses("NOT_ENOUGH_REPLICAS", "produce", "orders", "--timeout", 2, text="x\n")
             new.write("orders", numbered(prefix, 100, 200), *KEYED)
             old.wait_for_no_lag(new.name, "orders")

@@ -23,5 +23,5 @@ def test_a_switchover_claims_no_more_than_released_brokers_have_checked(folder):
         expect(not told["nothing_lost"] and not told["offsets_carried"], told)
         us.write("orders", ["c"])
         eu.wait_for_no_lag("us", "orders")
-        expect("Nothing was lost" in eu.run("link", "switchover", "us").stdout, "no word")
+        eu.switch_over_without_loss("us")
         expect(eu.values("orders") == ["a", "b", "c"], eu.values("orders"))

@@ -1,11 +1,16 @@
 #include "linker/read_back.h"
 
 #include <algorithm>
+#include <chrono>
 
 namespace moldau::linker {
 namespace {
 
 constexpr std::size_t kReadBackBytes = std::size_t{1} << 20;
+// From the beginning of the look. What takes longer is reported as not read.
+constexpr base::Duration kReadBackTimeMax = std::chrono::seconds(3);
+// So many reads are made in any case: what is claimed of small topics does not depend on the load.
+constexpr std::int64_t kReadBackReadsMin = 32;
 // Longer than any look.
 constexpr base::Duration kReadBackKept = std::chrono::minutes(1);
 
@@ -20,13 +25,14 @@ void ReadBack::check(links::PartitionReport& report, base::Instant since, rt::Sc
     report.read_back = done->second.whole;
     return;
   }
-  if (now >= since + kReadBackTimeMax) return;
   if (now - deadline_ > kReadBackKept) done_.clear();
   report.checking = true;
   deadline_ = std::max(deadline_, since + kReadBackTimeMax);
   const bool runs = !waiting_.empty();
   waiting_.insert(id);
-  if (!runs) scope.spawn(run(&scope));
+  if (runs) return;
+  sure_reads_ = kReadBackReadsMin;
+  scope.spawn(run(&scope));
 }
 
 rt::Task<> ReadBack::run(const rt::Scope* scope) {
@@ -48,7 +54,7 @@ rt::Task<bool> ReadBack::read(base::TopicIdPartition id, const rt::Scope* scope)
     end = std::min(end, log->high_watermark());
     from = std::max(from, log->local_log_start_offset());
     if (from >= end) co_return log->local_log_start_offset() <= log->log_start_offset();
-    if (replicas_->loop().now() >= deadline_) co_return false;
+    if (--sure_reads_ < 0 && replicas_->loop().now() >= deadline_) co_return false;
     const broker::Partition::Use use(*partition);
     const auto part = co_await log->read(
         {.from = from, .upto = end, .bytes_max = kReadBackBytes, .from_files = true});

@@ -2,7 +2,6 @@
 // finds damage only where somebody reads, and nobody may ever have read a standby. One loop.
 #pragma once
 
-#include <chrono>
 #include <map>
 #include <set>
 
@@ -11,9 +10,6 @@
 #include "rt/scope.h"
 
 namespace moldau::linker {
-
-// From the beginning of the look. What takes longer is reported as not read.
-inline constexpr base::Duration kReadBackTimeMax = std::chrono::seconds(3);
 
 class ReadBack {
  public:
@@ -35,6 +31,7 @@ class ReadBack {
   std::set<base::TopicIdPartition> waiting_;  // run() goes on while there is one
   std::map<base::TopicIdPartition, Read> done_;
   base::Instant deadline_;
+  std::int64_t sure_reads_ = 0;  // that may still begin after the deadline
 };
 
 }  // namespace moldau::linker
