@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "linker/link_pattern.h"
 #include "rt/call_all.h"
+#include "wire/link_commands.h"
 #include "wire/share_group_describe_request.h"
 #include "wire/share_group_describe_response.h"
 
@@ -114,38 +115,21 @@ rt::Task<client::ClientResult<void>> ShareCopier::read(client::Cluster* source,
   co_return {};
 }
 
-void ShareCopier::forget_outdated(const MirroredTopics& topics) {
-  std::erase_if(copied_, [&](const auto& one) { return !groups_.contains(one.first); });
-  for (auto& [group, partitions] : copied_) {
-    std::erase_if(partitions, [&](const auto& one) {
-      const auto topic = topics.find(one.first.topic);
-      return topic == topics.end() || topic->second.id != one.second.mirror ||
-             topic->second.since != one.second.since;
-    });
-  }
-}
-
-rt::Task<CarriedTopics> ShareCopier::copy(client::Cluster* source, client::Cluster* own,
-                                          std::string groups, const MirroredTopics* topics,
-                                          bool rechecks) {
-  Pass pass{.own = own, .topics = topics};
-  if (const auto told = co_await read(source, std::move(groups)); !told) {
+rt::Task<CarriedTopics> ShareCopier::copy(Home* home, client::Cluster* source, client::Cluster* own,
+                                          const links::LinkSpec* link,
+                                          const MirroredTopics* topics) {
+  Pass pass{.home = home, .link = link, .own = own, .topics = topics};
+  const auto told = co_await read(source, std::string(link->get(wire::link_setting::kGroups)));
+  if (!told) {
     for (const auto& [name, topic] : *topics)
       pass.carried[name].hold(kSharesUntold + told.error().message, false);
     co_return std::move(pass.carried);
   }
-  forget_outdated(*topics);
-  const std::set<base::GroupId> unsettled = std::exchange(unsettled_, {});
+  std::erase_if(began_, [&](const auto& one) { return !groups_.contains(one.first); });
   for (auto at = groups_.begin(); at != groups_.end();) {
     rt::CallAll<bool> calls(own->loop());
     for (std::size_t i = 0; i < kShareGroupsAtOnceMax && at != groups_.end(); ++i, ++at) {
       ShareStarts wanted = wanted_share_starts(at->first, at->second, *topics, pass.carried);
-      const auto& copied = copied_[at->first];
-      if (!rechecks && !unsettled.contains(at->first)) {
-        std::erase_if(wanted, [&](const auto& one) {
-          return copied.contains(one.first) && copied.at(one.first).start == one.second;
-        });
-      }
       if (!wanted.empty()) calls.add(own->loop(), copy_group(&pass, at->first, std::move(wanted)));
     }
     static_cast<void>(co_await calls);
@@ -155,19 +139,14 @@ rt::Task<CarriedTopics> ShareCopier::copy(client::Cluster* source, client::Clust
 
 rt::Task<bool> ShareCopier::copy_group(Pass* pass, base::GroupId group, ShareStarts wanted) {
   const wire::ErrorCode error = co_await settle(pass, group, &wanted);
+  if (error == wire::ErrorCode::kNone) co_return true;
   for (const auto& [id, start] : wanted) {
-    if (error == wire::ErrorCode::kNone) {
-      const MirroredTopic& topic = pass->topics->at(id.topic);
-      copied_[group][id] = {.mirror = topic.id, .since = topic.since, .start = start};
-      continue;
-    }
     const std::string why = "The share group " + group.value() +
                             " cannot take its start offsets here: " + share_refusal_text(error);
     pass->carried[id.topic].hold(why, !wire::is_retriable(error));
     pass->carried[id.topic].groups_left[group] = why;
-    unsettled_.insert(group);
   }
-  co_return error == wire::ErrorCode::kNone;
+  co_return false;
 }
 
 rt::Task<wire::ErrorCode> ShareCopier::settle(Pass* pass, base::GroupId group,
@@ -184,28 +163,60 @@ rt::Task<wire::ErrorCode> ShareCopier::settle(Pass* pass, base::GroupId group,
   if (positions.error != wire::ErrorCode::kNone) co_return positions.error;
   const auto subscribed = co_await subscriptions_of(pass->own, group, found->at(group));
   if (!subscribed) co_return subscribed.error();
-  ShareStarts news;
   for (const auto& [id, start] : *wanted) {
     if (positions.topic_errors.contains(id.topic)) co_return positions.topic_errors.at(id.topic);
-    const SharePosition& here = positions.topics[id.topic][id.partition];
-    const auto before = copied_[group].find(id);
-    // Members that came before the first copy may have begun at the end, behind waiting records.
-    const bool descends = before != copied_[group].end() && before->second.start <= start;
+  }
+  co_return co_await move_group(pass, group, wanted,
+                                {.coordinator = found->at(group),
+                                 .positions = std::move(positions),
+                                 .subscribed = *subscribed});
+}
+
+rt::Task<wire::ErrorCode> ShareCopier::move_group(Pass* pass, base::GroupId group,
+                                                  const ShareStarts* wanted, GroupHere here) {
+  const broker::ImagePtr image = pass->home->broker().image();
+  links::ShareBeginnings noted = links::share_beginnings(*image, *pass->link, group);
+  links::ShareBeginnings before = std::exchange(began_[group], {});
+  before.insert(noted.begin(), noted.end());
+  // Those of deleted mirrors go.
+  if (noted.size() >= links::kNotedSharePartitionsMax) noted.clear();
+  links::ShareBeginnings moved;
+  ShareStarts news;
+  for (const auto& [id, start] : *wanted) {
     const MirroredTopic& topic = pass->topics->at(id.topic);
+    const SharePosition& at = here.positions.topics[id.topic][id.partition];
+    const links::AccessId key =
+        links::share_partition_id({.topic_id = topic.id, .partition = id.partition}, topic.since);
+    // Members that came before the first copy may have begun at the end, behind waiting records.
+    const bool descends = before.contains(key) && before.at(key) <= start;
     // The members at a former writer have followed the topic, and their sessions have yet to end.
-    const bool returns = topic.last && topic.since > base::Timestamp(0) && here.start < start;
-    const bool is_read = subscribed->contains(id.topic) && !returns;
+    const bool returns = topic.last && topic.since > base::Timestamp(0) && at.start < start;
+    const bool is_read = here.subscribed.contains(id.topic) && !returns;
     const base::Offset end = topic.ends[static_cast<std::size_t>(id.partition.value())];
-    if (here.start == start && (descends || here.finished(end) <= 0)) continue;
-    if (is_read && here.start >= base::Offset(0) && (descends || here.start < start)) {
-      pass->carried[id.topic].groups_left.try_emplace(group, "Its members read the topic here.");
-      unsettled_.insert(group);
+    const bool is_ahead = at.start > start || (at.start == start && at.finished(end) > 0);
+    noted.erase(key);
+    if (at.start >= base::Offset(0) && (is_ahead ? descends : is_read)) {
+      noted[key] = began_[group][key] = descends ? before.at(key) : at.start;
+      if (at.start == start) continue;
+      pass->carried[id.topic].groups_left.try_emplace(
+          group, is_read ? "Its members read the topic here." : "It has read further here.");
     } else {
-      news[id] = start;
+      moved[key] = start;
+      if (at.start != start || is_ahead) news[id] = start;
     }
   }
-  if (news.empty()) co_return wire::ErrorCode::kNone;
-  co_return co_await set_share_starts(pass->own, group, found->at(group), std::move(news));
+  // First, or the next manager could take a start that was copied for the group's own work.
+  if (auto change = links::note_share_beginnings(*image, *pass->link, group, noted)) {
+    const auto stored = co_await pass->home->store(std::vector{std::move(*change)});
+    if (!news.empty() && stored.front().error_code != wire::ErrorCode::kNone) {
+      co_return wire::ErrorCode::kRequestTimedOut;
+    }
+  }
+  wire::ErrorCode error = wire::ErrorCode::kNone;
+  if (!news.empty())
+    error = co_await set_share_starts(pass->own, group, here.coordinator, std::move(news));
+  if (error == wire::ErrorCode::kNone) began_[group].merge(moved);
+  co_return error;
 }
 
 }  // namespace moldau::linker

@@ -9,39 +9,42 @@
 
 #include "linker/carried.h"
 #include "linker/group_copier.h"
+#include "linker/home.h"
 #include "linker/share_offsets.h"
+#include "links/share_ledger.h"
 
 namespace moldau::linker {
 
 class ShareCopier {
  public:
-  // `groups`: the link's pattern. `rechecks`: also of the groups that stand still at the source.
-  rt::Task<CarriedTopics> copy(client::Cluster* source, client::Cluster* own, std::string groups,
-                               const MirroredTopics* topics, bool rechecks);
+  rt::Task<CarriedTopics> copy(Home* home, client::Cluster* source, client::Cluster* own,
+                               const links::LinkSpec* link, const MirroredTopics* topics);
   // At the source, as of the last copy.
   [[nodiscard]] const ShareGroups& groups() const { return groups_; }
 
  private:
-  // The group here has begun at or before this start offset of the source.
-  struct Copied {
-    base::TopicId mirror;
-    base::Timestamp since;
-    base::Offset start;
-  };
   struct Pass {
+    Home* home = nullptr;
+    const links::LinkSpec* link = nullptr;
     client::Cluster* own = nullptr;
     const MirroredTopics* topics = nullptr;
     CarriedTopics carried;
   };
+  struct GroupHere {
+    base::BrokerId coordinator;
+    SharePositions positions;
+    std::set<base::TopicName> subscribed;
+  };
 
   rt::Task<client::ClientResult<void>> read(client::Cluster* source, std::string groups);
-  void forget_outdated(const MirroredTopics& topics);
   rt::Task<bool> copy_group(Pass* pass, base::GroupId group, ShareStarts wanted);
   rt::Task<wire::ErrorCode> settle(Pass* pass, base::GroupId group, const ShareStarts* wanted);
+  rt::Task<wire::ErrorCode> move_group(Pass* pass, base::GroupId group, const ShareStarts* wanted,
+                                       GroupHere here);
 
   ShareGroups groups_;
-  std::map<base::GroupId, std::map<base::TopicPartition, Copied>> copied_;
-  std::set<base::GroupId> unsettled_;  // members here keep them from the source's offsets
+  // Of all groups. The link's ledger has only those that work here, since the others keep moving.
+  std::map<base::GroupId, links::ShareBeginnings> began_;
 };
 
 }  // namespace moldau::linker

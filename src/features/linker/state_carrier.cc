@@ -160,16 +160,14 @@ rt::Task<> StateCarrier::carry(client::Cluster* source, links::LinkSpec link,
   }
   // A switchover that waits for long must not keep the other topics' groups from being copied.
   const base::Instant now = home_->loop().now() - (busy ? 4 * kCarryPauseMin : base::Duration(0));
-  if (afresh || now >= shares_due_) co_await carry_shares(source, own, groups, topics, afresh);
+  if (afresh || now >= shares_due_) co_await carry_shares(source, own, &link, topics);
   if (afresh || now >= census_due_) co_await carry_settings(source, own, &link, topics, afresh);
 }
 
 rt::Task<> StateCarrier::carry_shares(client::Cluster* source, client::Cluster* own,
-                                      std::string groups, const MirroredTopics* topics,
-                                      bool afresh) {
+                                      const links::LinkSpec* link, const MirroredTopics* topics) {
   const base::Instant began = home_->loop().now();
-  replace_findings(shares_, *topics,
-                   co_await share_copier_.copy(source, own, std::move(groups), topics, afresh));
+  replace_findings(shares_, *topics, co_await share_copier_.copy(home_, source, own, link, topics));
   std::int64_t starts = 0;
   for (const auto& [group, positions] : share_copier_.groups()) {
     for (const auto& [topic, partitions] : positions.topics) starts += std::ssize(partitions);

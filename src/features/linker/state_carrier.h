@@ -31,8 +31,8 @@ class StateCarrier {
   }
 
  private:
-  rt::Task<> carry_shares(client::Cluster* source, client::Cluster* own, std::string groups,
-                          const MirroredTopics* topics, bool afresh);
+  rt::Task<> carry_shares(client::Cluster* source, client::Cluster* own,
+                          const links::LinkSpec* link, const MirroredTopics* topics);
   rt::Task<> carry_settings(client::Cluster* source, client::Cluster* own,
                             const links::LinkSpec* link, const MirroredTopics* topics, bool afresh);
 
