@@ -68,9 +68,12 @@ def create_barred(region):
 def test_a_former_writer_of_a_table_stops_if_it_has_missed_tombstones(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", settings=EAGER) as us:
         create_barred(eu)
+        # The former writer keeps this, and has to go by the source's all the same.
+        eu.run("config", "set", "topic", "barred", "delete.retention.ms=1h")
         us.link_from(eu, "barred")
         us.wait_for_no_lag("eu", "barred")
         us.run("link", "switchover", "eu")
+        us.run("config", "set", "topic", "barred", "delete.retention.ms=11000")
         delete_without_trace(us, "barred", "ann")
         eu.link_from(us, "barred")
         expect(stops(eu, "us", "barred")[0][1] == "compacted", eu.link("us"))

@@ -32,13 +32,6 @@ bool is_derived(const links::TopicState& state) {
   return !state.conflicts_of.empty() || state.tail_of;
 }
 
-// A former writer that has turned compaction off may have compacted for the sake of its tail
-// before.
-bool becomes_table(const links::LinkSpec& link, const links::SourceTopic& source) {
-  const auto own = config::split_list(link.get(wire::link_setting::kOwnSettings));
-  return source.compacted() && std::ranges::count(own, std::string_view("cleanup.policy")) == 0;
-}
-
 bool has_promoted(const metadata::Image& image, const links::LinkSpec& link,
                   const base::TopicName& name) {
   const auto local = links::LocalTopic::find(image, name.view());
@@ -161,7 +154,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
       continue;
     }
     const auto local = links::LocalTopic::find(*round->image, topic.name.view());
-    if (local && (home_->is_compacted(*local) || becomes_table(link_, topic) ||
+    if (local && (home_->is_compacted(*local) ||
                   links::has_compacted_tail(*local, round->reports, planned->second))) {
       co_await prove_table(home_, source_.get(), &topic, *local, &round->reports, &planned->second,
                            &table_scans_);

@@ -158,6 +158,7 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
   const auto* mirror = state.in<links::Mirror>();
   for (PullTarget& target : led_of(topic)) {
     target.source_id = state.source.value_or(base::TopicId());
+    target.tombstones_ms = state.tombstones_ms;
     target.synced = state.synced.value_or(base::Timestamp(0));
     if (state.link == links::kOwnCluster) {
       if (mirror == nullptr || !state.tail_of) return;

@@ -66,6 +66,7 @@ struct PullTarget {
   links::Change change;         // of nothing yet, in the topic's present step
   std::int64_t partitions = 0;  // of its topic
   base::Timestamp synced{0};
+  std::optional<std::int64_t> tombstones_ms;  // as in TopicState
   std::string peer_cluster_id;
   base::ProducerId own_origin;
   std::shared_ptr<Table> table;

@@ -53,14 +53,17 @@ bool Puller::may_have_missed_tombstones(Pull& pull, const broker::Partition& par
   const base::Timestamp now = loop_->wall_now();
   const storage::Log& log = *partition.log();
   if (log.end_offset() == log.log_start_offset()) pull.complete_at = now;
-  const auto window = std::max(partition.config().delete_retention, links::kTombstoneWindowMin);
+  const std::optional<std::int64_t> told = pull.target.tombstones_ms;
+  const auto window =
+      std::max(told ? base::Milliseconds64(*told) : partition.config().delete_retention,
+               links::kTombstoneWindowMin);
   const links::Skip accepted = pull.target.stored.note.compaction_accepted();
   const base::Timestamp complete_at =
       std::max({pull.complete_at, pull.target.synced, accepted.time});
   // A tiered mirror cannot become compacted with its source, whose markers go like tombstones.
   const bool awaits_marker =
       partition.config().remote_storage && !log.producers().open_transactions().empty();
-  if ((!partition.config().cleanup_compact && !awaits_marker) || link_.settings.empty() ||
+  if ((!partition.config().cleanup_compact && !told && !awaits_marker) || link_.settings.empty() ||
       now - complete_at <= window.count()) {
     return false;
   }

@@ -90,8 +90,25 @@ bool is_of_source_cluster(const SourceTopic& source, std::string_view key) {
 
 bool has_to_keep(const Situation& situation, const LocalTopic& topic, const SourceTopic& source,
                  std::string_view key) {
+  // The controller refuses a maximum below the minimum.
+  const std::string_view limit = key == "max.compaction.lag.ms" ? "min.compaction.lag.ms" : key;
   return is_of_source_cluster(source, key) ||
-         keeps_less(key, setting_in(source.settings, key), setting_here(situation, topic, key));
+         keeps_less(limit, setting_in(source.settings, key), setting_here(situation, topic, limit));
+}
+
+// Whether the source's policy brings "delete", or "compact", to a topic that lacks it.
+bool gains_policy(const Situation& situation, const LinkSpec& link, const LocalTopic& topic,
+                  const SourceTopic& source, std::string_view word) {
+  constexpr std::string_view kKey = "cleanup.policy";
+  return !lists_setting(own_settings_of(link), kKey) && !is_of_source_cluster(source, kKey) &&
+         setting_in(source.settings, kKey).contains(word) &&
+         !setting_here(situation, topic, kKey).contains(word);
+}
+
+void note_tombstones(TopicState& next, const SourceTopic& source, bool differs) {
+  next.tombstones_ms.reset();
+  if (!differs || !source.compacted()) return;
+  next.tombstones_ms = config::whole_number_of(setting_in(source.settings, "delete.retention.ms"));
 }
 
 // They are ordinary settings, so they outlast a failover, and take_settings() replaces them as soon
@@ -153,6 +170,8 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
     return !lists_setting(own, key) && !lists_setting(kept, key);
   };
 
+  note_tombstones(next, source, follows("cleanup.policy") && !follows("delete.retention.ms"));
+
   config::Values wanted = source.settings;
   next.own_settings = own;
   for (const auto& [key, value] : situation.defaults) {
@@ -180,16 +199,26 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
 void keep_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic& topic, const SourceTopic& source) {
   const SettingNames own = own_settings_of(link);
-  const bool begins_to_delete =
-      setting_in(source.settings, "cleanup.policy").contains("delete") &&
-      !setting_here(situation, topic, "cleanup.policy").contains("delete");
+  const bool begins_to_delete = gains_policy(situation, link, topic, source, "delete");
+  const bool begins_to_compact = gains_policy(situation, link, topic, source, "compact");
+  // The leaders fetch before the topic has taken the source's settings.
+  note_tombstones(
+      next, source,
+      begins_to_compact || setting_here(situation, topic, "cleanup.policy").contains("compact"));
+  // A maximum of its own would make the controller refuse the whole step.
+  const std::string longest_lag = lists_setting(own, "max.compaction.lag.ms")
+                                      ? setting_here(situation, topic, "max.compaction.lag.ms")
+                                      : std::to_string(INT64_MAX);
   SettingNames kept;
   for (const config::Key& known : config::keys(config::Scope::kTopic)) {
     const std::string_view key = known.name;
     if (!is_mirrored_key(key) || lists_setting(own, key)) continue;
     const bool was_unlimited = begins_to_delete && key.starts_with("retention.");
     if (was_unlimited) set(change, key, "-1");
-    if (was_unlimited || has_to_keep(situation, topic, source, key)) kept.emplace_back(key);
+    const bool was_never = begins_to_compact && key.ends_with(".compaction.lag.ms");
+    if (was_never) set(change, key, longest_lag);
+    if (was_unlimited || was_never || has_to_keep(situation, topic, source, key))
+      kept.emplace_back(key);
   }
   next.kept_settings = std::move(kept);
 }

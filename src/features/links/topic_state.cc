@@ -28,6 +28,7 @@ void for_each_field(Row row) {
   row(texts::kNotesFromKey, &TopicState::notes_from);
   row(texts::kOwnSettingsKey, &TopicState::own_settings);
   row(texts::kKeptSettingsKey, &TopicState::kept_settings);
+  row(texts::kTombstonesKey, &TopicState::tombstones_ms);
   row(texts::kBeganKey, &TopicState::began);
   row(config::kLinkTermKey, &TopicState::term);
   row(config::kLinkParentKey, &TopicState::parent);

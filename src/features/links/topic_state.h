@@ -214,6 +214,8 @@ struct TopicState {
   // default.
   std::vector<std::string> own_settings;
   std::vector<std::string> kept_settings;  // that it has not taken from its new source
+  // A compacted source's delete.retention.ms, while the topic's own settings may not tell it.
+  std::optional<std::int64_t> tombstones_ms;
 
   // Its history, which Lineage::of() puts together.
   std::string term;  // empty: the first
