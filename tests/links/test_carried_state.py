@@ -4,6 +4,8 @@ import json
 
 from harness import expect, guards
 from regions import Region, free_ports
+from test_absence import EAGER
+from test_cut import hold_the_cut, wait_for_committed
 from test_promotion import fill, named, reset
 
 SHARES = {"share.coordinator.state.topic.num.partitions": 1,
@@ -132,3 +134,73 @@ def test_a_switchover_names_hidden_groups_and_schema_checks(folder):
         for topic, carried in ("orders", False), ("bills", True):
             told = us.query("link", "switchover", "eu", "--topic", topic)
             expect(told["offsets_carried"] == carried, told)
+
+
+@guards("links")
+def test_a_share_group_keeps_its_work_on_the_mirror_through_a_restart(folder):
+    with Region(folder, "eu", 1, SHARES) as eu, Region(folder, "us", 1, SHARES) as us:
+        def is_named():
+            look = us.run("link", "switchover", "eu", "--dry-run", "--json", status=None)
+            return "read further" in look.stdout
+
+        fill(eu, "jobs")
+        start_at(eu, 4)
+        us.link_from(eu, "jobs")
+        us.wait("the copy", lambda: us.committed("workers") == {("jobs", 0): 4})
+        us.wait_for_no_lag("eu", "jobs")
+        expect(work(us, "--exit") == [*"456789"], "the waiting jobs come")
+        us.wait("the link sees the work", is_named)
+        us[1].stop()
+        start_at(eu, 6)
+        us.start()
+        us.wait("the new manager knows of it", is_named)
+        expect(us.committed("workers") == {("jobs", 0): 10}, us.committed("workers"))
+        us[1].stop()
+        start_at(eu, 2)
+        us.start()
+        us.wait("jobs that it has not got", lambda: us.committed("workers") == {("jobs", 0): 2})
+
+
+@guards("links")
+def test_a_change_of_direction_compacts_no_archive(folder):
+    with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us", settings=EAGER) as us:
+        def is_thinned(region):
+            us.write("prices", ["a:later"], "-K", ":")
+            return "first" not in region.values("prices")
+
+        eu.create_topic("prices", 1, "-c", "segment.ms=1", "-c", "min.cleanable.dirty.ratio=0")
+        eu.write("prices", ["a:first"], "-K", ":")
+        us.link_from(eu, "prices")
+        us.wait_for_no_lag("eu", "prices")
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        eu.write("prices", ["b:tail"], "-K", ":")
+        us.run("config", "set", "topic", "prices", "cleanup.policy=compact",
+               "max.compaction.lag.ms=1h")
+        us.wait("the new writer has compacted", lambda: is_thinned(us))
+        eu.link_from(us, "prices")
+        wait_for_setting(eu, "topic", "prices", "cleanup.policy", "compact")
+        eu.wait_for_no_lag("us", "prices")
+        expect("first" in eu.values("prices"), "the archive is gone")
+        eu.wait_for_state("us", "prices", "mirroring", "prices min.compaction.lag.ms=0")
+        eu.run("config", "set", "topic", "prices", "min.compaction.lag.ms=0")
+        wait_for_setting(eu, "topic", "prices", "max.compaction.lag.ms", "3600000")
+        eu.wait("it compacts once that is accepted", lambda: is_thinned(eu))
+
+
+@guards("link-cut")
+def test_a_failover_moves_a_share_group_back_to_its_cut(folder):
+    with Region(folder, "eu", 1, SHARES) as eu, Region(folder, "us", 1, SHARES) as us:
+        for topic in "jobs", "slow":
+            eu.create_topic(topic, 1)
+        us.link_from(eu, "jobs|slow")
+        eu.write("jobs", ["done"], "--transactional-id", "jobs")
+        wait_for_committed(us, "jobs", 1)
+        hold_the_cut(eu, us)
+        eu.write("jobs", range(5), "--transactional-id", "jobs")
+        wait_for_committed(eu, "jobs", 6)
+        start_at(eu, 8)
+        us.wait("the copy", lambda: us.committed("workers") == {("jobs", 0): 8})
+        us.run("link", "failover", "eu")
+        us.write("jobs", "abcdefgh")
+        expect(work(us, "--exit") == [*"abcdefgh"], "the group has skipped new jobs")

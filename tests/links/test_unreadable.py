@@ -3,22 +3,25 @@
 import re
 import sys
 
-from harness import expect, guards
+from harness import expect, guards, thorough
 from regions import ROOT, Region, segments
+from test_cut import wait_for_committed
 
 sys.path.append(str(ROOT / "tests/kafka/directory"))
 
 from journal import crc32c
 
 CHECKSUM_AT = slice(17, 21)
+# An unknown tag fills it.
+REWINDING_WITHOUT_A_CUT = b"\x12moldau.link.state\x0arewinding\x01\x63\x03pad"
 
 
-def rewind_without_a_cut(node, topic):
-    """Turns one ConfigRecord of a stopped node into another. An unknown tag keeps its length."""
+def replace_synced(node, topic, record):
+    """Turns one ConfigRecord of a stopped node into another of the same length."""
     (path,) = node.data.glob("__cluster_metadata-0/*.log")
     content, count = re.subn(
         topic + rb"\x13moldau.link.synced\x0e\d{13}\x00",
-        topic + b"\x12moldau.link.state\x0arewinding\x01\x63\x03pad", path.read_bytes())
+        topic + record, path.read_bytes())
     expect(count == 1, count)
     content = bytearray(content)
     for each in segments.batches(path):
@@ -36,7 +39,7 @@ def test_a_missing_cut_stops_its_topic_and_truncates_nothing(folder):
         us.link_from(eu, "orders|prices")
         us.wait_for_no_lag("eu", "orders", "prices")
         us[1].stop()
-        rewind_without_a_cut(us[1], b"orders")
+        replace_synced(us[1], b"orders", REWINDING_WITHOUT_A_CUT)
         for topic in "orders", "prices":
             eu.write(topic, ["second"])
         us.start()
@@ -51,3 +54,24 @@ def test_a_missing_cut_stops_its_topic_and_truncates_nothing(folder):
         expect(us.values("orders") == ["first", "second"], us.values("orders"))
         side_topic = us.wait_for_state("eu", "orders", "mirroring")["side_topic"]
         expect(us.values(side_topic) == ["first"], us.values(side_topic))
+
+
+@thorough
+def test_a_failover_names_the_unreadable_setting_and_promotes_the_other_topics(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        for topic in "orders", "prices":
+            eu.create_topic(topic, 1)
+            eu.write(topic, ["first"], "--transactional-id", topic)
+        us.link_from(eu, "orders|prices")
+        for topic in "orders", "prices":
+            wait_for_committed(us, topic, 1)
+        eu[1].kill()
+        us[1].stop()
+        replace_synced(us[1], b"orders", b"\x13moldau.link.synced\x0enot a number!\x00")
+        us.start()
+        us.refuses("moldau link forget unreadable --topic orders", "link", "failover", "eu")
+        us.wait_for_state("eu", "prices", "promoted")
+        us.run("link", "forget", "unreadable", "--topic", "orders")
+        us.wait_for_state("eu", "orders", "promoted")
+        us.write("orders", ["second"])
+        expect(us.values("orders") == ["first", "second"], us.values("orders"))
