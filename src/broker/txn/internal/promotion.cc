@@ -2,6 +2,8 @@
 #include "txn/internal/promotion.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <cstdlib>
 #include <utility>
 
 namespace moldau::txn {
@@ -12,6 +14,10 @@ using wire::ErrorCode;
 constexpr ErrorCode kAwaitPromotion = ErrorCode::kCoordinatorLoadInProgress;
 // Every client takes it for fatal, and none for an abort.
 constexpr ErrorCode kOutcomeUnknown = ErrorCode::kInvalidTxnState;
+// Each cluster's producer ids follow the clock at their own distance. This is 50 days of them.
+constexpr std::int64_t kIdsOfOneCluster = std::int64_t{1} << 42;
+// The topics of one command open within this time of each other.
+constexpr std::int64_t kPromotionSpreadMs = 60'000;
 
 Verdict respond(ErrorCode error) { return {.reply = {.error = error}}; }
 
@@ -24,6 +30,23 @@ bool has_adopted(const Transaction* known, const Producer& producer) {
   return known != nullptr && known->state == State::kEmpty &&
          known->previous_producer_id == producer.id &&
          known->producer.epoch == adopted_epoch(producer);
+}
+
+bool has_trace(const Past& past) { return past.in_mirrors || past.epoch != base::kNoProducerEpoch; }
+
+// An entry forgets its earlier producer ids when their epochs run out, or when it expires.
+bool is_predecessor(const Transaction* known, const Producer& producer, const Past& past) {
+  return known != nullptr && !has_trace(past) && !has_adopted(known, producer) &&
+         std::abs(known->producer.id.value() - producer.id.value()) <= kIdsOfOneCluster;
+}
+
+// The mirrors that a promotion has left may stay, so a producer without a trace would wait for
+// ever.
+ErrorCode instead_of_waiting(const Request& request, const Past& past, base::Timestamp now) {
+  const bool over = past.promoted && now - kPromotionSpreadMs > *past.promoted;
+  if (!over || !past.complete || has_trace(past)) return kAwaitPromotion;
+  const auto* end = std::get_if<End>(&request.body);
+  return end != nullptr && end->commit ? kOutcomeUnknown : ErrorCode::kProducerFenced;
 }
 
 // Otherwise the entry is from the last time that this cluster wrote the topics. A timeout may have
@@ -69,8 +92,10 @@ ErrorCode check_arrival(const Transaction* known, const Request& request, const 
   if (ahead == 1 && past.committed) return ErrorCode::kProducerFenced;
   if (end == nullptr) return kMustAbort;
   if (end->version >= kEpochBumpVersion) return ErrorCode::kNone;
-  // It keeps its id. If it returned now, its next commit would include what it has aborted.
-  return past.promoted ? kMustAbort : kAwaitPromotion;
+  if (past.promoted) return kMustAbort;
+  // It keeps its id. If it returned now, its next commit would include what it has aborted. But it
+  // may also be this cluster's own, and have expired.
+  return past.complete ? ErrorCode::kInvalidProducerIdMapping : kAwaitPromotion;
 }
 
 Verdict adopt(const Transaction* known, const Producer& producer, base::Milliseconds32 timeout,
@@ -104,7 +129,12 @@ std::optional<Verdict> decide_at_promotion(const Transaction* known, const Reque
     if (request.overtaken && known->state == State::kOngoing) return respond(kMustAbort);
   }
   if (!request.past || (known != nullptr && known->has_issued(*producer))) return std::nullopt;
-  const ErrorCode error = check_arrival(known, request, *producer, *request.past);
+  const Past& past = *request.past;
+  if (is_predecessor(known, *producer, past)) {
+    return respond(past.complete ? ErrorCode::kProducerFenced : kAwaitPromotion);
+  }
+  const ErrorCode error = check_arrival(known, request, *producer, past);
+  if (error == kAwaitPromotion) return respond(instead_of_waiting(request, past, at.wall));
   if (error != ErrorCode::kNone) return respond(error);
   if (const auto* init = std::get_if<Init>(&request.body))
     return adopt(known, *producer, init->timeout, at);

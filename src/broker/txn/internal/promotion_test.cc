@@ -13,10 +13,9 @@ class Arrival : public testing::Test {
 
   Reply ask(decltype(Request::body) body) {
     const Verdict verdict =
-        decide_at_promotion(known_ ? &*known_ : nullptr,
-                            {.id = {}, .body = std::move(body), .past = past_},
-                            {.wall = base::Timestamp(200), .feature_level = 2, .unused_id = kNewId},
-                            base::Milliseconds64(1000))
+        decide_at_promotion(
+            known_ ? &*known_ : nullptr, {.id = {}, .body = std::move(body), .past = past_},
+            {.wall = now_, .feature_level = 2, .unused_id = kNewId}, base::Milliseconds64(1000))
             .value();
     if (verdict.changed) known_ = verdict.changed;
     return verdict.reply;
@@ -25,6 +24,7 @@ class Arrival : public testing::Test {
     return ask(End{.producer = kOld, .commit = true, .version = version}).error;
   }
 
+  base::Timestamp now_{200};
   std::optional<Transaction> known_;
   Past past_{.promoted = base::Timestamp(100), .epoch = kOld.epoch, .committed = true};
 };
@@ -68,6 +68,23 @@ TEST_F(Arrival, ReplacesAnEntryOnlyIfThatIsFromBeforeThePromotion) {
   known_->started = base::Timestamp(50);
   EXPECT_EQ(ask(Init{.current = kOld}).error, kConcurrentTransactions);
   known_ = completed(*known_, base::Timestamp(200));
+  EXPECT_EQ(ask(Init{.current = kOld}).producer.id, kNewId);
+}
+
+TEST_F(Arrival, DoesNotWaitForMirrorsThatAPromotionHasLeft) {
+  past_ = {.mirrors = true, .promoted = base::Timestamp(100)};
+  EXPECT_EQ(commit(2), kCoordinatorLoadInProgress);
+  now_ = base::Timestamp(100'000);
+  EXPECT_EQ(commit(2), kInvalidTxnState);
+  past_.in_mirrors = true;
+  EXPECT_EQ(commit(2), kCoordinatorLoadInProgress);
+}
+
+TEST_F(Arrival, WithoutATraceReplacesOnlyAnIdOfAnotherCluster) {
+  past_ = {.promoted = base::Timestamp(100)};
+  known_ = {.producer = {.id = base::ProducerId(8)}, .updated = base::Timestamp(50)};
+  EXPECT_EQ(ask(Init{.current = kOld}).error, kProducerFenced);
+  known_->producer.id = base::ProducerId(std::int64_t{1} << 50);
   EXPECT_EQ(ask(Init{.current = kOld}).producer.id, kNewId);
 }
 
