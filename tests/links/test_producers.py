@@ -7,6 +7,7 @@ from regions import Region
 from share_wire import ask, batch
 
 NONE, NOT_ENOUGH_REPLICAS, INVALID_TXN_STATE, UNKNOWN_PRODUCER, ABORTABLE = 0, 19, 48, 59, 120
+INVALID_MAPPING, FENCED = 49, 90
 RETRIED = (6, 14, 15, 16, NOT_ENOUGH_REPLICAS, 51)
 
 
@@ -142,25 +143,44 @@ def test_no_cluster_tells_the_wrong_outcome_after_a_failover(folder):
         has_committed(us, ["done1", "done2", "open1", "open2"])
 
 
-def leave_offsets(region):
-    job = Producer(region, "job")
+def send_offsets(region, job, topic):
     said = settled(region, lambda: ask(
-        region[1], "TxnOffsetCommit", 5, transactional_id="job", group_id="job", **job.identity,
-        topics=[{"name": "orders", "partitions": [{"partition_index": 0}]}],
+        region[1], "TxnOffsetCommit", 5, transactional_id=job.name, group_id=job.name,
+        **job.identity, topics=[{"name": topic, "partitions": [{"partition_index": 0}]}],
     )["topics"][0]["partitions"][0])
     same(said["error_code"], NONE)
 
 
 def test_nothing_waits_for_the_offsets_of_a_producer_that_has_left(folder):
     with linked(folder) as (eu, us):
+        eu.create_topic("local", 1)
         eu.run("group", "reset", "job", "--topic", "orders", "--to", 0, "--execute")
+        job, bystander = Producer(eu, "job"), Producer(eu, "bystander")
+        same([job.send(eu, "a"), job.end(eu)], [NONE, NONE])
         us.wait_for_no_lag("eu", "orders")
         eu.run("link", "pause", "us")
         us.run("link", "switchover", "eu")
-        leave_offsets(eu)
+        send_offsets(eu, bystander, "local")
+        send_offsets(eu, job, "orders")
         eu.run("link", "resume", "us")
         eu.wait_for_state("us", "orders", "mirroring")
-        leave_offsets(eu)
+        send_offsets(eu, Producer(eu, "job"), "orders")
         eu.run("link", "switchover", "us")
         eu.wait("the abort", lambda: "CompleteAbort" in str(
             ask(eu[1], "DescribeTransactions", 0, transactional_ids=["job"])))
+        same(bystander.end(eu), NONE)
+
+
+@guards("running-clients")
+def test_a_stale_instance_stays_fenced_beside_the_promotion_of_another_topic(folder):
+    with linked(folder) as (_, us):
+        # It has an earlier producer id of this cluster, as when the epochs have run out.
+        stale, successor = Producer(us, "other"), Producer(us, "job")
+        us.wait_for_no_lag("eu", "orders")
+        stale.name, stale.version = "expired", 1
+        same(stale.end(us, commit=False), INVALID_MAPPING)
+        stale.name, stale.version = "job", 2
+        same(stale.end(us), FENCED)
+        us.run("link", "switchover", "eu")
+        same(stale.end(us, commit=False), FENCED)
+        same([successor.send(us, "a"), successor.end(us)], [NONE, NONE])

@@ -27,6 +27,11 @@ rt::Task<std::optional<txn::Past>> look_for_past(Home* home, base::ProducerId pr
   co_return links::past_in(*image, reports);
 }
 
+// A look that was put off claims mirrors too, and is not complete.
+bool has_written_moved_topic(const txn::Past& past) {
+  return (past.complete && past.in_mirrors) || past.epoch != base::kNoProducerEpoch;
+}
+
 }  // namespace
 
 LoopPromotions::LoopPromotions(broker::ApiContext& shard, Home& home)
@@ -72,25 +77,33 @@ rt::Task<std::optional<txn::Past>> LoopPromotions::past_of(base::ProducerId prod
 
 rt::Task<> LoopPromotions::abort_abandoned(base::Milliseconds64 age) {
   const base::Timestamp before = shard_->loop().wall_now() - age.count();
-  std::vector<txn::Request> fences;
+  std::vector<std::pair<base::TransactionalId, txn::Transaction>> suspects;
   const auto look_at = [&](const base::TransactionalId& id, const txn::Transaction& one) {
     if (one.state != txn::State::kOngoing || one.started > before) return;
     const auto of_offsets = std::ranges::count_if(one.partitions, [](const auto& partition) {
       return partition.topic.view() == broker::kOffsetsTopic;
     });
     if (of_offsets == 0 || (of_offsets < std::ssize(one.partitions) && !has_overtaken(one))) return;
-    fences.push_back(
-        {.id = id, .body = txn::Init{.timeout = one.timeout, .current = one.producer}});
+    suspects.emplace_back(id, one);
   };
   shard_->transactions().for_each([&](const txn::TransactionCoordinator& coordinator) {
     if (coordinator.open_count() > 0) coordinator.for_each(look_at);
   });
-  for (txn::Request& fence : fences) {
-    const auto place = broker::locate_transaction_coordinator(*shard_, fence.id);
+  for (const auto& [id, one] : suspects) {
+    if (!has_overtaken(one)) {
+      // A job of this cluster's own topics may send its offsets first, and then take its time.
+      const std::optional<txn::Past> past = co_await past_of(one.producer.id);
+      if (!past || !has_written_moved_topic(*past)) continue;
+    }
+    const auto place = broker::locate_transaction_coordinator(*shard_, id);
     if (!place) continue;
+    const auto coordinator = shard_->transactions().coordinator(place->id);
+    const txn::Transaction* now = coordinator ? (*coordinator)->find(id) : nullptr;
+    if (now == nullptr || *now != one) continue;
     LOG_INFO(shard_->loop().log(), "link",
-             "fencing the transactional id {}: its offsets hold up a linked topic",
-             fence.id.view());
+             "fencing the transactional id {}: its offsets hold up a linked topic", id.view());
+    txn::Request fence{.id = id,
+                       .body = txn::Init{.timeout = one.timeout, .current = one.producer}};
     // After a failure the next look tries again.
     static_cast<void>(co_await shard_->transactions().serve(place->id, std::move(fence)));
   }

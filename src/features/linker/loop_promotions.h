@@ -19,7 +19,7 @@ class LoopPromotions final : public broker::Promotions {
   rt::Task<std::optional<txn::Past>> past_of(base::ProducerId producer) override;
 
   // Failing back and groups wait for offsets in open transactions, whose producers have gone to the
-  // new writer. Aborts those of this age that write a topic of that writer, or no topic.
+  // new writer. Aborts those of this age whose producers have written a topic of that writer.
   rt::Task<> abort_abandoned(base::Milliseconds64 age);
 
  private:
