@@ -91,6 +91,7 @@ class EraLedger {
   RecordSet ever_stored;
   // As of the last `moldau tier sync`. It goes back with the store.
   History synced;
+  RecordSet ever_synced;
 
  private:
   [[nodiscard]] bool has_successor(std::size_t number, const RecordSet& among) const;

@@ -289,6 +289,7 @@ bool EraOperator::make_safe(EraSite& site) {
       EraLedger& ledger = world_->ledger();
       ledger.synced = site.history;
       ledger.synced.held = site.history.held & world_->tiered_at(site);
+      ledger.ever_synced += ledger.synced.held;
       // A link may bring them again.
       ledger.synced.deleted = site.history.deleted - ledger.of_topic(kEraMirror);
       return true;

@@ -144,6 +144,12 @@ class EraScript {
     for (EraSite* site : std::vector(world_.twins())) {
       if (site->history.owns_store) continue;
       if (!world_.store_is_away && !world_.verify(*site)) return false;
+      // A take-over may have ended its uploads before a transaction's marker.
+      for (const std::size_t number : site->history.held - ledger().ever_synced) {
+        if (ledger().at(number).transactional && !world_.owner()->history.held.contains(number)) {
+          torn_.insert(number);
+        }
+      }
       world_.destroy([&] { world_.discard(*site); });
     }
     return true;
