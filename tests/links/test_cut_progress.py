@@ -43,11 +43,10 @@ def test_a_first_copy_holds_back_no_other_application(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for topic in ("t", "archive"):
             eu.create_topic(topic, 1)
-        archivist, bank = Transactions(eu, "archivist"), Transactions(eu, "bank")
-        for _ in range(400):
-            archivist.send("archive", os.urandom(25_000).hex())
-        archivist.end()
-        us.link_from(eu, "t", "--bytes-per-second", 100_000)
+        eu.write("archive", (os.urandom(25_000).hex() for _ in range(1000)),
+                 "--transactional-id", "archivist")
+        bank = Transactions(eu, "bank")
+        us.link_from(eu, "t", "--bytes-per-second", 300_000)
         commit(bank, "t")
         wait_for_committed(us, "t", 1)
         us.run("link", "alter", "eu", "--topics", "t|archive")
