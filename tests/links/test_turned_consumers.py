@@ -134,3 +134,14 @@ def test_a_consumer_of_a_mirror_learns_of_a_rejoin(folder):
         us.run("link", "rejoin", "eu")
         write(eu, "new", 20, us)
         expect_end(us, epoch, 10)
+
+
+def test_a_member_that_leaves_a_group_of_another_cluster_gets_no_fatal_error(folder):
+    unknown_member = 25
+    with Region(folder, "us") as us:
+        us.create_topic("orders", 1)
+        us.run("group", "reset", "copied", "--topic", "orders", "--to", 0, "--execute")
+        for kind, group in (("Streams", "copied"), ("Consumer", "copied"), ("Share", "absent")):
+            us.wait(f"{kind}: UNKNOWN_MEMBER_ID", lambda kind=kind, group=group: ask(
+                us[1], f"{kind}GroupHeartbeat", 1, group_id=group, member_id="m", member_epoch=-1,
+            )["error_code"] == unknown_member)

@@ -115,11 +115,8 @@ class Beat {
     const std::string& name = turn_->id().value();
     const StoredGroup* stored = turn_->shard().durable.group(turn_->id());
     const bool joins = request_->member_epoch == 0;
-    if (request_->member_epoch > 0 && (stored == nullptr || stored->type == GroupType::kClassic)) {
+    if (!joins && (stored == nullptr || stored->type == GroupType::kClassic)) {
       return member_without_group(request_->member_id, name);
-    }
-    if (stored == nullptr && !joins) {
-      return group_error(ErrorCode::kGroupIdNotFound, "Group " + name + " not found.");
     }
     if (stored == nullptr && caller_->groups_full) {
       turn_->step().group_refused = true;
@@ -127,7 +124,7 @@ class Beat {
                          "This broker has as many groups as moldau.groups.max allows.");
     }
     if (stored == nullptr || stored->type == GroupType::kConsumer) return {};
-    if (joins && stored->type == GroupType::kClassic) return {};
+    if (stored->type == GroupType::kClassic) return {};
     return group_error(ErrorCode::kGroupIdNotFound, "Group " + name + " is not a consumer group.");
   }
 

@@ -118,7 +118,7 @@ ShareResult serve_share(ShareStep& turn, const Caller& caller, const ShareBeat& 
   if (std::string why = malformed_share_beat(request); !why.empty()) {
     return group_error(wire::ErrorCode::kInvalidRequest, std::move(why));
   }
-  if (request.member_epoch > 0 && turn.shard().durable.group(turn.id()) == nullptr) {
+  if (request.member_epoch != 0 && turn.shard().durable.group(turn.id()) == nullptr) {
     return member_without_group(request.member_id, turn.id().value());
   }
   TRY(turn.check_group(request.member_epoch == 0 ? &caller : nullptr));

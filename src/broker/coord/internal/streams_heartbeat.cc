@@ -88,11 +88,9 @@ class StreamsBeat {
   [[nodiscard]] OrGroupError<void> check_group() const {
     const std::string& name = turn_->id().value();
     const GroupStatus status = status_of(turn_->shard(), turn_->id());
-    if (request_->member_epoch > 0 && (!status.exists || status.type == GroupType::kClassic)) {
+    // Kafka Streams leaves its group to join again, when its transaction has to abort.
+    if (!joins() && (!status.exists || status.type == GroupType::kClassic)) {
       return member_without_group(*id_, name);
-    }
-    if (!status.exists && !joins()) {
-      return group_error(ErrorCode::kGroupIdNotFound, "Group " + name + " not found.");
     }
     if (!status.exists && caller_->groups_full) {
       turn_->step().group_refused = true;
@@ -100,7 +98,7 @@ class StreamsBeat {
                          "This broker has as many groups as moldau.groups.max allows.");
     }
     if (!status.exists || status.type == GroupType::kStreams) return {};
-    if (joins() && status.type == GroupType::kClassic && status.is_empty()) return {};
+    if (status.type == GroupType::kClassic && status.is_empty()) return {};
     return group_error(ErrorCode::kGroupIdNotFound, "Group " + name + " is not a streams group.");
   }
 
