@@ -160,6 +160,7 @@ def test_nothing_waits_for_the_offsets_of_a_producer_that_has_left(folder):
         us.wait_for_no_lag("eu", "orders")
         eu.run("link", "pause", "us")
         us.run("link", "switchover", "eu")
+        expect("is fenced" in job.offer(eu, "x", 0)["error_message"], "the refusal has no reason")
         send_offsets(eu, bystander, "local")
         send_offsets(eu, job, "orders")
         eu.run("link", "resume", "us")
