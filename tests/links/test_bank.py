@@ -73,7 +73,8 @@ def test_a_producer_leaves_the_former_writer_although_the_balancer_keeps_connect
 def test_kafka_streams_counts_exactly_there_and_back(folder):
     with TwoRegions(folder) as both:
         both.start("input", "counts")
-        streams = both.client("streams", JAVA, "ExactCounts", both.address, folder / "state")
+        streams = both.client("streams", JAVA, "ExactCounts", both.address, folder / "state",
+                              "streams")
 
         def counts():
             streams.check_alive()

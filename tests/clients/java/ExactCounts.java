@@ -5,8 +5,8 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler;
 
 /**
- * Kafka Streams with exactly_once_v2: ExactCounts BOOTSTRAP STATE_FOLDER. It counts the records of
- * "input" by the last digit of their key, and writes each new count to "counts" until it dies.
+ * Kafka Streams with exactly_once_v2: ExactCounts BOOTSTRAP STATE_FOLDER [PROTOCOL]. It counts the
+ * records of "input" by the last digit of their key, and writes each new count to "counts".
  */
 public final class ExactCounts {
   private ExactCounts() {}
@@ -23,7 +23,8 @@ public final class ExactCounts {
     settings.put("bootstrap.servers", args[0]);
     settings.put("state.dir", args[1]);
     settings.put("application.id", "exact-counts");
-    settings.put("group.instance.id", "only");
+    if (args.length > 2) settings.put("group.protocol", args[2]);
+    else settings.put("group.instance.id", "only");
     settings.put("processing.guarantee", "exactly_once_v2");
     settings.put("statestore.cache.max.bytes", 0);
     settings.put("default.key.serde", Serdes.StringSerde.class);
