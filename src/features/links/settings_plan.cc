@@ -108,7 +108,9 @@ bool gains_policy(const Situation& situation, const LinkSpec& link, const LocalT
 void note_tombstones(TopicState& next, const SourceTopic& source, bool differs) {
   next.tombstones_ms.reset();
   if (!differs || !source.compacted()) return;
-  next.tombstones_ms = config::whole_number_of(setting_in(source.settings, "delete.retention.ms"));
+  const auto told = config::whole_number_of(setting_in(source.settings, "delete.retention.ms"));
+  // The codec reads no higher number.
+  if (told) next.tombstones_ms = std::clamp<std::int64_t>(*told, 0, INT64_MAX / 4);
 }
 
 // They are ordinary settings, so they outlast a failover, and take_settings() replaces them as soon
