@@ -1,6 +1,7 @@
 #include "links/former_table.h"
 
 #include <optional>
+#include <utility>
 
 namespace moldau::links {
 
@@ -24,10 +25,27 @@ bool has_compacted_tail(const LocalTopic& topic, const Reports& reports, const P
   return saving != nullptr && has_compacted_tail(topic, reports, saving->boundary);
 }
 
-Plan with_end_of_compaction(Plan plan, const LocalTopic& topic, const Reports& reports) {
-  if (!plan.changes.empty() || topic.stored().compacted != Compacted()) return plan;
+std::optional<Change> mark_compaction_by_default(const LocalTopic& compacted) {
+  if (compacted.settings().contains("cleanup.policy")) return std::nullopt;
+  TopicState next = compacted.stored();
+  if (next.compacted == Compacted() || !next.unreadable.empty()) return std::nullopt;
+  next.compacted = Compacted();
+  return compacted.change_to(next);
+}
+
+Plan with_end_of_compaction(Plan plan, const LocalTopic& topic, const Situation& situation) {
+  if (!plan.changes.empty()) return plan;
+  const config::Values& settings =
+      topic.settings().contains("cleanup.policy") ? topic.settings() : situation.defaults;
+  if (config::text_at(settings, "cleanup.policy").contains("compact")) {
+    auto mark = has_state(topic.settings()) ? mark_compaction_by_default(topic) : std::nullopt;
+    if (mark) plan.changes.push_back(std::move(*mark));
+    return plan;
+  }
+  if (topic.stored().compacted != Compacted()) return plan;
   Offsets ends;
-  for (const PartitionReport* report : reports.all_of(topic)) ends.push_back(report->end);
+  for (const PartitionReport* report : situation.reports->all_of(topic))
+    ends.push_back(report->end);
   if (ends.empty() || !can_store(ends)) return plan;
   TopicState next = topic.stored();
   next.compacted = Compacted{.upto = ends};

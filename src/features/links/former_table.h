@@ -13,8 +13,13 @@ namespace moldau::links {
 [[nodiscard]] bool has_compacted_tail(const LocalTopic& topic, const Reports& reports,
                                       const Plan& plan);
 
-// A plan that has no change gets one that notes where compaction has ended, if that is missing.
+// The controller notes the end of compaction only for a topic's own setting, so one that its
+// brokers' default compacts is marked in advance. Nothing for another topic, or when it has the
+// mark.
+[[nodiscard]] std::optional<Change> mark_compaction_by_default(const LocalTopic& compacted);
+
+// A plan that has no change gets one that notes how far compaction reaches, if that is missing.
 [[nodiscard]] Plan with_end_of_compaction(Plan plan, const LocalTopic& topic,
-                                          const Reports& reports);
+                                          const Situation& situation);
 
 }  // namespace moldau::links

@@ -402,14 +402,14 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
   const LinkState state = local->state();
   if (state == LinkState::kOpen || state == LinkState::kFenced) {
     return with_end_of_compaction(compare_with_writer(situation, link, *local, source), *local,
-                                  *situation.reports);
+                                  situation);
   }
   if (local->link() != link.name && copies(situation, local->link(), *local)) {
     return leave_to_its_link(situation, *local, source);
   }
   if (config::is_copying(state)) {
-    Plan plan = with_end_of_compaction(follow_source(situation, link, *local, source), *local,
-                                       *situation.reports);
+    Plan plan =
+        with_end_of_compaction(follow_source(situation, link, *local, source), *local, situation);
     follow_epochs(plan, situation, *local, source);
     std::string abroad = replica_abroad(*situation.image, *local);
     if (abroad.empty() || !plan.changes.empty()) return plan;

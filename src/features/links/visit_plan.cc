@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "links/epoch_plan.h"
+#include "links/former_table.h"
 #include "links/lineage.h"
 #include "links/plan.h"
 #include "links/stops.h"
@@ -113,6 +114,9 @@ VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& 
   if (known == readers.end() || known->second != reader_of(visitor) ||
       (reader.merges && compacted && !topic.merged())) {
     return note_reader(topic, compacted, visitor);
+  }
+  if (compacted && !reader.merges) {
+    if (std::optional<Change> mark = mark_compaction_by_default(topic)) return mark;
   }
   if (asked.fence == 0) return std::nullopt;
   return move_fence(topic, visitor, asked);
