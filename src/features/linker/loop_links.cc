@@ -192,6 +192,10 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
     for (const links::Peer& peer : peers) {
       PullTarget target = led;
       target.source_id = peer.topic_id;
+      const auto& forks = topic.stored().fork_epochs;
+      if (const auto fork = forks.find(peer.topic_id.to_string()); fork != forks.end()) {
+        target.dispute.fork_epoch = fork->second;
+      }
       std::vector<links::Checkpoint>& of_peer = checkpoints[peer.link];
       if (of_peer.empty()) of_peer = links::checkpoints_of(topic, peer);
       target.checkpoint = of_peer[index_of(target)];

@@ -41,7 +41,7 @@ rt::Task<std::string> Puller::find_held(PullRef pull, storage::Log* log,
                                         const links::Batches* wanted, links::HeldBatches* held) {
   const base::Offset end = log->end_offset();
   if (!held->covers(*wanted)) {
-    const base::Timestamp since = held->begin(*wanted, pull->target.dispute.upto);
+    const base::Timestamp since = held->begin(*wanted, pull->target.dispute.end());
     if (since > base::Timestamp(0)) {
       const auto found = co_await log->offset_for_timestamp(since, end);
       if (!found) co_return found.error().message;

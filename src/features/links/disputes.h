@@ -20,9 +20,13 @@ inline constexpr std::size_t kHeldBatchesMax = 50'000;
 struct Dispute {
   base::Offset from{0};
   base::Offset upto{0};
+  // Of a source that is a fork. What it began with has lower leader epochs, and is disputed too.
+  std::int64_t fork_epoch = INT64_MIN;
 
+  [[nodiscard]] base::Offset end() const { return fork_epoch > 0 ? base::Offset(INT64_MAX) : upto; }
   [[nodiscard]] bool touches(const record::BatchHeader& header) const {
-    return header.next_offset() > from && header.base_offset < upto;
+    return (header.next_offset() > from && header.base_offset < upto) ||
+           header.partition_leader_epoch.value() < fork_epoch;
   }
 };
 

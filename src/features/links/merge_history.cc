@@ -108,6 +108,19 @@ void note_merged_fork(TopicState& next, const SourceTopic& source, const Lineage
   }
 }
 
+// Releases before 0.9.0 note nothing in a fork, so only their batches tell what two forks share.
+void note_unknown_fork(TopicState& next, const LocalTopic& local, const SourceTopic& source) {
+  std::erase_if(next.fork_epochs, [&](const auto& one) {
+    return std::ranges::none_of(next.peers, [&](const auto& peer) {
+      return peer.second.topic_id.to_string() == one.first;
+    });
+  });
+  const auto epoch = config::whole_number_of(config::text_at(source.linked, kForkEpochKey));
+  if (epoch && local.settings().contains(kForkEpochKey) && source.state.forked_ids.empty()) {
+    next.fork_epochs[source.id.to_string()] = std::clamp<std::int64_t>(*epoch, 0, INT32_MAX);
+  }
+}
+
 bool is_in_restored_term(const TopicState& state) { return state.restored && state.term.empty(); }
 
 // What a topic has of the terms of its source.
@@ -318,6 +331,7 @@ std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation&
         "note where it ends. Replace the promoted one with an empty topic.");
   }
   note_merged_fork(next, source, holdings.theirs());
+  note_unknown_fork(next, local, source);
   take_disputes(next, local.stored());
   take_disputes(next, source.state);
   for (const Peer& peer : holdings.peers()) note_disputes(next, local, peer.link);

@@ -48,6 +48,7 @@ void for_each_field(Row row) {
   row(config::kCompactedKey, &TopicState::compacted);
   row(texts::kDisputedFromKey, &TopicState::disputed_from);
   row(texts::kDisputedUptoKey, &TopicState::disputed_upto);
+  row(texts::kForkEpochPrefix, &TopicState::fork_epochs);
   row(texts::kMergedForksKey, &TopicState::merged_forks);
   row(config::kLinkMergedKey, &TopicState::merged);
   row(config::kLinkPeerPrefix, &TopicState::peers);

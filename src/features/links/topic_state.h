@@ -245,12 +245,14 @@ struct TopicState {
   // Of a merged topic.
   Merged merged = Merged::kNo;
   std::vector<base::TopicId> merged_forks;  // the forks among its peers, and their forked_ids
-  Named<Peer> peers;                        // by link
-  Offsets settled;                          // below them no region needs a tombstone
-  std::optional<Positions> imported;        // when its last term began
-  std::optional<Positions> claimed;         // of former writers, from their successors
-  Named<Inherited> inherited;               // by the id of the peer's topic
-  Named<Offsets> rejoin_floors;  // the same; how much of that the peer still has after a loss
+  // By the id of a peer's topic, if both are forks of unknown topics: its first own leader epoch.
+  Named<std::int64_t> fork_epochs;
+  Named<Peer> peers;                  // by link
+  Offsets settled;                    // below them no region needs a tombstone
+  std::optional<Positions> imported;  // when its last term began
+  std::optional<Positions> claimed;   // of former writers, from their successors
+  Named<Inherited> inherited;         // by the id of the peer's topic
+  Named<Offsets> rejoin_floors;       // the same; how much of that the peer still has after a loss
 
   Named<Reader> readers;                  // by cluster id
   Named<config::Residency> source_rules;  // by link
