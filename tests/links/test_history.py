@@ -146,3 +146,47 @@ def test_a_deleted_topic_does_not_return_through_an_earlier_writer(folder):
         eu.run("link", "resume", "uk")
         eu.wait_for_state("uk", "t", "refused", "moldau link undelete uk --topic t")
         expect(not eu.query("topic", "list"), "the topic is back")
+
+
+@guards("link-source")
+def test_a_promoted_standby_that_merges_its_source_notices_a_restore(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("t", 1)
+        eu.write("t", ["kept"])
+        back_up(eu)
+        eu.write("t", ["mirrored"])
+        us.link_from(eu, "t")
+        us.wait_for_no_lag("eu", "t")
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        restore(eu)
+        for value in "reused", "later":
+            eu.write("t", [value])
+        us.link_from(eu, "t", mode="merge")
+        us.wait("it stops or goes on", lambda: "later" in us.values("t") or any(
+            each["stops"] for each in us.link("eu")["topics"]))
+        us.run("link", "rejoin", "eu")
+        ends_with(us, "t", "later", ["kept", "mirrored", "reused"])
+
+
+@guards("link-source")
+def test_a_former_writer_gets_back_what_a_default_of_its_brokers_has_compacted(folder):
+    compacts = {**EAGER, "log.cleanup.policy": "compact"}
+    with Region(folder, "eu", settings=compacts) as eu, Region(folder, "us") as us:
+        def is_thinned():
+            eu.write("t", ["a:tail"], *KEYED)
+            return "first" not in eu.values("t")
+
+        eu.create_topic("t", 1, "-c", "segment.ms=1", "-c", "min.cleanable.dirty.ratio=0")
+        eu.write("t", ["a:first", "b:second"], *KEYED)
+        us.link_from(eu, "t")
+        us.wait_for_no_lag("eu", "t")
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        us.run("config", "set", "topic", "t", "cleanup.policy=delete")
+        us.write("t", ["c:later"], *KEYED)
+        eu.wait("the former writer has compacted", is_thinned)
+        eu[1].settings["log.cleanup.policy"] = "delete"
+        restart(eu)
+        eu.link_from(us, "t")
+        ends_with(eu, "t", "later", ["first", "second"])

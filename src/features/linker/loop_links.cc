@@ -39,6 +39,16 @@ void give_note(PullTarget& target, const links::LocalTopic& topic) {
   target.partitions = static_cast<std::int64_t>(topic.partitions());
 }
 
+// Where the last term has ended that the peer has written. Empty when there is none.
+links::Offsets mirrored_of(const links::LocalTopic& topic, const links::Peer& peer) {
+  const links::Lineage lineage = links::Lineage::of(topic.id(), topic.stored(), "");
+  for (std::size_t place = lineage.terms().size() - 1; place-- > 0;) {
+    if (lineage.terms()[place].topic_id() != peer.topic_id) continue;
+    return lineage.end_of(place).value_or(links::Offsets());
+  }
+  return {};
+}
+
 // How far the log has the records of each merging region.
 auto imports_of(const storage::Log& log) {
   decltype(links::PartitionReport::imports) imports;
@@ -181,6 +191,8 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
 void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
   const std::vector<links::Peer> peers = links::peers_of(topic.settings());
   std::map<std::string_view, std::vector<links::Checkpoint>> checkpoints;
+  std::map<std::string_view, links::Offsets> mirrored;
+  for (const links::Peer& peer : peers) mirrored[peer.link] = mirrored_of(topic, peer);
   for (PullTarget& led : led_of(topic)) {
     const broker::Partition* partition = replicas_->partitions().find(led.id);
     if (partition == nullptr || peers.empty()) continue;
@@ -198,6 +210,7 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
       }
       std::vector<links::Checkpoint>& of_peer = checkpoints[peer.link];
       if (of_peer.empty()) of_peer = links::checkpoints_of(topic, peer);
+      target.mirrored = links::offset_at(mirrored[peer.link], index_of(target));
       target.checkpoint = of_peer[index_of(target)];
       give_note(target, topic);
       target.peer_cluster_id = peer.cluster_id;

@@ -62,6 +62,7 @@ struct PullTarget {
   links::Tail tail;              // of the side topic of a failover
   links::Checkpoint checkpoint;  // of a merged topic
   links::Dispute dispute;        // the same
+  base::Offset mirrored{0};      // so far the log is a copy of the peer's, from before a promotion
   links::StoredNote stored;
   links::Change change;         // of nothing yet, in the topic's present step
   std::int64_t partitions = 0;  // of its topic

@@ -6,6 +6,7 @@
 
 #include "linker/home.h"
 #include "linker/puller.h"
+#include "record/placeholder.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "wire/offset_for_leader_epoch_request.h"
@@ -161,6 +162,16 @@ rt::Task<> Puller::recall_last_import(PullRef pull, broker::Partition* partition
   if (kind_ != PullKind::kUnion || end == base::Offset(0) || pull->last.identifies() ||
       pull->target.stored.note.rejoined.count > 0) {
     co_return;
+  }
+  // The peer may have been restored, and have grown again, since it was mirrored.
+  if (end == pull->target.mirrored) {
+    const std::optional<record::BatchHeader> copied =
+        (co_await own_batch_in(partition->log(), end - 1, end, std::nullopt))
+            .value_or(std::nullopt);
+    if (!copied || copied->next_offset() != end || record::is_placeholder(*copied)) co_return;
+    links::Mark mark = links::Mark::of(*copied);
+    mark.epoch = base::kNoLeaderEpoch;
+    co_return advance(*pull, mark);
   }
   const auto last =
       co_await last_import_in(partition->log(), terms_for(*pull, *partition).peer_origin);

@@ -29,7 +29,10 @@ VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor&
                            "forget removes those that are gone.");
   }
   next.readers[reader.cluster_id] = reader_of(visitor);
-  if (!reader.merges) return topic.change_to(next);
+  if (!reader.merges) {
+    if (compacted && mark_compaction_by_default(topic)) next.compacted = Compacted();
+    return topic.change_to(next);
+  }
   if (topic.state() != config::LinkState::kOpen) {
     return std::unexpected(
         "The topic is a mirror at the source, or fenced. Merge with its writer.");
