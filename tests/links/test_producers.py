@@ -1,8 +1,6 @@
 """What a running producer is told across promotions, request by request."""
 
 import contextlib
-import functools
-import itertools
 
 from harness import expect, guards
 from regions import Region
@@ -10,7 +8,6 @@ from share_wire import ask, batch
 
 NONE, NOT_ENOUGH_REPLICAS, INVALID_TXN_STATE, UNKNOWN_PRODUCER, ABORTABLE = 0, 19, 48, 59, 120
 INVALID_MAPPING, FENCED = 49, 90
-UNKNOWN_MEMBER = 25
 RETRIED = (6, 14, 15, 16, NOT_ENOUGH_REPLICAS, 51)
 
 

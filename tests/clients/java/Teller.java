@@ -7,6 +7,8 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.errors.StaleMemberEpochException;
+import org.apache.kafka.common.errors.UnknownMemberIdException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -16,6 +18,15 @@ import org.apache.kafka.common.serialization.StringSerializer;
  */
 public final class Teller {
   private Teller() {}
+
+  private static void rewind(KafkaConsumer<String, String> consumer) {
+    try {
+      consumer.committed(consumer.assignment()).forEach((partition, committed) ->
+          consumer.seek(partition, committed == null ? 0 : committed.offset()));
+    } catch (UnknownMemberIdException | StaleMemberEpochException error) {
+      System.out.println("joins again, and so begins at the committed offsets: " + error);
+    }
+  }
 
   public static void main(String[] args) {
     Map<String, Object> writing =
@@ -43,8 +54,7 @@ public final class Teller {
       } catch (KafkaException error) {
         System.out.println("aborts after " + error + ", caused by " + error.getCause());
         producer.abortTransaction();
-        consumer.committed(consumer.assignment()).forEach((partition, committed) ->
-            consumer.seek(partition, committed == null ? 0 : committed.offset()));
+        rewind(consumer);
       }
     }
   }
