@@ -32,8 +32,9 @@ def dead_letters(cluster, topic):
 def play(cluster, worker, topic, stories):
     def told(name):
         # franz-go fetches ahead, so it may hold the record again when it accepts it late.
+        # Java does so if a poll begins just as the record arrives.
         story = worker.story(name)
-        return story.replace("stall", "refused") if worker.client == "go" else story
+        return story.replace("stall", "refused") if worker.client != "python" else story
 
     produce(cluster, topic, stories, "--partition", 0)
     for value, story in stories.items():
