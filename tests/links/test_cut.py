@@ -108,7 +108,7 @@ def fail_over_at_a_cut(folder, nodes):
             us.wait_for_equal_replicas("mixed")
 
 
-@guards("link-cut")
+@guards("link-cut", short=True)
 def test_a_failover_sets_aside_what_was_committed_beyond_the_cut(folder):
     fail_over_at_a_cut(folder, 1)
 
