@@ -159,7 +159,10 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     CO_TRY(co_await internal::learn_largest(log, segment));
     if (segment->deleted) break;  // Compaction works here: another time.
     const auto size = static_cast<std::int64_t>(segment->size);
-    const bool too_old = by_age && kept.ms >= 0 && now - newest_of(log, *segment) > kept.ms;
+    // Readers of committed records have had no chance yet. The size limit still guards the disk.
+    const bool held = upper > held_for_cut().value_or(upper);
+    const bool too_old =
+        by_age && !held && kept.ms >= 0 && now - newest_of(log, *segment) > kept.ms;
     const bool too_much = excess >= 0 && excess - size >= 0;
     if (!too_old && !too_much && upper > log.log_start) break;
     if (too_much) excess -= size;
