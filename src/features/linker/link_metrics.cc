@@ -6,6 +6,7 @@
 #include "linker/link_node.h"
 #include "links/link_spec.h"
 #include "links/linked_topic.h"
+#include "links/stored_cut.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -20,7 +21,21 @@ struct LinkSnapshot {
   std::size_t topics_halted = 0;  // refused or stopped; only the link's manager counts them
   std::int64_t lag_records = 0;
   base::Duration lag{0};  // since the partition that is furthest behind had all of its source
+  base::Milliseconds64 cut_age{0};
 };
+
+base::Milliseconds64 age_of_cut(const metadata::Image& image, const links::LinkNote& note,
+                                base::Timestamp now) {
+  for (const links::LocalTopic& topic : links::topics_of_link(image, note.link)) {
+    if (topic.link() != note.link || !config::is_copying(topic.state())) continue;
+    const auto stored = links::cut_time_of(image, topic);
+    if (!stored) break;
+    // A new manager knows no age until it has reached a cut.
+    return base::Milliseconds64(note.cut_age_ms >= 0 ? note.cut_age_ms
+                                                     : now - std::min(*stored, now));
+  }
+  return base::Milliseconds64(0);
+}
 
 void add_pull(LinkSnapshot& link, const links::PullReport& pull) {
   if (pull.stopped) {
@@ -51,7 +66,9 @@ broker::MetricFamilies families_of(const std::vector<LinkSnapshot>& snapshots) {
   MetricFamily halted{"moldau_link_topics_halted",
                       "Topics that the link's manager has refused or stopped."};
   MetricFamily partitions{"moldau_link_partitions", "Partitions of the link that this node leads."};
+  MetricFamily cut_age{"moldau_link_cut_age_seconds", "Age of the cut at which a failover ends."};
   for (const LinkSnapshot& link : snapshots) {
+    cut_age.add({{"link", link.name}}, std::chrono::duration<double>(link.cut_age).count());
     records.add({{"link", link.name}}, link.lag_records);
     seconds.add({{"link", link.name}}, std::chrono::duration<double>(link.lag).count());
     halted.add({{"link", link.name}}, link.topics_halted);
@@ -59,7 +76,7 @@ broker::MetricFamilies families_of(const std::vector<LinkSnapshot>& snapshots) {
     partitions.add({{"link", link.name}, {"state", "retrying"}}, link.partitions_retrying);
     partitions.add({{"link", link.name}, {"state", "stopped"}}, link.partitions_stopped);
   }
-  return {records, seconds, halted, partitions};
+  return {records, seconds, halted, partitions, cut_age};
 }
 
 }  // namespace
@@ -83,7 +100,9 @@ rt::Task<broker::MetricFamilies> LinkNode::metrics() {
   }
   for (const links::LinkNote& note : reports.notes) {
     const auto link = std::ranges::find(found, note.link, &LinkSnapshot::name);
-    if (link != found.end()) add_note(*link, note);
+    if (link == found.end()) continue;
+    add_note(*link, note);
+    link->cut_age = age_of_cut(*broker->image(), note, home_.loop().wall_now());
   }
   co_return families_of(found);
 }
