@@ -5,7 +5,8 @@ import os
 from cut_wire import Transactions
 from harness import expect, guards, thorough
 from regions import Region
-from test_cut import COMMITTED, begin, fail_over, hold_the_cut, wait_for_committed
+from test_cut import (COMMITTED, begin, bill_beyond_the_cut, fail_over, hold_the_cut,
+                      wait_for_committed)
 
 
 def commit(producer, *topics):
@@ -24,7 +25,7 @@ def test_a_topic_that_the_cluster_refuses_holds_back_no_cut(folder):
         wait_for_committed(us, "small", 1)
 
 
-@thorough
+@guards("link-cut")
 def test_a_failover_without_lag_from_a_running_source_keeps_every_transaction(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("t", 1)
@@ -59,7 +60,7 @@ def test_a_first_copy_holds_back_no_other_application(folder):
                 lambda: us.wait_for_state("eu", "archive", "mirroring")["at_cut"])
 
 
-@thorough
+@guards("link-cut")
 def test_a_mirror_that_is_copied_afresh_is_not_at_the_older_cut(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         begin(eu, us)
@@ -68,3 +69,34 @@ def test_a_mirror_that_is_copied_afresh_is_not_at_the_older_cut(folder):
         us.wait("it is copied again", lambda: us.values("invoices"))
         done = fail_over(us, "eu")
         expect(done["orders"]["at_cut"] and not done["invoices"]["at_cut"], done)
+
+
+@guards("link-cut")
+def test_an_offset_outside_of_transactions_goes_back_with_the_output(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        begin(eu, us)
+        eu.run("group", "reset", "job", "-t", "orders", "--to", 1, "--execute")
+        commit(Transactions(eu, "job"), "mixed")
+        wait_for_committed(us, "mixed", 1)
+        hold_the_cut(eu, us)
+        bill_beyond_the_cut(eu, us)
+        eu.run("group", "reset", "job", "-t", "orders", "--to", 2, "--execute")
+        us.wait("the offset is copied", lambda: us.committed("job") == {("orders", 0): 2})
+        eu[1].kill()
+        fail_over(us, "eu")
+        expect(us.committed("job") == {("orders", 0): 1}, us.committed("job"))
+
+
+@guards("link-cut")
+def test_records_beyond_an_old_cut_do_not_expire(folder):
+    settings = {"log.retention.check.interval.ms": 100}
+    with Region(folder, "eu") as eu, Region(folder, "us", 1, settings) as us:
+        begin(eu, us)
+        hold_the_cut(eu, us)
+        bill_beyond_the_cut(eu, us)
+        for topic in ("invoices", "orders"):
+            eu.run("config", "set", "topic", topic, "retention.ms=1")
+        us.wait("a topic without transactions expires", lambda: not us.values("orders"))
+        expect("second" in str(us.values("invoices")), "no reader could see the invoice")
+        us.wait("the metric tells of the old cut",
+                lambda: us[1].metric('moldau_link_cut_age_seconds{link="eu"}') > 1)

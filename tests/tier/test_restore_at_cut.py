@@ -24,6 +24,7 @@ def tear_in_the_store(old):
     old.tiered("credits", 2)
     old.write("orders", ["a", "b"])
     bank = Transactions(old, "bank")
+    old.run("group", "reset", "job", "-t", "orders", "--to", 1, "--execute")
     transfer(bank, "first", 1)
     old.tier("sync")
     Transactions(old, "fees").send("debits", "fee")
@@ -33,7 +34,8 @@ def tear_in_the_store(old):
     transfer(bank, "aborted", 3, commit=False)
     old.write("credits", ["plain behind"], "-p", 0)
     old.write("orders", ["c"])
-    old.run("group", "reset", "plain", "-t", "orders", "--to", 3, "--execute")
+    for group in ("job", "plain"):
+        old.run("group", "reset", group, "-t", "orders", "--to", 3, "--execute")
 
     def is_stored():
         result = old.tier("sync", "--timeout", 1, status=1)
@@ -63,8 +65,8 @@ def test_a_restore_ends_at_a_cut_and_sets_the_rest_aside(folder):
         expect(result["backups"][0]["cut_age_ms"] > result["backups"][0]["age_ms"], result)
         seen = [visible(new, topic) for topic in ("debits", "credits", "orders")]
         expect(seen == [["first"], ["first", "plain before"], ["a", "b", "c"]], seen)
-        offsets = [committed(new, group)["orders", 0] for group in ("bank", "plain")]
-        expect(offsets == [1, 3], offsets)
+        offsets = [committed(new, group)["orders", 0] for group in ("bank", "job", "plain")]
+        expect(offsets == [1, 1, 3], offsets)
         command = found(result, "transaction", "topic credits")[0].split("`")[1].split()
         new.run(*command[1:])
         aside = new.read(command[-1], "--json")

@@ -79,6 +79,36 @@ void add_fillings(wire::TierGroups::Group group, std::vector<Filling>& fillings)
   }
 }
 
+// Any group may have written the records that are set aside, so no offset stays ahead of the cut.
+void lower_offsets_to_cut(std::vector<wire::TierGroups::Group>& groups, const wire::Cut& cut) {
+  std::map<base::GroupId, std::map<base::TopicIdPartition, const wire::Cut::Committed*>> then;
+  for (const wire::Cut::Group& group : cut.groups) {
+    for (const wire::Cut::Committed& one : group.offsets) {
+      if (one.offset >= base::Offset(0))
+        then[group.group_id][{one.topic_id, one.partition_index}] = &one;
+    }
+  }
+  for (wire::TierGroups::Group& group : groups) {
+    if (group.shares) continue;
+    const auto& offsets = then[group.group_id];
+    for (wire::TierGroups::Topic& topic : group.topics) {
+      for (wire::TierGroups::Partition& one : topic.partitions) {
+        const auto found = offsets.find({topic.topic_id, one.partition_index});
+        if (found == offsets.end() || one.offset <= found->second->offset) continue;
+        one.offset = found->second->offset;
+        one.metadata = found->second->metadata;
+      }
+    }
+  }
+}
+
+bool has_records_aside(const RestoredTopics& topics) {
+  return std::ranges::any_of(topics, [](const auto& topic) {
+    return std::ranges::any_of(topic.second.partitions,
+                               [](const auto& one) { return one.uncut_end != base::kNoOffset; });
+  });
+}
+
 std::vector<Filling> fillings_of(Job& job, const OldCluster& old, const RestoredTopics& topics) {
   const wire::TierBackup& backup = old.backup;
   std::vector<wire::TierGroups::Group> all;
@@ -99,6 +129,7 @@ std::vector<Filling> fillings_of(Job& job, const OldCluster& old, const Restored
     std::ranges::move(groups->groups, std::back_inserter(all));
   }
   if (old.cut) set_offsets_to_cut(all, *old.cut);
+  if (old.cut && has_records_aside(topics)) lower_offsets_to_cut(all, *old.cut);
   std::vector<Filling> fillings;
   for (wire::TierGroups::Group& group : all) {
     if (fit_to_topics(job, group, topics)) add_fillings(std::move(group), fillings);

@@ -122,15 +122,20 @@ rt::Task<Report> prepare_here(broker::ApiContext* shard, const StepTerms* terms,
     co_return failed_step("a commit marker cannot be written to " + stuck->to_string());
   }
   Report unused;
+  Report report;
   for (const Led& led : all) {
     if (!add_end(*shard, led, unused)) co_return not_ready(led);
-    if (led.has_groups() && groups_in(*shard, led) == nullptr) co_return not_ready(led);
+    if (led.has_groups()) {
+      const coord::GroupCoordinator* groups = groups_in(*shard, led);
+      if (groups == nullptr) co_return not_ready(led);
+      add_offsets(*terms, led, *groups, report);
+    }
     // Only a prepared log knows its last stable offset.
     const broker::Partition* partition = shard->partitions().find_awake(led.id);
     if (partition == nullptr || partition->log()->prepared()) continue;
     if (!co_await broker::prepared_partition(*shard, led.id, led.epoch)) co_return not_ready(led);
   }
-  co_return Report();
+  co_return report;
 }
 
 Report read_here(broker::ApiContext& shard, const StepTerms& terms, const std::vector<Led>& all) {

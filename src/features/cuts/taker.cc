@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -47,6 +48,26 @@ Result<std::set<base::BrokerId>> leaders_of(const TopicList& topics) {
 Result<void> from_leaders(const TopicList& topics, const Report& report) {
   if (auto checked = check_leaders(topics, report); !checked) return no_cut(checked.error());
   return {};
+}
+
+// During the hold a job may commit an offset, outside of transactions, for output whose marker is
+// held. The cut has the output of all offsets from before the hold.
+void take_earlier_plain_offsets(Report& read, const Report& before) {
+  std::map<base::GroupId, std::map<base::TopicIdPartition, const Report::Committed*>> earlier;
+  for (const Report::Group& group : before.groups) {
+    auto& offsets = earlier[group.group_id];
+    for (const Report::Committed& one : group.offsets) {
+      if (one.producer_id == base::kNoProducerId)
+        offsets[{one.topic_id, one.partition_index}] = &one;
+    }
+  }
+  for (Report::Group& group : read.groups) {
+    const auto& offsets = earlier[group.group_id];
+    for (Report::Committed& one : group.offsets) {
+      const auto found = offsets.find({one.topic_id, one.partition_index});
+      if (one.producer_id == base::kNoProducerId && found != offsets.end()) one = *found->second;
+    }
+  }
 }
 
 rt::Task<Report> step_at(broker::ApiContext* shard, base::BrokerId id,
@@ -144,7 +165,7 @@ rt::Task<Result<std::optional<wire::Cut>>> Taker::take(Question question, wire::
   round.readers = CO_TRY(leaders_of(topics));
   Brokers all = round.readers;
   all.insert(round.holders.begin(), round.holders.end());
-  CO_TRY(co_await ask(std::move(all), Step::kPrepare, round.request));
+  const Report prepared = CO_TRY(co_await ask(std::move(all), Step::kPrepare, round.request));
   CO_TRY(co_await read_in_turn(&round));
   // A leader or a coordinator may have been deposed without knowing it.
   if (!co_await broker::pass_metadata_barrier(node_)) co_return no_cut("no controller responds");
@@ -152,6 +173,7 @@ rt::Task<Result<std::optional<wire::Cut>>> Taker::take(Question question, wire::
   topics = topics_to_read(*image, round.request);
   CO_TRY(from_leaders(topics_to_hold(*image), round.held));
   CO_TRY(from_leaders(topics, round.read));
+  take_earlier_plain_offsets(round.read, prepared);
   wire::Cut cut =
       assemble(round.request.topics, std::move(round.read), round.released.ties, mirrored);
   cut.stamp = stamp_of(topics, round.held) ^ mirrored.stamp;

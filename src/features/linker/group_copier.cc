@@ -126,9 +126,11 @@ void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) const {
   if (base::planted(base::PlantedBug::kOffsetsAheadOfCut)) return;
   const broker::ImagePtr image = home_->broker().image();
   std::map<base::TopicName, links::CutOffsets> cuts;
+  bool has_commits = false;
   for (const auto& [name, topic] : pass.topics) {
     const auto local = links::LocalTopic::find(*image, name.view());
     auto cut = local && !topic.last ? links::cut_of(*image, *local) : std::nullopt;
+    has_commits = has_commits || (cut && cut->has_commits);
     if (cut) cuts[name] = std::move(cut->offsets);
   }
   for (auto& [group, offsets] : at_source.offsets) {
@@ -136,6 +138,7 @@ void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) const {
       if (const auto cut = cuts.find(id.topic); cut != cuts.end()) {
         const auto stored = cut->second.find({group, id.partition});
         const bool has = stored != cut->second.end();
+        if (!has && has_commits && known(group, id) == nullptr) cuts_->renew();
         if (has ? stored->second != told.committed : told.committed.transactional) {
           cuts_->renew();
           pass.changed = true;

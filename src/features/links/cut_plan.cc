@@ -15,6 +15,21 @@ namespace {
 
 // For so long a cut waits for the first copy of a mirror that the others do not depend on.
 constexpr base::Duration kNewcomerPatience = std::chrono::seconds(3);
+// Of the offsets in a cut that no transaction has committed. More would make cuts come less often.
+constexpr std::size_t kPlainOffsetsBytesMax = 48 << 10;
+constexpr std::size_t kPlainOffsetBytes = 16;
+
+std::size_t plain_bytes_of(const wire::Cut::Group& group) {
+  std::size_t bytes = 0;
+  for (const auto& one : group.offsets) {
+    if (!one.transactional) bytes += kPlainOffsetBytes + one.metadata.size();
+  }
+  return bytes == 0 ? 0 : bytes + group.group_id.view().size();
+}
+
+bool is_read_by_transactions(const TopicCut& cut) {
+  return std::ranges::any_of(cut.offsets, [](const auto& one) { return one.second.transactional; });
+}
 
 bool ends_below(const TopicCut& cut, const TopicCut& other) {
   for (std::size_t i = 0; i < other.partitions.size(); ++i) {
@@ -48,6 +63,7 @@ Offsets ends_needed(const TopicCut& cut) {
     needed.push_back(cut.has_commits ? one.end : base::Offset(0));
   }
   for (const auto& [key, committed] : cut.offsets) {
+    if (!committed.transactional) continue;
     const auto i = static_cast<std::size_t>(key.second.value());
     if (i < needed.size()) needed[i] = std::clamp(committed.offset, needed[i], cut.at(i).end);
   }
@@ -134,7 +150,7 @@ std::expected<TopicCuts, std::string> cuts_at(const TopicCuts& stored, const Sit
     const auto mirror =
         known ? mirror_in_scope(*situation.image, link, wanted->second, id) : std::nullopt;
     if (!mirror) {
-      if (!cut.has_commits && cut.offsets.empty()) continue;
+      if (!cut.has_commits && !is_read_by_transactions(cut)) continue;
       return std::unexpected((known ? "The topic " + wanted->second : "A new topic") +
                              " is not a mirror yet.");
     }
@@ -223,12 +239,17 @@ SourceCut SourceCut::of(const wire::Cut& told, base::Timestamp time) {
       one.partitions.push_back({end, std::clamp(offset_at(topic.stable_ends, i), zero, end)});
     }
   }
+  std::size_t room =
+      std::ranges::any_of(told.topics, &wire::Cut::Topic::has_commits) ? kPlainOffsetsBytesMax : 0;
   for (const auto& group : told.groups) {
+    const std::size_t bytes = plain_bytes_of(group);
+    const bool fits = bytes <= room;
+    if (fits) room -= bytes;
     for (const auto& one : group.offsets) {
       const auto topic = cut.topics.find(one.topic_id);
-      if (!one.transactional || one.offset < zero || topic == cut.topics.end()) continue;
+      if ((!one.transactional && !fits) || one.offset < zero || topic == cut.topics.end()) continue;
       topic->second.offsets[{group.group_id, one.partition_index}] = {
-          .offset = one.offset, .metadata = one.metadata, .transactional = true};
+          .offset = one.offset, .metadata = one.metadata, .transactional = one.transactional};
     }
   }
   return cut;
@@ -346,7 +367,7 @@ wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::Top
                                            .partition_index = key.second,
                                            .offset = committed.offset,
                                            .metadata = committed.metadata,
-                                           .transactional = true});
+                                           .transactional = committed.transactional});
     }
   }
   for (auto& [id, group] : groups) told.groups.push_back(std::move(group));

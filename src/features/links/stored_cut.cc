@@ -61,7 +61,7 @@ bool read_cut_offsets(std::string_view text, CutOffsets& offsets) {
   base::GroupId group;
   for (const std::string_view entry : config::fields_of(text, ';')) {
     std::vector<std::string_view> fields = config::fields_of(entry, ',');
-    fields.resize(4);
+    fields.resize(5);
     std::optional<std::string> name = base::from_base64(fields[0]);
     const std::optional<std::int64_t> partition = config::whole_number_of(fields[1]);
     const std::optional<std::int64_t> offset = config::whole_number_of(fields[2]);
@@ -69,7 +69,9 @@ bool read_cut_offsets(std::string_view text, CutOffsets& offsets) {
     if (!name || !partition || !offset || !metadata) return false;
     if (!name->empty()) group = base::GroupId(std::move(*name));
     offsets[{group, base::PartitionIndex(static_cast<std::int32_t>(*partition))}] = {
-        .offset = base::Offset(*offset), .metadata = std::move(*metadata), .transactional = true};
+        .offset = base::Offset(*offset),
+        .metadata = std::move(*metadata),
+        .transactional = fields[4].empty()};
   }
   return true;
 }
@@ -106,7 +108,7 @@ void write_topic_cut(config::Values& values, const std::string& stem, const Topi
     if (std::exchange(group, key.first.view()) != key.first.view()) text += base::to_base64(group);
     text += "," + std::to_string(key.second.value()) + "," +
             std::to_string(committed.offset.value()) + "," + base::to_base64(committed.metadata) +
-            ";";
+            (committed.transactional ? ";" : ",p;");
   }
   for (std::size_t at = 0; at < text.size(); at += kCutOffsetsPageBytes) {
     values[stem + "/g" + std::to_string(at / kCutOffsetsPageBytes)] =
