@@ -191,6 +191,11 @@ rt::Task<Cluster::ChannelResult> Cluster::open(std::shared_ptr<Node> node) {
   auto opened = co_await Channel::connect(*loop_, node->endpoint, std::move(options), token());
   // Worth a retry: the name may soon be right, or a bootstrap server may tell another cluster id.
   if (!opened && opened.error().code == wire::ErrorCode::kRebootstrapRequired) {
+    // A balancer may keep connections to the former cluster, which would go on telling its id.
+    for (const std::shared_ptr<Node>& other : candidates()) {
+      if (closing() || other->channel == nullptr || other->endpoint != node->endpoint) continue;
+      scope_.spawn(retire(std::exchange(other->channel, nullptr)));
+    }
     co_return fail(
         ClientErrorKind::kConnection,
         node->endpoint.to_string() + " leads to the wrong broker: " + opened.error().message);

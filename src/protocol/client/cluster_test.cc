@@ -42,6 +42,19 @@ TEST(Cluster, KeepsNoChannelThatLeadsToAnotherBroker) {
   sim::run_task(world.world, world.loop, cluster.close());
 }
 
+TEST(Cluster, KeepsNoChannelToTheFormerClusterOfAnAddress) {
+  testing::ClientWorld world(73);
+  world.broker.api_versions_max = 5;
+  Cluster cluster(world.loop, world.options());
+  EXPECT_TRUE(world.run(cluster.refresh(std::nullopt, cluster.default_deadline())));
+  const auto former = world.run(cluster.any_channel()).value();
+
+  world.broker.cluster_id = "turned";
+  EXPECT_FALSE(world.run(cluster.channel(cluster.brokers().front().id)));
+  EXPECT_NE(world.run(cluster.any_channel()).value(), former);
+  sim::run_task(world.world, world.loop, cluster.close());
+}
+
 TEST(Cluster, GoesOnWithAnotherClusterAtTheSameAddress) {
   testing::ClientWorld world(72);
   world.broker.api_versions_max = 5;
