@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/planted.h"
+#include "linker/whole_listing.h"
 
 namespace moldau::linker {
 namespace {
@@ -344,7 +345,9 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
     standings_.erase(name);
     pass.recheck = true;
   }
-  const auto listed = co_await list_consumer_groups(source, &groups);
+  GroupListing listing = list_consumer_groups(source, &groups);
+  const auto listed =
+      co_await (last ? whole_listing(source, std::move(listing)) : std::move(listing));
   ReadOffsets at_source;
   if (listed) {
     at_source = co_await read_offsets(source, *listed,
@@ -383,7 +386,7 @@ void GroupCopier::tell(links::TopicNote& note, base::Instant now) const {
 
 rt::Task<std::map<base::TopicName, std::string>> cap_group_offsets(client::Cluster* own,
                                                                    links::EndsByTopic ends) {
-  const auto listed = co_await list_consumer_groups(own, nullptr);
+  const auto listed = co_await whole_listing(own, list_consumer_groups(own, nullptr));
   ReadOffsets all;
   if (listed) all = co_await read_offsets(own, *listed, OffsetReading::kStable);
   if (!listed) all.failure = listed.error();

@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "linker/link_pattern.h"
+#include "linker/whole_listing.h"
 #include "rt/call_all.h"
 #include "wire/link_commands.h"
 #include "wire/share_group_describe_request.h"
@@ -99,9 +100,11 @@ rt::Task<std::expected<std::set<base::TopicName>, wire::ErrorCode>> subscription
 
 }  // namespace
 
-rt::Task<client::ClientResult<void>> ShareCopier::read(client::Cluster* source,
-                                                       std::string groups) {
-  const Coordinators listed = CO_TRY(co_await list_share_groups(source));
+rt::Task<client::ClientResult<void>> ShareCopier::read(client::Cluster* source, std::string groups,
+                                                       bool last) {
+  GroupListing listing = list_share_groups(source);
+  const Coordinators listed =
+      CO_TRY(co_await (last ? whole_listing(source, std::move(listing)) : std::move(listing)));
   std::vector<std::string_view> ids;
   for (const auto& [group, coordinator] : listed) ids.push_back(group.view());
   std::vector<bool> matches;
@@ -119,7 +122,9 @@ rt::Task<CarriedTopics> ShareCopier::copy(Home* home, client::Cluster* source, c
                                           const links::LinkSpec* link,
                                           const MirroredTopics* topics) {
   Pass pass{.home = home, .link = link, .own = own, .topics = topics};
-  const auto told = co_await read(source, std::string(link->get(wire::link_setting::kGroups)));
+  const bool last = std::ranges::any_of(*topics, [](const auto& one) { return one.second.last; });
+  const auto told =
+      co_await read(source, std::string(link->get(wire::link_setting::kGroups)), last);
   if (!told) {
     for (const auto& [name, topic] : *topics)
       pass.carried[name].hold(kSharesUntold + told.error().message, false);

@@ -36,7 +36,7 @@ class ShareCopier {
     std::set<base::TopicName> subscribed;
   };
 
-  rt::Task<client::ClientResult<void>> read(client::Cluster* source, std::string groups);
+  rt::Task<client::ClientResult<void>> read(client::Cluster* source, std::string groups, bool last);
   rt::Task<bool> copy_group(Pass* pass, base::GroupId group, ShareStarts wanted);
   rt::Task<wire::ErrorCode> settle(Pass* pass, base::GroupId group, const ShareStarts* wanted);
   rt::Task<wire::ErrorCode> move_group(Pass* pass, base::GroupId group, const ShareStarts* wanted,

@@ -1,0 +1,65 @@
+#include "linker/whole_listing.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "replication/topic_lookup.h"
+#include "rt/call_all.h"
+#include "wire/metadata_request.h"
+
+namespace moldau::linker {
+namespace {
+
+using CoordinatorSeats =
+    std::map<base::PartitionIndex, std::pair<base::BrokerId, base::LeaderEpoch>>;
+
+std::unexpected<client::ClientError> coordinator_away() {
+  return client::fail(wire::ErrorCode::kCoordinatorNotAvailable,
+                      "a group coordinator is down or moving");
+}
+
+// Only a broker's word about itself counts: it lists by its own metadata.
+rt::Task<client::ClientResult<CoordinatorSeats>> coordinator_seats(client::Cluster* cluster) {
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace().push_back({.name = base::TopicName(std::string(broker::kOffsetsTopic))});
+  const std::vector<client::BrokerInfo> brokers = cluster->brokers();
+  rt::CallAll<client::ClientResult<wire::MetadataResponse>> calls(cluster->loop());
+  for (const client::BrokerInfo& one : brokers) {
+    calls.add(cluster->loop(), cluster->call_broker<wire::MetadataResponse>(one.id, request));
+  }
+  auto responses = co_await calls;
+  CoordinatorSeats seats;
+  std::size_t partitions = 0;
+  for (std::size_t i = 0; i < brokers.size(); ++i) {
+    const wire::MetadataResponse told = CO_TRY(std::move(responses[i]));
+    for (const auto& topic : told.topics) {
+      partitions = std::max(partitions, topic.partitions.size());
+      for (const auto& one : topic.partitions) {
+        if (one.leader_id != brokers[i].id) continue;
+        if (!seats.try_emplace(one.partition_index, one.leader_id, one.leader_epoch).second) {
+          co_return coordinator_away();
+        }
+      }
+    }
+  }
+  if (seats.size() < partitions) co_return coordinator_away();
+  co_return seats;
+}
+
+}  // namespace
+
+GroupListing whole_listing(client::Cluster* cluster, GroupListing listing) {
+  CO_TRY(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
+  const CoordinatorSeats before = CO_TRY(co_await coordinator_seats(cluster));
+  Coordinators groups = CO_TRY(co_await std::move(listing));
+  const CoordinatorSeats after = CO_TRY(co_await coordinator_seats(cluster));
+  if (before != after) co_return coordinator_away();
+  co_return groups;
+}
+
+}  // namespace moldau::linker
