@@ -12,6 +12,8 @@ import tempfile
 
 # Not by the clock: at idle priority a unit may wait for a core for long.
 UNIT_CPU_SECONDS_MAX = 800
+# As for the compiler in cmake/ccache.sh: walks of a large tree are quicker in large pages.
+HEAP = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}
 FINDING = re.compile(r"^(\S+?):(\d+:\d+: (?:error|warning): .*)$", re.MULTILINE)
 COMPILE_ERROR = "[clang-diagnostic-error]"
 # clang-tidy 19 does not see that ASSERT_TRUE(optional) returns, and reports every later access.
@@ -87,7 +89,7 @@ def run_on(root: pathlib.Path, unit: Unit, included: list[str]) -> list[str]:
                    *([f"--checks={NOT_FOR_TESTS}"] if unit.is_test else []),
                    file.name, "--", *unit.flags]
         done = subprocess.run(command, cwd=unit.directory, capture_output=True, text=True,
-                              errors="replace", check=False)
+                              errors="replace", env=os.environ | HEAP, check=False)
     found = [(os.path.relpath(pathlib.Path(unit.directory, name), root), text)
              for name, text in FINDING.findall(done.stdout)]
     if done.returncode < 0 or (done.returncode != 0 and not found):
