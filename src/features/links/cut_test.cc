@@ -89,8 +89,8 @@ TEST_F(StoredCuts, AMirrorThatAlwaysLagsCompletesCuts) {
 }
 
 TEST_F(StoredCuts, APlainTopicCountsAsFarAsTransactionsHaveReadIt) {
-  source_cuts_at(10).offsets[{base::GroupId("job"), base::PartitionIndex(0)}].offset =
-      base::Offset(4);
+  source_cuts_at(10).offsets[{base::GroupId("job"), base::PartitionIndex(0)}] = {
+      .offset = base::Offset(4), .transactional = true};
   EXPECT_EQ(reach(10, 3), 0);
   EXPECT_EQ(reach(10, 4), 10);
 }
