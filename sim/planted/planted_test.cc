@@ -141,11 +141,11 @@ INSTANTIATE_TEST_SUITE_P(
     ::testing::Values(Plant{PlantedBug::kMarkersNotHeld, "failover", "torn: "},
                       Plant{PlantedBug::kOffsetsAheadOfCut, "failover", "once: "},
                       Plant{PlantedBug::kStableBeyondCut, "failover", "unsaid: "},
-                      Plant{PlantedBug::kCutNotRenewed, "failover", "cut age: "},
+                      Plant{PlantedBug::kCutNotRenewed, "failover", "cut age: ", {}, 14},
                       Plant{PlantedBug::kEpochsNotRaised, "failover", "epochs: "},
                       Plant{PlantedBug::kEpochEndsFromLog, "failover", "position: "},
                       Plant{PlantedBug::kProducersReset, "failover", "acknowledged: "},
-                      Plant{PlantedBug::kFenceFailsProducers, "failover", "no fatal: "}));
+                      Plant{PlantedBug::kFenceFailsProducers, "failover", "no fatal: ", {}, 2}));
 
 INSTANTIATE_TEST_SUITE_P(
     OfTransactions, PlantedBugs,

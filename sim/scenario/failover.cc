@@ -187,6 +187,16 @@ class FailoverWorld {
     }
   }
 
+  // So that the last cut is asked for between the markers of a transaction. One node writes them
+  // almost at once.
+  bool rush() {
+    if (size_of(writer_) == 1) return true;
+    clients_.rush(true);
+    const bool well = regions_.run_for(1500ms);
+    clients_.rush(false);
+    return well;
+  }
+
   void crash_writer() {
     for (std::size_t node = 0; node < size_of(writer_); ++node) regions_.crash(writer_, node);
   }
@@ -232,7 +242,7 @@ class FailoverWorld {
     regions_.loop().mark("failover: failed over");
     const bool healthy = rng().chance(1, 2);
     if (!healthy) slow_down(writer_, standby(), 300ms);
-    if (!(healthy ? regions_.run_for(2 * kTwoCuts) : run_up_to(2s) && maybe_elect()) ||
+    if (!(healthy ? regions_.run_for(2 * kTwoCuts) : run_up_to(2s) && maybe_elect()) || !rush() ||
         !maybe_lose_responses())
       return false;
     if (healthy) handover_.loses_from = world().now() - kTwoCuts;

@@ -141,7 +141,7 @@ rt::Task<> FailoverClients::tell(std::string name, int version) {
   client::TransactionalProducer producer(cluster, transactions_of(name, version), patient_sends());
   for (std::uint64_t number = 0;;) {
     co_await recover(&producer, name);
-    co_await idle(300ms);
+    co_await idle(rushing_ ? 1ms : 300ms);
     if (resting_) continue;
     ++busy_;
     const std::string transaction = fmt::format("{}:{}", name, number++);
@@ -159,7 +159,7 @@ FailoverClients::Outcome FailoverClients::transfer(client::TransactionalProducer
   for (const std::string& value : noted.values) {
     const auto& to = partitions_[kFirstTellersPartition + (account++ % kTellersPartitions)];
     CO_TRY(co_await producer->send(to.topic, record_of(value), to.partition));
-    if (rng_.chance(1, 4)) co_await idle(300ms);
+    if (!rushing_ && rng_.chance(1, 4)) co_await idle(300ms);
   }
   CO_TRY(co_await producer->flush());
   if (rng_.chance(1, 8)) co_return co_await producer->abort();

@@ -31,6 +31,8 @@ class FailoverClients {
   void watch_mirror(client::ClusterOptions mirror);
   // Senders and tellers finish what they have begun, and wait. The job and the consumers go on.
   void rest(bool resting) { resting_ = resting; }
+  // The tellers make no pauses.
+  void rush(bool rushing) { rushing_ = rushing; }
   [[nodiscard]] bool is_at_rest() const { return busy_ == 0; }
 
  private:
@@ -63,6 +65,7 @@ class FailoverClients {
   std::size_t senders_ = 0;
   std::size_t busy_ = 0;
   bool resting_ = false;
+  bool rushing_ = false;
   rt::Scope scope_;  // last: its frames use the members above
 };
 
