@@ -129,6 +129,10 @@ class Writer:
         return self.length(len(data), code) + data
 
 
+class Fields(dict):
+    """The untagged fields of a structure. `tags` has the bytes of the others."""
+
+
 class Reader:
     """Leaves tagged fields out."""
 
@@ -146,15 +150,14 @@ class Reader:
     def length(self, code):
         return self.varint() - 1 if self.flexible else self.number(code)
 
-    def skip_tags(self):
-        for _ in range(self.varint() if self.flexible else 0):
-            self.varint()
-            self.data.read(self.varint())
+    def tags(self):
+        return {self.varint(): self.data.read(self.varint())
+                for _ in range(self.varint() if self.flexible else 0)}
 
     def structure(self, structure):
-        values = {field.name: self.field(field) for field in fields_of(structure, self.version)
-                  if field.tag is None}
-        self.skip_tags()
+        values = Fields({field.name: self.field(field)
+                         for field in fields_of(structure, self.version) if field.tag is None})
+        values.tags = self.tags()
         return values
 
     def field(self, field):
@@ -218,7 +221,7 @@ class Connection:
             return None
         reader = Reader(self.stream.read(struct.unpack(">i", size)[0])[4:], response, version)
         if api != "ApiVersions":
-            reader.skip_tags()
+            reader.tags()
         return reader.structure(response.body)
 
     def served(self):

@@ -377,7 +377,11 @@ wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context
         item.data.error_code == wire::ErrorCode::kKafkaStorageError) {
       item.data.error_code = wire::ErrorCode::kNotLeaderOrFollower;
     }
-    if (context.api_version < kFetchHintVersion) item.data.current_leader = {};
+    // librdkafka takes random bytes for a hint without a leader, and may stop reading for good.
+    if (context.api_version < kFetchHintVersion ||
+        item.data.current_leader.leader_id == base::kNoBroker) {
+      item.data.current_leader = {};
+    }
     hints.add(item.data.current_leader.leader_id);
     const bool news = session == nullptr || session->is_news(item.topic, item.topic_id, item.data);
     if (news) {
