@@ -138,7 +138,7 @@ INSTANTIATE_TEST_SUITE_P(OfLinks, PlantedBugs,
 
 INSTANTIATE_TEST_SUITE_P(
     OfAFailover, PlantedBugs,
-    ::testing::Values(Plant{PlantedBug::kMarkersNotHeld, "failover", "torn: "},
+    ::testing::Values(Plant{PlantedBug::kMarkersNotHeld, "failover", "torn: ", {}, 6},
                       Plant{PlantedBug::kOffsetsAheadOfCut, "failover", "once: "},
                       Plant{PlantedBug::kStableBeyondCut, "failover", "unsaid: "},
                       Plant{PlantedBug::kCutNotRenewed, "failover", "cut age: ", {}, 14},
