@@ -79,6 +79,13 @@ class Queue:
                                     partitions=[partition])
         return described["groups"][0]["topics"][0]["partitions"][0]["start_offset"]
 
+    def lag(self):
+        """The unfinished jobs of partition 0 by the stored state. None or -1 while unknown."""
+        described = self.coordinate("DescribeShareGroupOffsets", 1, topic_name=self.name,
+                                    partitions=[0])
+        return next((topic["partitions"][0]["lag"] for group in described.get("groups", ())
+                     for topic in group["topics"]), None)
+
     def letters(self, topic):
         """The value and the headers' values of each."""
         lines = self.cluster.run("consume", topic, "--from", "beginning", "--exit", "--json").stdout

@@ -5,6 +5,7 @@ from share_wire import ACCEPT, FAST, GAP, REJECT, Member, Queue, batch, port_of
 
 SETTINGS = FAST | {"min.insync.replicas": 1}
 SEGMENT_BYTES = 1 << 20
+LOST_OFFSET = 1
 
 
 def first_segment(node, queue):
@@ -18,14 +19,22 @@ def damage(node, queue):
 
 def work(queue, first, last, verdict=ACCEPT):
     """The next delivery has to be of these offsets. Yields its bytes."""
+    delivery = None
+    lag_after = 1 if first > LOST_OFFSET else 0
+
     def attempt():
+        nonlocal delivery
+        # A leader that meets the damage resigns, and fails an acknowledgement whose write is under
+        # way. If that write is stored, the jobs do not come again.
+        if delivery and queue.lag() == lag_after:
+            return delivery
         member = Member(queue, port_of(queue.cluster.leader(queue.name)), "ann")
         try:
             if not (jobs := member.fetch(wait=500)):
                 return None
-            records = member.entries[0]["records"]
+            delivery = (jobs[0][0], jobs[-1][1]), member.entries[0]["records"]
             error = member.acknowledge([(start, end, verdict) for start, end, _ in jobs], epoch=-1)
-            return None if error else ((jobs[0][0], jobs[-1][1]), records)
+            return None if error else delivery
         finally:
             member.hang_up()
 
