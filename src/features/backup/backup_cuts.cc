@@ -22,7 +22,12 @@ namespace {
 constexpr base::Duration kCutPatience = std::chrono::milliseconds(400);
 constexpr base::Duration kCutAttemptPause = std::chrono::milliseconds(100);
 
-// A topic whose copying has stopped would hold back every cut. Ascending.
+bool is_copied_promptly(const config::TopicConfig& topic) {
+  return !topic.remote_copy_disabled &&
+         (config::copy_lag_time_of(topic).count() <= 0 || config::copy_lag_bytes_of(topic) <= 0);
+}
+
+// A topic whose copying is stopped or delayed would hold back every cut. Ascending.
 std::vector<base::TopicId> copied_topics(broker::BrokerServices& node,
                                          const metadata::Image& image) {
   const config::Layers& layers = node.publisher().layers();
@@ -31,7 +36,7 @@ std::vector<base::TopicId> copied_topics(broker::BrokerServices& node,
   for (const auto& [name, id] : image.topic_names()) {
     const config::Values& settings = image.configs(metadata::ResourceType::kTopic, name);
     if (is_tiered(layers, name, settings) &&
-        !config::resolve_topic(layers, settings).remote_copy_disabled &&
+        is_copied_promptly(config::resolve_topic(layers, settings)) &&
         config::Residency::of_topic(settings).allows(region)) {
       topics.push_back(id);
     }
