@@ -222,7 +222,7 @@ class FailoverWorld {
       if (!run_up_to(500ms)) return false;
       regions_.note("the command is repeated");
       const auto request = client::link_request(command, std::string(kRegionNames.at(writer_)));
-      static_cast<void>(regions_.run(client::manage_link(&regions_.cluster(standby()), request)));
+      std::ignore = regions_.run(client::manage_link(&regions_.cluster(standby()), request));
     }
     if (!await_standby(wire::link_word::kPromoted) || !run_up_to(1s)) return false;
     turn();
