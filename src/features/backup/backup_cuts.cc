@@ -11,6 +11,7 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "config/residency.h"
+#include "config/tier_settings.h"
 #include "config/topic_config.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
