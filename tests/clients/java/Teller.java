@@ -21,8 +21,14 @@ public final class Teller {
 
   private static void rewind(KafkaConsumer<String, String> consumer) {
     try {
-      consumer.committed(consumer.assignment()).forEach((partition, committed) ->
-          consumer.seek(partition, committed == null ? 0 : committed.offset()));
+      consumer.committed(consumer.assignment()).forEach((partition, committed) -> {
+        try {
+          consumer.seek(partition, committed == null ? 0 : committed.offset());
+        } catch (IllegalStateException error) {
+          // The consumer's own thread gives up the partitions of a member that is unknown.
+          System.out.println("has lost its position with " + partition);
+        }
+      });
     } catch (UnknownMemberIdException | StaleMemberEpochException error) {
       System.out.println("joins again, and so begins at the committed offsets: " + error);
     }
