@@ -47,10 +47,10 @@ class MirrorWorld {
                              {{"internal.segment.bytes", "3000"}})) {
       return false;
     }
-    world_.start_writer(kFirstWriter, topic_);
+    world_.start_writer(kFirstWriter, RegionWriter{.topic = topic_, .may_meet_fence = true});
     if (!world_.run_for(std::chrono::seconds(2))) return false;
     if (world_.rng().chance(1, 2) && !trim()) return false;
-    world_.start_writer(kFirstWriter, topic_);
+    world_.start_writer(kFirstWriter, RegionWriter{.topic = topic_, .may_meet_fence = true});
     if (!world_.link(kSecondWriter, kFirstWriter, "mirror", {{"groups", ".*"}}) ||
         !world_.link(kFirstWriter, kSecondWriter, "mirror", {{"groups", ".*"}}) ||
         !world_.link(kBystander, kSecondWriter, "mirror")) {
@@ -167,7 +167,7 @@ class MirrorWorld {
     if (!world_.run(leave_transaction_open(world_.client_options(kSecondWriter), &world_.loop()))) {
       return world_.fail("a transaction cannot be begun");
     }
-    world_.start_writer(kSecondWriter, topic_);
+    world_.start_writer(kSecondWriter, RegionWriter{.topic = topic_, .may_meet_fence = true});
     if (!world_.run_for(std::chrono::seconds(1))) return false;
     world_.cut(kFirstWriter, kSecondWriter);
     if (!world_.run_for(std::chrono::seconds(2)) ||

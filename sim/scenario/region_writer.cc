@@ -21,7 +21,7 @@ rt::Task<> write_records(rt::Loop* loop, client::ClusterOptions options, RegionW
   client::Producer producer(
       own,
       {.compression = {.codec = one_of(rng, {record::Codec::kNone, record::Codec::kLz4})},
-       .delivery_timeout = kPatience,
+       .delivery_timeout = writer->may_meet_fence ? std::chrono::seconds(10) : kPatience,
        .request_timeout = std::chrono::seconds(1)},
       [&](const client::Delivery& delivery) {
         if (!delivery.base_offset) return;

@@ -18,6 +18,7 @@ struct RegionWriter {
   std::string topic;
   std::size_t keys = 0;          // 0: records have none; else some records are tombstones
   std::uint64_t partitions = 0;  // drawn for each record; 0: the producer chooses
+  bool may_meet_fence = false;   // nobody turns its address, so it gives up soon
   std::set<std::string> acknowledged;
   std::uint64_t sent = 0;
   bool stopping = false;

@@ -342,8 +342,11 @@ bool Regions::await_state(std::size_t into, std::size_t from, const std::string&
 // --- Clients
 
 RegionWriter& Regions::start_writer(std::size_t region, std::string topic, std::size_t keys) {
-  writers_.push_back(
-      std::make_unique<RegionWriter>(RegionWriter{.topic = std::move(topic), .keys = keys}));
+  return start_writer(region, RegionWriter{.topic = std::move(topic), .keys = keys});
+}
+
+RegionWriter& Regions::start_writer(std::size_t region, RegionWriter writer) {
+  writers_.push_back(std::make_unique<RegionWriter>(std::move(writer)));
   scope_->spawn(write_records(&loop(), client_options(region), writers_.back().get(),
                               writers_.size(), rng_.fork()));
   return *writers_.back();

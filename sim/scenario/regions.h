@@ -98,6 +98,7 @@ class Regions {
 
   // --- Clients
   RegionWriter& start_writer(std::size_t region, std::string topic, std::size_t keys = 0);
+  RegionWriter& start_writer(std::size_t region, RegionWriter writer);
   [[nodiscard]] bool stop_writers();
   [[nodiscard]] const std::vector<std::unique_ptr<RegionWriter>>& writers() const {
     return writers_;
