@@ -47,6 +47,7 @@ Failback::~Failback() {
 
 void Failback::start(Writer writer, Site site) {
   writers_.at(writer).topic = topic_;
+  writers_.at(writer).may_meet_fence = writer == kTail;
   // Now and then the tail is all that the second partition has.
   writers_.at(writer).partitions = writer == kBefore && rng_.chance(1, 4) ? 1 : kFailbackPartitions;
   scope_.spawn(write_records(&scope_.loop(), standby_->client_options(site), &writers_.at(writer),
