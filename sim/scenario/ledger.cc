@@ -62,7 +62,8 @@ void PartitionLedger::see(base::Offset offset, RecordName record) {
           text_of(record));
 }
 
-void PartitionLedger::told(base::Offset durable, base::Offset earliest, base::Offset latest) {
+void PartitionLedger::told(base::Offset durable, base::Offset earliest, base::Offset latest,
+                           base::Offset deleted) {
   if (latest < durable) {
     problem("the end is told as " + text_of(latest) + ", but records up to " + text_of(durable) +
             " are acknowledged");
@@ -72,7 +73,7 @@ void PartitionLedger::told(base::Offset durable, base::Offset earliest, base::Of
   }
   // A deletion that nobody was told of as done may be undone by a crash.
   const bool asked = deletion_asked_ > base::Offset(0);
-  if (earliest < (asked || replicated_ ? std::min(earliest_, deletion_done_) : earliest_)) {
+  if (earliest < (asked || replicated_ ? std::min(earliest_, deleted) : earliest_)) {
     problem("the start went back from " + text_of(earliest_) + " to " + text_of(earliest));
   }
   if (earliest > latest) {

@@ -74,7 +74,10 @@ class PartitionLedger {
   void acknowledge(RecordName record, std::optional<base::Offset> offset);
   void see(base::Offset offset, RecordName record);
   // What ListOffsets answered to a question that was asked when `durable` was the acknowledged end.
-  void told(base::Offset durable, base::Offset earliest, base::Offset latest);
+  // `deleted` is deletion_done() of that time: the start may have been read before a later one.
+  void told(base::Offset durable, base::Offset earliest, base::Offset latest,
+            base::Offset deleted = base::Offset(0));
+  [[nodiscard]] base::Offset deletion_done() const { return deletion_done_; }
   // DeleteRecords of what is below, asked for and answered.
   void ask_deletion(base::Offset below);
   void deleted(base::Offset below);

@@ -307,8 +307,10 @@ rt::Task<> Workload::watch_ends_of(client::Cluster& cluster, const WorkloadTopic
     co_return;
   }
   std::vector<base::Offset> durable;
+  std::vector<base::Offset> deleted;
   for (std::int32_t i = 0; i < topic.partitions; ++i) {
     durable.push_back(ledger(topic.name, base::PartitionIndex(i)).acknowledged_end());
+    deleted.push_back(ledger(topic.name, base::PartitionIndex(i)).deletion_done());
   }
   co_await servers_->await_metadata(&cluster.loop());
   client::Admin admin(cluster);
@@ -323,7 +325,7 @@ rt::Task<> Workload::watch_ends_of(client::Cluster& cluster, const WorkloadTopic
       const auto epoch = witnessed_epoch(before.get(), {topic.name, index});
       if (!epoch || epoch != witnessed_epoch(after.get(), {topic.name, index})) continue;
     }
-    ledger(topic.name, index).told(durable[i], ends[i]->earliest, ends[i]->latest);
+    ledger(topic.name, index).told(durable[i], ends[i]->earliest, ends[i]->latest, deleted[i]);
   }
 }
 
