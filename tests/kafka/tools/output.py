@@ -15,6 +15,7 @@ RULES = [(re.compile(pattern, re.MULTILINE), meaning) for pattern, meaning, _ in
     (r"( Epoch: |brokerEpoch\":|end offset: |HighWatermark: +|^1 +\t[\w-]+\t)\d+ *", r"\1OFFSET",
      "a controller writes when it has time"),
     (r"\b(size\"?: ?|position: |crc: )[1-9]\d*", r"\1N", "times in a batch differ in length"),
+    (r"(producerId: |nextProducerId\":)\d+", r"\1N", "Moldau takes them from the clock"),
     (r"(\"settled\".*\"value\":)[\d.]+", r"\1N", "the newest snapshot may lack the last mark"),
     (r"(\d+ records sent), .*", r"\1", "speed"),
     (r"^(TIME, TIME, [\d.]+), [\d.]+, (\d+), .*", r"\1, \2", "speed"),
