@@ -34,6 +34,17 @@ public final class Teller {
     }
   }
 
+  /** The consumer's own thread may give up a partition while poll() collects its records. */
+  private static ConsumerRecords<String, String> poll(KafkaConsumer<String, String> consumer) {
+    try {
+      return consumer.poll(Duration.ofMillis(100));
+    } catch (IllegalStateException error) {
+      if (!error.getMessage().startsWith("No current assignment")) throw error;
+      rewind(consumer);
+      return ConsumerRecords.empty();
+    }
+  }
+
   public static void main(String[] args) {
     Map<String, Object> writing =
         Map.of("bootstrap.servers", args[0], "transactional.id", "teller", "max.block.ms", 600_000);
@@ -45,7 +56,7 @@ public final class Teller {
     var consumer = new KafkaConsumer<>(reading, new StringDeserializer(), new StringDeserializer());
     consumer.subscribe(List.of("transfers"));
     while (true) {
-      ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(100));
+      ConsumerRecords<String, String> records = poll(consumer);
       if (records.isEmpty()) continue;
       producer.beginTransaction();
       try {
