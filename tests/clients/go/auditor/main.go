@@ -49,5 +49,11 @@ func main() {
 		} else {
 			fmt.Println("aborts after", failure, err)
 		}
+		// The client stays in a transaction that it could not end while no region responded.
+		for err != nil {
+			log.Print(err)
+			time.Sleep(200 * time.Millisecond)
+			_, err = session.End(ctx, kgo.TryAbort)
+		}
 	}
 }
