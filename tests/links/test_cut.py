@@ -5,7 +5,7 @@ import json
 import signal
 import subprocess
 
-from harness import MOLDAU, expect, guards, thorough
+from harness import MOLDAU, expect, guards
 from regions import Region
 
 COMMITTED = ("--isolation", "read_committed")
@@ -113,7 +113,7 @@ def test_a_failover_sets_aside_what_was_committed_beyond_the_cut(folder):
     fail_over_at_a_cut(folder, 1)
 
 
-@thorough
+@guards("link-cut")
 def test_a_failover_ends_at_the_cut_of_a_manager_that_is_down(folder):
     fail_over_at_a_cut(folder, 3)
 
@@ -155,7 +155,7 @@ def test_a_job_that_has_come_early_gets_the_offsets_of_the_cut(folder):
                 member.kill()
 
 
-@thorough
+@guards("link-cut")
 def test_the_former_writer_and_a_chain_follow_a_failover_at_a_cut(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
         begin(eu, us)
