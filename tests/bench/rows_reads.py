@@ -15,7 +15,7 @@ import rows_writes
 PARTITIONS, RECORD_BYTES = 16, 1024
 RECORDS = 2_000_000
 GROUPS, RECORDS_OF_GROUPS = 100, 40_000
-SHORT_RUN_DIVISOR = 20  # with --seconds
+SHORT_RUN_DIVISOR = 20  # with --brief-java
 WRITER_SECONDS, DISK_SECONDS = 5, 2
 RAISED = "writers' p99 beside a reader, by that without"
 
@@ -28,7 +28,7 @@ def reader_command(bench, topic, records, groups):
 @contextlib.contextmanager
 def filled(bench, records):
     """Yields the topic and its records."""
-    records //= SHORT_RUN_DIVISOR if bench.chosen.seconds else 1
+    records //= SHORT_RUN_DIVISOR if bench.chosen.brief_java else 1
     load = Load("reads", "produce", RECORD_BYTES, PARTITIONS, {"-records": records})
     with bench.new_topic(load) as topic:
         bench.load(load, topic, 60)
@@ -123,7 +123,8 @@ def without_delay(nodes):
 ROWS = [
     FeatureRow("reads", "read 2 GB", from_the_start, shares_brokers=True, targets=(
         Target("right after writing: broker CPU, us a record", at_most=2),
-        Target("right after writing: MB/s", at_least=0.85), Target("cold: MB/s", at_least=1))),
+        Target("right after writing: MB/s", at_least=1), Target("again: MB/s", at_least=1),
+        Target("cold: MB/s", at_least=1))),
     FeatureRow("reads-groups", "read 40 MB each", by_many_groups, prepare=without_delay,
                targets=(Target(f"{GROUPS} groups: broker CPU, us a record", at_most=0.8),)),
     FeatureRow("reads-writers", "end to end beside a reader", beside_writers,

@@ -17,21 +17,22 @@ HANDSHAKES = "handshakes/s"
 
 
 def with_tls_listener(nodes):
-    node = nodes[0]
-    node.tls_port = ports.free_ports(1)[0]
-    node.folder.mkdir(parents=True, exist_ok=True)
-    key, own, node.trusted = (node.folder / name for name in ("key.pem", "own.pem", "trusted.pem"))
+    folder = nodes[0].folder
+    folder.mkdir(parents=True, exist_ok=True)
+    key, own, trusted = (folder / name for name in ("key.pem", "own.pem", "trusted.pem"))
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
                     "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=broker", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", node.trusted],
+                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", trusted],
                    check=True, capture_output=True)
-    own.write_text(key.read_text() + node.trusted.read_text())
-    served = f"PLAINTEXT://127.0.0.1:{node.port},SSL://127.0.0.1:{node.tls_port}"
-    node.configure([f"listeners={served},CONTROLLER://127.0.0.1:{node.port + 1}",
-                    f"advertised.listeners={served}",
-                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,"
-                    "CONTROLLER:PLAINTEXT",
-                    "ssl.keystore.type=PEM", f"ssl.keystore.location={own}"])
+    own.write_text(key.read_text() + trusted.read_text())
+    for node in nodes:
+        node.tls_port, node.trusted = ports.free_ports(1)[0], trusted
+        served = f"PLAINTEXT://127.0.0.1:{node.port},SSL://127.0.0.1:{node.tls_port}"
+        node.configure([f"listeners={served},CONTROLLER://127.0.0.1:{node.port + 1}",
+                        f"advertised.listeners={served}",
+                        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,"
+                        "CONTROLLER:PLAINTEXT",
+                        "ssl.keystore.type=PEM", f"ssl.keystore.location={own}"])
 
 
 def shake_hands(port, seconds):

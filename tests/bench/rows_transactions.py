@@ -1,9 +1,10 @@
-"""Transactions of 10 records on 3 partitions with three replicas, from 1 and from 32 producers."""
+"""Transactions of 10 records on 3 partitions with three replicas, from 1 to 32 producers."""
 
 from feature_row import FeatureRow, Load, Target
 
 RECORDS, SECONDS = 10, 5
-PRODUCERS = 32, 1
+PRODUCERS = 32, 16, 1
+DETAILED = 16
 
 
 def rate_of(producers):
@@ -41,8 +42,13 @@ def measure(bench, row):
     while True:
         yield
         for producers in PRODUCERS:
-            result, _ = transact(bench, producers, bench.chosen.seconds or SECONDS)
+            result, costs = transact(bench, producers, bench.chosen.seconds or SECONDS)
             bench.add(row, rate_of(producers), result["records_per_second"] / RECORDS)
+            if producers == DETAILED:
+                bench.add(row, f"broker CPU, ms a transaction, {producers} producers",
+                          costs.broker / result["records"] * RECORDS * 1000)
+                for name in ("p50", "p99"):
+                    bench.add(row, f"{name}, ms, {producers} producers", result["latency_ms"][name])
 
 
 ROWS = [

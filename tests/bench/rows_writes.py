@@ -1,9 +1,9 @@
-"""The headline rows: franz-go writes as fast as it can, or at a rate with a consumer behind it."""
+"""franz-go writes as fast as it can, or at a rate with a consumer behind it."""
 
 import functools
 
 import bare_disk
-from feature_row import FeatureRow, Load
+from feature_row import FeatureRow, Load, Target
 import table
 
 SECONDS = 12
@@ -44,18 +44,18 @@ def saturate(load, bench, row):
         bench.add_costs(row, done.written, done.costs)
 
 
-def paced(bench, seconds):
+def paced(bench, seconds, load=END_TO_END):
     """An end-to-end load, and the p99 of a bare write and sync beside it."""
-    with bench.new_topic(END_TO_END) as topic, bare_disk.syncing(bench.chosen.folder) as bare_p99:
-        done = bench.checked_load(END_TO_END, topic, seconds)
+    with bench.new_topic(load) as topic, bare_disk.syncing(bench.chosen.folder) as bare_p99:
+        done = bench.checked_load(load, topic, seconds)
         return done, bare_p99()
 
 
-def end_to_end(bench, row):
-    warm(bench, row, END_TO_END)
+def end_to_end(bench, row, load=END_TO_END):
+    warm(bench, row, load)
     while True:
         yield
-        done, bare_p99 = paced(bench, bench.chosen.seconds or SECONDS)
+        done, bare_p99 = paced(bench, bench.chosen.seconds or SECONDS, load)
         for name in ("p50", "p99", "p99.9"):
             bench.add(row, f"{name}, ms", done.result["latency_ms"][name])
         bench.add(row, "p99 of a bare write and sync, ms", bare_p99)
@@ -79,5 +79,5 @@ ROWS = [
     produce("replicas-1m", "three replicas, requests of 1 MiB", 1024, 16,
             {"-request-bytes": JAVA_REQUEST_BYTES}, three_nodes=True),
     FeatureRow("replicas-e2e", "three replicas, end to end", end_to_end, three_nodes=True,
-               shares_brokers=True),
+               shares_brokers=True, targets=(Target(table.CPU, at_most=0.25),)),
 ]

@@ -1,22 +1,24 @@
-// The loads of tests/bench/compare, made by franz-go: idempotent, acks=all, not compressed.
+// The loads of tests/bench/compare, made by franz-go: idempotent, acks=all.
 //
 //	go-load produce|latency|transactions -brokers HOST:PORT -topic TOPIC [options]
+//	go-load beside -brokers HOST:PORT -topic TOPIC [options] COMMAND...
 //
 // It prints one JSON object, and fails at the first record that is not acknowledged.
 package main
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,11 +33,12 @@ const (
 )
 
 type settings struct {
-	brokers, topic                                 string
+	brokers, topic, codec, trusted                 string
 	size, records, rate, batchBytes, linger, count int
-	requestBytes                                   int
+	requestBytes, consumers                        int
 	seconds                                        float64
 	keyed                                          bool
+	command                                        []string
 }
 
 type result struct {
@@ -48,12 +51,12 @@ type result struct {
 }
 
 var loads = map[string]func(context.Context, settings) (result, error){
-	"produce": produce, "latency": latency, "transactions": transactions,
+	"produce": produce, "latency": latency, "transactions": transactions, "beside": beside,
 }
 
 func main() {
 	var s settings
-	flags := flag.NewFlagSet("go-load produce|latency|transactions", flag.ExitOnError)
+	flags := flag.NewFlagSet("go-load produce|latency|transactions|beside", flag.ExitOnError)
 	flags.StringVar(&s.brokers, "brokers", "127.0.0.1:9092", "the first broker")
 	flags.StringVar(&s.topic, "topic", "", "a topic that exists; for latency an empty one")
 	flags.IntVar(&s.size, "size", 1024, "bytes of a value, at least 8")
@@ -63,13 +66,17 @@ func main() {
 	flags.IntVar(&s.batchBytes, "batch-bytes", 1000000, "the largest batch")
 	flags.IntVar(&s.requestBytes, "request-bytes", 100<<20, "the largest request")
 	flags.IntVar(&s.linger, "linger", 5, "in milliseconds")
-	flags.IntVar(&s.count, "producers", 1, "for transactions")
+	flags.IntVar(&s.count, "producers", 1, "for transactions and latency")
+	flags.IntVar(&s.consumers, "consumers", 0, "for produce to an empty topic: each reads all")
+	flags.StringVar(&s.codec, "json", "", "for produce: values are JSON, in lz4 or zstd")
+	flags.StringVar(&s.trusted, "trusted", "", "a certificate in PEM: clients speak TLS")
 	flags.BoolVar(&s.keyed, "keyed", false, "each record has a key of its own")
 	if len(os.Args) < 2 || loads[os.Args[1]] == nil {
 		flags.Usage()
 		os.Exit(2)
 	}
 	_ = flags.Parse(os.Args[2:])
+	s.command = flags.Args()
 	// The client shares the cores with the broker.
 	debug.SetGCPercent(400)
 	ctx, cancel := context.WithTimeout(context.Background(), s.duration()+drainMax)
@@ -91,27 +98,6 @@ func check(err error) {
 
 func (s settings) duration() time.Duration { return time.Duration(s.seconds * float64(time.Second)) }
 
-func (s settings) producer(more ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(more, kgo.SeedBrokers(s.brokers), kgo.DefaultProduceTopic(s.topic),
-		kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.BrokerMaxWriteBytes(int32(s.requestBytes)),
-		kgo.ProducerBatchMaxBytes(int32(s.batchBytes)), kgo.MaxBufferedRecords(bufferedRecords),
-		kgo.ProducerLinger(time.Duration(s.linger)*time.Millisecond))...)
-}
-
-func (s settings) value() []byte {
-	value := make([]byte, s.size)
-	_, _ = rand.Read(value)
-	return value
-}
-
-func (s settings) key(number int) []byte {
-	if !s.keyed {
-		return nil
-	}
-	return binary.BigEndian.AppendUint64(nil, uint64(number))
-}
-
 func acknowledged(_ *kgo.Record, err error) { check(err) }
 
 func percentiles(times []time.Duration) map[string]float64 {
@@ -123,33 +109,67 @@ func percentiles(times []time.Duration) map[string]float64 {
 	return map[string]float64{"p50": at(0.5), "p99": at(0.99), "p99.9": at(0.999)}
 }
 
-// As fast as the broker acknowledges.
+// Reads the topic from its start. The result waits until so many records have been read.
+func consume(ctx context.Context, s settings) func(records int) {
+	reader, err := s.client(kgo.ConsumeTopics(s.topic))
+	check(err)
+	var read atomic.Int64
+	go func() {
+		for {
+			fetches := reader.PollFetches(ctx)
+			if errors.Is(ctx.Err(), context.Canceled) {
+				return
+			}
+			check(fetches.Err())
+			read.Add(int64(fetches.NumRecords()))
+		}
+	}()
+	return func(records int) {
+		for read.Load() < int64(records) {
+			time.Sleep(time.Millisecond)
+		}
+	}
+}
+
+// As fast as the broker acknowledges. The time ends when each consumer has all records.
 func produce(ctx context.Context, s settings) (result, error) {
 	client, err := s.producer()
 	if err != nil {
 		return result{}, err
 	}
 	defer client.Close()
-	value, began, sent := s.value(), time.Now(), 0
+	var consumers []func(int)
+	for range s.consumers {
+		consumers = append(consumers, consume(ctx, s))
+	}
+	values, began, sent := s.values(), time.Now(), 0
 	for now := began; sent < s.records || s.records == 0 && now.Sub(began) < s.duration(); sent++ {
+		value := values[sent%len(values)]
 		client.Produce(ctx, &kgo.Record{Key: s.key(sent), Value: value, Timestamp: now}, acknowledged)
 		if sent%256 == 0 {
 			now = time.Now()
 		}
 	}
 	err = client.Flush(ctx)
+	for _, await := range consumers {
+		await(sent)
+	}
 	return result{Records: sent, Seconds: time.Since(began).Seconds()}, err
 }
 
 // From the time at which a record is due until a consumer has it, so a stall counts for every
 // record that it delays.
 func latency(ctx context.Context, s settings) (result, error) {
-	writer, err := s.producer()
-	if err != nil {
-		return result{}, err
+	var writers []*kgo.Client
+	for range s.count {
+		writer, err := s.producer()
+		if err != nil {
+			return result{}, err
+		}
+		defer writer.Close()
+		writers = append(writers, writer)
 	}
-	defer writer.Close()
-	reader, err := kgo.NewClient(kgo.SeedBrokers(s.brokers), kgo.ConsumeTopics(s.topic))
+	reader, err := s.client(kgo.ConsumeTopics(s.topic))
 	if err != nil {
 		return result{}, err
 	}
@@ -161,7 +181,8 @@ func latency(ctx context.Context, s settings) (result, error) {
 			due := time.Duration(number) * time.Second / time.Duration(s.rate)
 			time.Sleep(due - time.Since(began))
 			binary.BigEndian.PutUint64(value, uint64(due))
-			writer.Produce(ctx, &kgo.Record{Key: s.key(number), Value: slices.Clone(value)}, acknowledged)
+			record := &kgo.Record{Key: s.key(number), Value: slices.Clone(value)}
+			writers[number%s.count].Produce(ctx, record, acknowledged)
 		}
 	}()
 	var times []time.Duration
@@ -178,7 +199,48 @@ func latency(ctx context.Context, s settings) (result, error) {
 		}
 	}
 	done := result{Records: total, Seconds: time.Since(began).Seconds(), Latency: percentiles(times)}
-	return done, writer.Flush(ctx)
+	for _, writer := range writers {
+		check(writer.Flush(ctx))
+	}
+	return done, nil
+}
+
+// Writes at a rate while a command runs. The time is the command's, and a latency lasts from when
+// a record is due until its acknowledgement.
+func beside(ctx context.Context, s settings) (result, error) {
+	if len(s.command) == 0 {
+		return result{}, errors.New("beside needs a command after its options")
+	}
+	writer, err := s.producer()
+	if err != nil {
+		return result{}, err
+	}
+	defer writer.Close()
+	value, began, sent := s.value(), time.Now(), 0
+	var end atomic.Int64
+	time.AfterFunc(firstSecond, func() {
+		command := exec.CommandContext(ctx, s.command[0], s.command[1:]...)
+		command.Stderr = os.Stderr
+		check(command.Run())
+		end.Store(int64(time.Since(began)))
+	})
+	var times []time.Duration // franz-go calls back one record at a time
+	for ; ; sent++ {
+		due := time.Duration(sent) * time.Second / time.Duration(s.rate)
+		if ended := time.Duration(end.Load()); ended > 0 && due > ended {
+			check(writer.Flush(ctx))
+			seconds := (ended - firstSecond).Seconds()
+			return result{Records: sent, Seconds: seconds, Latency: percentiles(times)}, nil
+		}
+		time.Sleep(due - time.Since(began))
+		record := &kgo.Record{Key: s.key(sent), Value: value}
+		writer.Produce(ctx, record, func(_ *kgo.Record, err error) {
+			check(err)
+			if due >= firstSecond {
+				times = append(times, time.Since(began)-due)
+			}
+		})
+	}
 }
 
 // Each producer commits one transaction after another, with records for all partitions in turn.
