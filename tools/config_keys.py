@@ -54,6 +54,7 @@ READ_OTHERWISE = {
     "moldau.residency.default": r"kDefaultResidencyKey",
     "moldau.residency.principals": r"kRegionBindingsKey",
     "moldau.routing": r"routing\.routed",
+    "moldau.hide.topic.ids.from": r"routing\.hides_topic_ids_from",
     "moldau.routing.view": r"routing\.view",
     "moldau.schema.key": r"\.key_schema",
     "moldau.schema.subject": r"\.subject_naming",

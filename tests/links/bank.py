@@ -59,7 +59,7 @@ class TwoRegions(contextlib.ExitStack):
             self.enter_context(region)
             self.fronts[region] = list(balancers.add_listener(
                 region, "FRONT", advertised=self.address,
-                settings={"moldau.routing": "any"}).values())
+                settings={"moldau.routing": "any", "moldau.hide.topic.ids.from": "kgo"}).values())
             for node in region:
                 node.format("--feature", f"transaction.version={self.transactions}",
                             cluster_id=region.id)

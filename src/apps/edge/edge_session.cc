@@ -7,6 +7,7 @@
 
 #include "base/endian.h"
 #include "server/client_connection.h"
+#include "server/client_software.h"
 #include "wire/api_versions_request.h"
 #include "wire/frame.h"
 #include "wire/own_apis.h"
@@ -309,6 +310,7 @@ rt::Task<broker::Answer> EdgeProcessor::serve_request(broker::Request request) {
   if (!wire::knows_own_apis(asked.client_software_name)) {
     std::erase_if(response.api_keys, [](const auto& row) { return wire::is_own_api(row.api_key); });
   }
+  broker::hide_topic_ids(*request.context.listener, asked.client_software_name, response);
   if (version < kZeroLevelsFrom) {
     std::erase_if(response.supported_features, [](auto& each) { return each.min_version == 0; });
   }

@@ -23,7 +23,7 @@ constexpr std::string_view kServersKey = "cluster.bootstrap.servers";
 constexpr std::string_view kProtocolMapKey = "listener.security.protocol.map";
 
 // How a node's keys begin that an edge acts on, also behind the prefix of a listener.
-constexpr std::array<std::string_view, 19> kNodeKeyStarts = {"listeners",
+constexpr std::array<std::string_view, 20> kNodeKeyStarts = {"listeners",
                                                              "advertised.listeners",
                                                              kProtocolMapKey,
                                                              "ssl.",
@@ -36,6 +36,7 @@ constexpr std::array<std::string_view, 19> kNodeKeyStarts = {"listeners",
                                                              "moldau.answer.bytes",
                                                              "moldau.memory.limit.bytes",
                                                              "queued.max.request.bytes",
+                                                             "moldau.hide.topic.ids.from",
                                                              "moldau.proxy.",
                                                              "moldau.sasl.",
                                                              "moldau.ssl.",

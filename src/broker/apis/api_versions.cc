@@ -9,6 +9,7 @@
 #include "apis/served_apis.h"
 #include "metadata/metadata_version.h"
 #include "replica/uncounted_tag.h"
+#include "server/client_software.h"
 #include "wire/own_apis.h"
 #include "wire/tag_content.h"
 
@@ -114,6 +115,7 @@ rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request) {
     const bool ours = wire::knows_own_apis(message.client_software_name);
     list_apis(response, context.listener->kind,
               ours ? shard.apis().all() : shard.apis().of_kafka());
+    hide_topic_ids(*context.listener, message.client_software_name, response);
     list_features(response, shard.broker(), context.api_version);
     if (wire::has_tag(message.unknown_tags, replica::kUncountedTag)) {
       response.unknown_tags.push_back({.tag = replica::kUncountedTag, .bytes = {}});

@@ -1,6 +1,7 @@
-// Recognizes librdkafka, also behind its bindings.
+// Recognizes librdkafka, also behind its bindings, and knows the versions without topic ids.
 #include "server/client_software.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "wire/api_versions_request.h"
@@ -17,6 +18,29 @@ std::pair<int, int> major_and_minor(std::string_view text) {
   if (major.ec != std::errc() || major.ptr == end || *major.ptr != '.') return {};
   if (std::from_chars(major.ptr + 1, end, numbers.second).ec != std::errc()) return {};
   return numbers;
+}
+
+// -1 when every version needs topic ids.
+std::int16_t last_version_by_name(wire::ApiKey key) {
+  using enum wire::ApiKey;
+  switch (key) {
+    case kProduce:
+    case kFetch:
+      return 12;
+    case kMetadata:
+    case kOffsetCommit:
+    case kOffsetFetch:
+      return 9;
+    case kTxnOffsetCommit:
+      return 5;
+    case kConsumerGroupHeartbeat:
+    case kShareGroupHeartbeat:
+    case kShareFetch:
+    case kShareAcknowledge:
+      return -1;
+    default:
+      return INT16_MAX;
+  }
 }
 
 }  // namespace
@@ -37,6 +61,17 @@ bool drops_unlisted_brokers(wire::Reader& body, std::int16_t version) {
   // Other bindings tell only versions of their own, so they all count.
   if (told.name != "librdkafka") return told.name.starts_with("confluent-kafka");
   return told.release >= std::pair(2, 10);
+}
+
+void hide_topic_ids(const ListenerInfo& listener, std::string_view software,
+                    wire::ApiVersionsResponse& response) {
+  if (std::ranges::count(listener.hides_topic_ids_from, software) == 0) return;
+  for (auto& row : response.api_keys) {
+    row.max_version =
+        std::min(row.max_version, last_version_by_name(static_cast<wire::ApiKey>(row.api_key)));
+  }
+  std::erase_if(response.api_keys,
+                [](const auto& row) { return row.max_version < row.min_version; });
 }
 
 }  // namespace moldau::broker

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "server/request_context.h"
+#include "wire/api_versions_response.h"
 #include "wire/reader.h"
 
 namespace moldau::broker {
@@ -19,5 +21,10 @@ struct ClientSoftware {
 // Whether the client is librdkafka 2.10 or later, which ends its use of a broker as soon as one
 // Metadata response lacks it. `body` is that of an ApiVersions request.
 [[nodiscard]] bool drops_unlisted_brokers(wire::Reader& body, std::int16_t version);
+
+// franz-go gives up a topic whose id changes, and a mirror has an id of its own. If the listener
+// names this software, the response keeps only versions with which a client needs no topic ids.
+void hide_topic_ids(const ListenerInfo& listener, std::string_view software,
+                    wire::ApiVersionsResponse& response);
 
 }  // namespace moldau::broker

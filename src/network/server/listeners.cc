@@ -64,6 +64,7 @@ rt::Task<std::expected<void, std::string>> Listeners::open_one(config::Listener 
                     .advertised = {}};
   info.routed = listener.routing.routed;
   info.view = listener.routing.view;
+  info.hides_topic_ids_from = listener.routing.hides_topic_ids_from;
   info.protocol = listener.protocol;
   CO_TRY(co_await security_->secure(&info));
   info.relay = listener.relay;

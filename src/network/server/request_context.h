@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/ids.h"
 #include "config/broker_config.h"
@@ -36,6 +37,7 @@ struct ListenerInfo {
   // Its requests may be for any node (moldau.routing=any).
   bool routed = false;
   config::RoutingView view = config::RoutingView::kAuto;
+  std::vector<std::string> hides_topic_ids_from{};  // names of client software
   config::RelaySettings relay{};
   // Of a stream on a link: the node that routes it, and the principal of the edge that it passes.
   base::BrokerId entry{-1};

@@ -1,4 +1,4 @@
-// Reads moldau.routing and moldau.routing.view for each listener.
+// Reads moldau.routing, moldau.routing.view and moldau.hide.topic.ids.from for each listener.
 #include "config/routing_settings.h"
 
 #include <algorithm>
@@ -41,6 +41,8 @@ void read_routing(ValuesReader& values, BrokerConfig& config) {
     const std::string view = routing_value(values, config, listener, "moldau.routing.view");
     if (view == "real") listener.routing.view = RoutingView::kReal;
     if (view == "single") listener.routing.view = RoutingView::kSingle;
+    listener.routing.hides_topic_ids_from =
+        split_list(routing_value(values, config, listener, "moldau.hide.topic.ids.from"));
   }
 }
 

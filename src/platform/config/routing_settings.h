@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 namespace moldau::config {
 
@@ -15,6 +17,7 @@ enum class RoutingView : std::uint8_t {
 struct RoutingSettings {
   bool routed = false;  // moldau.routing=any
   RoutingView view = RoutingView::kAuto;
+  std::vector<std::string> hides_topic_ids_from{};  // names of client software
 
   friend bool operator==(const RoutingSettings&, const RoutingSettings&) = default;
 };

@@ -273,6 +273,7 @@ bool is_connection_limit(std::string_view broker_key) {
 
 std::optional<std::string_view> no_listener_effect(const ListenerKey& key) {
   const bool routes = key.key.starts_with("moldau.routing") ||
+                      key.key == "moldau.hide.topic.ids.from" ||
                       key.key.starts_with("moldau.proxy.") || key.key == "moldau.edge.principals";
   if (!routes && !is_security_key(key.key) && !is_connection_limit(key.key))
     return "it cannot differ between listeners";

@@ -163,6 +163,11 @@ constexpr Key kNodeRows[] = {
      Update::kReadOnly, kHonoured,
      "What clients of a listener with moldau.routing=any see: real, all brokers at one address; "
      "single, one broker that leads everything; auto, what the client's software copes with."},
+    {"moldau.hide.topic.ids.from", Type::kString, "", any(), Importance::kLow, Update::kReadOnly,
+     kHonoured,
+     "Names of client software, with commas, that is offered no API versions with topic ids. With "
+     "kgo, franz-go goes on when its address is turned to another cluster, but cannot use share "
+     "groups. Usually set with the prefix listener.name.NAME."},
     {"moldau.proxy.protocol", Type::kString, "off", one_of("off,required"), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "required: each connection begins with a load balancer's PROXY header, of version 1 or 2, "

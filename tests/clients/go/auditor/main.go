@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 func must(err error) {
@@ -20,10 +18,7 @@ func must(err error) {
 }
 
 func main() {
-	// franz-go gives up a topic whose id changes. Up to this version Metadata has no ids.
-	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(kmsg.Metadata.Int16(), 9)
-	session, err := kgo.NewGroupTransactSession(kgo.MaxVersions(versions),
+	session, err := kgo.NewGroupTransactSession(
 		kgo.SeedBrokers(os.Args[1]), kgo.TransactionalID("auditor"), kgo.ConsumerGroup("auditor"),
 		kgo.ConsumeTopics("entries"), kgo.DefaultProduceTopic("statements"),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond),
