@@ -136,6 +136,32 @@ def test_a_consumer_of_a_mirror_learns_of_a_rejoin(folder):
         expect_end(us, epoch, 10)
 
 
+@guards("link-consumers")
+def test_a_consumer_of_a_rival_goes_back_to_the_promotion(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "uk") as uk:
+        eu.create_topic("orders", 1)
+        write(eu, "old", 10)
+        for region in (us, uk):
+            region.link_from(eu, "orders")
+            region.wait_for_no_lag("eu", "orders")
+        eu[1].kill()
+        for region in (us, uk):
+            region.run("link", "failover", "eu")
+            write(region, region.name, 5)
+        expect_end(us, epoch_of(uk), 10)
+        expect_end(uk, epoch_of(us), 10)
+
+        # What the loser serves once it has failed back is no rival's.
+        lost = epoch_of(us)
+        expect(lost > epoch_of(uk), "these ids no longer give the loser the higher epochs")
+        us.link_from(uk, "orders")
+        write(uk, "new", 5, us)
+        end = uk.records("orders")[-1]["offset"] + 1
+        uk.wait("the mirror's epoch holds", lambda: validate(uk, epoch_of(us))["end_offset"] == end)
+        for region in (us, uk):
+            expect_end(region, lost, 10)
+
+
 def test_a_member_that_leaves_a_group_of_another_cluster_gets_no_fatal_error(folder):
     unknown_member = 25
     with Region(folder, "us") as us:

@@ -1,11 +1,15 @@
 #include "replica/term_ends.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/planted.h"
 
 namespace moldau::replica {
 namespace {
+
+// Elections of a term's writer of which this log has no trace.
+constexpr std::int32_t kUnseenElectionsMax = 1'000;
 
 base::Offset start_of_term(const logstate::EpochEntry& term, const TermFacts& facts,
                            const logstate::LeaderEpochCache& log) {
@@ -20,13 +24,34 @@ base::Offset start_of_term(const logstate::EpochEntry& term, const TermFacts& fa
   return facts.writes && term == facts.terms.back() ? std::min(start, in_log) : start;
 }
 
+// Two clusters that are promoted without knowing of each other begin at different epochs. The lower
+// one counts as an earlier term at the other. The higher one lies further within the other's term
+// than that has got, and its consumer has read nothing of that term either.
+base::Offset end_of_rival(base::LeaderEpoch requested, const TermFacts& facts,
+                          const logstate::LeaderEpochCache& log) {
+  constexpr auto kEpoch = &logstate::EpochEntry::epoch;
+  const auto next = std::ranges::upper_bound(facts.terms, requested, {}, kEpoch);
+  if (next == facts.terms.begin() || requested >= facts.above_rivals) return kOpenTermEnd;
+  const logstate::EpochEntry& term = *std::prev(next);
+  const bool last = next == facts.terms.end();
+  base::LeaderEpoch reached = facts.leader_epoch;
+  if (!last) {
+    const auto later = std::ranges::lower_bound(log.entries(), next->epoch, {}, kEpoch);
+    if (later == log.entries().begin()) return kOpenTermEnd;
+    reached = std::prev(later)->epoch;
+  }
+  const std::int32_t margin = last && facts.writes ? kEpochsAboveWriterMax : kUnseenElectionsMax;
+  if (reached < term.epoch || requested.value() - reached.value() <= margin) return kOpenTermEnd;
+  return start_of_term(term, facts, log);
+}
+
 }  // namespace
 
 std::optional<base::Offset> end_by_terms(base::LeaderEpoch requested, const TermFacts& facts,
                                          const logstate::LeaderEpochCache& log) {
   if (base::planted(base::PlantedBug::kEpochEndsFromLog)) return std::nullopt;
+  base::Offset end = end_of_rival(requested, facts, log);
   // A mirror may be promoted before it has reached the start of the term that it knows of.
-  base::Offset end = kOpenTermEnd;
   for (const logstate::EpochEntry& term : facts.terms) {
     if (requested < term.epoch && term.epoch <= facts.leader_epoch) {
       end = std::min(end, start_of_term(term, facts, log));

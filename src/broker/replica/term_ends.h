@@ -15,6 +15,9 @@ namespace moldau::replica {
 // The consumer keeps its position, wherever that is.
 inline constexpr base::Offset kOpenTermEnd{INT64_MAX};
 
+// An epoch that is further above a writer's own is not of one of its mirrors.
+inline constexpr std::int32_t kEpochsAboveWriterMax = 100;
+
 struct TermFacts {
   // The first epoch and offset of each term but the first; the offset is -1 when it is not known.
   std::vector<logstate::EpochEntry> terms;
@@ -23,6 +26,8 @@ struct TermFacts {
   bool writes = false;  // the last term is this cluster's
   // Of a mirror: records of this epoch or an earlier one were truncated here.
   base::LeaderEpoch rewound_epoch{-1};
+  // The last term that begins at or below the requested epoch may have rivals below this epoch.
+  base::LeaderEpoch above_rivals{0};
 };
 
 // Nothing when the log's own epochs tell it. Not for an epoch of a term that is unknown here.

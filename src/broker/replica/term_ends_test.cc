@@ -44,6 +44,25 @@ TEST(TermEnds, AMirrorLeavesThePresentTermOpen) {
   for (const int epoch : {1000, 1001, 1002}) EXPECT_EQ(mirror.end_of(epoch), INT64_MAX);
 }
 
+TEST(TermEnds, ARivalsEpochEndsWhereTheOwnTermBegins) {
+  TermLog log({{1000, 100}}, {{0, 0}, {1000, 100}, {1001, 200}}, true);
+  log.facts.above_rivals = base::LeaderEpoch(5000);
+  for (const int epoch : {900, 1102, 4999}) EXPECT_EQ(log.end_of(epoch), 100);
+  for (const int of_mirror : {1101, 5000}) EXPECT_EQ(log.end_of(of_mirror), 500);
+  log.facts.writes = false;
+  EXPECT_EQ(log.end_of(2001), INT64_MAX);
+  EXPECT_EQ(log.end_of(2002), 100);
+}
+
+TEST(TermEnds, OnlyALogThatHasAnEarlierTermTellsItsRivals) {
+  TermLog log({{1000, 100}, {9000, 300}}, {{0, 0}, {1000, 100}, {2500, 200}, {9000, 300}}, true);
+  TermLog trimmed({{1000, 100}, {9000, 300}}, {{9000, 300}}, true);
+  log.facts.above_rivals = trimmed.facts.above_rivals = base::LeaderEpoch(5000);
+  for (const int epoch : {2400, 3500, 5000}) EXPECT_EQ(log.end_of(epoch), 300);
+  EXPECT_EQ(log.end_of(3501), 100);
+  EXPECT_EQ(trimmed.end_of(3501), 300);
+}
+
 TEST(TermEnds, TheLowestLaterStartCounts) {
   EXPECT_EQ(TermLog({{1000, 100}, {2000, 80}}, {{0, 0}, {2000, 80}}, true).end_of(0), 80);
   EXPECT_EQ(TermLog({{1000, 100}, {2000, 300}}, {{2000, 0}}, false).end_of(1000), 300);

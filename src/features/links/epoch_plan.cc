@@ -33,6 +33,19 @@ LeaderEpochs raised_to(LeaderEpochs own, const LeaderEpochs& other) {
   return own;
 }
 
+// A mirror may be far ahead of its source, as a rival that has failed back is. The source must not
+// take what consumers read here from now on for a rival's records.
+void pass_rivals(LeaderEpochs& epochs, const SourceTopic& source) {
+  if (source.state.term_epochs.empty()) return;
+  for (std::size_t i = 0; i < std::min(epochs.size(), source.leader_epochs.size()); ++i) {
+    const base::LeaderEpoch theirs = source.leader_epochs[i];
+    if (epochs[i].value() - config::kMirrorEpochsAheadMax <= theirs.value()) continue;
+    const base::LeaderEpoch first =
+        config::term_epoch_of({{std::string(config::kTermEpochsKey), source.state.term_epochs}});
+    if (theirs >= first) epochs[i] = std::max(epochs[i], config::epoch_above_rivals(first));
+  }
+}
+
 }  // namespace
 
 LeaderEpochs leader_epochs_of(const LocalTopic& topic) {
@@ -43,10 +56,12 @@ LeaderEpochs leader_epochs_of(const LocalTopic& topic) {
   return epochs;
 }
 
-void begin_epochs(Change& change, const LocalTopic& topic, const Offsets& ends) {
+void begin_epochs(Change& change, const Situation& situation, const LocalTopic& topic,
+                  const Offsets& ends) {
   if (topic.link() == kOwnCluster || base::planted(base::PlantedBug::kEpochsNotRaised)) return;
-  const std::optional<base::LeaderEpoch> first = config::first_epoch_after(
-      std::ranges::max(raised_to(leader_epochs_of(topic), copied_epochs_of(topic))));
+  const std::optional<base::LeaderEpoch> first = config::promoted_epoch_after(
+      std::ranges::max(raised_to(leader_epochs_of(topic), copied_epochs_of(topic))),
+      situation.cluster_id);
   if (!first) return;
   change.leader_epochs.assign(topic.partitions(), *first);
   change.term_epochs = config::with_term(topic.stored().term_epochs, *first, ends);
@@ -65,6 +80,7 @@ void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mir
   const LeaderEpochs own = leader_epochs_of(mirror);
   LeaderEpochs wanted = raised_to(
       own, source.leader_epochs.empty() ? copied_epochs_of(mirror) : source.leader_epochs);
+  pass_rivals(wanted, source);
   const std::string& known = mirror.stored().term_epochs;
   // Another broker of the source may have told of a later term already.
   const bool takes_terms = source.state.term_epochs != known &&

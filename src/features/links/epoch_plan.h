@@ -14,7 +14,8 @@ namespace moldau::links {
 [[nodiscard]] std::vector<base::LeaderEpoch> leader_epochs_of(const LocalTopic& topic);
 
 // For the change that fixes a mirror's ends. The markers that follow are of the new term.
-void begin_epochs(Change& change, const LocalTopic& topic, const Offsets& ends);
+void begin_epochs(Change& change, const Situation& situation, const LocalTopic& topic,
+                  const Offsets& ends);
 // For the change that creates a mirror.
 void take_epochs(Change& change, const SourceTopic& source);
 // Adds to the plan of a mirror that follows this source.

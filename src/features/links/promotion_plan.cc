@@ -42,7 +42,7 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
   }
   note_imports(next, situation, topic, reports);
   Change change = topic.change_to(next);
-  begin_epochs(change, topic, ends);
+  begin_epochs(change, situation, topic, ends);
   return change;
 }
 

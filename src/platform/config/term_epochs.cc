@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hash.h"
 #include "config/link_settings.h"
 
 namespace moldau::config {
 namespace {
 
 // A term takes this part of the epochs that are left: 244,140 at first, which is more than a source
-// skips for a broker without metadata. So they last for 26,000 promotions.
+// skips for a broker without metadata. With a cluster's own part they last for 23,000 promotions.
 constexpr std::int32_t kTermsInRoom = 4'096;
 constexpr std::int32_t kEpochsOfTermMin = 1'000;
 // An epoch and two separators.
@@ -57,6 +58,21 @@ base::Offset term_offset_in(std::string_view offsets, base::PartitionIndex parti
 std::optional<base::LeaderEpoch> first_epoch_after(base::LeaderEpoch highest) {
   if (highest.value() > kLinkedEpochMax.value() - kEpochsOfTermMin) return std::nullopt;
   return highest + epochs_of_term(highest);
+}
+
+std::optional<base::LeaderEpoch> promoted_epoch_after(base::LeaderEpoch highest,
+                                                      std::string_view cluster_id) {
+  const std::optional<base::LeaderEpoch> least = first_epoch_after(highest);
+  if (!least) return std::nullopt;
+  base::Fnv64 hash;
+  hash.add(cluster_id);
+  const auto choices = static_cast<std::uint64_t>(epochs_of_term(highest) / 8);
+  return std::min(*least + static_cast<std::int32_t>(hash.value() % choices), kLinkedEpochMax);
+}
+
+// A promotion lies up to 3/8 of a term above a restore. A skip for a broker goes beyond 2/5.
+base::LeaderEpoch epoch_above_rivals(base::LeaderEpoch first) {
+  return std::min(first + (epochs_of_term(first) / 5 * 2), kLinkedEpochMax);
 }
 
 bool is_of_later_term(base::LeaderEpoch epoch, base::LeaderEpoch own) {

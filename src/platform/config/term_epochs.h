@@ -23,12 +23,20 @@ inline constexpr std::string_view kRewoundEpochKey = "moldau.link.epochs.rewound
 
 // No link raises an epoch further. A fork's epoch may be 2^30, and eras need room below that.
 inline constexpr base::LeaderEpoch kLinkedEpochMax{1'000'000'000};
+// A mirror stays within so many epochs of its source, or else goes to epoch_above_rivals().
+inline constexpr std::int32_t kMirrorEpochsAheadMax = 50;
 // Beyond these the text forgets the offsets of its oldest terms, and then those terms.
 inline constexpr std::size_t kTermEpochsBytesMax = 32'000;
 inline constexpr std::size_t kTermEpochsMax = 100;
 
-// The first epoch of the term that follows; nothing when the epochs are used up.
+// The least first epoch of the term that follows; nothing when the epochs are used up.
 [[nodiscard]] std::optional<base::LeaderEpoch> first_epoch_after(base::LeaderEpoch highest);
+// That of a promotion in this cluster. It depends on the cluster, so that two rivals, which are
+// promoted without knowing of each other, can tell each other's epochs from their own.
+[[nodiscard]] std::optional<base::LeaderEpoch> promoted_epoch_after(base::LeaderEpoch highest,
+                                                                    std::string_view cluster_id);
+// The rivals of the term that begins with `first` have epochs below this one.
+[[nodiscard]] base::LeaderEpoch epoch_above_rivals(base::LeaderEpoch first);
 // Whether more than elections lie between the two.
 [[nodiscard]] bool is_of_later_term(base::LeaderEpoch epoch, base::LeaderEpoch own);
 

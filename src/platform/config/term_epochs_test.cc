@@ -9,16 +9,18 @@ std::vector<TermStart> starts_in_text(const std::string& text, int partition) {
   return term_starts_of({{std::string(kTermEpochsKey), text}}, base::PartitionIndex(partition));
 }
 
-TEST(TermEpochs, LastFor26000Promotions) {
+TEST(TermEpochs, LastFor23000Promotions) {
   int promotions = 0;
   base::LeaderEpoch epoch(0);
-  while (const auto next = first_epoch_after(epoch)) {
+  while (const auto next = promoted_epoch_after(epoch, "eu")) {
     ASSERT_TRUE(is_of_later_term(*next, epoch + 100));
     ASSERT_FALSE(is_of_later_term(epoch + 100, epoch));
+    ASSERT_FALSE(is_of_later_term(epoch_above_rivals(*next), *next));
+    ASSERT_LE(*next, epoch_above_rivals(first_epoch_after(epoch).value_or(epoch)));
     epoch = *next;
     ++promotions;
   }
-  EXPECT_GT(promotions, 26'000);
+  EXPECT_GT(promotions, 23'000);
   EXPECT_LE(epoch, kLinkedEpochMax);
   EXPECT_FALSE(first_epoch_after(base::LeaderEpoch(INT32_MAX)));
 }

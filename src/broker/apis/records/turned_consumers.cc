@@ -19,6 +19,9 @@ constexpr base::Duration kPatienceWithWriter = std::chrono::seconds(2);
 // The source may lag too, or have a successor of which it has not heard.
 constexpr base::Duration kPatienceWithCopy = std::chrono::minutes(5);
 
+// The difference is for a mirror's elections while it cannot reach its source.
+static_assert(config::kMirrorEpochsAheadMax < replica::kEpochsAboveWriterMax);
+
 const config::Values& link_settings_of(const metadata::Image& image, const Partition& partition) {
   return image.configs(metadata::ResourceType::kTopic, partition.topic().view());
 }
@@ -27,10 +30,15 @@ bool has_last_term(config::LinkState state) {
   return state == config::LinkState::kOpen || state == config::LinkState::kFenced;
 }
 
-bool shares_offsets(const config::Values& settings) {
-  return settings.contains(config::kTermEpochsKey) ||
-         config::topic_link_of(settings).state != config::LinkState::kOpen ||
-         !std::ranges::all_of(config::link_readers_of(settings), &config::LinkReader::merges);
+// Nothing for a topic whose offsets no other cluster shares.
+std::optional<config::LinkState> shared_state_of(const config::Values& settings) {
+  const auto first = settings.lower_bound(config::kLinkKeyPrefix);
+  if (first == settings.end() || !config::is_link_key(first->first)) return std::nullopt;
+  const config::LinkState state = config::topic_link_of(settings).state;
+  const bool shares =
+      state != config::LinkState::kOpen || settings.contains(config::kTermEpochsKey) ||
+      !std::ranges::all_of(config::link_readers_of(settings), &config::LinkReader::merges);
+  return shares ? std::optional(state) : std::nullopt;
 }
 
 base::LeaderEpoch rewound_epoch_of(const config::Values& settings) {
@@ -78,9 +86,9 @@ std::expected<std::optional<base::Offset>, wire::ErrorCode> end_across_terms(
     ApiContext& shard, Partition& partition, base::LeaderEpoch requested) {
   const ImagePtr image = shard.image();
   const config::Values& settings = link_settings_of(*image, partition);
-  if (requested < base::LeaderEpoch(0) || !shares_offsets(settings)) return std::nullopt;
+  const std::optional<config::LinkState> state = shared_state_of(settings);
+  if (requested < base::LeaderEpoch(0) || !state) return std::nullopt;
   const replica::Replica& core = *partition.replica();
-  const config::LinkState state = config::topic_link_of(settings).state;
   if (config::is_of_later_term(requested, core.leader_epoch())) {
     if (state == config::LinkState::kOpen ||
         !may_yet_come(shard, partition, requested, kPatienceWithCopy)) {
@@ -90,13 +98,16 @@ std::expected<std::optional<base::Offset>, wire::ErrorCode> end_across_terms(
   }
   replica::TermFacts facts{.leader_epoch = core.leader_epoch(),
                            .log_end = core.log_end(),
-                           .writes = has_last_term(state)};
+                           .writes = has_last_term(*state)};
   // This log may end too early, so only the end of an earlier term is certain.
   const bool doubted = facts.writes && (!core.is_leader() || core.may_lack_records());
   if (doubted) facts.writes = false;
-  if (config::is_copying(state)) facts.rewound_epoch = rewound_epoch_of(settings);
+  if (config::is_copying(*state)) facts.rewound_epoch = rewound_epoch_of(settings);
   for (const config::TermStart& term : config::term_starts_of(settings, partition.id().partition)) {
     facts.terms.push_back({.epoch = term.first_epoch, .start_offset = term.offset});
+    if (term.first_epoch <= requested) {
+      facts.above_rivals = config::epoch_above_rivals(term.first_epoch);
+    }
   }
   const auto end = replica::end_by_terms(requested, facts, partition.log()->epochs());
   if (!doubted || end != replica::kOpenTermEnd || requested > core.leader_epoch()) return end;
@@ -109,7 +120,7 @@ bool may_be_turned(ApiContext& shard, const Partition& partition,
   const bool plain = core != nullptr && position.fetch_offset <= core->log_end() &&
                      (position.last_fetched_epoch == base::kNoLeaderEpoch ||
                       position.last_fetched_epoch == core->leader_epoch());
-  return !plain && shares_offsets(link_settings_of(*shard.image(), partition));
+  return !plain && shared_state_of(link_settings_of(*shard.image(), partition)).has_value();
 }
 
 rt::Task<ReadOutcome> read_across_terms(ApiContext* shard, Partition* partition, ReadTerms* terms) {
