@@ -254,6 +254,39 @@ def test_one_address_and_a_killed_leader(folder):
         same(queue.start_offset(), 10)
 
 
+@guards("access", "residency")
+def test_a_fetch_that_waits_obeys_a_new_rule(folder):
+    settings = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                "allow.everyone.if.no.acl.found": "true", "broker.rack": "eu/a", "moldau.cores": 1}
+    with (concurrent.futures.ThreadPoolExecutor() as pool,
+          Cluster(folder, 1, FAST | settings) as cluster):
+        node = cluster[1]
+
+        def fetch(topic, offset, wait=0):
+            return ask(node, "Fetch", 12, replica_id=-1, topic=topic, partition=0, min_bytes=1,
+                       max_wait_ms=wait, session_id=0, session_epoch=-1, forgotten_topics_data=[],
+                       fetch_offset=offset, current_leader_epoch=-1, last_fetched_epoch=-1,
+                       )["responses"][0]["partitions"][0]
+
+        def check(topic, *rule):
+            queue = Queue(cluster, topic)
+            cluster.run("config", "set", "topic", topic, "moldau.residency=eu")
+            queue.produce(1)
+            ann, = members(queue, node, "ann")
+            fetch_until_records(cluster, ann)
+            plain, shared = pool.submit(fetch, topic, 1, 60_000), pool.submit(ann.fetch, wait=60_000)
+            cluster.wait("both wait", lambda: node.metric('moldau_requests_parked{loop="0"}') >= 2)
+            cluster.run(*rule)
+            error = cluster.wait("the rule holds", lambda: fetch(topic, 0)["error_code"])
+            queue.produce(1)
+            same((plain.result()["error_code"], bool(plain.result()["records"]), shared.result()),
+                 (error, False, []))
+
+        check("closed", "acl", "allow", "ANONYMOUS", "write", "topic:closed")
+        check("local", "config", "set", "broker", "all",
+              "moldau.residency.principals=User:ANONYMOUS=us")
+
+
 @guards("residency")
 def test_no_record_is_acquired_through_a_broker_of_another_region(folder):
     cluster = Cluster(folder, ["broker,controller", "broker"], FAST | {

@@ -65,6 +65,20 @@ ShareItems items_of(const Message& message) {
   return items;
 }
 
+// A fetch may have waited since before an ACL or a residency rule. The next one gets the error.
+bool is_refused_by_now(ApiContext& shard, const RequestContext& context, const base::GroupId& group,
+                       const ShareItems& items) {
+  const ImagePtr image = shard.image();
+  const ResidencyGate gate(shard, context, *image);
+  const auto is_refused = [&](const auto& entry) {
+    if (entry.second.acquired.empty()) return false;
+    const metadata::Topic* topic = image->topic(entry.first.topic_id);
+    return topic != nullptr && (!may(shard, context, Operation::kRead, topic->name) ||
+                                !gate.refusal(topic->name.view()).empty());
+  };
+  return !may(shard, context, Operation::kRead, group) || std::ranges::any_of(items, is_refused);
+}
+
 // Gives the work the items that this broker may serve, and the others their problems.
 void admit(ApiContext& shard, const RequestContext& context, ShareItems& items, ShareWork& work) {
   const ImagePtr image = shard.image();
@@ -268,7 +282,8 @@ rt::Task<Answer> serve_share_fetch(NodeShares* node, ApiContext* shard, Request 
   const std::size_t bytes = record_bytes_of(items);
   base::Milliseconds32 throttle(0);
   if (has_quotas(*shard)) throttle = co_await shard->quotas().pause_after_fetch(context, bytes);
-  if (bytes > 0 && (throttle.count() > 0 || has_left(context, *step))) {
+  if (bytes > 0 && (throttle.count() > 0 || has_left(context, *step) ||
+                    is_refused_by_now(*shard, context, step->group, items))) {
     co_await work.give_back();
   } else if (bytes > 0) {
     co_await work.deliver();

@@ -122,7 +122,7 @@ class FetchOperation {
     keep_within(bytes_max_);
   }
 
-  // A fetch may have waited since before a residency rule, for records that were written under it.
+  // A fetch may have waited since before an ACL or a residency rule, for records written under it.
   void apply_new_rules(const RequestContext& context) {
     const ImagePtr image = shard_.image();
     if (image == resolved_by_.lock()) return;
@@ -131,8 +131,13 @@ class FetchOperation {
       if (!item.data.records || item.data.records->empty()) continue;
       const FoundTopic found = find_topic(*image, item.topic, item.topic_id,
                                           context.api_version >= kFetchTopicIdVersion);
-      if (found.topic == nullptr || gate.refusal(found.name).empty()) continue;
-      set_error(item.data, wire::ErrorCode::kPolicyViolation);
+      if (found.topic == nullptr) continue;
+      if (!shard_.authorizer().authorize(context, Operation::kRead, ResourceType::kTopic,
+                                         found.name)) {
+        set_error(item.data, wire::ErrorCode::kTopicAuthorizationFailed);
+      } else if (!gate.refusal(found.name).empty()) {
+        set_error(item.data, wire::ErrorCode::kPolicyViolation);
+      }
     }
   }
 
