@@ -1,5 +1,6 @@
 """Consumers whose position comes from the other cluster."""
 
+import struct
 import subprocess
 
 from harness import MOLDAU, expect, guards
@@ -160,6 +161,36 @@ def test_a_consumer_of_a_rival_goes_back_to_the_promotion(folder):
         uk.wait("the mirror's epoch holds", lambda: validate(uk, epoch_of(us))["end_offset"] == end)
         for region in (us, uk):
             expect_end(region, lost, 10)
+
+
+def test_a_static_member_of_an_idle_group_returns_with_its_topic(folder):
+    unknown_member, fenced = 25, 82
+    settings = {"group.initial.rebalance.delay.ms": 0}
+    with Region(folder, "eu", settings=settings) as eu, Region(folder, "us") as us:
+        eu.create_topic("orders", 1)
+        us.link_from(eu, "orders")
+        eu.link_from(us, "orders")
+        static = {"group_id": "idle", "group_instance_id": "one"}
+
+        def join():
+            ask(eu[1], "FindCoordinator", 3, key="idle", key_type=0)
+            told = ask(eu[1], "JoinGroup", 5, **static, member_id="", protocol_type="consumer",
+                       session_timeout_ms=600_000, rebalance_timeout_ms=600_000, name="range",
+                       metadata=struct.pack(">hih6si", 0, 1, 6, b"orders", -1))
+            return told["error_code"] == 0 and told["member_id"]
+
+        def heartbeat(member):
+            return ask(eu[1], "Heartbeat", 3, **static, member_id=member,
+                       generation_id=1)["error_code"]
+
+        first = eu.wait("the member joins", join)
+        ask(eu[1], "SyncGroup", 3, **static, member_id=first, generation_id=1, assignments=[])
+        for mirror, source in ((us, "eu"), (eu, "us")):
+            mirror.wait_for_no_lag(source, "orders")
+            mirror.run("link", "switchover", source)
+        expect(heartbeat("one-of-us") == unknown_member, "the member cannot return")
+        eu.wait("the member joins again", join)
+        expect(heartbeat(first) == fenced, "a stale instance is not fenced")
 
 
 def test_a_member_that_leaves_a_group_of_another_cluster_gets_no_fatal_error(folder):

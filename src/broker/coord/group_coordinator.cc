@@ -12,6 +12,7 @@
 #include "coord/internal/offsets.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/response_error.h"
+#include "coord/internal/returning_topics.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/share_groups.h"
 #include "coord/internal/streams_requests.h"
@@ -249,6 +250,7 @@ void GroupCoordinator::set_image(std::shared_ptr<const metadata::Image> image) {
       !image->acls().same_as(before.acls())) {
     ++shard.names_version;
   }
+  doubt_static_members(shard, *image);
   shard.image = std::move(image);
 }
 

@@ -153,6 +153,10 @@ class ClassicGroup {
   // Of the protocols that all members know, the one that most of them prefer.
   [[nodiscard]] std::string select_protocol() const;
   [[nodiscard]] bool is_subscribed_to(const base::TopicName& topic) const;
+  [[nodiscard]] const std::optional<std::set<base::TopicName>>& subscribed() const {
+    return subscribed_;
+  }
+  [[nodiscard]] bool has_static_members() const { return !static_members_.empty(); }
   [[nodiscard]] bool knows_subscriptions() const { return subscribed_.has_value(); }
 
   // --- deadlines ---

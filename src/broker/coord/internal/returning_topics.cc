@@ -37,4 +37,23 @@ void doubt_members(Shard& shard, const base::GroupId& group, base::Instant now) 
   shard.touched(group);
 }
 
+void doubt_static_members(Shard& shard, const metadata::Image& next) {
+  if (next.configs().same_as(shard.image->configs())) return;
+  const auto takes_step = [&](const base::TopicName& topic) {
+    const config::Values& before =
+        shard.image->configs(metadata::ResourceType::kTopic, topic.view());
+    return before.contains(config::kLinkSinceKey) &&
+           config::text_at(before, config::kLinkStepKey) !=
+               config::text_at(next.configs(metadata::ResourceType::kTopic, topic.view()),
+                               config::kLinkStepKey);
+  };
+  shard.live.for_each([&](ClassicGroup& group) {
+    const auto& topics = group.subscribed();
+    if (!group.has_static_members() || !topics || std::ranges::none_of(*topics, takes_step)) return;
+    for (auto& [id, member] : group.members()) {
+      if (!member.join && !member.sync) member.doubted = true;
+    }
+  });
+}
+
 }  // namespace moldau::coord

@@ -16,4 +16,8 @@ namespace moldau::coord {
 // Members of the classic protocol return under other ids. Those that send no heartbeat soon go.
 void doubt_members(Shard& shard, const base::GroupId& group, base::Instant now);
 
+// A group that has committed nothing meanwhile gets no copy, and its static members must not be
+// fenced either. Call it before the shard takes the `next` image.
+void doubt_static_members(Shard& shard, const metadata::Image& next);
+
 }  // namespace moldau::coord
