@@ -1,11 +1,12 @@
 """Consumers whose position comes from the other cluster."""
 
+import contextlib
 import struct
 import subprocess
 
 from harness import MOLDAU, expect, guards
-from regions import Region, numbered
-from share_wire import ask
+from regions import Region, balancers, numbered
+from share_wire import Connection, ask
 from test_continuity import back_up, restore, stops
 
 OUT_OF_RANGE, NOT_AVAILABLE = 1, 78
@@ -191,6 +192,28 @@ def test_a_static_member_of_an_idle_group_returns_with_its_topic(folder):
         expect(heartbeat("one-of-us") == unknown_member, "the member cannot return")
         eu.wait("the member joins again", join)
         expect(heartbeat(first) == fenced, "a stale instance is not fenced")
+
+
+def test_topic_ids_are_hidden_only_from_the_named_software(folder):
+    hides = {"moldau.hide.topic.ids.from": "other, kgo"}
+    metadata, consumer_heartbeat = 3, 68
+
+    def offered(port, software):
+        with contextlib.closing(Connection(port)) as connection:
+            told = connection.ask("ApiVersions", 3, client_software_name=software,
+                                  client_software_version="1")
+        last = {row["api_key"]: row["max_version"] for row in told["api_keys"]}
+        return last[metadata] > 9, consumer_heartbeat in last
+
+    eu = Region(folder, "eu")
+    front = balancers.add_listener(eu, "FRONT", settings=hides)[1]
+    edges = balancers.add_listener(eu, "EDGES",
+                                   settings={"moldau.edge.principals": "User:ANONYMOUS"})[1]
+    with eu, balancers.Edge(folder, [edges], hides).start() as edge:
+        for port in (front, edge.port):
+            expect(not any(offered(port, "kgo")), "franz-go learns topic ids")
+            expect(all(offered(port, "apache-kafka-java")), "Java lacks topic ids")
+        expect(all(offered(edges, "kgo")), "another listener hides them")
 
 
 def test_a_member_that_leaves_a_group_of_another_cluster_gets_no_fatal_error(folder):
