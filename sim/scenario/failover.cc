@@ -21,6 +21,7 @@ using namespace std::chrono_literals;
 
 constexpr int kHandovers = 3;
 constexpr std::uint64_t kSeedsPerRestore = 5;
+constexpr std::uint64_t kSeedsPerCompaction = 11;
 constexpr base::Duration kTwoCuts = 2200ms;  // with the time to take and to store one
 constexpr base::Duration kRestWithin = 40s;
 
@@ -53,6 +54,7 @@ class FailoverWorld {
  public:
   explicit FailoverWorld(const WorldOptions& options)
       : restores_(options.seed % kSeedsPerRestore == 0),
+        compacts_(!restores_ && options.seed % kSeedsPerCompaction == 0),
         regions_(options, failover_nodes(options.seed), failover_settings(restores_)),
         balancer_(
             world(), [this] { return backends(); }, rng().fork()),
@@ -87,6 +89,11 @@ class FailoverWorld {
     if (!regions_.heal()) return false;
     RegionSettings settings{{"internal.segment.bytes", one_of(rng(), {"3000", "100000"})}};
     if (restores_) settings.emplace_back("remote.storage.enable", "true");
+    if (compacts_) {
+      settings.emplace_back("cleanup.policy", "compact");
+      settings.emplace_back("max.compaction.lag.ms", "2000");
+      clients_.use_keys();
+    }
     for (const auto& [topic, partitions] : topics_) {
       if (!regions_.create_topic(writer_, topic, partitions, settings)) return false;
     }
@@ -346,6 +353,7 @@ class FailoverWorld {
   }
 
   bool restores_;
+  bool compacts_;
   std::optional<Bucket> store_;  // outlives the brokers
   Regions regions_;
   std::size_t writer_ = 0;

@@ -80,7 +80,9 @@ client::ClusterOptions FailoverClients::at_address(std::string name) const {
 }
 
 record::NewRecord FailoverClients::record_of(const std::string& value) const {
-  return {.timestamp = loop().wall_now(), .value = base::as_bytes(value)};
+  record::NewRecord one{.timestamp = loop().wall_now(), .value = base::as_bytes(value)};
+  if (keyed_) one.key = one.value;
+  return one;
 }
 
 // --- Producers

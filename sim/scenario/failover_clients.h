@@ -24,6 +24,8 @@ class FailoverClients {
   FailoverClients& operator=(const FailoverClients&) = delete;
   ~FailoverClients();
 
+  // Each value is its own key, so compaction takes only aborted records and repeats.
+  void use_keys() { keyed_ = true; }
   void start();
   // It takes its producer id from the region that has the address now.
   void add_sender();
@@ -66,6 +68,7 @@ class FailoverClients {
   std::size_t busy_ = 0;
   bool resting_ = false;
   bool rushing_ = false;
+  bool keyed_ = false;
   rt::Scope scope_;  // last: its frames use the members above
 };
 
