@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -79,9 +80,12 @@ void add_fillings(wire::TierGroups::Group group, std::vector<Filling>& fillings)
   }
 }
 
-// Any group may have written the records that are set aside, so no offset stays ahead of the cut.
-void lower_offsets_to_cut(std::vector<wire::TierGroups::Group>& groups, const wire::Cut& cut) {
+// Any group may have written the records that are set aside, so offsets go back to the cut.
+void lower_offsets_to_cut(Job& job, std::vector<wire::TierGroups::Group>& groups,
+                          const wire::Cut& cut) {
   std::map<base::GroupId, std::map<base::TopicIdPartition, const wire::Cut::Committed*>> then;
+  std::set<base::TopicId> covered;
+  for (const wire::Cut::Topic& topic : cut.topics) covered.insert(topic.topic_id);
   for (const wire::Cut::Group& group : cut.groups) {
     for (const wire::Cut::Committed& one : group.offsets) {
       if (one.offset >= base::Offset(0))
@@ -89,16 +93,23 @@ void lower_offsets_to_cut(std::vector<wire::TierGroups::Group>& groups, const wi
     }
   }
   for (wire::TierGroups::Group& group : groups) {
-    if (group.shares) continue;
+    bool stays = false;
     const auto& offsets = then[group.group_id];
     for (wire::TierGroups::Topic& topic : group.topics) {
       for (wire::TierGroups::Partition& one : topic.partitions) {
         const auto found = offsets.find({topic.topic_id, one.partition_index});
-        if (found == offsets.end() || one.offset <= found->second->offset) continue;
-        one.offset = found->second->offset;
-        one.metadata = found->second->metadata;
+        if (group.shares || found == offsets.end()) {
+          stays = stays || (covered.contains(topic.topic_id) && one.offset > base::Offset(0));
+        } else if (one.offset > found->second->offset) {
+          one.offset = found->second->offset;
+          one.metadata = found->second->metadata;
+        }
       }
     }
+    if (!stays) continue;
+    job.remark(word::kTransaction, "group " + group.group_id.value(),
+               "the cut lacks offsets of it, so those do not go back; reset it if its output was "
+               "set aside");
   }
 }
 
@@ -129,7 +140,7 @@ std::vector<Filling> fillings_of(Job& job, const OldCluster& old, const Restored
     std::ranges::move(groups->groups, std::back_inserter(all));
   }
   if (old.cut) set_offsets_to_cut(all, *old.cut);
-  if (old.cut && has_records_aside(topics)) lower_offsets_to_cut(all, *old.cut);
+  if (old.cut && has_records_aside(topics)) lower_offsets_to_cut(job, all, *old.cut);
   std::vector<Filling> fillings;
   for (wire::TierGroups::Group& group : all) {
     if (fit_to_topics(job, group, topics)) add_fillings(std::move(group), fillings);
