@@ -47,9 +47,12 @@ class Transactions:
         found = self.insist(self.cluster[1], "FindCoordinator", 3, key=key, key_type=kind)
         return self.cluster[found["node_id"]]
 
-    def send(self, topic, value):
+    def add(self, topic):
         self.insist(self.coordinator, "AddPartitionsToTxn", 3, name=topic, **{
             f"v3_and_below_{key}": each for key, each in self.producer.items()})
+
+    def send(self, topic, value):
+        self.add(topic)
         records = batch(value.encode(), transactional=True, producer=(
             self.producer["producer_id"], self.producer["producer_epoch"], self.sequences[topic]))
         self.insist(self.cluster.leader(topic), "Produce", 9, acks=-1, name=topic, records=records)

@@ -5,6 +5,7 @@ import json
 import signal
 import subprocess
 
+from cut_wire import Transactions
 from harness import MOLDAU, expect, guards
 from regions import Region
 
@@ -31,12 +32,17 @@ def begin(eu, us):
     wait_for_committed(us, "invoices", 1)
 
 
-def hold_the_cut(eu, us):
-    """The mirror of "slow" stops at a gap with a transaction, so it reaches no further cut."""
+def hold_the_cut(eu, us, tied=("invoices", "mixed")):
+    """The mirror of "slow" stops at a gap with a transaction, so it reaches no further cut.
+    That transaction ties it to other topics, where it has only its markers."""
     eu.write("slow", ["copied"])
     us.wait_for_no_lag("eu", "slow")
     us.run("link", "pause", "eu")
-    eu.write("slow", ["missed"], "--transactional-id", "slow")
+    producer = Transactions(eu, "slow")
+    producer.send("slow", "missed")
+    for topic in tied:
+        producer.add(topic)
+    producer.end()
     wait_for_committed(eu, "slow", 2)
     eu.run("topic", "trim", "slow", "--before", 3, "--execute")
     us.run("link", "resume", "eu")
@@ -93,7 +99,8 @@ def fail_over_at_a_cut(folder, nodes):
             us.start()
         expect(len(us.values("invoices", *COMMITTED)) == 1, "a reader has passed the cut")
         expect(us.values("orders", *COMMITTED) == ["first", "second"], "a plain topic waits")
-        us.refuses("--topic orders", "link", "failover", "eu", "--topic", "invoices")
+        us.refuses("--topic orders", "link", "failover", "eu", "--topic", "invoices",
+                   "--topic", "slow", "--topic", "mixed")
         done = fail_over(us, "eu")
         expect(all(each["at_cut"] for each in done.values()), done)
         expect(done["orders"]["side_topic"] is None, done)

@@ -5,8 +5,10 @@ import os
 from cut_wire import Transactions
 from harness import expect, guards, thorough
 from regions import Region
-from test_cut import (COMMITTED, begin, bill_beyond_the_cut, fail_over, hold_the_cut,
-                      wait_for_committed)
+from test_cut import (COMMITTED, begin, bill_beyond_the_cut, expect_one_invoice_each, fail_over,
+                      hold_the_cut, wait_for_committed)
+
+OFTEN = {"log.retention.check.interval.ms": 100}
 
 
 def commit(producer, *topics):
@@ -82,21 +84,76 @@ def test_an_offset_outside_of_transactions_goes_back_with_the_output(folder):
         bill_beyond_the_cut(eu, us)
         eu.run("group", "reset", "job", "-t", "orders", "--to", 2, "--execute")
         us.wait("the offset is copied", lambda: us.committed("job") == {("orders", 0): 2})
+        eu.run("group", "reset", "late", "-t", "orders", "--to", 1, "--execute")
+        us.wait("a first offset is copied", lambda: us.committed("late"))
         eu[1].kill()
-        fail_over(us, "eu")
+        said = us.run("link", "failover", "eu").stderr
+        expect("group late in orders" in said and "group job" not in said, said)
         expect(us.committed("job") == {("orders", 0): 1}, us.committed("job"))
 
 
+def see_retention_at_work(region):
+    for _ in range(2):
+        region.write("witness", ["expires"])
+        region.wait("another topic expires", lambda: not region.values("witness"))
+
+
 @guards("link-cut")
-def test_records_beyond_an_old_cut_do_not_expire(folder):
-    settings = {"log.retention.check.interval.ms": 100}
-    with Region(folder, "eu") as eu, Region(folder, "us", 1, settings) as us:
+def test_neither_input_nor_output_expires_beyond_an_old_cut(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", 1, OFTEN) as us:
         begin(eu, us)
+        us.create_topic("witness", 1)
+        us.run("config", "set", "topic", "witness", "retention.ms=1")
         hold_the_cut(eu, us)
         bill_beyond_the_cut(eu, us)
-        for topic in ("invoices", "orders"):
+        for topic in ("invoices", "orders", "slow"):
             eu.run("config", "set", "topic", topic, "retention.ms=1")
-        us.wait("a topic without transactions expires", lambda: not us.values("orders"))
+        us.wait("a topic that no job reads expires", lambda: not us.values("slow"))
+        see_retention_at_work(us)
         expect("second" in str(us.values("invoices")), "no reader could see the invoice")
+        expect("second" in us.values("orders"), "the job could not repeat its work")
         us.wait("the metric tells of the old cut",
                 lambda: us[1].metric('moldau_link_cut_age_seconds{link="eu"}') > 1)
+        eu.run("config", "set", "topic", "orders", "retention.bytes=0")
+        us.wait("the size limit holds", lambda: not us.values("orders"))
+        expect("billing is at offset 1" in us.run("link", "describe", "eu").stdout, us.link("eu"))
+        said = us.run("link", "failover", "eu", "--topic", "orders", status=None).stderr
+        expect("billing is at offset 1" in said and "Add --topic" in said, said)
+
+
+@thorough
+def test_a_job_has_time_for_its_input_after_a_failover_at_an_old_cut(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", 1, OFTEN) as us:
+        begin(eu, us)
+        us.create_topic("witness", 1)
+        hold_the_cut(eu, us)
+        bill_beyond_the_cut(eu, us)
+        eu.run("config", "set", "topic", "orders", "retention.ms=15000")
+        us.run("config", "set", "topic", "witness", "retention.ms=8000")
+        see_retention_at_work(us)
+        us.run("config", "set", "topic", "witness", "retention.ms=1")
+        fail_over(us, "eu")
+        us[1].stop()
+        us.start()
+        see_retention_at_work(us)
+        expect_one_invoice_each(us)
+        us.wait("the input expires", lambda: not us.values("orders"))
+
+
+@guards("link-cut")
+def test_a_stopped_mirror_holds_back_only_the_topics_that_are_tied_to_it(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
+        begin(eu, us)
+        asia.link_from(us, ".*")
+        wait_for_committed(asia, "invoices", 1)
+        hold_the_cut(eu, us, ["invoices"])
+        bill_beyond_the_cut(eu, us)
+        commit(Transactions(eu, "other"), "mixed")
+        for region, link in ((asia, "us"), (us, "eu")):
+            wait_for_committed(region, "mixed", 1)
+            expect(len(region.values("invoices", *COMMITTED)) == 1, "a reader has passed the cut")
+            done = region.query("link", "failover", link)
+            expect([each["name"] for each in done["topics"] if each["at_cut"]] == ["mixed"], done)
+            expect("can be torn" in str(done), done)
+            expect(region.values("mixed", *COMMITTED) == ["paid"], done)
+            expect_one_invoice_each(region)

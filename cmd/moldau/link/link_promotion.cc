@@ -255,7 +255,9 @@ void print_cut(const client::FailoverClaims& claims) {
               << (claims.copies_no_groups || !claims.groups_left_out.empty()
                       ? ""
                       : ", with the offsets that the link copies")
-              << ".\nA group that commits outside of transactions may read records again.\n";
+              << ".\nA group that commits outside of transactions may read records again. It may "
+                 "also be ahead of output that is lost or set aside, if it has members here or the "
+                 "cut has not taken it back.\n";
     return;
   }
   std::cout << "Without a cut a transaction may have survived in only some of its partitions.\n"
@@ -325,11 +327,16 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
 rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
   client::PromotionOrder order = order_of(*options);
   order.latest = options->flag;
-  if (!order.latest && !options->client.json) {
+  if (!order.latest) {
     const auto link = co_await client::describe_one_link(cluster, options->name, false);
     if (!link) co_return failed(link.error());
-    if (const std::string cut = cut_text(*link); !cut.empty())
+    if (const std::string cut = cut_text(*link); !cut.empty() && !options->client.json)
       std::cout << printable(cut) << "\n" << std::flush;
+    for (const auto& topic : link->topics) {
+      if (!order.topics.empty() && std::ranges::count(order.topics, topic.name) == 0) continue;
+      for (const std::string& doubt : topic.cut_doubts)
+        print_error("topic " + topic.name.value() + ": " + doubt);
+    }
   }
   const auto claims = co_await client::fail_over(cluster, std::move(order));
   if (!claims) co_return failed(claims.error());

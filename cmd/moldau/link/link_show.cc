@@ -91,6 +91,7 @@ boost::json::object link_document(const DescribedLink& link) {
                                               topic);
     entry["at_cut"] = topic.at_cut;
     entry["beyond_cut"] = topic.beyond_cut;
+    entry["cut_doubts"] = boost::json::array(topic.cut_doubts.begin(), topic.cut_doubts.end());
     add_stops_to(entry, topic);
     entry["partitions"] = std::move(partitions);
     topics.push_back(std::move(entry));
@@ -238,6 +239,10 @@ rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options) {
   std::cout << "\n";
   print_link_topics(*link);
   if (const std::string cut = cut_text(*link); !cut.empty()) std::cout << printable(cut) << "\n";
+  for (const auto& topic : link->topics) {
+    for (const std::string& doubt : topic.cut_doubts)
+      std::cout << printable(topic.name.value() + ": " + doubt) << "\n";
+  }
   print_link_access(*link);
   if (options->flag) print_link_partitions(*link);
   co_return kExitDone;

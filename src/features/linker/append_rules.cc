@@ -188,7 +188,8 @@ class AppendRules final : public broker::PartitionFeature {
                           storage::LogOptions& options) const override {
     options.tombstones_kept_from =
         partition.config().link.tombstones_kept_from(partition.id().partition);
-    if (partition.config().link.state == config::LinkState::kOpen) return;
+    const config::TopicLink& link = partition.config().link;
+    if (link.state == config::LinkState::kOpen && link.step == 0) return;
     const broker::ImagePtr image = replicas_->image();
     if (const metadata::Topic* topic = image->topic(partition.id().topic_id)) {
       set_cut(options, *image, links::LocalTopic(*image, *topic), partition.id().partition);
@@ -207,6 +208,8 @@ void set_cut(storage::LogOptions& options, const metadata::Image& image,
   const links::PartitionCut cut =
       links::cut_of(image, topic, static_cast<std::size_t>(partition.value()))
           .value_or(links::PartitionCut{.end = base::Offset(INT64_MAX)});
+  const auto [from, until] = links::retention_pause_of(image, topic);
+  options.retention_pause = {.from = from, .until = until};
   options.cut_end = cut.end;
   options.cut_stable =
       base::planted(base::PlantedBug::kStableBeyondCut) ? base::Offset(INT64_MAX) : cut.stable;

@@ -20,6 +20,7 @@ constexpr std::uint64_t kCutSpreadMs = 50;
 // Both sides look at all partitions for a cut.
 constexpr base::Duration kCutPeriodPerPartition = std::chrono::microseconds(200);
 constexpr base::Duration kCutRenewalPeriod = std::chrono::seconds(5);
+constexpr base::Milliseconds64 kStoredTimeLagMax = std::chrono::minutes(1);
 constexpr base::Duration kCutLookMin = std::chrono::milliseconds(25);
 // A link's cuts add at most 64 KB a second to the metadata log.
 constexpr base::Duration kCutPausePerByte = std::chrono::microseconds(16);
@@ -31,6 +32,17 @@ base::Duration cut_period_for(std::size_t partitions) {
 
 bool is_finding_tails(const links::LocalTopic& topic) {
   return links::trim_stage(topic) == links::Trim::Stage::kFinding;
+}
+
+// The input of jobs ages only up to the stored time, which must go on while nothing commits.
+bool is_time_outdated(const metadata::Image& image, const links::TopicCuts& cuts,
+                      base::Timestamp good_until) {
+  return std::ranges::any_of(cuts, [&](const auto& one) {
+    if (!one.second.is_input || one.second.stays_at) return false;
+    const auto topic = links::LocalTopic::find(image, one.first);
+    const auto stored = topic ? links::cut_time_of(image, *topic) : std::nullopt;
+    return stored && good_until - *stored > kStoredTimeLagMax.count();
+  });
 }
 
 }  // namespace
@@ -207,7 +219,9 @@ rt::Task<> CutKeeper::store_reached(links::TopicCuts beginning) {
   obstacle_ = std::move(progress.obstacle);
   std::optional<base::Timestamp> time;
   if (progress.reached > 0) time = pending_[progress.reached - 1].time;
-  const bool stored = cuts == before || co_await store(image, &cuts, time);
+  const bool outdated = good_until_ && is_time_outdated(*image, cuts, *good_until_);
+  const bool stored = (cuts == before && !outdated) ||
+                      co_await store(image, &cuts, outdated && !time ? good_until_ : time);
   if (stored && time) {
     good_until_ = time;
     if (progress.keeps_last) --progress.reached;

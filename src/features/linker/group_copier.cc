@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/planted.h"
+#include "linker/carried.h"
 #include "linker/whole_listing.h"
 
 namespace moldau::linker {
@@ -139,6 +140,9 @@ void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) const {
       if (const auto cut = cuts.find(id.topic); cut != cuts.end()) {
         const auto stored = cut->second.find({group, id.partition});
         const bool has = stored != cut->second.end();
+        std::set<base::GroupId>& outside = pass.standings[id.topic].outside_cut;
+        if (!has && !told.committed.transactional && outside.size() < kRemarksMax)
+          outside.insert(group);
         if (!has && has_commits && known(group, id) == nullptr) cuts_->renew();
         if (has ? stored->second != told.committed : told.committed.transactional) {
           cuts_->renew();
@@ -309,6 +313,8 @@ void GroupCopier::finish(Pass& pass) {
     // A copy that failed has not seen every group, and the earlier findings still hold.
     if (!next.complete) next.left.merge(standing.left);
     standing.left = std::move(next.left);
+    if (next.complete) standing.outside_cut.clear();
+    if (standing.outside_cut.size() < kRemarksMax) standing.outside_cut.merge(next.outside_cut);
     if (!next.complete) continue;
     if (standing.read_at && reaches_all(ends, standing.read_up_to)) {
       standing.as_of = std::exchange(standing.read_at, std::nullopt);
@@ -376,6 +382,7 @@ void GroupCopier::tell(links::TopicNote& note, base::Instant now) const {
   if (standing->as_of) {
     note.offsets_age_ms = std::chrono::ceil<base::Milliseconds64>(now - *standing->as_of).count();
   }
+  note.groups_outside_cut.assign(standing->outside_cut.begin(), standing->outside_cut.end());
   if (standing->lasting) note.groups_problem = standing->problem;
   note.groups_left_count = static_cast<std::int32_t>(standing->left.size());
   for (const auto& [group, reason] : standing->left) {

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "linker/cut_keeper.h"
@@ -35,6 +36,7 @@ class GroupCopier {
     std::string problem;
     bool lasting = false;  // the problem will not pass by itself
     std::map<base::GroupId, std::string> left;
+    std::set<base::GroupId> outside_cut;  // some of those with an offset that the stored cut lacks
     // What was committed at the source before this is here.
     std::optional<base::Instant> as_of;
     // A later reading, which holds once the mirror reaches its offsets.

@@ -26,15 +26,17 @@ struct LinkSnapshot {
 
 base::Milliseconds64 age_of_cut(const metadata::Image& image, const links::LinkNote& note,
                                 base::Timestamp now) {
+  std::int64_t oldest = 0;
   for (const links::LocalTopic& topic : links::topics_of_link(image, note.link)) {
     if (topic.link() != note.link || !config::is_copying(topic.state())) continue;
     const auto stored = links::cut_time_of(image, topic);
     if (!stored) break;
+    const std::optional<links::TopicCut> cut = links::cut_of(image, topic);
     // A new manager knows no age until it has reached a cut.
-    return base::Milliseconds64(note.cut_age_ms >= 0 ? note.cut_age_ms
-                                                     : now - std::min(*stored, now));
+    const bool is_noted = note.cut_age_ms >= 0 && (!cut || !cut->stays_at);
+    oldest = std::max(oldest, is_noted ? note.cut_age_ms : now - *stored);
   }
-  return base::Milliseconds64(0);
+  return base::Milliseconds64(oldest);
 }
 
 void add_pull(LinkSnapshot& link, const links::PullReport& pull) {

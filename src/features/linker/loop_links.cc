@@ -336,6 +336,7 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       told.partition = led.id.partition;
       told.leader_epoch = replica.leader_epoch();
       told.step = partition->config().link.step;
+      told.log_start = partition->log()->log_start_offset();
       told.end = replica.log_end();
       told.high_watermark = replica.high_watermark();
       told.open_transactions = static_cast<std::int32_t>(producers.open_transactions().size());

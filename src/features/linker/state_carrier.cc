@@ -226,6 +226,10 @@ void StateCarrier::tell(links::TopicNote& note) const {
   for (std::size_t named = 0; const auto& [group, reason] : carried.groups_left) {
     if (named++ < kRemarksMax) note.groups_left.push_back({.group = group, .reason = reason});
   }
+  for (std::size_t named = 0; const auto& [group, positions] : share_copier_.groups()) {
+    if (positions.topics.contains(note.name) && named++ < kRemarksMax)
+      note.groups_outside_cut.push_back(group);
+  }
   for (const auto& [reason, unless] : carried.remarks) {
     note.state_left.push_back({.reason = reason, .unless_topic = unless});
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/hash.h"
@@ -18,6 +19,7 @@ constexpr base::Duration kNewcomerPatience = std::chrono::seconds(3);
 // Of the offsets in a cut that no transaction has committed. More would make cuts come less often.
 constexpr std::size_t kPlainOffsetsBytesMax = 48 << 10;
 constexpr std::size_t kPlainOffsetBytes = 16;
+constexpr std::size_t kGroupsInDoubtMax = 5;  // that are named for one topic
 
 std::size_t plain_bytes_of(const wire::Cut::Group& group) {
   std::size_t bytes = 0;
@@ -135,11 +137,67 @@ std::set<base::TopicId> late_newcomers(const TopicCuts& stored, const Situation&
   return late;
 }
 
+bool is_stopped_mirror(const Reports& reports, const CutScope& scope, const base::TopicId& source,
+                       const LocalTopic& mirror) {
+  if (scope.halted.contains(source)) return true;
+  for (std::size_t i = 0; i < mirror.partitions(); ++i) {
+    const PullReport* pull = pull_of(reports.of(mirror, i), mirror.link());
+    if (pull != nullptr && pull->stopped) return true;
+  }
+  return false;
+}
+
+// A stop lasts until somebody ends it. These topics keep the cuts that they have meanwhile: the
+// stopped mirrors that lack the source's cut, with those that are tied to them. A tie may be
+// unknown, so the link keeps to one cut as long as no other topic waits.
+std::set<base::TopicId> staying_topics(const TopicCuts& stored, const Situation& situation,
+                                       const LinkSpec& link, const CutScope& scope,
+                                       const SourceCut& source,
+                                       const std::set<base::TopicId>& late) {
+  struct Tied {
+    std::set<base::TopicId> topics;
+    bool stopped = false;
+    bool stayed = false;
+    bool waits = false;
+  };
+  std::map<std::string, Tied> ties;
+  const TopicCut none;
+  for (const auto& [id, cut] : source.topics) {
+    const auto name = scope.wanted.find(id);
+    if (name == scope.wanted.end() || late.contains(id)) continue;
+    const auto mirror = mirror_in_scope(*situation.image, link, name->second, id);
+    if (!mirror) continue;
+    const TopicCut& before = stored.contains(name->second) ? stored.at(name->second) : none;
+    Tied& tied = ties[before.tie.empty() ? id.to_string() : before.tie];
+    tied.topics.insert(id);
+    tied.stayed = tied.stayed || before.stays_at || source.staying.contains(id);
+    tied.waits = tied.waits || has_commits_beyond(*situation.reports, *mirror, before);
+    if (source.staying.contains(id)) {
+      tied.stopped = true;
+    } else if (!cut.partitions.empty() &&
+               is_stopped_mirror(*situation.reports, scope, id, *mirror)) {
+      TopicCut needed = cut;
+      needed.has_commits = cut.has_commits || before.has_commits ||
+                           has_commits_beyond(*situation.reports, *mirror, before);
+      tied.stopped = tied.stopped || !lack_of(*situation.reports, *mirror, needed, before).empty();
+    }
+  }
+  std::set<base::TopicId> staying;
+  bool parts = false;
+  for (auto& [tie, tied] : ties) {
+    parts = parts || (tied.stopped ? tied.stayed : tied.waits);
+    if (tied.stopped) staying.merge(tied.topics);
+  }
+  if (!parts) staying.clear();
+  return staying;
+}
+
 // What the mirrors would store of that cut, or why they cannot yet.
 std::expected<TopicCuts, std::string> cuts_at(const TopicCuts& stored, const Situation& situation,
                                               const LinkSpec& link, const CutScope& scope,
                                               const SourceCut& source,
                                               const std::set<base::TopicId>& late) {
+  const auto staying = staying_topics(stored, situation, link, scope, source, late);
   TopicCuts next;
   for (auto [id, cut] : source.topics) {
     if (late.contains(id)) cut = TopicCut();
@@ -156,6 +214,17 @@ std::expected<TopicCuts, std::string> cuts_at(const TopicCuts& stored, const Sit
     }
     const auto found = stored.find(mirror->name());
     const TopicCut before = found == stored.end() ? TopicCut() : found->second;
+    if (staying.contains(id)) {
+      // A new mirror that is stopped gives up its empty cut, which would hide all its transactions.
+      const bool leaves = before.kind == CutKind::kEmpty &&
+                          (source.staying.contains(id) ||
+                           is_stopped_mirror(*situation.reports, scope, id, *mirror));
+      if (before.is_before_first() && !leaves) continue;
+      TopicCut& kept = next[mirror->name()] = before;
+      if (kept.kind != CutKind::kComplete) continue;
+      kept.stays_at = cut_time_of(*situation.image, *mirror).value_or(base::Timestamp(0));
+      continue;
+    }
     cut.kind = found == stored.end() ? CutKind::kProvisional : CutKind::kComplete;
     cut.id = mirror->id();
     cut.since = mirror_since(*mirror);
@@ -212,6 +281,58 @@ void take_ties(TopicCuts& cuts, const CutScope& scope, const SourceCut& source) 
   }
 }
 
+// By the newest cut too, since a job may have begun while the stored one is held back.
+void mark_inputs(TopicCuts& cuts, const CutScope& scope, const SourceCut& newest) {
+  for (const auto& [id, told] : newest.topics) {
+    const auto name = scope.wanted.find(id);
+    if (name == scope.wanted.end() || !cuts.contains(name->second)) continue;
+    TopicCut& cut = cuts[name->second];
+    cut.is_input = is_read_by_transactions(cut) || is_read_by_transactions(told);
+  }
+}
+
+// `undoes`: a failover takes back the offsets from outside of transactions too.
+std::vector<std::string> doubts_of_cut(const Situation& situation, const LocalTopic& topic,
+                                       const TopicCut& cut, bool undoes) {
+  std::vector<std::string> doubts;
+  if (cut.stays_at) {
+    doubts.push_back(
+        "A stopped mirror keeps it at a cut that is " +
+        std::to_string(std::max<std::int64_t>(situation.now - *cut.stays_at, 0) / 1000) +
+        " s old, and a failover ends it there. Transactions and jobs that also use a topic at the "
+        "link's newer cut can be torn.");
+  }
+  for (std::size_t i = 0;
+       cut.kind == CutKind::kComplete && cut.has_commits && i < topic.partitions(); ++i) {
+    const PartitionReport* report = situation.reports->of(topic, i);
+    if (report == nullptr || std::min(report->log_start, report->commits_end) <= cut.at(i).end)
+      continue;
+    doubts.push_back("Partition " + std::to_string(i) +
+                     " has deleted records beyond the cut, so a failover cannot set those aside.");
+    break;
+  }
+  std::set<base::GroupId> named;
+  for (const auto& [key, committed] : cut.offsets) {
+    const auto i = static_cast<std::size_t>(key.second.value());
+    if (i >= topic.partitions() || (!committed.transactional && !undoes)) continue;
+    const PartitionReport* report = situation.reports->of(topic, i);
+    if (report == nullptr || report->log_start <= committed.offset ||
+        !named.insert(key.first).second)
+      continue;
+    if (named.size() > kGroupsInDoubtMax) {
+      doubts.emplace_back("More groups cannot read on from their offsets at the cut.");
+      break;
+    }
+    doubts.push_back("The group " + key.first.value() + " is at offset " +
+                     std::to_string(committed.offset.value()) + " of partition " +
+                     std::to_string(i) + " in the cut, and the records below " +
+                     std::to_string(report->log_start.value()) +
+                     " are deleted here. It cannot repeat its work on those after a failover: take "
+                     "that from the side topics.");
+  }
+  return doubts;
+}
+
 const LinkNote* note_of_link(const Situation& situation, std::string_view name) {
   const std::optional<LinkSpec> link = find_link(*situation.image, name);
   return link ? situation.reports->note_of(name, link->get(kLinkIdSetting)) : nullptr;
@@ -233,6 +354,7 @@ SourceCut SourceCut::of(const wire::Cut& told, base::Timestamp time) {
   for (const auto& topic : told.topics) {
     TopicCut& one = cut.topics[topic.topic_id];
     one.has_commits = topic.has_commits;
+    if (topic.stays) cut.staying.insert(topic.topic_id);
     if (topic.tie >= 0) one.tie = std::to_string(topic.tie);
     for (std::size_t i = 0; i < topic.ends.size(); ++i) {
       const base::Offset end = std::max(topic.ends[i], zero);
@@ -289,6 +411,7 @@ CutScope CutScope::of(const metadata::Image& image, const LinkSpec& link,
       continue;
     }
     scope.wanted[source.id] = name;
+    if (state == words::kStopped || state == words::kRefused) scope.halted.insert(source.id);
     if (!comes || planned->second.changes.empty()) continue;
     TopicCut cut{.kind = local ? CutKind::kBoundary : CutKind::kEmpty, .id = source.id};
     if (local) {
@@ -313,6 +436,8 @@ void sweep_cuts(TopicCuts& cuts, const metadata::Image& image, const LinkSpec& l
 
 CutProgress advance_cuts(TopicCuts& cuts, const Situation& situation, const LinkSpec& link,
                          const CutScope& scope, const std::vector<SourceCut>& pending) {
+  if (pending.empty()) return {};
+  for (const SourceCut& source : pending) take_ties(cuts, scope, source);
   CutProgress progress{.reached = pending.size()};
   for (; progress.reached > 0; --progress.reached) {
     const SourceCut& source = pending[progress.reached - 1];
@@ -325,7 +450,9 @@ CutProgress advance_cuts(TopicCuts& cuts, const Situation& situation, const Link
     }
     progress.obstacle = std::move(next.error());
   }
-  if (!pending.empty()) take_ties(cuts, scope, pending.back());
+  // Again, for the topics that have got their first cut.
+  take_ties(cuts, scope, pending.back());
+  mark_inputs(cuts, scope, pending.back());
   return progress;
 }
 
@@ -346,6 +473,8 @@ wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::Top
     one.topic_id = id;
     stamp.add(id.to_string());
     const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
+    one.stays = cut && cut->stays_at;
+    if (one.stays) stamp.add(std::string_view("stays"));
     if (!cut || !cut->is_whole()) continue;
     const auto time = cut_good_until(situation, topic, note_of_link(situation, topic.link()));
     told.time = std::min(told.time, time.value_or(told.time));
@@ -377,6 +506,8 @@ wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::Top
 
 void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation) {
   const LinkNote* note = note_of_link(situation, told.name);
+  std::vector<std::tuple<std::vector<std::string>*, LocalTopic, TopicCut>> covered;
+  bool undoes = false;
   for (auto& one : told.topics) {
     const std::optional<LocalTopic> topic = LocalTopic::find(*situation.image, one.name.view());
     if (!topic || topic->link() != told.name) continue;
@@ -391,10 +522,14 @@ void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situatio
     one.at_cut = fits_other_mirrors(*situation.image, *topic, *cut);
     one.beyond_cut = has_commits_beyond(*situation.reports, *topic, *cut);
     const auto time = cut_good_until(situation, *topic, note);
-    if (time && cut->kind == CutKind::kComplete) {
+    if (time && cut->kind == CutKind::kComplete && !cut->stays_at) {
       told.cut_age_ms = std::max<std::int64_t>(situation.now - *time, 0);
     }
+    undoes = undoes || one.beyond_cut;
+    covered.emplace_back(&one.cut_doubts, *topic, *cut);
   }
+  for (const auto& [doubts, topic, cut] : covered)
+    *doubts = doubts_of_cut(situation, topic, cut, undoes);
 }
 
 }  // namespace moldau::links

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct SourceCut {
   base::Instant came;
   // By the source's ids. Of a topic without partitions the source has no cut.
   std::map<base::TopicId, TopicCut> topics;
+  std::set<base::TopicId> staying;  // mirrors there, which a stop keeps at an older cut
 
   [[nodiscard]] static SourceCut of(const wire::Cut& told, base::Timestamp time);
 };
@@ -35,6 +37,7 @@ struct CutScope {
   std::map<base::TopicId, std::string> wanted;
   std::vector<base::TopicId> skipped;  // the others that the pattern matches
   TopicCuts beginning;                 // of those that this round makes mirrors
+  std::set<base::TopicId> halted;      // those of `wanted` that are stopped or refused
   base::Instant listed;
 
   [[nodiscard]] static CutScope of(const metadata::Image& image, const LinkSpec& link,

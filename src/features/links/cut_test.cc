@@ -62,7 +62,8 @@ class StoredCuts : public testing::Test {
     for (const auto& [name, end] : {std::pair("a", a), std::pair("b", b)}) {
       response.partitions.push_back({.topic_id = id(1, name),
                                      .high_watermark = base::Offset(end),
-                                     .pulls = {{.link = "eu", .compacted_upto = compacted_upto_}}});
+                                     .pulls = {{.link = "eu", .compacted_upto = compacted_upto_}},
+                                     .commits_end = base::Offset(name[0] == 'a' ? end : 0)});
     }
     Reports reports;
     reports.add(response);
@@ -127,6 +128,26 @@ TEST_F(StoredCuts, AFirstCopyHoldsBackOnlyTheMirrorsThatAreTiedToIt) {
   EXPECT_EQ(cuts_["b"].kind, CutKind::kProvisional);
 }
 
+TEST_F(StoredCuts, AStoppedMirrorStaysAtItsCutUntilItsStopEnds) {
+  source_cuts_at(10).has_commits = true;
+  EXPECT_EQ(reach(10, 10), 10);
+  source_cuts_at(20);
+  EXPECT_EQ(reach(20, 15), 10);
+  scope_.halted = {id(2, "b")};
+  EXPECT_EQ(reach(20, 15), 20);
+  EXPECT_EQ(cuts_["b"].at(0).end, base::Offset(10));
+  EXPECT_FALSE(cuts_["b"].is_whole());
+  store_all();
+  EXPECT_EQ(cuts_in_ledger(delta_.image(), "eu"), cuts_);
+  TopicCut& stopped = source_cuts_at(30);
+  stopped.tie = pending_.back().topics[id(2, "a")].tie = "0";
+  EXPECT_EQ(reach(30, 15), 20);
+  scope_.halted.clear();
+  source_cuts_at(40);
+  EXPECT_EQ(reach(40, 40), 40);
+  EXPECT_TRUE(cuts_["a"].is_whole() && cuts_["b"].is_whole());
+}
+
 TEST_F(StoredCuts, AMirrorThatTheSourceLeavesOutKeepsItsCutOnlyInAFailover) {
   for (const std::int64_t end : {10, 30}) {
     source_cuts_at(end);
@@ -172,6 +193,25 @@ TEST_F(StoredCuts, ACutIsReadAsItWasStoredUntilItsTopicFailsBack) {
   next.since = base::Timestamp(5);
   store(local("a").change_to(next));
   EXPECT_EQ(cut_of(delta_.image(), local("a")), std::nullopt);
+}
+
+TEST_F(StoredCuts, TheInputOfAJobDoesNotAgeFromItsCutToItsFailover) {
+  const base::Timestamp never(INT64_MAX);
+  const base::Timestamp cut(10);
+  source_cuts_at(10);
+  reach(10, 10);
+  source_cuts_at(20).offsets[{base::GroupId("new"), base::PartitionIndex(0)}] = {
+      .offset = base::Offset(15), .transactional = true};
+  EXPECT_EQ(reach(10, 20), 10);
+  store(store_cuts(delta_.image(), link_, cuts_, cut).value_or(Change()));
+  EXPECT_EQ(retention_pause_of(delta_.image(), local("a")), std::pair(never, never));
+  EXPECT_EQ(retention_pause_of(delta_.image(), local("b")), std::pair(cut, never));
+  Change change = local("b").change();
+  end_retention_pause(change, delta_.image(), local("b"), cut + 5);
+  store(change);
+  cuts_.clear();
+  store_all();
+  EXPECT_EQ(retention_pause_of(delta_.image(), local("b")), std::pair(cut, cut + 5));
 }
 
 TEST(Tails, BeginAtTheFirstCommitOfRecordsBeyondTheCut) {

@@ -75,6 +75,7 @@ void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNo
         topic.state() == config::LinkState::kMirror && note->open_source_step == topic.step();
     told.offsets_age_ms = note->offsets_age_ms;
     told.groups_left_count = note->groups_left_count;
+    told.groups_outside_cut = note->groups_outside_cut;
     for (const auto& left : note->groups_left) {
       told.groups_left.push_back({.group = left.group, .reason = left.reason});
     }

@@ -13,6 +13,7 @@ namespace {
 constexpr std::string_view kLedgerCutPrefix = "ledger.cut.";
 constexpr std::string_view kBequeathedPrefix = "moldau.link.last.cut.";
 constexpr std::string_view kCutSerialKey = "ledger.cuts";
+constexpr std::string_view kRetentionPauseKey = "moldau.link.retention.pause";
 constexpr std::size_t kCutPartitionsInPage = 64;
 constexpr std::size_t kCutOffsetsPageBytes = 8'000;
 
@@ -36,17 +37,38 @@ CutPlace place_of_cut(const metadata::Image& image, const LocalTopic& topic) {
   return {&ledger, std::string(kLedgerCutPrefix)};
 }
 
+std::optional<base::Timestamp> read_cut_time(std::string_view text) {
+  return config::whole_number_of(text).transform(
+      [](std::int64_t time) { return base::Timestamp(time); });
+}
+
 std::optional<TopicCut> read_cut_head(std::string_view text) {
-  const std::vector<std::string_view> fields = config::fields_of(text, ';');
+  std::vector<std::string_view> fields = config::fields_of(text, ';');
   if (fields.size() < 4) return std::nullopt;
+  fields.resize(7);
   const std::int64_t kind = config::whole_number_of(fields[0]).value_or(-1);
   const std::optional<std::int64_t> since = config::whole_number_of(fields[2]);
   if (kind < 0 || kind > std::to_underlying(CutKind::kComplete) || !since) return std::nullopt;
-  return TopicCut{.kind = static_cast<CutKind>(kind),
+  const std::optional<base::Timestamp> stays_at = read_cut_time(fields[6]);
+  return TopicCut{.kind = stays_at ? CutKind::kComplete : static_cast<CutKind>(kind),
                   .id = base::TopicId(base::Uuid::parse(fields[1]).value_or(base::Uuid())),
                   .since = base::Timestamp(*since),
                   .has_commits = fields[3] == "1",
-                  .tie = std::string(fields.size() > 4 ? fields[4] : "")};
+                  .tie = std::string(fields[4]),
+                  .is_input = fields[5] == "1",
+                  .stays_at = stays_at};
+}
+
+std::optional<TopicCut> head_of_cut(const CutPlace& place, const LocalTopic& topic) {
+  std::optional<TopicCut> cut = read_cut_head(place.text(topic.name() + "/"));
+  if (cut && !is_cut_of(*cut, topic)) cut.reset();
+  return cut;
+}
+
+std::optional<base::Timestamp> input_cut_time(const metadata::Image& image,
+                                              const LocalTopic& topic) {
+  const std::optional<TopicCut> cut = head_of_cut(place_of_cut(image, topic), topic);
+  return cut && cut->is_input ? cut_time_of(image, topic) : std::nullopt;
 }
 
 bool read_cut_ends(std::string_view page, std::vector<PartitionCut>& partitions) {
@@ -93,9 +115,12 @@ std::optional<TopicCut> read_topic_cut(const CutPlace& place, const std::string&
 }
 
 void write_topic_cut(config::Values& values, const std::string& stem, const TopicCut& cut) {
-  values[stem + "/"] = std::to_string(std::to_underlying(cut.kind)) + ";" + cut.id.to_string() +
-                       ";" + std::to_string(cut.since.value()) + (cut.has_commits ? ";1;" : ";0;") +
-                       cut.tie;
+  // Release 0.9.0 would claim that a complete cut fits those of the other topics.
+  const CutKind kind = cut.stays_at ? CutKind::kProvisional : cut.kind;
+  values[stem + "/"] = std::to_string(std::to_underlying(kind)) + ";" + cut.id.to_string() + ";" +
+                       std::to_string(cut.since.value()) + (cut.has_commits ? ";1;" : ";0;") +
+                       cut.tie + (cut.is_input ? ";1;" : ";0;") +
+                       (cut.stays_at ? std::to_string(cut.stays_at->value()) : "");
   for (std::size_t i = 0; i < cut.partitions.size(); ++i) {
     const auto& [end, stable] = cut.partitions[i];
     std::string& page = values[stem + "/e" + std::to_string(i / kCutPartitionsInPage)];
@@ -163,22 +188,41 @@ std::optional<TopicCut> cut_of(const metadata::Image& image, const LocalTopic& t
 std::optional<PartitionCut> cut_of(const metadata::Image& image, const LocalTopic& topic,
                                    std::size_t partition) {
   const CutPlace place = place_of_cut(image, topic);
-  std::optional<TopicCut> cut = read_cut_head(place.text(topic.name() + "/"));
-  if (!cut || !is_cut_of(*cut, topic)) return std::nullopt;
+  std::optional<TopicCut> cut = head_of_cut(place, topic);
+  if (!cut) return std::nullopt;
   const std::string key = topic.name() + "/e" + std::to_string(partition / kCutPartitionsInPage);
   if (!read_cut_ends(place.text(key), cut->partitions)) return std::nullopt;
   return cut->at(partition % kCutPartitionsInPage);
 }
 
 std::optional<base::Timestamp> cut_time_of(const metadata::Image& image, const LocalTopic& topic) {
-  return config::whole_number_of(place_of_cut(image, topic).text("time"))
-      .transform([](std::int64_t time) { return base::Timestamp(time); });
+  const CutPlace place = place_of_cut(image, topic);
+  const std::optional<TopicCut> cut = head_of_cut(place, topic);
+  return cut && cut->stays_at ? cut->stays_at : read_cut_time(place.text("time"));
 }
 
 bool fits_other_mirrors(const metadata::Image& image, const LocalTopic& topic,
                         const TopicCut& cut) {
   // The source of a new mirror may be older than the cut that the others have reached.
   return cut.is_whole() && (cut.kind != CutKind::kEmpty || !cut_time_of(image, topic));
+}
+
+std::pair<base::Timestamp, base::Timestamp> retention_pause_of(const metadata::Image& image,
+                                                               const LocalTopic& topic) {
+  const base::Timestamp never(INT64_MAX);
+  if (const auto time = input_cut_time(image, topic)) return {*time, never};
+  auto fields = config::fields_of(config::text_at(topic.settings(), kRetentionPauseKey), ',');
+  if (fields.size() < 2) return {never, never};
+  return {read_cut_time(fields[0]).value_or(never),
+          read_cut_time(fields[1]).value_or(base::Timestamp(0))};
+}
+
+void end_retention_pause(Change& change, const metadata::Image& image, const LocalTopic& topic,
+                         base::Timestamp now) {
+  if (const auto time = input_cut_time(image, topic)) {
+    set(change, kRetentionPauseKey,
+        std::to_string(time->value()) + "," + std::to_string(now.value()));
+  }
 }
 
 Change pin_cut(const metadata::Image& image, const LinkSpec& link) {

@@ -44,13 +44,16 @@ struct TopicCut {
   base::Timestamp since{0};  // when a former writer became this mirror
   bool has_commits = false;  // only then do its ends follow the source's
   std::string tie;           // equal for the topics that transactions have used together
+  bool is_input = false;     // transactions commit offsets of it, if only since this cut
+  // The time of this complete cut, if a stop keeps the topic at it while the link's cut goes on.
+  std::optional<base::Timestamp> stays_at;
   std::vector<PartitionCut> partitions;
   CutOffsets offsets;  // those that transactions have committed
 
   [[nodiscard]] bool is_before_first() const { return kind < CutKind::kProvisional; }
   // Whether it has each transaction with its offsets, or not at all.
   [[nodiscard]] bool is_whole() const {
-    return kind == CutKind::kEmpty || kind == CutKind::kComplete;
+    return kind == CutKind::kEmpty || (kind == CutKind::kComplete && !stays_at);
   }
   [[nodiscard]] PartitionCut at(std::size_t partition) const {
     return partition < partitions.size() ? partitions[partition] : PartitionCut();
@@ -77,6 +80,14 @@ using TopicCuts = std::map<std::string, TopicCut, std::less<>>;  // by name
 // Whether the topic's cut has the same transactions as those of its link's other mirrors.
 [[nodiscard]] bool fits_other_mirrors(const metadata::Image& image, const LocalTopic& topic,
                                       const TopicCut& cut);
+
+// From when and until when the input of jobs does not age: from its cut to its failover. The jobs
+// then have as much time to read it as they had at the cut. INT64_MAX stands for never.
+[[nodiscard]] std::pair<base::Timestamp, base::Timestamp> retention_pause_of(
+    const metadata::Image& image, const LocalTopic& topic);
+// `change` ends a failover, and with it the topic's cut.
+void end_retention_pause(Change& change, const metadata::Image& image, const LocalTopic& topic,
+                         base::Timestamp now);
 
 // Changes no cut, and makes each change of one fail that was planned on this image or before.
 [[nodiscard]] Change pin_cut(const metadata::Image& image, const LinkSpec& link);

@@ -88,6 +88,7 @@ void Log::set_options(const LogOptions& options) {
   LogOptions at_new_cut = *state_->options;
   at_new_cut.cut_end = changed.cut_end;
   at_new_cut.cut_stable = changed.cut_stable;
+  at_new_cut.retention_pause = changed.retention_pause;
   const bool only_cut_moves = changed == at_new_cut && changed != *state_->options;
   state_->options = state_->store->share(changed);
   state_->cleaning_due = base::Timestamp(0);

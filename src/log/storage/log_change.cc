@@ -147,6 +147,9 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
   const base::Timestamp now = expires_as_follower(log) ? loop.read_clocks().wall : loop.wall_now();
   const std::shared_ptr<const LogOptions> options = log.options;
   const KeptOnDisk kept(log);
+  const RetentionPause pause =
+      internal::is_offloaded(log) ? RetentionPause() : options->retention_pause;
+  const std::int64_t kept_ms = pause.extend(base::Milliseconds64(kept.ms), now);
   std::int64_t excess =
       kept.bytes < 0 ? -1 : static_cast<std::int64_t>(log.size_bytes()) - kept.bytes;
   const auto segments = log.segments;
@@ -162,7 +165,7 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     // Readers of committed records have had no chance yet. The size limit still guards the disk.
     const bool held = upper > held_for_cut().value_or(upper);
     const bool too_old =
-        by_age && !held && kept.ms >= 0 && now - newest_of(log, *segment) > kept.ms;
+        by_age && !held && kept_ms >= 0 && now - newest_of(log, *segment) > kept_ms;
     const bool too_much = excess >= 0 && excess - size >= 0;
     if (!too_old && !too_much && upper > log.log_start) break;
     if (too_much) excess -= size;

@@ -1,8 +1,17 @@
 #include "storage/log_options.h"
 
+#include <algorithm>
+
 #include "config/tier_settings.h"
 
 namespace moldau::storage {
+
+std::int64_t RetentionPause::extend(base::Milliseconds64 retention, base::Timestamp now) const {
+  const std::int64_t ms = retention.count();
+  const base::Timestamp end = std::min(now, until);
+  if (ms < 0 || from < base::Timestamp(0) || end <= from || now - end > ms) return ms;
+  return ms + std::min<std::int64_t>(end - from, INT64_MAX - ms);
+}
 
 LogOptions log_options(const config::TopicConfig& topic, LogSync sync) {
   const bool suspended = !topic.unreadable_key.empty();

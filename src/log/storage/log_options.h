@@ -18,6 +18,17 @@ enum class LogSync : std::uint8_t {
   kOs,   // in the page cache, as Apache Kafka
 };
 
+// A time that does not count for retention.ms. `until` has its default while it lasts.
+struct RetentionPause {
+  base::Timestamp from{INT64_MAX};
+  base::Timestamp until{INT64_MAX};
+
+  // The retention with the pause added, until a whole retention has passed since its end.
+  [[nodiscard]] std::int64_t extend(base::Milliseconds64 retention, base::Timestamp now) const;
+
+  friend bool operator==(const RetentionPause&, const RetentionPause&) = default;
+};
+
 struct LogOptions {
   std::int32_t segment_bytes = 1 << 30;
   base::Milliseconds64 segment_time{
@@ -40,6 +51,7 @@ struct LogOptions {
   // None of those records lies below `cut_stable`.
   base::Offset cut_end{INT64_MAX};
   base::Offset cut_stable{0};
+  RetentionPause retention_pause;  // a failover sends the jobs that read the log back to the cut
   std::int64_t retention_bytes = -1;
   base::Milliseconds64 retention_time{604'800'000};
   base::Milliseconds64 file_delete_delay{60'000};

@@ -584,13 +584,15 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
                         (!config.cleanup_compact && !config.remote_copy_disabled));
   const auto terms = [&] {
     if (access_.is_loaded()) uncopied_ = access_.size_from(manifest().end);
+    const base::Timestamp now = tier_->loop().wall_now();
+    const std::int64_t kept_ms = log_->options().retention_pause.extend(config.retention_time, now);
     return tier::Expiry::Terms{
         .log_start = log_->log_start_offset(),
         .high_watermark = log_->high_watermark(),
-        .retention_ms = retains && tier_->loop().may_expire() ? config.retention_time.count() : -1,
+        .retention_ms = retains && tier_->loop().may_expire() ? kept_ms : -1,
         .retention_bytes = retains ? config.retention_bytes : -1,
         .uncopied_bytes = manifest().end < log_->end_offset() ? uncopied_.at_least : 0,
-        .now = tier_->loop().wall_now(),
+        .now = now,
         .garbage_due = garbage_due(*visit)};
   };
   // Copying cannot go on behind a gap.

@@ -366,6 +366,27 @@ void claim_failed_over(const ToldTopic& topic, const ToldTopic* before, Failover
   }
 }
 
+// Any group may have written what is set aside.
+void add_cut_remarks(const ToldLink& before, FailoverClaims& claims) {
+  const ToldTopics topics = topics_by_name(before);
+  const bool undoes =
+      std::ranges::any_of(claims.promoted, [](const auto& one) { return !one.side_topic.empty(); });
+  for (const FailedOverTopic& failed : claims.promoted) {
+    const ToldTopic* topic = told_since(topics, failed.topic.name, -1);
+    if (topic == nullptr || failed.topic.earlier) continue;
+    for (const std::string& doubt : topic->cut_doubts)
+      claims.doubts.push_back({.topic = topic->name, .reason = doubt});
+    if (!undoes) continue;
+    for (const base::GroupId& group : topic->groups_outside_cut) {
+      claims.state_left_out.push_back(
+          {.topic = topic->name,
+           .reason = "The cut lacks the offsets of the group " + group.value() + " in " +
+                     topic->name.value() +
+                     ", so they have not gone back. Reset the group if its output was set aside."});
+    }
+  }
+}
+
 }  // namespace
 
 std::int64_t FailedOverTopic::lost_records() const {
@@ -467,13 +488,17 @@ rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrde
   const ToldTopics earlier = topics_by_name(before);
   for (const ToldTopic& topic : awaited->link.topics) {
     if (!steps.contains(topic.name)) continue;
-    claim_failed_over(topic, told_since(earlier, topic.name, -1), claims);
+    const ToldTopic* was = told_since(earlier, topic.name, -1);
+    claim_failed_over(topic, was, claims);
     // The offsets that transactions have committed are those of the cut.
     std::optional<base::Milliseconds64>& age = claims.promoted.back().offsets_age;
     if (age && before.cut_age_ms >= 0)
       age = std::max(*age, base::Milliseconds64(before.cut_age_ms) + took);
     if (before.cut_age_ms < 0 && topic.at_cut) age.reset();
+    // Its cut may be older than the link's.
+    if (was != nullptr && !was->at_cut && !was->cut_doubts.empty()) age.reset();
   }
+  if (!order.latest) add_cut_remarks(before, claims);
   co_return claims;
 }
 
