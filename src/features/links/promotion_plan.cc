@@ -11,6 +11,7 @@
 #include "links/succession.h"
 #include "links/trim_plan.h"
 #include "links/unreadable.h"
+#include "wire/link_commands.h"
 
 namespace moldau::links {
 namespace {
@@ -58,6 +59,8 @@ Change begin_term(const Situation& situation, const LocalTopic& topic) {
   if (next.link == kOwnCluster) next.link.clear();
   Change change = topic.change_to(next);
   drop_bequeathed_cut(change, topic);
+  if (next.promotion && next.promotion->command == std::to_underlying(wire::LinkCommand::kFailover))
+    end_retention_pause(change, *situation.image, topic, situation.now);
   return change;
 }
 
