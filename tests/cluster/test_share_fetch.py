@@ -274,7 +274,8 @@ def test_a_fetch_that_waits_obeys_a_new_rule(folder):
             queue.produce(1)
             ann, = members(queue, node, "ann")
             fetch_until_records(cluster, ann)
-            plain, shared = pool.submit(fetch, topic, 1, 60_000), pool.submit(ann.fetch, wait=60_000)
+            plain = pool.submit(fetch, topic, 1, 60_000)
+            shared = pool.submit(ann.fetch, wait=60_000)
             cluster.wait("both wait", lambda: node.metric('moldau_requests_parked{loop="0"}') >= 2)
             cluster.run(*rule)
             error = cluster.wait("the rule holds", lambda: fetch(topic, 0)["error_code"])
@@ -282,7 +283,7 @@ def test_a_fetch_that_waits_obeys_a_new_rule(folder):
             same((plain.result()["error_code"], bool(plain.result()["records"]), shared.result()),
                  (error, False, []))
 
-        check("closed", "acl", "allow", "ANONYMOUS", "write", "topic:closed")
+        check("closed", "acl", "allow", "ANONYMOUS", "write,describe-configs", "topic:closed")
         check("local", "config", "set", "broker", "all",
               "moldau.residency.principals=User:ANONYMOUS=us")
 
