@@ -173,8 +173,12 @@ rt::Task<std::string> AccessCopier::inputs_of(const Pass* pass) {
     inputs += std::string(links::name_of(kind)) + access.digest + access.problem + here->digest;
     // The mark of a source that has gone back moves with each response.
     inputs += std::to_string(std::to_underlying(access.past)) + (access.mark.empty() ? "" : "mark");
+    if (access.reach) inputs += "reach";
   }
-  for (const auto& [name, page] : pass->ledger) inputs += name + page;
+  config::Values ledger = pass->ledger;
+  // Each pass stores the reach, which an idle source moves too.
+  for (const auto& [kind, access] : source_) ledger.erase(links::reach_setting(kind));
+  for (const auto& [name, page] : ledger) inputs += name + page;
   co_return security::digest_of(security::Digest::kSha256, inputs);
 }
 
@@ -218,6 +222,10 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
     // Only a link that follows finds out what is outdated. Until then it needs the old mark.
     if (!access.mark.empty() && (kept_past || pass->follows)) {
       pass->past[links::mark_setting(kind)] = access.mark;
+    }
+    if (access.reach) {
+      pass->past[links::reach_setting(kind)] =
+          kept_past || pass->follows ? access.reach->mark() : access.reach->mark_of_loss();
     }
     if (pass->follows && !planned.outdated.empty()) note.problem = gone_back_text(planned);
     note.copied = static_cast<std::int32_t>(planned.copied);

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "client/admin.h"
 #include "rt/work.h"
 #include "wire/describe_acls_request.h"
 #include "wire/describe_acls_response.h"
@@ -130,6 +131,30 @@ rt::Task<base::Duration> list_access(client::Cluster* source, SourceAccesses* kn
                                        2 * kAccessPeriod, kAccessPeriodMax);
 }
 
+// A source that does not tell, as one with ZooKeeper, is followed all the same: it may be revoking.
+rt::Task<> ask_for_reach(client::Cluster* source, const config::Values* ledger,
+                         SourceAccesses* known) {
+  const auto needs_it = [](const SourceAccess& access) {
+    return access.items != nullptr && !access.gives_marks;
+  };
+  if (std::ranges::none_of(*known, needs_it, &SourceAccesses::value_type::second)) co_return;
+  // The right to read quotas does not include this request.
+  if (known->size() == 1 && known->contains(metadata::AccessKind::kQuotas)) co_return;
+  client::Admin admin(*source);
+  const auto told = co_await admin.quorum();
+  if (!told) co_return;
+  const auto& quorum = told->topics.front().partitions.front();
+  if (quorum.high_watermark <= base::Offset(0)) co_return;
+  const links::QuorumReach reach{.cluster_id = source->cluster_id(),
+                                 .epoch = quorum.leader_epoch,
+                                 .end = quorum.high_watermark};
+  for (auto& [kind, access] : *known) {
+    if (!needs_it(access)) continue;
+    access.reach = reach;
+    access.past = reach.judge(config::text_at(*ledger, links::reach_setting(kind)));
+  }
+}
+
 }  // namespace
 
 rt::Task<base::Duration> ask_for_access(client::Cluster* source, std::string own_cluster_id,
@@ -145,7 +170,9 @@ rt::Task<base::Duration> ask_for_access(client::Cluster* source, std::string own
   auto told = co_await source->call_any<wire::ExportUsersResponse>(std::move(request),
                                                                    source->default_deadline());
   if (!told && told.error().kind == client::ClientErrorKind::kUnsupported) {
-    co_return co_await list_access(source, known);
+    const base::Duration period = co_await list_access(source, known);
+    co_await ask_for_reach(source, &ledger, known);
+    co_return period;
   }
   if (!told || told->results.size() != known->size()) {
     const std::string problem = told ? "The source refuses: " + told->error_message
@@ -162,9 +189,12 @@ rt::Task<base::Duration> ask_for_access(client::Cluster* source, std::string own
           source->loop(), [one = std::move(*result), of = kind] { return access_in(one, of); });
     }
     if (!mark.empty()) access.mark = mark;
+    access.gives_marks = access.gives_marks || !mark.empty();
+    access.reach.reset();
     access.past = past;
     ++result;
   }
+  co_await ask_for_reach(source, &ledger, known);
   co_return kAccessPeriod;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ struct SourceAccess {
   links::Ledger taken;
   std::string mark;                                   // that the ledger has yet to get
   links::SourcePast past = links::SourcePast::kKept;  // since the mark in the ledger
+  bool gives_marks = false;
+  std::optional<links::QuorumReach> reach;  // otherwise, as of after the items were read
 };
 
 using SourceAccesses = std::map<metadata::AccessKind, SourceAccess>;

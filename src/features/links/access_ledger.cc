@@ -113,6 +113,8 @@ std::string mark_setting(metadata::AccessKind kind) {
   return std::string(wire::link_setting::kLedgerPrefix) + "mark." + std::string(name_of(kind));
 }
 
+std::string reach_setting(metadata::AccessKind kind) { return mark_setting(kind) + ".quorum"; }
+
 Ledger outdated_in(const config::Values& settings, metadata::AccessKind kind) {
   return entries_under(settings, outdated_pages_of(kind));
 }

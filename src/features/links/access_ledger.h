@@ -66,6 +66,8 @@ using Ledger = std::map<AccessId, LedgerEntry>;
 [[nodiscard]] Ledger ledger_in(const config::Values& settings, metadata::AccessKind kind);
 // The setting that has the source's mark (access_mark.h).
 [[nodiscard]] std::string mark_setting(metadata::AccessKind kind);
+// The same for the mark of a QuorumReach.
+[[nodiscard]] std::string reach_setting(metadata::AccessKind kind);
 // What a source had when it was found to have gone back, and the link therefore does not take.
 [[nodiscard]] Ledger outdated_in(const config::Values& settings, metadata::AccessKind kind);
 // The pages that store `outdated` and differ from those in `settings`. An empty one is to go.

@@ -27,4 +27,20 @@ SourcePast MetadataPast::judge(std::string_view mark) const {
   return parted ? SourcePast::kGoneBack : SourcePast::kKept;
 }
 
+std::string QuorumReach::mark() const {
+  return numbers_text({epoch.value(), end.value()}) + ";" + cluster_id;
+}
+
+std::string QuorumReach::mark_of_loss() const {
+  return QuorumReach{.cluster_id = cluster_id, .end = base::Offset(kStoredNumberMax)}.mark();
+}
+
+SourcePast QuorumReach::judge(std::string_view mark) const {
+  const std::size_t split = mark.find(';');
+  const std::vector<std::int64_t> numbers = numbers_in(mark.substr(0, split));
+  if (numbers.size() < 2 || mark.substr(split + 1) != cluster_id) return SourcePast::kKept;
+  const bool behind = epoch.value() < numbers[0] || end.value() < numbers[1];
+  return behind ? SourcePast::kGoneBack : SourcePast::kKept;
+}
+
 }  // namespace moldau::links

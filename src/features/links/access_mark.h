@@ -31,4 +31,18 @@ struct MetadataPast {
   [[nodiscard]] SourcePast judge(std::string_view mark) const;
 };
 
+// Apache Kafka and releases before 0.9.0 give no mark. DescribeQuorum tells how far their metadata
+// log reaches, which shows that it has gone back until it has grown as far again.
+struct QuorumReach {
+  std::string cluster_id;
+  base::LeaderEpoch epoch{0};
+  base::Offset end{0};
+
+  // "EPOCH:END;CLUSTER-ID" (frozen).
+  [[nodiscard]] std::string mark() const;
+  // One that the log never reaches, for a link that cannot act on its finding yet.
+  [[nodiscard]] std::string mark_of_loss() const;
+  [[nodiscard]] SourcePast judge(std::string_view mark) const;
+};
+
 }  // namespace moldau::links

@@ -98,6 +98,19 @@ TEST(AccessMark, TellsARestartFromARestoreThatHasGrownAgain) {
   EXPECT_EQ((MetadataPast{founded + 1, {span(1, 0, 90, 8)}}.judge(mark)), SourcePast::kAnotherLog);
 }
 
+TEST(AccessMark, ASourceWithoutMarksHasGoneBackWhenItsQuorumHas) {
+  const auto reach = [](int epoch, int end, std::string id = "main") {
+    return QuorumReach{std::move(id), base::LeaderEpoch(epoch), base::Offset(end)};
+  };
+  const std::string mark = reach(3, 50).mark();
+  EXPECT_EQ(reach(3, 50).judge(""), SourcePast::kKept);
+  EXPECT_EQ(reach(3, 50).judge(mark), SourcePast::kKept);
+  EXPECT_EQ(reach(4, 49).judge(mark), SourcePast::kGoneBack);
+  EXPECT_EQ(reach(2, 90).judge(mark), SourcePast::kGoneBack);
+  EXPECT_EQ(reach(1, 10, "other").judge(mark), SourcePast::kKept);
+  EXPECT_EQ(reach(9, 900).judge(reach(4, 49).mark_of_loss()), SourcePast::kGoneBack);
+}
+
 TEST(AccessPlan, DenialsComeFirstAndGoLast) {
   AccessSite source;
   AccessSite here;
