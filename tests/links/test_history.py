@@ -190,3 +190,68 @@ def test_a_former_writer_gets_back_what_a_default_of_its_brokers_has_compacted(f
         restart(eu)
         eu.link_from(us, "t")
         ends_with(eu, "t", "later", ["first", "second"])
+
+
+@guards("link-source")
+def test_a_former_writer_gets_back_what_it_compacted_without_a_note(folder):
+    """The default compacts the topic only while no link runs."""
+    with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
+        def is_thinned():
+            eu.write("t", ["a:tail"], *KEYED)
+            return "first" not in eu.values("t")
+
+        def restart_with(policy):
+            eu[1].settings["log.cleanup.policy"] = policy
+            restart(eu)
+
+        eu.create_topic("t", 1, "-c", "segment.ms=1", "-c", "min.cleanable.dirty.ratio=0")
+        eu.write("t", ["a:first", "b:second"], *KEYED)
+        us.link_from(eu, "t")
+        us.wait_for_no_lag("eu", "t")
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        us.write("t", ["c:later"], *KEYED)
+        restart_with("compact")
+        eu.wait("the former writer has compacted", is_thinned)
+        restart_with("delete")
+        eu.link_from(us, "t")
+        ends_with(eu, "t", "later", ["first", "second"])
+        side = eu.values(eu.wait_for_state("us", "t", "mirroring")["side_topic"])
+        expect(set(side) == {"tail"}, side)
+
+
+@guards("links", "link-source")
+def test_a_merge_finds_what_a_standby_has_from_before_an_unnoticed_restore(folder):
+    # Before the backup, after it, and after the restore. Each word is a batch of its letters.
+    histories = {"longer": ("k", "a b", "x y z"), "shorter": ("k", "a b c", "x"),
+                 "across": ("", "a", "xyz"), "same": ("k l", "", "x")}
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        def write(age):
+            for topic, history in histories.items():
+                for batch in history[age].split():
+                    eu.write(topic, batch)
+
+        for topic in histories:
+            for region in (eu, uk):
+                region.create_topic(topic, 1)
+        write(0)
+        back_up(eu)
+        write(1)
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", *histories)
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        restore(eu)
+        write(2)
+        uk.link_from(eu, ".*", mode="merge")
+        uk.wait_for_no_lag("eu", *histories)
+        uk.run("link", "delete", "eu")
+        for region in (uk, eu):
+            region.link_from(us, ".*", mode="merge")
+        uk.wait_for_no_lag("us", *histories)
+        restart(uk)
+        for topic in histories:
+            us.write(topic, ["later"])
+        for topic, history in histories.items():
+            for region in (uk, eu):
+                ends_with(region, topic, "later", "".join(history).replace(" ", ""))
