@@ -202,8 +202,8 @@ void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies&
   const replica::Replica& core = *leader.replica();
   // A restored partition begins with what the store has. Any replica reads that before it leads.
   const storage::Log& log = *leader.log();
-  if (log.options().tiered && log.options().fork_epoch > base::LeaderEpoch(0) &&
-      log.epoch_for_offset(core.high_watermark() - 1) < log.options().fork_epoch) {
+  if (log.options().tiered && log.options().fork.first_own > base::LeaderEpoch(0) &&
+      log.epoch_for_offset(core.high_watermark() - 1) < log.options().fork.first_own) {
     return;
   }
   // So does a replica that fails back below its local start: it empties its log.

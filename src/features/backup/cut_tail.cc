@@ -166,7 +166,7 @@ rt::Task<objects::Result<bool>> TailCutter::may_have_commits() {
   if (whole_.highest_producer_id == base::kNoProducerId) co_return false;
   if (const auto& listed = terms_.topic->in_cut; listed && listed->has_commits) co_return true;
   const logstate::ProducerState producers =
-      CO_TRY(co_await tiering::producers_at_end(&archive_, &whole_, base::LeaderEpoch(0)));
+      CO_TRY(co_await tiering::producers_at_end(&archive_, &whole_, {}));
   co_return producers.commits_end() > base::Offset(0) || producers.has_open_transactions();
 }
 
@@ -187,7 +187,7 @@ rt::Task<objects::Result<void>> TailCutter::append_segment(std::vector<record::B
   if (batches.empty()) co_return objects::Result<void>();
   const base::LeaderEpoch epoch(0);
   logstate::ProducerState none;
-  tier::SegmentBuilder builder(*tail, none, epoch, tier::kChunkBytes);
+  tier::SegmentBuilder builder(*tail, none, {}, tier::kChunkBytes);
   for (const record::BatchView& batch : std::exchange(batches, {})) {
     if (batch.magic() != record::kMagic2 || !builder.add(as_plain_batch(batch, builder.end()))) {
       co_return tiering::refusal("a batch behind the cut cannot be set aside; use --latest");

@@ -7,6 +7,7 @@
 
 #include "backup/backup_file.h"
 #include "base/result.h"
+#include "config/link_history.h"
 #include "config/link_settings.h"
 #include "config/residency.h"
 #include "config/restored_merge.h"
@@ -103,6 +104,13 @@ void plan_term_epochs(TopicPlan& plan, const OldTopic& old, const links::Offsets
   plan.settings[std::string(config::kTermEpochsKey)] =
       config::with_term(config::text_at(old.settings, config::kTermEpochsKey), first, starts);
   plan.settings.erase(std::string(config::kRewoundEpochKey));
+}
+
+// A fork has forgotten the producers before it, and so has a restore before release 0.10.0.
+void plan_producers(TopicPlan& plan, const OldTopic& old) {
+  std::string_view from = config::text_at(old.settings, config::kRestoredProducersKey);
+  if (from.empty()) from = config::text_at(old.settings, "moldau.fork.epoch");
+  plan.settings[std::string(config::kRestoredProducersKey)] = from.empty() ? "0" : from;
 }
 
 // The new cluster's defaults must not delete or refuse what the old one's have kept.
@@ -210,6 +218,7 @@ void plan_term(TopicPlan& plan, const OldTopic& old, links::Restore restore) {
   restore.ends.resize(static_cast<std::size_t>(old.partitions), base::Offset(0));
   restore.takes_over = restore.takes_over && old.tiered;
   links::note_restore(plan.settings, old.settings, restore);
+  if (old.tiered) plan_producers(plan, old);
   if (old.tiered && !config::is_copying(config::topic_link_of(plan.settings).state)) {
     plan_term_epochs(plan, old, restore.ends);
   }

@@ -27,7 +27,7 @@ class StagedLogs final : public PartitionFeature {
 
 rt::Task<storage::Result<storage::DataDirectory*>> StagedLogs::find_staged_log(
     storage::LogSpec spec) {
-  if (spec.options.fork_epoch <= base::LeaderEpoch(0)) co_return nullptr;
+  if (spec.options.fork.first_own <= base::LeaderEpoch(0)) co_return nullptr;
   rt::Loop* loop = &replicas_->loop();
   const std::string name = storage::staged_fork_name(spec.partition, spec.topic_id);
   std::vector<storage::DataDirectory*> staged;

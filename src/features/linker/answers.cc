@@ -9,6 +9,7 @@
 #include "links/cut_plan.h"
 #include "rt/call_all.h"
 #include "wire/link_commands.h"
+#include "wire/tag_content.h"
 
 namespace moldau::linker {
 namespace {
@@ -49,9 +50,7 @@ void tell_visit(Home& home, const broker::AdmittedVisit& visit,
   const config::LinkReader& reader = visit.reader;
   const std::string link = "link " + reader.link + " of cluster " + reader.cluster_id;
   const std::string& topic = asked.name.value();
-  const bool announced =
-      asked.copies &&
-      std::ranges::count(asked.unknown_tags, wire::kCopyingBeginsTag, &wire::UnknownTag::tag) > 0;
+  const bool announced = asked.copies && wire::has_tag(asked.unknown_tags, wire::kCopyingBeginsTag);
   broker::AdminChanges changes;
   if (before.phase != after.phase) {
     changes.add(

@@ -47,8 +47,8 @@ void take_committed(const base::GroupId& group, wire::ErrorCode error, const Top
         found.offsets[group][{.topic = topic.name, .partition = partition.partition_index}] = {
             .committed = {.offset = partition.committed_offset,
                           .metadata = partition.metadata.value_or(""),
-                          .transactional = wire::has_offset_tag(partition.unknown_tags,
-                                                                wire::kTransactionalOffsetTag)},
+                          .transactional =
+                              wire::has_tag(partition.unknown_tags, wire::kTransactionalOffsetTag)},
             .has_epoch = partition.committed_leader_epoch != base::kNoLeaderEpoch,
             .origin = wire::offset_origin_in(partition.unknown_tags)};
       }

@@ -116,9 +116,8 @@ ProducerEntry from_wire(const wire::ProducerSnapshotProducerEntry& from,
   return entry;
 }
 
-}  // namespace
-
-base::SharedBytes encode_producer_snapshot(const ProducerState& state, base::Timestamp now) {
+base::SharedBytes snapshot_bytes(const ProducerState& state, base::Timestamp now,
+                                 bool with_endings) {
   wire::ProducerSnapshot snapshot;
   snapshot.producer_entries.reserve(state.producers().size());
   for (const auto& [id, entry] : state.producers()) {
@@ -129,8 +128,7 @@ base::SharedBytes encode_producer_snapshot(const ProducerState& state, base::Tim
     out.i16(kProducerSnapshotVersion);
     wire::encode(snapshot, kProducerSnapshotVersion, out);
     write_idle_times(state, now, out);
-    // What goes to a store or a fork has no time, and is the same from every replica and release.
-    if (now != base::kNoTimestamp) write_endings(state, out);
+    if (with_endings) write_endings(state, out);
     for (const auto& [id, entry] : state.producers()) write_earlier(entry, out);
     const auto chain = out.finish();
     ASSERT(chain.has_value());  // fixed-size fields, at most kProducersMax entries
@@ -138,6 +136,17 @@ base::SharedBytes encode_producer_snapshot(const ProducerState& state, base::Tim
   };
   snapshot.crc = base::crc32c(encode_with_version().span().subspan(kCheckedFrom));
   return encode_with_version();
+}
+
+}  // namespace
+
+base::SharedBytes encode_producer_snapshot(const ProducerState& state, base::Timestamp now) {
+  // What goes to a fork has no time, and is the same from every replica and release.
+  return snapshot_bytes(state, now, now != base::kNoTimestamp);
+}
+
+base::SharedBytes encode_producers_for_store(const ProducerState& state) {
+  return snapshot_bytes(state, base::kNoTimestamp, true);
 }
 
 std::expected<std::vector<ProducerEntry>, std::string> decode_producer_snapshot(base::Bytes file) {

@@ -24,6 +24,8 @@ inline constexpr std::size_t kProducerSnapshotEntryBytes = 46;
 // Producers that have written since the last check are stored as idle since `now`.
 [[nodiscard]] base::SharedBytes encode_producer_snapshot(const ProducerState& state,
                                                          base::Timestamp now = base::kNoTimestamp);
+// With the endings, by which a restored topic tells the outcome of a commit that is sent again.
+[[nodiscard]] base::SharedBytes encode_producers_for_store(const ProducerState& state);
 
 // The entries of a snapshot file, or what is wrong with it.
 [[nodiscard]] std::expected<std::vector<ProducerEntry>, std::string> decode_producer_snapshot(

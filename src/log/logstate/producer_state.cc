@@ -342,6 +342,20 @@ void ProducerState::clear(base::Offset end_offset) {
   end_offset_ = end_offset;
 }
 
+// A producer numbers its batches for a fork from 0 again, and those must not be taken for repeats
+// of what it wrote to the source. That holds also when the fork has been restored since.
+void ProducerState::begin_fork(const ForkEpochs& fork, const std::vector<EpochEntry>& epochs,
+                               base::Offset offset) {
+  if (!fork.inherits()) return clear(offset);
+  reset(record::kResetByPromotion);
+  const auto first = std::ranges::lower_bound(epochs, fork.inherited, {}, &EpochEntry::epoch);
+  if (first == epochs.begin()) return;
+  const base::Offset from = first == epochs.end() ? offset : first->start_offset;
+  std::erase_if(producers_, [from](const auto& one) {
+    return one.second.batch_count() > 0 && one.second.batch(0).last_offset < from;
+  });
+}
+
 std::optional<base::Offset> ProducerState::first_unstable_offset() const {
   if (ongoing_.empty() && unreplicated_.empty()) return std::nullopt;
   if (ongoing_.empty()) return unreplicated_.begin()->first;

@@ -23,6 +23,8 @@
 #include "base/heap_bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "logstate/fork_epochs.h"
+#include "logstate/leader_epoch_cache.h"
 #include "record/batch.h"
 #include "record/control.h"
 #include "wire/error_code.h"
@@ -62,7 +64,7 @@ class ProducerEntry {
   std::optional<base::Offset> current_txn_first_offset;
   TxnEnding ending = TxnEnding::kUnknown;
 
-  // The producer wrote the topic before a promotion, and has not since.
+  // The producer wrote the topic before a promotion or a restore, and has not since.
   [[nodiscard]] bool inherited() const { return coordinator_epoch == kInheritedProducer; }
 
   // Oldest first.
@@ -143,6 +145,9 @@ class ProducerState {
   // unless they have an open transaction here, and takes over since when the others are idle.
   void follow_expiry_of(const ProducerState& log);
   void clear(base::Offset end_offset);
+  // Before the first own batch, which begins at `offset`. `epochs` are the log's. Repeatable.
+  void begin_fork(const ForkEpochs& fork, const std::vector<EpochEntry>& epochs,
+                  base::Offset offset);
 
   // First offset of the oldest transaction that is open, or decided above the high watermark: the
   // last stable offset is the smaller of this and the high watermark.

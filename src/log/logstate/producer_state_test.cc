@@ -366,6 +366,20 @@ TEST(InheritedProducer, RepeatsNothingAndJumpsAheadOnce) {
   EXPECT_EQ(log.append({.producer = kId, .sequence = 30}), ErrorCode::kOutOfOrderSequenceNumber);
 }
 
+TEST(InheritedProducer, IsNotOneOfTheSourceOfARestoredFork) {
+  constexpr std::int64_t kId = std::int64_t{1} << 51;
+  using base::LeaderEpoch;
+  Log log;
+  ASSERT_EQ(log.append({.producer = kId}), ErrorCode::kNone);
+  const Offset forked_at(log.next_);
+  ASSERT_EQ(log.append({.producer = kId + 1}), ErrorCode::kNone);
+  log.state.begin_fork({.first_own = LeaderEpoch(9), .inherited = LeaderEpoch(4)},
+                       {{LeaderEpoch(0), Offset(0)}, {LeaderEpoch(5), forked_at}},
+                       Offset(log.next_));
+  EXPECT_EQ(log.append({.producer = kId}), ErrorCode::kNone);
+  EXPECT_EQ(log.append({.producer = kId + 1}), ErrorCode::kDuplicateSequenceNumber);
+}
+
 TEST(InheritedProducer, MayShareACountedIdWithAnother) {
   Log log;
   ASSERT_EQ(log.append({}), ErrorCode::kNone);

@@ -18,7 +18,7 @@ class Forked : public ::testing::Test {
     return {.segment_bytes = 1'000,
             .index_interval_bytes = 200,
             .retention_time = base::Milliseconds64(-1),
-            .fork_epoch = LeaderEpoch(fork_epoch)};
+            .fork = {.first_own = LeaderEpoch(fork_epoch)}};
   }
   void begin(int batches) {
     world_.start();

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "config/topic_config.h"
+#include "logstate/fork_epochs.h"
 
 namespace moldau::storage {
 
@@ -63,7 +64,7 @@ struct LogOptions {
   bool preallocate = false;  // a segment takes its whole size when it is begun
   // Offset indexes stay in memory once they were needed: readers come at any offset.
   bool pins_indexes = false;
-  base::LeaderEpoch fork_epoch{0};  // batches of lower epochs came from another topic
+  logstate::ForkEpochs fork{};
   // See tier_access.h. The local limits have -2 resolved.
   bool tiered = false;
   bool tier_copy_disabled = false;

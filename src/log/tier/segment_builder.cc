@@ -44,10 +44,10 @@ void sort_aborted(std::vector<logstate::AbortedTxn>& aborted) {
 }
 
 SegmentBuilder::SegmentBuilder(Manifest& manifest, logstate::ProducerState& producers,
-                               base::LeaderEpoch fork_epoch, std::size_t chunk_bytes)
+                               logstate::ForkEpochs fork, std::size_t chunk_bytes)
     : manifest_(&manifest),
       producers_(&producers),
-      fork_epoch_(fork_epoch),
+      fork_(fork),
       chunk_bytes_(chunk_bytes),
       end_(manifest.end) {}
 
@@ -57,9 +57,9 @@ std::expected<void, std::string> SegmentBuilder::replay(const record::BatchView&
   const base::LeaderEpoch before = epochs.empty() ? base::kNoLeaderEpoch : epochs.back().epoch;
   if (header.partition_leader_epoch > before) {
     // Before its first batch a manifest has no epoch, which is below 0 too.
-    const bool forked = fork_epoch_ > base::LeaderEpoch(0);
-    if (forked && before < fork_epoch_ && header.partition_leader_epoch >= fork_epoch_) {
-      producers_->clear(header.base_offset);
+    const bool forked = fork_.first_own > base::LeaderEpoch(0);
+    if (forked && before < fork_.first_own && header.partition_leader_epoch >= fork_.first_own) {
+      producers_->begin_fork(fork_, epochs, header.base_offset);
     }
     const base::Offset start = std::max(header.base_offset, end_);
     std::erase_if(epochs, [start](const auto& entry) { return entry.start_offset >= start; });
@@ -123,7 +123,7 @@ BuiltSegment SegmentBuilder::finish(ObjectId id, std::vector<logstate::AbortedTx
                      .batches = std::move(batches_),
                      .index = {}};
   built.index = encode(Index{.aborted = std::move(aborted),
-                             .producers = logstate::encode_producer_snapshot(*producers_)});
+                             .producers = logstate::encode_producers_for_store(*producers_)});
   built.segment.index_bytes = static_cast<std::uint32_t>(built.index.size());
   manifest.segments.push_back(built.segment);
   manifest.end = end_;

@@ -32,10 +32,10 @@ void sort_aborted(std::vector<logstate::AbortedTxn>& aborted);
 class SegmentBuilder {
  public:
   // It goes on at the manifest's end, where `producers` stand. Both must outlive it, and change
-  // with each call: after a failure they are of no use. Producers of epochs below `fork_epoch` are
-  // forgotten with the first batch of a later one, as the log does.
-  SegmentBuilder(Manifest& manifest, logstate::ProducerState& producers,
-                 base::LeaderEpoch fork_epoch, std::size_t chunk_bytes);
+  // with each call: after a failure they are of no use. With the first own batch of `fork` the
+  // producers change as they do in the log.
+  SegmentBuilder(Manifest& manifest, logstate::ProducerState& producers, logstate::ForkEpochs fork,
+                 std::size_t chunk_bytes);
 
   // Whole batches that end above end().
   [[nodiscard]] std::expected<void, std::string> add(const base::SharedBytes& batches);
@@ -51,7 +51,7 @@ class SegmentBuilder {
 
   Manifest* manifest_;
   logstate::ProducerState* producers_;
-  base::LeaderEpoch fork_epoch_;
+  logstate::ForkEpochs fork_;
   std::size_t chunk_bytes_;
   base::Offset end_;
   std::vector<Chunk> chunks_;

@@ -30,7 +30,8 @@ class SegmentAfterOpenTransaction : public ::testing::Test {
 
   void build(std::int32_t fork_epoch, record::BuilderOptions options) {
     options.base_offset = manifest_.end;
-    SegmentBuilder builder(manifest_, producers_, base::LeaderEpoch(fork_epoch), 1'000);
+    SegmentBuilder builder(manifest_, producers_, {.first_own = base::LeaderEpoch(fork_epoch)},
+                           1'000);
     ASSERT_TRUE(builder.add(one_record_batch(options)));
     static_cast<void>(builder.finish({.base = options.base_offset}, {}, base::Timestamp(1)));
   }

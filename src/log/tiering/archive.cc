@@ -294,7 +294,7 @@ rt::Task<Result<void>> Archive::cut_last_segment(tier::Manifest* manifest, CutTe
   // The manifest's epochs are complete, and must not be taken from the batches again.
   tier::Manifest scratch{.end = old.id.base};
   logstate::ProducerState producers = CO_TRY(co_await last_producers(manifest));
-  tier::SegmentBuilder builder(scratch, producers, base::LeaderEpoch(0), tier::kChunkBytes);
+  tier::SegmentBuilder builder(scratch, producers, {}, tier::kChunkBytes);
   for (std::size_t i = 0; i < old.chunks.size(); ++i) {
     const base::SharedBytes chunk = CO_TRY(co_await read_chunk(old, i));
     const auto kept = CO_TRY(batches_below(chunk, terms, loop_->wall_now(), manifest->end));

@@ -12,15 +12,19 @@
 namespace moldau::tiering {
 namespace {
 
-std::vector<record::StoredBatch> aborts_of(const logstate::ProducerState& producers) {
+// By the next epoch a coordinator tells the abort of a restore from the producer's earlier ones.
+std::vector<record::StoredBatch> aborts_of(const logstate::ProducerState& producers,
+                                           bool restored) {
   std::vector<record::StoredBatch> markers;
   for (const auto& [first, id] : producers.open_transactions()) {
     const logstate::ProducerEntry* producer = producers.find(id);
+    const base::ProducerEpoch next(
+        static_cast<std::int16_t>(std::min(producer->epoch.value() + 1, INT16_MAX)));
     markers.push_back(
         record::end_txn_batch({.committed = false,
                                .coordinator_epoch = std::max(producer->coordinator_epoch, 0),
                                .producer_id = id,
-                               .producer_epoch = producer->epoch,
+                               .producer_epoch = restored ? next : producer->epoch,
                                .timestamp = producer->last_timestamp}));
   }
   return markers;
@@ -54,12 +58,13 @@ rt::Task<Result<void>> settle_producers(rt::Loop* loop, storage::Log* log, const
                             facts->config->link.state == config::LinkState::kOpen;
   if (!forked && !lost_markers) co_return Result<void>();
 
-  std::vector<record::StoredBatch> markers = aborts_of(log->producers());
+  std::vector<record::StoredBatch> markers =
+      aborts_of(log->producers(), forked && log->options().fork.inherits());
   if (!markers.empty()) loop->mark("inherited transaction aborted");
   // Without an era a replica may run release 0.7.0, which would forget the origins too.
   const bool went_back = new_era || (inheritance.just_begun && inheritance.unnoticed &&
                                      !has_merged_origins(log->producers()));
-  // A fork forgets all producers with its first own batch.
+  // A fork forgets or inherits all producers with its first own batch.
   if (!forked && went_back && has_had_transactions(log->producers())) {
     markers.push_back(record::end_txn_batch({.committed = true,
                                              .producer_id = record::kResetProducerId,

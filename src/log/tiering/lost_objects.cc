@@ -45,11 +45,11 @@ rt::Task<Result<logstate::ProducerState>> producers_in_index(const Archive* arch
 }
 
 rt::Task<Result<void>> replay_segment(const Archive* archive, const tier::Manifest* manifest,
-                                      tier::Segment segment, base::LeaderEpoch fork_epoch,
+                                      tier::Segment segment, logstate::ForkEpochs fork,
                                       logstate::ProducerState* producers) {
   tier::Manifest before{.end = segment.id.base, .epochs = manifest->epochs};
   std::erase_if(before.epochs, [&](const auto& one) { return one.start_offset >= before.end; });
-  tier::SegmentBuilder builder(before, *producers, fork_epoch, tier::kChunkBytes);
+  tier::SegmentBuilder builder(before, *producers, fork, tier::kChunkBytes);
   for (std::size_t i = 0; i < segment.chunks.size(); ++i) {
     const auto batches = CO_TRY(co_await chunk_unless_lost(archive, segment, i));
     if (!batches) {
@@ -120,7 +120,7 @@ rt::Task<Result<std::optional<base::Offset>>> end_of_loss(const Archive* archive
 
 rt::Task<Result<logstate::ProducerState>> producers_at_end(const Archive* archive,
                                                            const tier::Manifest* manifest,
-                                                           base::LeaderEpoch fork_epoch) {
+                                                           logstate::ForkEpochs fork) {
   const std::vector<tier::Segment>& segments = manifest->segments;
   logstate::ProducerState producers;
   std::size_t known = segments.size();  // `producers` are those behind so many segments
@@ -136,18 +136,17 @@ rt::Task<Result<logstate::ProducerState>> producers_at_end(const Archive* archiv
   }
   if (known == segments.size()) co_return producers;
   for (; known < segments.size(); ++known) {
-    CO_TRY(co_await replay_segment(archive, manifest, segments[known], fork_epoch, &producers));
+    CO_TRY(co_await replay_segment(archive, manifest, segments[known], fork, &producers));
   }
   take_open_transactions(*manifest, producers);
   co_return producers;
 }
 
 rt::Task<Result<Border>> border_from(const Archive* archive, const tier::Manifest* manifest,
-                                     base::Offset least, base::LeaderEpoch fork_epoch) {
+                                     base::Offset least, logstate::ForkEpochs fork) {
   auto first = co_await first_border(archive, manifest, least);
   if (first || !is_loss(first.error())) co_return first;
-  logstate::ProducerState producers =
-      CO_TRY(co_await producers_at_end(archive, manifest, fork_epoch));
+  logstate::ProducerState producers = CO_TRY(co_await producers_at_end(archive, manifest, fork));
   co_return Border{.offset = manifest->end, .producers = std::move(producers)};
 }
 

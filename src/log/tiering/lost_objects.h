@@ -18,7 +18,7 @@ namespace moldau::tiering {
 // the batches since. Without those batches the result has every open transaction, and lacks the
 // sequence numbers that are not known, as if their producers had expired.
 [[nodiscard]] rt::Task<Result<logstate::ProducerState>> producers_at_end(
-    const Archive* archive, const tier::Manifest* manifest, base::LeaderEpoch fork_epoch);
+    const Archive* archive, const tier::Manifest* manifest, logstate::ForkEpochs fork);
 
 // An offset at which a log can begin, since the producers there are known.
 struct Border {
@@ -29,7 +29,6 @@ struct Border {
 // The end of the first segment that reaches `least`. Without its index, the manifest's end.
 [[nodiscard]] rt::Task<Result<Border>> border_from(const Archive* archive,
                                                    const tier::Manifest* manifest,
-                                                   base::Offset least,
-                                                   base::LeaderEpoch fork_epoch);
+                                                   base::Offset least, logstate::ForkEpochs fork);
 
 }  // namespace moldau::tiering

@@ -187,7 +187,7 @@ rt::Task<Result<void>> OrphanRescue::append(Range* range, const Orphan* orphan,
   tier::Manifest& manifest = range->stored.manifest;
   logstate::ProducerState producers = CO_TRY(co_await range->archive.last_producers(&manifest));
   const tier::ObjectId id = range->archive.new_id(manifest.end, orphan->id.writer);
-  tier::SegmentBuilder builder(manifest, producers, base::LeaderEpoch(0), tier::kChunkBytes);
+  tier::SegmentBuilder builder(manifest, producers, {}, tier::kChunkBytes);
   std::vector<logstate::AbortedTxn> aborted;
   for (const record::BatchView& batch : orphan->batches) {
     if (batch.header().next_offset() <= from) continue;

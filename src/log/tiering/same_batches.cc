@@ -174,7 +174,7 @@ rt::Task<Result<WitnessFound>> last_witness_in(Copies copies, base::SharedBytes 
     const base::SharedBytes local = CO_TRY(co_await take_local(copies.log, &rest));
     const ComparisonRules rules{
         .range = range,
-        .fork_epoch = log.options().fork_epoch,
+        .fork_epoch = log.options().fork.first_own,
         .compacted_upto =
             log.options().cleanup_compact
                 ? log.end_offset()

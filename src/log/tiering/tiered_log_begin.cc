@@ -304,7 +304,7 @@ rt::Task<TieredLog::Done> TieredLog::keep_what_is_lost(Visit* visit, tier::Manif
 rt::Task<Result<storage::Seed>> TieredLog::seed_at(Visit* visit, tier::Manifest stored,
                                                    base::Offset least) {
   const Border border =
-      CO_TRY(co_await border_from(&visit->store(), &stored, least, log_->options().fork_epoch));
+      CO_TRY(co_await border_from(&visit->store(), &stored, least, log_->options().fork));
   // A log start that this replica has acknowledged holds, although the manifest may not have it
   // yet.
   co_return storage::Seed{.log_start = std::max(stored.start, log_->log_start_offset()),

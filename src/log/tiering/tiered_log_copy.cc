@@ -169,7 +169,7 @@ rt::Task<TieredLog::Done> TieredLog::append_segments(Visit* visit, tier::Manifes
                                                      tier::CopyPlan plan,
                                                      std::size_t segments_max) {
   logstate::ProducerState producers =
-      CO_TRY(co_await producers_at_end(&visit->store(), next, log_->options().fork_epoch));
+      CO_TRY(co_await producers_at_end(&visit->store(), next, log_->options().fork));
   for (std::size_t count = 0; count < segments_max && next->end < plan.full_upto; ++count) {
     CO_TRY(of_log(co_await access_.load()));
     if (next->end >= plan.all_upto && access_.size_from(next->end).about < segment_bytes(*visit)) {
@@ -193,7 +193,7 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
   rt::Loop& loop = tier_->loop();
   const base::Offset from = next->end;
   const std::size_t bytes_max = segment_bytes(*visit);
-  tier::SegmentBuilder builder(*next, *producers, log_->options().fork_epoch,
+  tier::SegmentBuilder builder(*next, *producers, log_->options().fork,
                                std::min(tier::kChunkBytes, bytes_max / 2));
   while (builder.end() < upto && builder.bytes() < bytes_max) {
     const storage::ReadResult part = CO_TRY(of_log(co_await access_.read(

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "config/internal/known_values.h"
 #include "config/layers.h"
+#include "config/link_history.h"
 #include "config/residency.h"
 #include "config/table.h"
 #include "config/tier_settings.h"
@@ -210,6 +211,8 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
   read_schemas(values, topic);
   values.read("moldau.lookup", topic.lookup);
   values.read("moldau.fork.epoch", topic.fork_epoch);
+  topic.inherited_epoch = static_cast<std::int32_t>(std::clamp<std::int64_t>(
+      whole_number_of(text_at(overrides, kRestoredProducersKey)).value_or(-1), -1, INT32_MAX));
   topic.link = topic_link_of(overrides);
   topic.unreadable_key = find_unreadable(broker, overrides);
   if (topic.unreadable_key.ends_with("cleanup.policy")) {

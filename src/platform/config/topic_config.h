@@ -77,7 +77,8 @@ struct TopicConfig {
   SchemaDemand value_schema = SchemaDemand::kNone;
   SchemaDemand key_schema = SchemaDemand::kNone;
   SubjectNaming subject_naming = SubjectNaming::kTopic;
-  std::int32_t fork_epoch = 0;  // 0: the topic is no fork
+  std::int32_t fork_epoch = 0;        // 0: the topic is no fork
+  std::int32_t inherited_epoch = -1;  // kRestoredProducersKey; -1: the topic is not restored
   TopicLink link;
   // The broker's, for all topics; here so that a change reaches the logs like any other.
   base::Milliseconds64 producer_id_expiration{86'400'000};

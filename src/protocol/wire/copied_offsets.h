@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/endian.h"
 #include "base/time.h"
+#include "wire/tag_content.h"
 #include "wire/unknown_tag.h"
 
 namespace moldau::wire {
@@ -27,10 +28,6 @@ inline constexpr std::uint32_t kTransactionalOffsetTag = 19'915;
 // Frozen, and without content. In OffsetCommit: these copies are a promotion's last.
 inline constexpr std::uint32_t kLastCopyTag = 19'916;
 
-[[nodiscard]] inline bool has_offset_tag(const UnknownTags& tags, std::uint32_t tag) {
-  return std::ranges::count(tags, tag, &UnknownTag::tag) > 0;
-}
-
 struct OffsetOrigin {
   base::Timestamp committed_at;
   bool copied = false;
@@ -41,11 +38,11 @@ struct OffsetOrigin {
 }
 
 [[nodiscard]] inline bool marks_copied_offsets(const UnknownTags& tags) {
-  return std::ranges::count(tags, kCopiedOffsetTag, &UnknownTag::tag) > 0;
+  return has_tag(tags, kCopiedOffsetTag);
 }
 
 [[nodiscard]] inline bool asks_offset_origins(const UnknownTags& tags) {
-  return std::ranges::count(tags, kOffsetOriginTag, &UnknownTag::tag) > 0;
+  return has_tag(tags, kOffsetOriginTag);
 }
 
 [[nodiscard]] inline UnknownTag offset_origin_tag(OffsetOrigin origin) {

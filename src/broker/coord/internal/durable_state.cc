@@ -233,8 +233,7 @@ void DurableState::apply(const OffsetRecord& record, base::ProducerId producer_i
   if (record.value) {
     if (const PartitionOffsets* now = partition->second.latest()) next = *now;
     CommittedOffset offset = offset_of(*record.value, order_);
-    const bool elsewhere =
-        wire::has_offset_tag(record.value->unknown_tags, wire::kTransactionalOffsetTag);
+    const bool elsewhere = wire::has_tag(record.value->unknown_tags, wire::kTransactionalOffsetTag);
     offset.producer_id = elsewhere ? kProducerAtSource : producer_id;
     if (producer_id == base::kNoProducerId) {
       next.committed = std::move(offset);

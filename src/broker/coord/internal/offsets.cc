@@ -65,14 +65,13 @@ bool is_late_copy(const Shard& shard, const Request& request, const base::TopicN
   const config::TopicLink link =
       config::topic_link_of(shard.image->configs(metadata::ResourceType::kTopic, topic.view()));
   return link.state == kClosing || (link.state == kOpen && link.step > 0) ||
-         (link.state == kSealing &&
-          !wire::has_offset_tag(request.unknown_tags, wire::kLastCopyTag));
+         (link.state == kSealing && !wire::has_tag(request.unknown_tags, wire::kLastCopyTag));
 }
 
 // A job's members would go on from older offsets, so the link has to remove them first.
 bool passes_members(const Shard& shard, const base::GroupId& group, const base::TopicName& topic,
                     const auto& partition) {
-  return !wire::has_offset_tag(partition.unknown_tags, wire::kTransactionalOffsetTag) &&
+  return !wire::has_tag(partition.unknown_tags, wire::kTransactionalOffsetTag) &&
          returns_with_topic(shard, group, {topic, partition.partition_index},
                             partition.committed_offset);
 }
@@ -222,7 +221,7 @@ wire::UnknownTags commit_tags(Upkeep& upkeep, const Moment& moment, bool copied,
 
 wire::UnknownTags tags_of(const auto& partition, wire::UnknownTags tags) {
   if (wire::marks_copied_offsets(tags) &&
-      wire::has_offset_tag(partition.unknown_tags, wire::kTransactionalOffsetTag)) {
+      wire::has_tag(partition.unknown_tags, wire::kTransactionalOffsetTag)) {
     tags.push_back({.tag = wire::kTransactionalOffsetTag, .bytes = {}});
     std::ranges::sort(tags, {}, &wire::UnknownTag::tag);
   }
@@ -421,7 +420,7 @@ OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
     if (group == nullptr) entry = nullptr;
   }
   const AskedTags asked{wire::asks_offset_origins(request.unknown_tags),
-                        wire::has_offset_tag(request.unknown_tags, wire::kTransactionalOffsetTag)};
+                        wire::has_tag(request.unknown_tags, wire::kTransactionalOffsetTag)};
   if (!request.topics) {
     if (entry != nullptr) fetch_all(*entry, view, asked, response);
     return response;

@@ -137,10 +137,11 @@ rt::Task<Result<void>> make_private(LogState* log, SegmentRef segment) {
 }
 
 void forget_inherited_producers(LogState& log, const record::BatchHeader& next) {
-  const base::LeaderEpoch first_own = log.options->fork_epoch;
+  const base::LeaderEpoch first_own = log.options->fork.first_own;
   if (first_own <= base::LeaderEpoch(0) || next.partition_leader_epoch < first_own) return;
   const auto before = log.epochs.epoch_for_offset(next.base_offset - 1);
-  if (before && *before < first_own) log.producer_state().clear(next.base_offset);
+  if (!before || *before >= first_own) return;
+  log.producer_state().begin_fork(log.options->fork, log.epochs.entries(), next.base_offset);
 }
 
 }  // namespace moldau::storage::internal

@@ -44,8 +44,8 @@ struct ForkNote {
 // The same, and free for a segment that was never shared.
 [[nodiscard]] rt::Task<Result<void>> make_private(LogState* log, SegmentRef segment);
 
-// Before the batch counts for the producers. A producer numbers its batches for a fork from 0
-// again, and those must not be taken for repeats of what it wrote to the source.
+// Before the batch counts for the producers. With its first own batch a fork forgets them, and a
+// restored topic inherits them.
 void forget_inherited_producers(LogState& log, const record::BatchHeader& next);
 
 }  // namespace moldau::storage::internal
