@@ -148,18 +148,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   round->reports = co_await home_->gather({});
   plan(*round);
-  for (const links::SourceTopic& topic : round->topics) {
-    const auto planned = round->plans.find(topic.name);
-    if (planned == round->plans.end() || planned->second.state != wire::link_word::kFailingBack) {
-      continue;
-    }
-    const auto local = links::LocalTopic::find(*round->image, topic.name.view());
-    if (local && (home_->is_compacted(*local) ||
-                  links::has_compacted_tail(*local, round->reports, planned->second))) {
-      co_await prove_table(home_, source_.get(), &topic, *local, &round->reports, &planned->second,
-                           &table_scans_);
-    }
-  }
+  co_await prove_tables(round);
   co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
   problem = co_await copy_groups(round);
   if (!link_.merges()) co_await follow_cuts(round);
@@ -168,6 +157,31 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   co_await look_for_late_records(round);
   co_return problem;
+}
+
+rt::Task<> LinkManager::prove_tables(Round* round) {
+  std::vector<std::pair<const links::SourceTopic*, links::LocalTopic>> failing_back;
+  wire::ReportLinksRequest asked{.with_written = true};
+  for (const links::SourceTopic& topic : round->topics) {
+    const auto planned = round->plans.find(topic.name);
+    if (planned == round->plans.end() || planned->second.state != wire::link_word::kFailingBack) {
+      continue;
+    }
+    const auto local = links::LocalTopic::find(*round->image, topic.name.view());
+    if (!local || planned->second.changes.empty()) continue;
+    failing_back.emplace_back(&topic, *local);
+    asked.topics.push_back(local->id());
+  }
+  if (failing_back.empty()) co_return;
+  const links::Reports reports = co_await home_->gather(std::move(asked));
+  for (const auto& [topic, local] : failing_back) {
+    links::Plan& planned = round->plans[topic->name];
+    // Only its leaders can tell that a topic was never compacted. It waits for them fenced.
+    if (home_->is_compacted(local) || reports.all_of(local).empty() ||
+        links::has_compacted_tail(local, reports, planned)) {
+      co_await prove_table(home_, source_.get(), topic, local, &reports, &planned, &table_scans_);
+    }
+  }
 }
 
 rt::Task<> LinkManager::follow_cuts(Round* round) {
@@ -298,6 +312,14 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
     // A description takes any other note of a promoted topic for one from before the promotion.
     if (planned.state == wire::link_word::kRefused && has_promoted(*round.image, link_, name)) {
       topic.state = wire::link_word::kPromoted;
+    }
+    // A mirror that was promoted during the round would see a circle in its source's failing back.
+    if (planned.state == wire::link_word::kStopped &&
+        has_promoted(*home_->broker().image(), link_, name) &&
+        !has_promoted(*round.image, link_, name)) {
+      topic.state = wire::link_word::kStarting;
+      topic.problem.clear();
+      continue;
     }
     if (states[name] == topic.state || planned.state == wire::link_word::kStarting) continue;
     log_.write(planned.problem.empty() ? base::LogLevel::kInfo : base::LogLevel::kWarn,

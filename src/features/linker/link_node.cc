@@ -369,8 +369,9 @@ rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest re
   const std::set<base::TopicId> checked(request.checked_topics.begin(),
                                         request.checked_topics.end());
   for (const std::unique_ptr<LoopLinks>& one : loops_) {
-    auto reports = co_await rt::call(home_.loop(), one->loop(),
-                                     one->report(request.topics, request.producer_id));
+    auto reports =
+        co_await rt::call(home_.loop(), one->loop(),
+                          one->report(request.topics, request.producer_id, request.with_written));
     if (!checked.empty()) {
       reports = co_await rt::call(home_.loop(), one->loop(),
                                   one->read_back(std::move(reports), checked, age));

@@ -10,7 +10,9 @@
 #include "config/topic_config.h"
 #include "linker/abort_markers.h"
 #include "linker/home.h"
+#include "links/merge_history.h"
 #include "links/plan.h"
+#include "links/restored_term.h"
 #include "links/trim_plan.h"
 #include "links/unreadable.h"
 #include "replication/route.h"
@@ -65,12 +67,27 @@ auto imports_of(const storage::Log& log) {
   return imports;
 }
 
-void tell_producer(links::PartitionReport& told, const logstate::ProducerEntry* entry) {
+void tell_producer(links::PartitionReport& told, const storage::Log& log, base::ProducerId id) {
+  const logstate::ProducerEntry* entry = log.producers().find(id);
   told.producer_ending =
       std::to_underlying(entry == nullptr ? logstate::TxnEnding::kUnknown : entry->ending);
   if (entry == nullptr) return;
   told.producer_epoch = entry->epoch;
-  told.producer_inherited = entry->inherited();
+  // A restored log marks its entries only with its first own batch.
+  const logstate::ForkEpochs& fork = log.options().fork;
+  told.producer_inherited =
+      entry->inherited() ||
+      (fork.inherits() && log.epoch_for_offset(log.end_offset() - 1) < fork.first_own);
+}
+
+// A log takes any gap in what it copies for compaction. Where a link has begun late or skipped a
+// range, only the own cleaner's mark is evidence.
+base::Offset compacted_upto_of(const links::LocalTopic& topic, const PullTarget& led,
+                               const storage::Log& log) {
+  const base::Offset marked = log.compaction_marks().compacted_upto;
+  if (marked <= log.cleaned_upto()) return marked;
+  const links::CopyNote note = links::read_note(topic.settings(), {}, index_of(led), false).note;
+  return note.owed_from > base::Offset(0) ? log.cleaned_upto() : marked;
 }
 
 }  // namespace
@@ -211,6 +228,7 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
       std::vector<links::Checkpoint>& of_peer = checkpoints[peer.link];
       if (of_peer.empty()) of_peer = links::checkpoints_of(topic, peer);
       target.mirrored = links::offset_at(mirrored[peer.link], index_of(target));
+      target.kin = links::kin_of(topic, peer);
       target.checkpoint = of_peer[index_of(target)];
       give_note(target, topic);
       target.peer_cluster_id = peer.cluster_id;
@@ -315,16 +333,21 @@ rt::Task<> LoopLinks::rewind(base::TopicIdPartition id, std::int64_t step, base:
 }
 
 rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base::TopicId> topics,
-                                                                base::ProducerId producer) {
+                                                                base::ProducerId producer,
+                                                                bool with_written) {
   std::vector<links::PartitionReport> reports;
   if (scope_.stop_requested()) co_return reports;
   std::ranges::sort(topics);
   const broker::ImagePtr image = replicas_->image();
   for (const links::LocalTopic& topic : links::linked_topics(*image)) {
-    const bool traced = producer != base::kNoProducerId && topic.step() > 0;
-    if (topic.state() == config::LinkState::kOpen && !topic.merged() && !traced) continue;
+    const bool traced = producer != base::kNoProducerId &&
+                        (topic.step() > 0 || links::has_restored_producers(topic));
+    if (topic.state() == config::LinkState::kOpen && !topic.merged() && !traced && !with_written)
+      continue;
     if (!topics.empty() && !std::ranges::binary_search(topics, topic.id())) continue;
     for (const PullTarget& led : led_of(topic)) {
+      if (with_written && ready(led.id) == nullptr) co_await load(led.id);
+      if (scope_.stop_requested()) co_return reports;
       const broker::Partition* partition = ready(led.id);
       if (partition == nullptr) continue;
       const replica::Replica& replica = *partition->replica();
@@ -341,11 +364,12 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       told.high_watermark = replica.high_watermark();
       told.open_transactions = static_cast<std::int32_t>(producers.open_transactions().size());
       told.has_producers = has_running_producers(producers);
-      if (producer != base::kNoProducerId) tell_producer(told, producers.find(producer));
+      if (producer != base::kNoProducerId) tell_producer(told, *partition->log(), producer);
       const replica::MissingStart missing = partition->missing_start();
       told.damaged = partition->log()->is_damaged() || missing.from < missing.upto;
       told.commits_end = producers.commits_end();
       if (topic.state() == config::LinkState::kSealing) tell_tail(topic, *partition, told);
+      told.compacted_upto = compacted_upto_of(topic, led, *partition->log());
       told.imports = imports_of(*partition->log());
       told.replicas_agree = !replica.under_min_isr() &&
                             replica.followers_with(told.end).size() + 1 == replica.isr().size();

@@ -32,7 +32,8 @@ class LoopLinks {
   rt::Task<> follow(broker::ImagePtr image, LinkRates rates);
   // Of all linked topics when none is named.
   rt::Task<std::vector<links::PartitionReport>> report(std::vector<base::TopicId> topics,
-                                                       base::ProducerId producer);
+                                                       base::ProducerId producer,
+                                                       bool with_written);
   // Adds what a read of these mirrors has found, which has begun at most `age` ago.
   rt::Task<std::vector<links::PartitionReport>> read_back(
       std::vector<links::PartitionReport> reports, std::set<base::TopicId> topics,

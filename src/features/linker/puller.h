@@ -63,6 +63,7 @@ struct PullTarget {
   links::Checkpoint checkpoint;  // of a merged topic
   links::Dispute dispute;        // the same
   base::Offset mirrored{0};      // so far the log is a copy of the peer's, from before a promotion
+  std::vector<base::ProducerId> kin;  // see links::kin_of()
   links::StoredNote stored;
   links::Change change;         // of nothing yet, in the topic's present step
   std::int64_t partitions = 0;  // of its topic
@@ -125,6 +126,8 @@ class Puller {
     links::Checkpoint pending;       // committed once the high watermark has reached its own_end
     links::Checkpoint committed;
     links::HeldBatches held;
+    // The bare offset from which a merge has gone back. The log may have any batch below it.
+    base::Offset presumed{0};
     base::Offset flow_mark{0};  // replicas have to reach it before much more is appended
     std::size_t bytes_since_mark = 0;
 
@@ -173,8 +176,11 @@ class Puller {
   void doubt(Pull& pull, std::optional<record::BatchHeader> batch);
   rt::Task<> examine();
   rt::Task<std::vector<Doubt>> ask_about(const std::vector<PullRef>* pulls);
-  // False when the source has lost records, and the doubt remains until it is known which.
+  // False when the doubt remains until the two logs have been compared.
   [[nodiscard]] bool settle(Pull& pull, const Doubt& asked);
+  // Whether a merge is to go on at an offset that no batch vouches for, as one from a lineage.
+  [[nodiscard]] bool presumes(const Pull& pull) const;
+  rt::Task<bool> test_presumption(PullRef pull, Doubt asked);
   rt::Task<bool> stop_for_loss(PullRef pull, links::Shown shown);
   rt::Task<std::optional<links::Mark>> find_divergence(PullRef pull, broker::Partition* partition,
                                                        links::Shown shown);

@@ -10,10 +10,12 @@ namespace moldau::linker {
 rt::Task<bool> Puller::import_missing(PullRef pull, links::Batches batches) {
   links::Batches disputed;
   std::ranges::copy_if(batches, std::back_inserter(disputed), [&](const record::BatchView& batch) {
-    return pull->target.dispute.touches(batch.header()) && !record::Origin::of(batch.header());
+    return (pull->target.dispute.touches(batch.header()) ||
+            batch.header().base_offset < pull->presumed) &&
+           !record::Origin::of(batch.header());
   });
   if (disputed.empty()) {
-    if (pull->cursor >= pull->target.dispute.upto) pull->held = {};
+    if (pull->cursor >= std::max(pull->target.dispute.upto, pull->presumed)) pull->held = {};
     co_return import_all(*pull, batches);
   }
   broker::Partition* partition = writable(*pull);
@@ -41,7 +43,8 @@ rt::Task<std::string> Puller::find_held(PullRef pull, storage::Log* log,
                                         const links::Batches* wanted, links::HeldBatches* held) {
   const base::Offset end = log->end_offset();
   if (!held->covers(*wanted)) {
-    const base::Timestamp since = held->begin(*wanted, pull->target.dispute.end());
+    const base::Timestamp since =
+        held->begin(*wanted, std::max(pull->target.dispute.end(), pull->presumed));
     if (since > base::Timestamp(0)) {
       const auto found = co_await log->offset_for_timestamp(since, end);
       if (!found) co_return found.error().message;

@@ -88,6 +88,7 @@ void Puller::prepare_merge(Pull& pull, const broker::Partition& partition) {
   const links::Checkpoint from = links::resume_from(stored, note, own_end);
   if (from.last.end >= pull.committed.last.end) pull.committed = from;
   pull.held = {};
+  pull.presumed = base::Offset(0);
   pull.pending = pull.committed;
   advance(pull, pull.committed.last);
   if (kind_ == PullKind::kTable) {

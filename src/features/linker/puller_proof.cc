@@ -109,18 +109,22 @@ rt::Task<std::optional<record::BatchHeader>> source_batch_at(client::Cluster* cl
   co_return batches->front().header();
 }
 
-// The first batch in the range; with an origin, the first import from there.
+// The first batch in the range; with origins, the first that was written at one of them. `own` is
+// the origin of those that are no imports.
 rt::Task<std::expected<std::optional<record::BatchHeader>, std::string>> own_batch_in(
     storage::Log* log, base::Offset from, base::Offset upto,
-    std::optional<base::ProducerId> origin) {
+    std::vector<base::ProducerId> origins = {}, base::ProducerId own = base::kNoProducerId) {
   while ((from = std::max(from, log->log_start_offset())) < upto) {
     const auto read = co_await log->read(
-        {.from = from, .upto = upto, .bytes_max = origin ? kSearchReadBytes : 1});
+        {.from = from, .upto = upto, .bytes_max = origins.empty() ? 1 : kSearchReadBytes});
     if (!read) co_return std::unexpected(read.error().message);
     const auto batches = links::whole_batches(read->batches);
     if (!batches) co_return std::unexpected("Its log here cannot be read.");
     for (const record::BatchView& batch : *batches) {
-      if (!origin || batch.header().producer_id == *origin) co_return batch.header();
+      const record::BatchHeader& header = batch.header();
+      if (origins.empty()) co_return header;
+      if (header.attributes.control() || record::is_placeholder(header)) continue;
+      if (std::ranges::count(origins, links::origin_of(header, own).id) > 0) co_return header;
     }
     if (read->next_offset <= from) break;
     from = read->next_offset;
@@ -154,6 +158,49 @@ rt::Task<std::optional<record::BatchHeader>> last_import_in(storage::Log* log,
   co_return last;
 }
 
+struct KinCompared {
+  std::optional<links::Mark> same;  // the newest batch that both logs have
+  bool differs = false;             // the source has another batch in the place of one
+  bool lost = false;                // and had sent that one itself
+};
+
+// Holds the log's batches of the source's history, below `upto` there, against the source's.
+// Nothing on any trouble.
+rt::Task<std::optional<KinCompared>> compare_kin(storage::Log* log, client::Cluster* source,
+                                                 PullTarget target, base::Offset start,
+                                                 base::Offset upto) {
+  KinCompared compared;
+  const base::ProducerId peer = links::origin_id(target.peer_cluster_id, target.source_id);
+  links::DivergenceSearch search(log->log_start_offset(), log->end_offset());
+  while (const std::optional<base::Offset> at = search.next()) {
+    const auto read = co_await own_batch_in(log, *at, search.upto(), target.kin, target.own_origin);
+    if (!read) co_return std::nullopt;
+    const std::optional<record::BatchHeader>& own = *read;
+    links::Mark mark;
+    if (own) mark = record::Origin::of(*own) ? links::Mark::of_import(*own) : links::Mark::of(*own);
+    mark.epoch = base::kNoLeaderEpoch;
+    if (!own || mark.end - mark.span >= upto) {
+      search.found_other();
+    } else if (mark.end <= start) {
+      search.found_deleted(own->next_offset());
+    } else {
+      const auto there = co_await source_batch_at(source, &target, std::min(mark.end, upto) - 1);
+      if (!there) co_return std::nullopt;
+      const Continuity found = links::judge_continuity(mark, {.batch = there});
+      const bool other = found == Continuity::kLost && !record::is_placeholder(*there);
+      compared.differs = compared.differs || other;
+      compared.lost = compared.lost || (other && own->producer_id == peer);
+      if (found == Continuity::kSameBatch || found == Continuity::kUntested) {
+        search.found_same(links::Mark::of(*there), own->next_offset());
+      } else {
+        search.found_other();
+      }
+    }
+  }
+  compared.same = search.newest_same();
+  co_return compared;
+}
+
 }  // namespace
 
 // A promotion makes the log forget its producers, and the first checkpoint is only an offset.
@@ -166,8 +213,7 @@ rt::Task<> Puller::recall_last_import(PullRef pull, broker::Partition* partition
   // The peer may have been restored, and have grown again, since it was mirrored.
   if (end == pull->target.mirrored) {
     const std::optional<record::BatchHeader> copied =
-        (co_await own_batch_in(partition->log(), end - 1, end, std::nullopt))
-            .value_or(std::nullopt);
+        (co_await own_batch_in(partition->log(), end - 1, end)).value_or(std::nullopt);
     if (!copied || copied->next_offset() != end || record::is_placeholder(*copied)) co_return;
     links::Mark mark = links::Mark::of(*copied);
     mark.epoch = base::kNoLeaderEpoch;
@@ -201,6 +247,10 @@ void Puller::fetches_over(Pull& pull, const std::shared_ptr<client::Channel>& ch
 }
 
 bool Puller::take_proof(Pull& pull, links::Batches& batches) {
+  if (presumes(pull)) {
+    doubt(pull, std::nullopt);
+    return false;
+  }
   if (!pull.last.identifies()) return go_on(pull, Continuity::kUntested);
   if (batches.empty()) {
     // Else the response had no room for it.
@@ -237,14 +287,20 @@ rt::Task<> Puller::examine() {
     }
     if (doubted.empty()) break;
     const std::vector<Doubt> doubts = co_await ask_about(&doubted);
-    std::vector<std::size_t> lost;
+    std::vector<std::size_t> unsettled;
     for (std::size_t i = 0; i < doubted.size(); ++i) {
-      if (!settle(*doubted[i], doubts[i])) lost.push_back(i);
+      if (!settle(*doubted[i], doubts[i])) unsettled.push_back(i);
     }
-    for (std::size_t first = 0; first < lost.size(); first += kSearchesAtOnceMax) {
+    for (std::size_t first = 0; first < unsettled.size(); first += kSearchesAtOnceMax) {
       rt::CallAll<bool> searches(*loop_);
-      for (std::size_t i = first; i < std::min(first + kSearchesAtOnceMax, lost.size()); ++i) {
-        searches.add(*loop_, stop_for_loss(doubted[lost[i]], doubts[lost[i]].shown));
+      for (std::size_t i = first; i < std::min(first + kSearchesAtOnceMax, unsettled.size()); ++i) {
+        const PullRef& pull = doubted[unsettled[i]];
+        const Doubt& asked = doubts[unsettled[i]];
+        if (links::judge_continuity(pull->last, asked.shown) == Continuity::kLost) {
+          searches.add(*loop_, stop_for_loss(pull, asked.shown));
+        } else {
+          searches.add(*loop_, test_presumption(pull, asked));
+        }
       }
       static_cast<void>(co_await searches);
     }
@@ -326,6 +382,7 @@ bool Puller::settle(Pull& pull, const Doubt& asked) {
       (note.stop->kind == links::StopKind::kLost || shown.leader_epoch < pull.last.epoch);
   const bool skipped = note.owed_from > pull.last.end;
   if (found == Continuity::kLost && told && !skipped && !loss_stands && !pull.dropped) return false;
+  if (found == Continuity::kUntested && told && presumes(pull) && !pull.dropped) return false;
   pull.doubt.reset();
   if (pull.dropped || skipped || scope_.stop_requested()) {
     retry(pull);
@@ -340,6 +397,52 @@ bool Puller::settle(Pull& pull, const Doubt& asked) {
     join_lane(pull, asked.leader);
   }
   return true;
+}
+
+bool Puller::presumes(const Pull& pull) const {
+  const links::CopyNote& note = pull.target.stored.note;
+  return kind_ == PullKind::kUnion && !pull.last.identifies() && pull.presumed == base::Offset(0) &&
+         pull.last.end > std::max(note.owed_from, base::Offset(0)) && note.rejoined.count == 0 &&
+         !note.stop && !intended(pull).stop;
+}
+
+// A writer that was restored has written some offsets twice, and nobody may have noticed. So the
+// merge goes back to a batch that both logs have. The stored checkpoint stays until the merge has
+// passed it, which makes the next leader search again.
+rt::Task<bool> Puller::test_presumption(PullRef pull, Doubt asked) {
+  const base::Offset presumed = pull->last.end;
+  const base::Offset start = std::max(asked.shown.start, pull->target.stored.note.owed_from);
+  std::optional<KinCompared> compared;
+  bool has_all = false;
+  if (broker::Partition* partition = writable(*pull)) {
+    const broker::Partition::Use use(*partition);
+    compared = KinCompared();
+    if (start < presumed) {
+      compared =
+          co_await compare_kin(partition->log(), examiner_.get(), pull->target, start, presumed);
+    }
+    has_all = partition->log()->log_start_offset() == base::Offset(0);
+    if (writable(*pull) != partition || scope_.stop_requested()) compared.reset();
+  }
+  if (compared && compared->lost) co_return co_await stop_for_loss(pull, asked.shown);
+  pull->doubt.reset();
+  if (!compared || pull->last.end != presumed) {
+    retry(*pull, "The source has yet to show which records both clusters have.");
+    co_return false;
+  }
+  // Without a common batch it would take again what retention has removed here.
+  const base::Offset first = has_all || compared->differs ? start : presumed;
+  advance(*pull, compared->same.value_or(links::Mark{.end = first}));
+  pull->presumed = presumed;
+  if (compared->differs) {
+    log_.write(base::LogLevel::kWarn,
+               "link {link} merges {topic}-{partition} from offset {}, since its source has other "
+               "records there than were merged, as after a restore",
+               {link_.name, pull->target.source_name, pull->target.id.partition, pull->last.end});
+  }
+  begin_proof(*pull);
+  join_lane(*pull, asked.leader);
+  co_return true;
 }
 
 rt::Task<bool> Puller::stop_for_loss(PullRef pull, links::Shown shown) {
@@ -378,17 +481,17 @@ rt::Task<std::optional<links::Mark>> Puller::find_divergence(PullRef pull,
                                                              broker::Partition* partition,
                                                              links::Shown shown) {
   storage::Log* log = partition->log();
-  std::optional<base::ProducerId> origin;
-  if (kind_ != PullKind::kMirror) origin = terms_for(*pull, *partition).peer_origin;
+  std::vector<base::ProducerId> origins;
+  if (kind_ != PullKind::kMirror) origins = {terms_for(*pull, *partition).peer_origin};
   links::DivergenceSearch search(log->log_start_offset(), log->end_offset());
   while (const std::optional<base::Offset> at = search.next()) {
     if (scope_.stop_requested() || writable(*pull) != partition) co_return std::nullopt;
-    const auto read = co_await own_batch_in(log, *at, search.upto(), origin);
+    const auto read = co_await own_batch_in(log, *at, search.upto(), origins);
     // A placeholder for damage that the read has met would look like another history.
     if (!read || writable(*pull) != partition) co_return std::nullopt;
     const std::optional<record::BatchHeader>& own = *read;
     links::Mark mark{.end = shown.end + 1};
-    if (own) mark = origin ? links::Mark::of_import(*own) : links::Mark::of(*own);
+    if (own) mark = origins.empty() ? links::Mark::of(*own) : links::Mark::of_import(*own);
     if (!own || mark.end > shown.end) {
       search.found_other();
     } else if (mark.end <= shown.start) {

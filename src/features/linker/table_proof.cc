@@ -170,7 +170,8 @@ rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
   links::Change change = std::move(std::exchange(plan->changes, {}).front());
   // The search may take a while, and writes must end now.
   if (local.state() == config::LinkState::kOpen) {
-    plan->changes.push_back(local.step_to(links::Fenced{{source->cluster_id, source->id}}));
+    plan->changes.push_back(
+        local.step_to(links::Fenced{{source->cluster_id, source->id, INT64_MAX}}));
     co_return;
   }
   if (config::is_filling(source->linked)) {

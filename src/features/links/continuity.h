@@ -91,6 +91,7 @@ class DivergenceSearch {
   // Also when there is no such batch here, or when compaction has left nothing to compare.
   void found_other();
 
+  [[nodiscard]] const std::optional<Mark>& newest_same() const { return same_; }
   // From where the link has to copy again. In doubt that is too early, which repeats records.
   [[nodiscard]] Mark result(const Mark& last, const Shown& shown) const;
 

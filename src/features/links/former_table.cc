@@ -7,10 +7,12 @@ namespace moldau::links {
 
 bool has_compacted_tail(const LocalTopic& topic, const Reports& reports, const Offsets& boundary) {
   const std::optional<Compacted>& compacted = topic.stored().compacted;
-  if (!compacted) return false;
   for (std::size_t i = 0; i < topic.partitions(); ++i) {
     const PartitionReport* report = reports.of(topic, i);
     if (report != nullptr && report->end <= offset_at(boundary, i)) continue;
+    // The log knows also of compaction that ended before anything noted it.
+    if (report != nullptr && report->compacted_upto > offset_at(boundary, i)) return true;
+    if (!compacted) continue;
     if (compacted->upto.empty() || offset_at(compacted->upto, i) > offset_at(boundary, i)) {
       return true;
     }

@@ -4,6 +4,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "links/batches.h"
@@ -108,13 +109,18 @@ void note_merged_fork(TopicState& next, const SourceTopic& source, const Lineage
   }
 }
 
-// Releases before 0.9.0 note nothing in a fork, so only their batches tell what two forks share.
-void note_unknown_fork(TopicState& next, const LocalTopic& local, const SourceTopic& source) {
-  std::erase_if(next.fork_epochs, [&](const auto& one) {
+void drop_notes_of_former_peers(TopicState& next) {
+  const auto is_gone = [&](const auto& one) {
     return std::ranges::none_of(next.peers, [&](const auto& peer) {
       return peer.second.topic_id.to_string() == one.first;
     });
-  });
+  };
+  std::erase_if(next.fork_epochs, is_gone);
+  std::erase_if(next.kin, is_gone);
+}
+
+// Releases before 0.9.0 note nothing in a fork, so only their batches tell what two forks share.
+void note_unknown_fork(TopicState& next, const LocalTopic& local, const SourceTopic& source) {
   const auto epoch = config::whole_number_of(config::text_at(source.linked, kForkEpochKey));
   if (epoch && local.settings().contains(kForkEpochKey) && source.state.forked_ids.empty()) {
     next.fork_epochs[source.id.to_string()] = std::clamp<std::int64_t>(*epoch, 0, INT32_MAX);
@@ -186,6 +192,23 @@ class Holdings {
       return std::min(held, *end);
     }
     return base::Offset(0);
+  }
+
+  // The origins of the batches here that held_upto() rests on.
+  [[nodiscard]] std::vector<std::string> kin(base::ProducerId own_origin) const {
+    std::set<std::string> origins;
+    bool shares_a_term = false;
+    for (const Term& term : theirs_.terms()) {
+      const std::int64_t origin = origin_of_term(term);
+      shares_a_term = shares_a_term || own_.place_of(term.id);
+      if (origin != own_origin.value() &&
+          (peer_of(term) != nullptr || positions_.contains(origin))) {
+        origins.insert(std::to_string(origin));
+      }
+    }
+    // Imports reach beyond the shared terms, where the topic's own batches are of another history.
+    if (origins.empty() && shares_a_term) origins.insert(std::to_string(own_origin.value()));
+    return {origins.begin(), origins.end()};
   }
 
  private:
@@ -330,12 +353,26 @@ std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation&
         "The topics have a part of their history in common, and too many partitions or terms to "
         "note where it ends. Replace the promoted one with an empty topic.");
   }
+  drop_notes_of_former_peers(next);
+  if (auto kin = holdings.kin(origin_id(situation.cluster_id, local.id())); !kin.empty()) {
+    next.kin[source.id.to_string()] = std::move(kin);
+  }
   note_merged_fork(next, source, holdings.theirs());
   note_unknown_fork(next, local, source);
   take_disputes(next, local.stored());
   take_disputes(next, source.state);
   for (const Peer& peer : holdings.peers()) note_disputes(next, local, peer.link);
   return checkpoint;
+}
+
+std::vector<base::ProducerId> kin_of(const LocalTopic& topic, const Peer& peer) {
+  std::vector<base::ProducerId> origins = {origin_id(peer.cluster_id, peer.topic_id)};
+  const auto noted = topic.stored().kin.find(peer.topic_id.to_string());
+  if (noted == topic.stored().kin.end()) return origins;
+  for (const std::string& text : noted->second) {
+    if (const auto origin = config::whole_number_of(text)) origins.emplace_back(*origin);
+  }
+  return origins;
 }
 
 }  // namespace moldau::links

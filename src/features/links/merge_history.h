@@ -25,4 +25,7 @@ void note_imports(TopicState& next, const Situation& situation, const LocalTopic
                                                             const LocalTopic& local,
                                                             const SourceTopic& source);
 
+// The origins whose batches the peer should have at the offsets at which they were written.
+[[nodiscard]] std::vector<base::ProducerId> kin_of(const LocalTopic& topic, const Peer& peer);
+
 }  // namespace moldau::links

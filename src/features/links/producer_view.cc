@@ -5,16 +5,22 @@
 #include <limits>
 #include <utility>
 
+#include "links/restored_term.h"
 #include "logstate/producer_state.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
 namespace {
 
-// When a link's promotion began the term that this cluster writes.
+// A restored topic had no earlier term here, so whatever this cluster's producers did counts as
+// later.
+constexpr base::Timestamp kTimeOfRestore(1);
+
+// When a link's promotion, or a restore, began the term that this cluster writes.
 std::optional<base::Timestamp> time_of_promotion(const LocalTopic& topic) {
   const TopicState& state = topic.stored();
   const bool written = state.in<Open>() != nullptr || state.in<Fenced>() != nullptr;
+  if (written && state.term.empty() && has_restored_producers(topic)) return kTimeOfRestore;
   if (!written || !state.promotion || state.promotion->term != state.parent) return std::nullopt;
   return Lineage::of(topic.id(), state, "").last().began;
 }

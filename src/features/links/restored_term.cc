@@ -46,6 +46,10 @@ bool has_restored_topics(const metadata::Image& image) {
   });
 }
 
+bool has_restored_producers(const LocalTopic& topic) {
+  return topic.settings().contains(config::kRestoredProducersKey);
+}
+
 Plan stop_beyond_restore(const Situation& situation, const LinkSpec& link, const LocalTopic& mirror,
                          const Offsets& boundary) {
   if (mirror.link() != link.name) {

@@ -56,6 +56,7 @@ void for_each_field(Row row) {
   row(config::kLineageImportedKey, &TopicState::imported);
   row(config::kLineageClaimedKey, &TopicState::claimed);
   row(texts::kInheritedPrefix, &TopicState::inherited);
+  row(texts::kKinPrefix, &TopicState::kin);
   row(texts::kRejoinFloorPrefix, &TopicState::rejoin_floors);
   row(config::kLinkReaderPrefix, &TopicState::readers);
   row(config::kSourceRulePrefix, &TopicState::source_rules);

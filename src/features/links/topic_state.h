@@ -253,6 +253,8 @@ struct TopicState {
   std::optional<Positions> claimed;   // of former writers, from their successors
   Named<Inherited> inherited;         // by the id of the peer's topic
   Named<Offsets> rejoin_floors;       // the same; how much of that the peer still has after a loss
+  // The same; the origins whose batches here have that peer's offsets, as its former writers' do.
+  Named<std::vector<std::string>> kin;
 
   Named<Reader> readers;                  // by cluster id
   Named<config::Residency> source_rules;  // by link
