@@ -1,5 +1,6 @@
 """What a running producer is told across promotions, request by request."""
 
+import concurrent.futures
 import contextlib
 
 from harness import expect, guards
@@ -7,8 +8,8 @@ from regions import Region
 from share_wire import ask, batch
 
 NONE, NOT_ENOUGH_REPLICAS, INVALID_TXN_STATE, UNKNOWN_PRODUCER, ABORTABLE = 0, 19, 48, 59, 120
-INVALID_MAPPING, FENCED = 49, 90
-RETRIED = (6, 14, 15, 16, NOT_ENOUGH_REPLICAS, 51)
+UNKNOWN_MEMBER, INVALID_MAPPING, FENCED, UNSTABLE = 25, 49, 90, 88
+RETRIED = (6, 14, 15, 16, NOT_ENOUGH_REPLICAS, 51, UNSTABLE)
 
 
 def settled(region, request):
@@ -143,12 +144,123 @@ def test_no_cluster_tells_the_wrong_outcome_after_a_failover(folder):
         has_committed(us, ["done1", "done2", "open1", "open2"])
 
 
-def send_offsets(region, job, topic):
-    said = settled(region, lambda: ask(
-        region[1], "TxnOffsetCommit", 5, transactional_id=job.name, group_id=job.name,
-        **job.identity, topics=[{"name": topic, "partitions": [{"partition_index": 0}]}],
-    )["topics"][0]["partitions"][0])
-    same(said["error_code"], NONE)
+def send_offsets(region, job, topic, offset=0, wanted=NONE):
+    def request():
+        ask(region[1], "FindCoordinator", 3, key=job.name)
+        partitions = [{"partition_index": 0, "committed_offset": offset}]
+        said = ask(region[1], "TxnOffsetCommit", 5, transactional_id=job.name, group_id=job.name,
+                   **job.identity, topics=[{"name": topic, "partitions": partitions}])
+        return said["topics"][0]["partitions"][0]
+
+    same(settled(region, request)["error_code"], wanted)
+
+
+def offset_of(region, group):
+    def request():
+        said = ask(region[1], "OffsetFetch", 7, group_id=group, require_stable=True,
+                   topics=[{"name": "orders", "partition_indexes": [0]}])
+        return said if said["error_code"] else said["topics"][0]["partitions"][0]
+
+    return settled(region, request)["committed_offset"]
+
+
+def switch_over(old, new):
+    new.wait_for_state(old.name, "orders", "mirroring")
+    new.run("link", "switchover", old.name)
+
+
+@guards("running-clients")
+def test_a_job_without_members_must_read_the_offsets_of_the_promotion(folder):
+    with linked(folder) as (eu, us):
+        def commit_at_source(offset):
+            for job in at_source:
+                send_offsets(eu, job, "orders", offset)
+                same(job.end(eu), NONE)
+
+        eu.write("orders", ["a", "b", "c"])
+        at_source = [Producer(eu, name) for name in ("early", "watched", "forgotten", "late")]
+        commit_at_source(1)
+        early, watched, forgotten = (Producer(us, job.name) for job in at_source[:3])
+        for job in (early, watched, forgotten):
+            us.wait("the copy", lambda job=job: offset_of(us, job.name) == 1)
+        commit_at_source(2)
+        switch_over(eu, us)
+        same([offset_of(us, "watched"), offset_of(us, "late")], [2, 2])
+        send_offsets(us, Producer(us, "late"), "orders", 3)
+        send_offsets(us, early, "orders", 3, UNKNOWN_MEMBER)
+        early.recover(us)  # without reading again
+        for job in (early, watched, forgotten):
+            if job is forgotten:
+                us[1].stop()
+                us.start()
+            for _ in range(2):
+                send_offsets(us, job, "orders", 3, UNKNOWN_MEMBER)
+            job.recover(us)
+            same(offset_of(us, job.name), 2)
+            send_offsets(us, job, "orders", 3)
+            same([job.end(us), offset_of(us, job.name)], [NONE, 3])
+
+
+@guards("running-clients")
+def test_a_commit_without_records_gets_its_own_outcome_after_a_switchover(folder):
+    with linked(folder) as (eu, us):
+        eu.create_topic("local", 1)
+        done = [Producer(eu, f"done{version}", version) for version in (1, 2)]
+        undone = [Producer(eu, f"open{version}", version) for version in (1, 2)]
+        for one in done + undone:
+            same([one.send(eu, "a"), one.end(eu, commit=one in undone)], [NONE, NONE])
+            send_offsets(eu, one, "local")
+        same([one.end(eu, hears=False) for one in done], [NONE, NONE])
+        switch_over(eu, us)
+        same([one.end(us) for one in done + undone], [NONE, NONE, UNKNOWN_PRODUCER, ABORTABLE])
+        told = ask(us[1], "DescribeTransactions", 0, transactional_ids=["done2"])
+        same(told["transaction_states"][0]["transaction_timeout_ms"], 600_000)
+
+
+@guards("running-clients")
+def test_a_commit_that_a_failover_has_lost_differs_from_one_without_records(folder):
+    with linked(folder) as (eu, us), Region(folder, "uk") as uk:
+        uk.link_from(us, "orders")
+        done, lost, old = Producer(eu, "done"), Producer(eu, "lost"), Producer(eu, "old", 1)
+        same([old.send(eu, "a"), old.end(eu)], [NONE, NONE])
+        for one in (lost, done):
+            send_offsets(eu, one, "orders", 1)
+            same(one.end(eu, hears=one is lost), NONE)
+        us.wait("the cut", lambda: offset_of(us, "done") == 1)
+        us.run("link", "pause", "eu")
+        send_offsets(eu, lost, "orders", 2)
+        same(old.call(eu, "AddOffsetsToTxn", 3, group_id="old")["error_code"], NONE)
+        eu[1].kill()
+        us.run("link", "failover", "eu")
+        same([done.end(us), lost.end(us)], [NONE, ABORTABLE])
+        switch_over(us, uk)
+        same(old.end(uk), INVALID_TXN_STATE)
+
+
+@guards("running-clients")
+def test_a_stale_instance_that_wakes_first_after_a_switch_back_is_fenced(folder):
+    with linked(folder) as (eu, us):
+        stale, idle = Producer(eu, "job"), Producer(eu, "idle")
+        switch_over(eu, us)
+        successor = Producer(us, "job")
+        same([successor.send(us, "a"), successor.end(us)], [NONE, NONE])
+        switch_over(us, eu)
+        same(stale.call(eu, "AddOffsetsToTxn", 3, group_id="job")["error_code"], FENCED)
+        successor.recover(eu)
+        for one in (successor, idle):
+            same([one.send(eu, one.name), one.end(eu)], [NONE, NONE])
+        has_committed(eu, ["a", "job", "idle"])
+
+
+def test_a_switchover_does_not_wait_for_a_producer_that_was_turned_before(folder):
+    with linked(folder) as (eu, us), concurrent.futures.ThreadPoolExecutor() as pool:
+        producers = [Producer(eu, f"v{version}", version) for version in (1, 2)]
+        same([one.send(eu, "x") for one in producers], [NONE, NONE])
+        us.wait_for_no_lag("eu", "orders")
+        outcomes = pool.map(lambda one: one.end(us), producers)
+        switch_over(eu, us)
+        same(list(outcomes), [UNKNOWN_PRODUCER, ABORTABLE])
+        has_committed(us, [])
 
 
 def test_nothing_waits_for_the_offsets_of_a_producer_that_has_left(folder):

@@ -53,6 +53,7 @@ struct Append {
 struct LoadedRecord {
   RecordBytes record;
   base::ProducerId producer_id = base::kNoProducerId;  // of its batch
+  base::ProducerEpoch producer_epoch = base::kNoProducerEpoch;
   base::Offset offset{0};
 };
 // The number of what was loaded; appends follow it.

@@ -52,7 +52,7 @@ std::expected<void, std::string> GroupCoordinator::replay(const LoadedRecord& lo
   ASSERT(!shard_->active);
   const std::optional<Record> record = TRY(decode(loaded.record));
   DurableState& durable = shard_->durable;
-  if (record) durable.replay(*record, loaded.producer_id, true);
+  if (record) durable.replay(*record, {loaded.producer_id, loaded.producer_epoch}, true);
   return {};
 }
 
@@ -164,7 +164,8 @@ Output GroupCoordinator::step(const Caller& caller, const wire::TxnOffsetCommitR
 }
 
 Output GroupCoordinator::step(const Caller& caller, const TxnMarker& marker, const Moment& moment) {
-  return serve(*shard_, caller, marker, moment, [&](Shard&, Step& step, const auto&...) {
+  return serve(*shard_, caller, marker, moment, [&](Shard& shard, Step& step, const auto&...) {
+    if (!marker.commit) shard.copy_readers.aborted(marker.producer_id);
     step.marker = marker;
     step.held_back.push_back({.token = caller.token, .response = MarkerResponse{}});
   });
@@ -187,6 +188,9 @@ Output GroupCoordinator::step(const Caller& caller, const OffsetFetchRequestGrou
                  const View view = require_stable ? View::kLatest : View::kCommitted;
                  auto& answers = require_stable ? step.held_back : step.answers;
                  const ErrorCode error = check_fetching_member(shard, request);
+                 if (require_stable && error == ErrorCode::kNone) {
+                   shard.copy_readers.fetched(shard.durable, request);
+                 }
                  answers.push_back({.token = caller.token,
                                     .response = error == ErrorCode::kNone
                                                     ? fetch_offsets(shard.durable, request, view)
@@ -276,7 +280,8 @@ void GroupCoordinator::visit_offsets(const OffsetVisitor& visit) const {
         const PartitionOffsets* offsets = timeline.committed();
         if (offsets == nullptr || !offsets->committed) continue;
         const CommittedOffset& one = *offsets->committed;
-        visit({&group, &topic, one.topic_id, partition, one.offset, one.metadata, one.producer_id});
+        visit({&group, &topic, one.topic_id, partition, one.offset, one.metadata, one.producer_id,
+               one.producer_epoch});
       }
     }
   }

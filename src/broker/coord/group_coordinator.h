@@ -242,7 +242,8 @@ struct VisitedOffset {
   base::PartitionIndex partition;
   base::Offset offset;
   std::string_view metadata;
-  base::ProducerId producer_id;  // kNoProducerId unless a transaction has committed it
+  base::ProducerId producer_id;        // kNoProducerId unless a transaction has committed it
+  base::ProducerEpoch producer_epoch;  // the same, of a transaction of this cluster
 };
 using OffsetVisitor = std::function<void(const VisitedOffset&)>;
 

@@ -48,6 +48,7 @@ Replayed replay(const record::BatchView& batch, base::Offset from, record::Codec
     if (!view.key) return unreadable(batch, "a record has no key");
     coord::LoadedRecord loaded{.record = {.key = reader->share(*view.key), .value = {}},
                                .producer_id = batch.header().producer_id,
+                               .producer_epoch = batch.header().producer_epoch,
                                .offset = view.offset};
     if (view.value) loaded.record.value = reader->share(*view.value);
     if (auto replayed = core.replay(loaded); !replayed) {

@@ -38,13 +38,12 @@ rt::Task<> release_transaction_driver(std::vector<std::unique_ptr<TransactionDri
   std::erase_if(*drivers, [&](const auto& each) { return each.get() == driver; });
 }
 
-// Yields the producer's id if the coordinator has not given it.
-std::optional<base::ProducerId> note_promotions(Promotions& promotions,
-                                                const txn::Transaction* known,
-                                                txn::Request& request) {
+// Yields the producer if the coordinator has not given it.
+std::optional<txn::Producer> note_promotions(Promotions& promotions, const txn::Transaction* known,
+                                             txn::Request& request) {
   const std::optional<txn::Producer> producer = request.producer();
   if (!producer) return std::nullopt;
-  if (known == nullptr || !known->has_issued(*producer)) return producer->id;
+  if (known == nullptr || !known->has_issued(*producer)) return producer;
   const auto* add = std::get_if<txn::Add>(&request.body);
   const auto* end = std::get_if<txn::End>(&request.body);
   request.awaits_writer = add != nullptr && promotions.awaits_writer(add->partitions);
@@ -82,8 +81,12 @@ std::expected<TransactionDriver*, wire::ErrorCode> TransactionHost::active_drive
 
 rt::Task<txn::Reply> TransactionHost::serve(base::TopicIdPartition id, txn::Request request) {
   if (const auto core = coordinator(id); core && promotions_ != nullptr) {
-    const auto stranger = note_promotions(*promotions_, (*core)->find(request.id), request);
-    if (stranger) request.past = co_await promotions_->past_of(*stranger);
+    const txn::Transaction* known = (*core)->find(request.id);
+    if (const auto stranger = note_promotions(*promotions_, known, request)) {
+      request.past = co_await promotions_->arrive(*stranger, &request);
+    } else if (known != nullptr && request.producer() && promotions_->has_slept(*known)) {
+      request.superseded = co_await promotions_->has_successor(request.id);
+    }
   }
   base::ProducerId unused_id = base::kNoProducerId;
   for (;;) {

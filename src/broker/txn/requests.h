@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <variant>
 
 #include "base/ids.h"
@@ -39,6 +40,12 @@ struct End {
   std::int16_t version = 0;  // of the transaction protocol
 };
 
+// What a link's source says of a transactional id.
+struct AtSource {
+  bool silent = false;  // it may respond another time
+  std::optional<Transaction> entry;
+};
+
 // What the linked topics have of a producer that its coordinator does not know.
 struct Past {
   bool complete = true;     // all their leaders have responded
@@ -46,12 +53,19 @@ struct Past {
   bool in_mirrors = false;  // and the producer has written one of those
   // The last promotion of a topic that it has written, or else of any topic. 0: not known when.
   std::optional<base::Timestamp> promoted;
-  bool lossless = true;  // switchovers have promoted the topics that it has written
+  // The link whose switchover moves or has moved those topics, so that the producer's former
+  // coordinator can be asked. Empty after a failover.
+  std::string link;
+  bool draining = false;  // that switchover is under way
   // Its highest epoch in promoted topics, and the last markers of the partitions with that epoch.
   base::ProducerEpoch epoch = base::kNoProducerEpoch;
   bool committed = false;
   bool aborted = false;
   bool unknown = false;
+  // A promotion's cut has offsets that it has committed in its present epoch; or it may have some.
+  bool has_offsets = false;
+  bool may_have_offsets = false;
+  AtSource source;
 };
 
 struct Request {
@@ -61,6 +75,7 @@ struct Request {
   std::optional<Past> past{};
   bool awaits_writer = false;  // it adds a topic that is moving between clusters
   bool overtaken = false;      // it commits a transaction that a promotion has aborted
+  bool superseded = false;     // a successor has run while another cluster wrote the topics
 
   // Nothing for the Init of a new instance.
   [[nodiscard]] std::optional<Producer> producer() const {
@@ -88,6 +103,7 @@ struct Reply {
   Partitions missing;  // for Verify: those that the transaction does not have
   // It waited for a record of its own, whose commit proves that the coordinator still leads.
   bool written = false;
+  bool in_doubt = false;  // for End: a promotion has left the outcome unknown
 };
 
 }  // namespace moldau::txn

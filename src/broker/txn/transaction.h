@@ -69,6 +69,10 @@ struct Transaction {
     return state == State::kPrepareCommit || state == State::kPrepareAbort;
   }
   [[nodiscard]] bool open() const { return state == State::kOngoing || prepared(); }
+  // By its producer. A timeout may have updated it since.
+  [[nodiscard]] base::Timestamp last_used() const {
+    return state == State::kEmpty ? updated : started;
+  }
 
   // Whether this cluster has given the producer its id, now or just before its epochs ran out.
   [[nodiscard]] bool has_issued(const Producer& other) const {

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "replication/topic_lookup.h"
+#include "wire/committers.h"
 
 namespace moldau::cuts {
 namespace {
@@ -90,6 +91,21 @@ std::vector<wire::Cut::Group> groups_at_cut(std::vector<Report::Group> read,
     for (auto& [id, one] : offsets) groups.back().offsets.push_back(std::move(one));
   }
   return groups;
+}
+
+void name_committers(wire::Cut& cut, const std::vector<Report::Group>& groups) {
+  std::map<base::TopicId, wire::Committers> committers;
+  for (const Report::Group& group : groups) {
+    for (const Report::Committed& one : group.offsets) {
+      if (one.producer_epoch == base::kNoProducerEpoch) continue;
+      base::ProducerEpoch& epoch =
+          committers[one.topic_id].try_emplace(one.producer_id, one.producer_epoch).first->second;
+      epoch = std::max(epoch, one.producer_epoch);
+    }
+  }
+  for (wire::Cut::Topic& topic : cut.topics) {
+    topic.committers = wire::committers_text(committers[topic.topic_id]);
+  }
 }
 
 }  // namespace
@@ -185,6 +201,7 @@ wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
         tied.tie_to_producer(places[one.topic_id], one.producer_id);
     }
   }
+  name_committers(cut, read.groups);
   take_mirrored_topics(cut, mirrored, places, tied);
   for (std::size_t i = 0; i < cut.topics.size(); ++i) cut.topics[i].tie = tied.number(i);
   cut.groups = groups_at_cut(std::move(read.groups), mirrored);

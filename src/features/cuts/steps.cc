@@ -96,7 +96,8 @@ void add_offsets(const StepTerms& terms, const Led& led, const coord::GroupCoord
                                             .partition_index = one.partition,
                                             .offset = one.offset,
                                             .metadata = std::string(one.metadata),
-                                            .producer_id = one.producer_id});
+                                            .producer_id = one.producer_id,
+                                            .producer_epoch = one.producer_epoch});
   });
 }
 

@@ -18,6 +18,8 @@ namespace {
 constexpr base::Duration kPastKept = std::chrono::milliseconds(500);
 // Of one loop. Further producers are told to ask again.
 constexpr int kLooksForPastsMax = 8;
+constexpr int kSourceQuestionsMax = 64;
+constexpr base::Duration kSilenceKept = std::chrono::seconds(1);
 
 rt::Task<std::optional<txn::Past>> look_for_past(Home* home, base::ProducerId producer) {
   const broker::ImagePtr image = home->broker().image();
@@ -61,6 +63,7 @@ rt::Task<std::optional<txn::Past>> LoopPromotions::past_of(base::ProducerId prod
   rt::Loop& loop = shard_->loop();
   if (!pasts_settings_.same_as(image->configs()) || loop.now() >= pasts_until_) {
     pasts_.clear();
+    announced_.clear();
     pasts_settings_ = image->configs();
     pasts_until_ = loop.now() + kPastKept;
   }
@@ -73,6 +76,59 @@ rt::Task<std::optional<txn::Past>> LoopPromotions::past_of(base::ProducerId prod
   --looks_;
   if (pasts_settings_.same_as(image->configs())) pasts_[producer] = past;
   co_return past;
+}
+
+rt::Task<txn::AtSource> LoopPromotions::ask_source(TransactionQuestion question) {
+  rt::Loop& loop = shard_->loop();
+  if (questions_ >= kSourceQuestionsMax || loop.now() < silent_until_) {
+    co_return txn::AtSource{.silent = true};
+  }
+  ++questions_;
+  txn::AtSource told =
+      co_await rt::call(loop, home_->loop(), ask_about_transaction(home_, std::move(question)));
+  --questions_;
+  if (told.silent) silent_until_ = loop.now() + kSilenceKept;
+  co_return told;
+}
+
+rt::Task<std::optional<txn::Past>> LoopPromotions::arrive(txn::Producer producer,
+                                                          const txn::Request* request) {
+  std::optional<txn::Past> past = co_await past_of(producer.id);
+  if (!past) co_return past;
+  const auto* end = std::get_if<txn::End>(&request->body);
+  const bool commits = end != nullptr && end->commit;
+  if (commits) links::add_offsets(*past, *shard_->image(), producer);
+  // A switchover waits for the open transaction. Afterwards an EndTxn needs its outcome or timeout.
+  const bool asks =
+      past->draining ? announced_.insert(producer.id).second : end != nullptr && !past->in_mirrors;
+  if (past->link.empty() || !asks) co_return past;
+  TransactionQuestion question{
+      .link = past->link,
+      .id = request->id,
+      .departed = producer,
+      .keeps_epoch = end != nullptr && end->version < txn::kEpochBumpVersion};
+  past->source = co_await ask_source(std::move(question));
+  // Only a commit waits for the source.
+  if (!commits) past->source.silent = false;
+  co_return past;
+}
+
+bool LoopPromotions::has_slept(const txn::Transaction& known) {
+  // An open transaction has to end either way.
+  if (known.state == txn::State::kOngoing) return false;
+  const std::optional<links::TimeAway>& away = states_.time_away(*shard_->image());
+  return away && known.last_used() < away->left;
+}
+
+rt::Task<bool> LoopPromotions::has_successor(base::TransactionalId id) {
+  const std::optional<links::TimeAway> away = states_.time_away(*shard_->image());
+  if (!away) co_return false;
+  TransactionQuestion question{.link = away->link, .id = std::move(id)};
+  const txn::AtSource told = co_await ask_source(std::move(question));
+  if (!told.entry || told.entry->started < away->arrived) co_return false;
+  // The source may use the same id for a job of its own topics.
+  const std::optional<txn::Past> past = co_await past_of(told.entry->producer.id);
+  co_return past&& has_written_moved_topic(*past);
 }
 
 rt::Task<> LoopPromotions::abort_abandoned(base::Milliseconds64 age) {

@@ -26,17 +26,25 @@ class WriterStates {
     return *may_inherit_;
   }
 
+  [[nodiscard]] const std::optional<links::TimeAway>& time_away(const metadata::Image& image) {
+    follow(image);
+    if (!away_) away_.emplace(links::last_time_away(image));
+    return *away_;
+  }
+
  private:
   void follow(const metadata::Image& image) {
     if (seen_.same_as(image.configs())) return;
     seen_ = image.configs();
     states_.clear();
     may_inherit_.reset();
+    away_.reset();
   }
 
   metadata::Image::Configs seen_;
   std::map<base::TopicName, links::WriterState> states_;
   std::optional<bool> may_inherit_;
+  std::optional<std::optional<links::TimeAway>> away_;
 };
 
 }  // namespace moldau::linker

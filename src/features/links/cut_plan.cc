@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "base/planted.h"
+#include "wire/committers.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -354,6 +355,7 @@ SourceCut SourceCut::of(const wire::Cut& told, base::Timestamp time) {
   for (const auto& topic : told.topics) {
     TopicCut& one = cut.topics[topic.topic_id];
     one.has_commits = topic.has_commits;
+    one.committers = topic.committers.substr(0, wire::kCommittersBytesMax);
     if (topic.stays) cut.staying.insert(topic.topic_id);
     if (topic.tie >= 0) one.tie = std::to_string(topic.tie);
     for (std::size_t i = 0; i < topic.ends.size(); ++i) {
@@ -479,6 +481,7 @@ wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::Top
     const auto time = cut_good_until(situation, topic, note_of_link(situation, topic.link()));
     told.time = std::min(told.time, time.value_or(told.time));
     one.has_commits = cut->has_commits;
+    one.committers = cut->committers;
     if (!cut->tie.empty()) {
       one.tie = ties.try_emplace(cut->tie, static_cast<std::int32_t>(ties.size())).first->second;
     }

@@ -4,9 +4,12 @@
 #include <algorithm>
 #include <limits>
 #include <utility>
+#include <vector>
 
 #include "links/restored_term.h"
+#include "links/stored_cut.h"
 #include "logstate/producer_state.h"
+#include "wire/committers.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -30,10 +33,23 @@ bool has_had_other_writer(const LocalTopic& topic) {
          (topic.state() != config::LinkState::kOpen || time_of_promotion(topic));
 }
 
-void add_inherited(txn::Past& past, const LocalTopic& topic, const PartitionReport& report) {
-  const std::optional<Promotion>& promotion = topic.stored().promotion;
-  past.lossless = past.lossless && promotion &&
-                  promotion->command == std::to_underlying(wire::LinkCommand::kSwitchover);
+bool was_switched_over(const LocalTopic& topic) {
+  const TopicState& state = topic.stored();
+  return state.promotion && state.promotion->term == state.parent &&
+         state.promotion->command == std::to_underlying(wire::LinkCommand::kSwitchover);
+}
+
+// A switchover that is under way counts before the last promotion.
+void choose_link(txn::Past& past, const std::vector<LocalTopic>& topics) {
+  for (const LocalTopic& topic : topics) {
+    past.draining = topic.state() == config::LinkState::kDraining;
+    const bool last = past.promoted && time_of_promotion(topic) == past.promoted;
+    if (past.draining || (last && was_switched_over(topic))) past.link = topic.link();
+    if (past.draining) return;
+  }
+}
+
+void add_inherited(txn::Past& past, const PartitionReport& report) {
   if (report.producer_epoch < past.epoch) return;
   if (report.producer_epoch > past.epoch) past.committed = past.aborted = past.unknown = false;
   past.epoch = report.producer_epoch;
@@ -76,7 +92,9 @@ bool may_inherit_producers(const metadata::Image& image) {
 std::optional<txn::Past> past_in(const metadata::Image& image, const Reports& reports) {
   txn::Past past;
   std::optional<base::Timestamp> any_promoted;
-  for (const LocalTopic& topic : linked_topics(image)) {
+  const std::vector<LocalTopic> topics = linked_topics(image);
+  std::vector<LocalTopic> written;
+  for (const LocalTopic& topic : topics) {
     if (!has_had_other_writer(topic)) continue;
     const bool open = topic.state() == config::LinkState::kOpen;
     const auto promoted = open ? time_of_promotion(topic) : std::nullopt;
@@ -86,15 +104,44 @@ std::optional<txn::Past> past_in(const metadata::Image& image, const Reports& re
       const PartitionReport* report = reports.of(topic, i);
       if (report == nullptr || report->producer_ending < 0) past.complete = false;
       if (report == nullptr || report->producer_epoch == base::kNoProducerEpoch) continue;
+      if (written.empty() || written.back().id() != topic.id()) written.push_back(topic);
       past.in_mirrors = past.in_mirrors || !open;
       if (!open) continue;
       if (!report->producer_inherited) return std::nullopt;
       past.promoted = std::max(past.promoted, promoted);
-      add_inherited(past, topic, *report);
+      add_inherited(past, *report);
     }
   }
   if (!past.promoted) past.promoted = any_promoted;
+  choose_link(past, written.empty() ? topics : written);
   return past;
+}
+
+void add_offsets(txn::Past& past, const metadata::Image& image, const txn::Producer& producer) {
+  const std::string wanted = wire::committer_text(producer.id, producer.epoch);
+  for (const LocalTopic& topic : linked_topics(image)) {
+    // The input of a job may open a moment after its output.
+    const std::optional<TopicCut> cut =
+        topic.state() == config::LinkState::kSealing ? cut_of(image, topic) : std::nullopt;
+    const std::string& committers = cut ? cut->committers : topic.stored().committers;
+    if (committers.contains(wanted)) past.has_offsets = true;
+    if (committers.ends_with(wire::kMoreCommitters)) past.may_have_offsets = true;
+  }
+}
+
+std::optional<TimeAway> last_time_away(const metadata::Image& image) {
+  std::optional<TimeAway> last;
+  for (const LocalTopic& topic : linked_topics(image)) {
+    if (topic.state() != config::LinkState::kOpen) continue;
+    const TopicState& state = topic.stored();
+    if (!state.since || !was_switched_over(topic)) continue;
+    const std::vector<Term> terms = Lineage::of(topic.id(), state, "").terms();
+    if (terms.size() < 2 || (last && last->left >= *state.since)) continue;
+    const base::Timestamp arrived = terms[terms.size() - 2].began;
+    if (arrived > base::Timestamp(0))
+      last = {.link = state.link, .left = *state.since, .arrived = arrived};
+  }
+  return last;
 }
 
 }  // namespace moldau::links

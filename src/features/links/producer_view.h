@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "links/linked_topic.h"
 #include "txn/requests.h"
@@ -35,5 +36,15 @@ class WriterState {
 // `reports` were asked for one producer. Nothing when it has written here as this cluster's own.
 [[nodiscard]] std::optional<txn::Past> past_in(const metadata::Image& image,
                                                const Reports& reports);
+// Adds whether the cuts of the promotions have offsets that the producer has committed.
+void add_offsets(txn::Past& past, const metadata::Image& image, const txn::Producer& producer);
+
+// Topics of this cluster had another writer, until a switchover of the link brought them back.
+struct TimeAway {
+  std::string link;
+  base::Timestamp left;     // by this cluster's clock
+  base::Timestamp arrived;  // at that writer, by its clock
+};
+[[nodiscard]] std::optional<TimeAway> last_time_away(const metadata::Image& image);
 
 }  // namespace moldau::links

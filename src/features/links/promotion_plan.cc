@@ -37,6 +37,7 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
   }
   TopicState next = topic.next_step(Closing{.ends = ends});
   next.aborted = open;
+  next.committers = cut_of(*situation.image, topic).value_or(TopicCut()).committers;
   next.tails.clear();
   for (std::size_t i = 0; i < reports.size() && next.link != kOwnCluster; ++i) {
     if (auto tail = Tail::parse(reports[i]->tail)) next.tails[std::to_string(i)] = std::move(*tail);

@@ -16,6 +16,7 @@ inline constexpr std::string_view kOwnSettingsKey = "moldau.link.settings.own";
 inline constexpr std::string_view kKeptSettingsKey = "moldau.link.settings.kept";
 inline constexpr std::string_view kTombstonesKey = "moldau.link.tombstones.ms";
 inline constexpr std::string_view kTrimKey = "moldau.link.copy.trim";
+inline constexpr std::string_view kCommittersKey = "moldau.link.copy.committers";
 inline constexpr std::string_view kForkEpochPrefix = "moldau.link.copy.fork.epoch.";
 inline constexpr std::string_view kTailPrefix = "moldau.link.tails.";
 // "ID;STEP". It counts only in that step.

@@ -102,6 +102,7 @@ bool read_cut_offsets(std::string_view text, CutOffsets& offsets) {
 std::optional<TopicCut> read_topic_cut(const CutPlace& place, const std::string& name) {
   std::optional<TopicCut> cut = read_cut_head(place.text(name + "/"));
   if (!cut) return cut;
+  cut->committers = place.text(name + "/p");
   std::string offsets;
   for (std::size_t page = 0;; ++page) {
     const std::string_view ends = place.text(name + "/e" + std::to_string(page));
@@ -127,6 +128,7 @@ void write_topic_cut(config::Values& values, const std::string& stem, const Topi
     page += (page.empty() ? "" : ",") + std::to_string(end.value()) + "," +
             std::to_string(end - stable);
   }
+  if (!cut.committers.empty()) values[stem + "/p"] = cut.committers;
   std::string text;
   std::string_view group;
   for (const auto& [key, committed] : cut.offsets) {

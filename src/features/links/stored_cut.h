@@ -48,7 +48,8 @@ struct TopicCut {
   // The time of this complete cut, if a stop keeps the topic at it while the link's cut goes on.
   std::optional<base::Timestamp> stays_at;
   std::vector<PartitionCut> partitions;
-  CutOffsets offsets;  // those that transactions have committed
+  CutOffsets offsets;      // those that transactions have committed
+  std::string committers;  // of those: see wire/committers.h
 
   [[nodiscard]] bool is_before_first() const { return kind < CutKind::kProvisional; }
   // Whether it has each transaction with its offsets, or not at all.

@@ -38,6 +38,7 @@ void for_each_field(Row row) {
   row(config::kTermEpochsKey, &TopicState::term_epochs);
   row(texts::kPromotionKey, &TopicState::promotion);
   row(texts::kTrimKey, &TopicState::trim);
+  row(texts::kCommittersKey, &TopicState::committers);
   row(texts::kTailPrefix, &TopicState::tails);
   row(config::kLinkAbortedKey, &TopicState::aborted);
   row(config::kRestoredIdsKey, &TopicState::restored_ids);

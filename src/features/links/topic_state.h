@@ -229,6 +229,7 @@ struct TopicState {
   std::optional<Promotion> promotion;
   std::optional<std::int64_t> aborted;  // transactions, by that promotion
   Trim trim;                            // of that promotion
+  std::string committers;               // at its cut: see wire/committers.h
   // By partition: what a side topic is to take. After a promotion, the transactions that it has
   // aborted, so that the former writer can save them whole.
   Named<Tail> tails;

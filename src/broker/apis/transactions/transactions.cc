@@ -264,6 +264,8 @@ rt::Task<wire::EndTxnResponse> handle_end_txn(ApiContext* shard, RequestContext 
   if (!request.committed && context.api_version >= kAbortMustSucceedVersion)
     abortable = ErrorCode::kNone;
   response.error_code = abort_error_for(context, response.error_code, abortable);
+  // Kafka Streams assumes no outcome when it is fenced.
+  if (reply.in_doubt) response.error_code = abort_error_for(context, txn::kMustAbort, reply.error);
   response.producer_id = reply.producer.id;
   response.producer_epoch = reply.producer.epoch;
   co_return response;

@@ -28,9 +28,9 @@ void fail(Shard& shard, Step& step, Appends::Entry& entry, const AppendOutcome& 
 
 void replay_so_far(Shard& shard, Step& step) {
   if (!step.first_change) step.first_change = shard.durable.next_change();
-  const base::ProducerId producer_id = step.producer ? step.producer->id : base::kNoProducerId;
+  const Author author = step.producer ? Author{step.producer->id, step.producer->epoch} : Author();
   for (; step.replayed < step.records.size(); ++step.replayed) {
-    shard.durable.replay(step.records[step.replayed], producer_id, false);
+    shard.durable.replay(step.records[step.replayed], author, false);
   }
 }
 

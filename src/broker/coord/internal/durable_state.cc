@@ -154,13 +154,13 @@ std::uint64_t DurableState::digest() const {
   return digest.value();
 }
 
-void DurableState::replay(const Record& record, base::ProducerId producer_id, bool committed) {
+void DurableState::replay(const Record& record, const Author& author, bool committed) {
   ASSERT(!committed || changes_.empty());
-  std::visit([&](const auto& one) { apply(one, producer_id, committed); }, record);
+  std::visit([&](const auto& one) { apply(one, author, committed); }, record);
   ++order_;
 }
 
-void DurableState::apply(const GroupRecord& record, base::ProducerId, bool committed) {
+void DurableState::apply(const GroupRecord& record, const Author&, bool committed) {
   const auto group = groups_.try_emplace(record.group).first;
   if (record.value == nullptr) {
     set_group(group, std::nullopt, committed);
@@ -192,12 +192,12 @@ void DurableState::apply_part(const PartRecord& record, GroupType type, bool com
   }
 }
 
-void DurableState::apply(const ConsumerRecord& record, base::ProducerId, bool committed) {
+void DurableState::apply(const ConsumerRecord& record, const Author&, bool committed) {
   const GroupType type = record.of_share_group ? GroupType::kShare : GroupType::kConsumer;
   apply_part<GroupEpoch>(record, type, committed);
 }
 
-void DurableState::apply(const StreamsRecord& record, base::ProducerId, bool committed) {
+void DurableState::apply(const StreamsRecord& record, const Author&, bool committed) {
   apply_part<StreamsEpoch>(record, GroupType::kStreams, committed);
 }
 
@@ -219,7 +219,8 @@ StreamsValue DurableState::exchange(GroupEntry& entry, const std::string& name,
   return before;
 }
 
-void DurableState::apply(const OffsetRecord& record, base::ProducerId producer_id, bool committed) {
+void DurableState::apply(const OffsetRecord& record, const Author& author, bool committed) {
+  const base::ProducerId producer_id = author.id;
   const auto group = groups_.try_emplace(record.key.group).first;
   if (record.value && group->second.group.latest() == nullptr) {
     // Offsets without membership: the group comes to be by them.
@@ -235,6 +236,7 @@ void DurableState::apply(const OffsetRecord& record, base::ProducerId producer_i
     CommittedOffset offset = offset_of(*record.value, order_);
     const bool elsewhere = wire::has_tag(record.value->unknown_tags, wire::kTransactionalOffsetTag);
     offset.producer_id = elsewhere ? kProducerAtSource : producer_id;
+    offset.producer_epoch = author.epoch;
     if (producer_id == base::kNoProducerId) {
       next.committed = std::move(offset);
     } else {

@@ -32,6 +32,7 @@ struct CommittedOffset {
   base::LeaderEpoch leader_epoch{-1};
   bool copied = false;       // by a link, from its source
   bool unconfirmed = false;  // commit_timestamp is of a clock that may have been behind
+  base::ProducerEpoch producer_epoch = base::kNoProducerEpoch;
   std::string metadata;
   base::Timestamp commit_timestamp;
   base::Timestamp expire_timestamp{-1};                // -1: the broker's retention counts
@@ -85,6 +86,12 @@ struct GroupEntry {
   std::size_t consumer_changes = 0;  // of these two, that are not settled
 };
 
+// The producer of a record's batch.
+struct Author {
+  base::ProducerId id = base::kNoProducerId;
+  base::ProducerEpoch epoch = base::kNoProducerEpoch;
+};
+
 class DurableState {
  public:
   using Groups = std::map<base::GroupId, GroupEntry>;
@@ -110,7 +117,7 @@ class DurableState {
   [[nodiscard]] std::uint64_t digest() const;
 
   // `committed`: for good, and only while there are no changes that are not settled.
-  void replay(const Record& record, base::ProducerId producer_id, bool committed);
+  void replay(const Record& record, const Author& author, bool committed);
   void replay_marker(base::ProducerId producer_id, bool commit, bool committed);
 
   [[nodiscard]] std::uint64_t next_change() const { return first_change_ + changes_.size(); }
@@ -135,10 +142,10 @@ class DurableState {
   };
   using OffsetKey = std::tuple<base::GroupId, base::TopicName, base::PartitionIndex>;
 
-  void apply(const GroupRecord& record, base::ProducerId producer_id, bool committed);
-  void apply(const OffsetRecord& record, base::ProducerId producer_id, bool committed);
-  void apply(const ConsumerRecord& record, base::ProducerId producer_id, bool committed);
-  void apply(const StreamsRecord& record, base::ProducerId producer_id, bool committed);
+  void apply(const GroupRecord& record, const Author& author, bool committed);
+  void apply(const OffsetRecord& record, const Author& author, bool committed);
+  void apply(const ConsumerRecord& record, const Author& author, bool committed);
+  void apply(const StreamsRecord& record, const Author& author, bool committed);
   // `Epoch`: the value whose tombstone ends the group.
   template <class Epoch, class PartRecord>
   void apply_part(const PartRecord& record, GroupType type, bool committed);

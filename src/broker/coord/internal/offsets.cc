@@ -150,7 +150,7 @@ ErrorCode check_streams_member(const StreamsGroup& group, const Caller& caller,
 }
 
 template <class Request>
-ErrorCode check_commit(const Shard& shard, const Caller& caller, const Request& request) {
+ErrorCode check_commit(Shard& shard, const Caller& caller, const Request& request) {
   if constexpr (kInTransaction<Request>) {
     // Without verification nobody else has looked, and such offsets would count at once.
     if (request.producer_id.value() < 0 || request.producer_epoch.value() < 0)
@@ -158,7 +158,12 @@ ErrorCode check_commit(const Shard& shard, const Caller& caller, const Request& 
   }
   if (share_group(shard, request.group_id) != nullptr) return ErrorCode::kGroupIdNotFound;
   // Producers before Kafka 2.5 name no member, and are fenced by their transactional id alone.
-  if (kInTransaction<Request> && !names_member(request)) return ErrorCode::kNone;
+  if constexpr (kInTransaction<Request>) {
+    if (!names_member(request)) {
+      const bool admitted = shard.copy_readers.admit(shard.durable, *shard.image, request);
+      return admitted ? ErrorCode::kNone : ErrorCode::kUnknownMemberId;
+    }
+  }
   if (is_copy(request)) return ErrorCode::kNone;  // each topic is checked by itself
   const GroupStatus status = status_of(shard, request.group_id);
   if (status.consumers != nullptr) return check_consumer(*status.consumers, caller, request);

@@ -7,6 +7,7 @@
 #include "base/rng.h"
 #include "coord/group_coordinator.h"
 #include "coord/internal/appends.h"
+#include "coord/internal/copy_readers.h"
 #include "coord/internal/durable_state.h"
 #include "coord/internal/live_consumers.h"
 #include "coord/internal/live_groups.h"
@@ -38,6 +39,7 @@ struct Shard {
   std::uint64_t topics_version = 1;  // rises when any topic of the image changes
   std::uint64_t names_version = 1;   // rises when topics or ACLs come or go
   Appends appends;
+  CopyReaders copy_readers;
   Upkeep upkeep;
   Totals totals;
   std::shared_ptr<std::size_t> member_bytes =

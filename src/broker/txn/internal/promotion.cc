@@ -19,7 +19,9 @@ constexpr std::int64_t kIdsOfOneCluster = std::int64_t{1} << 42;
 // The topics of one command open within this time of each other.
 constexpr std::int64_t kPromotionSpreadMs = 60'000;
 
-Verdict respond(ErrorCode error) { return {.reply = {.error = error}}; }
+Verdict respond(ErrorCode error) {
+  return {.reply = {.error = error, .in_doubt = error == kOutcomeUnknown}};
+}
 
 // The producer keeps its epoch, by which a retry differs from another instance's request.
 base::ProducerEpoch adopted_epoch(const Producer& producer) {
@@ -44,30 +46,46 @@ bool is_predecessor(const Transaction* known, const Producer& producer, const Pa
 // ever.
 ErrorCode instead_of_waiting(const Request& request, const Past& past, base::Timestamp now) {
   const bool over = past.promoted && now - kPromotionSpreadMs > *past.promoted;
+  if (over && past.source.silent && !past.in_mirrors && past.complete) return kOutcomeUnknown;
   if (!over || !past.complete || has_trace(past)) return kAwaitPromotion;
   const auto* end = std::get_if<End>(&request.body);
   return end != nullptr && end->commit ? kOutcomeUnknown : ErrorCode::kProducerFenced;
 }
 
-// Otherwise the entry is from the last time that this cluster wrote the topics. A timeout may have
-// updated it since.
+// Otherwise the entry is from the last time that this cluster wrote the topics.
 bool is_in_use(const Transaction& known, const Past& past) {
   if (!past.promoted) return true;
-  const base::Timestamp used = known.state == State::kEmpty ? known.updated : known.started;
-  return *past.promoted > base::Timestamp(0) && used >= *past.promoted;
+  return *past.promoted > base::Timestamp(0) && known.last_used() >= *past.promoted;
+}
+
+ErrorCode outcome_at_source(const End& end, const AtSource& source) {
+  if (source.silent) return kAwaitPromotion;
+  if (!source.entry || source.entry->producer.id != end.producer.id) return kOutcomeUnknown;
+  const int ahead = source.entry->producer.epoch.value() - end.producer.epoch.value();
+  const State state = source.entry->state;
+  if (ahead == (end.version >= kEpochBumpVersion ? 1 : 0)) {
+    if (state == State::kPrepareCommit || state == State::kCompleteCommit) return ErrorCode::kNone;
+    if (state == State::kPrepareAbort || state == State::kCompleteAbort) return kMustAbort;
+  }
+  return ahead == 0 ? kMustAbort : kOutcomeUnknown;
 }
 
 // The former writer may have taken the commit and lost the response. An abort by a timeout or by
-// the promotion has the next epoch, and in version 2 so has a commit.
+// the promotion has the next epoch, and in version 2 so has a commit. Markers of the producer's own
+// epoch may be those of an earlier transaction.
 ErrorCode outcome_of_commit(const End& end, const Past& past) {
-  const int ahead = past.epoch.value() - end.producer.epoch.value();
   const bool bumps = end.version >= kEpochBumpVersion;
-  if (ahead < (bumps ? 1 : 0) || (!past.committed && !past.unknown)) return kMustAbort;
-  if (!past.committed) return kOutcomeUnknown;
-  if (bumps) return past.aborted ? kOutcomeUnknown : ErrorCode::kNone;
-  if (ahead > 0) return ErrorCode::kProducerFenced;
-  // In version 1 all transactions have one epoch, and a failover may have lost all of the last.
-  return past.lossless ? ErrorCode::kNone : kOutcomeUnknown;
+  const bool may_have_committed = past.committed || past.unknown;
+  if (past.epoch > end.producer.epoch) {
+    if (!may_have_committed) return kMustAbort;
+    if (!past.committed) return kOutcomeUnknown;
+    if (!bumps) return ErrorCode::kProducerFenced;
+    return past.aborted ? kOutcomeUnknown : ErrorCode::kNone;
+  }
+  if (bumps && past.has_offsets) return ErrorCode::kNone;
+  if (!past.link.empty()) return outcome_at_source(end, past.source);
+  const bool has_records = !bumps && past.epoch == end.producer.epoch && may_have_committed;
+  return has_records || past.has_offsets || past.may_have_offsets ? kOutcomeUnknown : kMustAbort;
 }
 
 // kNone: the producer's transaction has ended as it asks.
@@ -123,6 +141,7 @@ std::optional<Verdict> decide_at_promotion(const Transaction* known, const Reque
                                            base::Milliseconds64 timeout_max) {
   const std::optional<Producer> producer = request.producer();
   if (!producer) return std::nullopt;
+  if (request.superseded) return respond(ErrorCode::kProducerFenced);
   if (known != nullptr && known->producer == *producer) {
     // An open transaction does not wait, since the switchover waits for its end.
     if (request.awaits_writer && !known->open()) return respond(kAwaitPromotion);
@@ -140,8 +159,12 @@ std::optional<Verdict> decide_at_promotion(const Transaction* known, const Reque
     return adopt(known, *producer, init->timeout, at);
   // In version 1 only InitProducerId can bring a new id.
   if (std::get<End>(request.body).version < kEpochBumpVersion) return Verdict();
-  return adopt(known, *producer,
-               known != nullptr ? known->timeout : base::Milliseconds32(timeout_max), at);
+  base::Milliseconds32 timeout(timeout_max);
+  if (known != nullptr) timeout = known->timeout;
+  if (const auto& entry = past.source.entry; entry && entry->timeout.count() > 0) {
+    timeout = std::min(entry->timeout, base::Milliseconds32(timeout_max));
+  }
+  return adopt(known, *producer, timeout, at);
 }
 
 }  // namespace moldau::txn

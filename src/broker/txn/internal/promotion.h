@@ -12,7 +12,7 @@
 namespace moldau::txn {
 
 // Nothing when decide() applies. EndTxn tells no timeout, so an id that it creates gets
-// `timeout_max`.
+// `timeout_max` unless the source has told one.
 [[nodiscard]] std::optional<Verdict> decide_at_promotion(const Transaction* known,
                                                          const Request& request,
                                                          const Circumstances& at,

@@ -38,9 +38,7 @@ TEST_F(Arrival, AbortsAndGetsOneNewId) {
 }
 
 TEST_F(Arrival, HearsOnlyTheOutcomeThatTheLogsProve) {
-  EXPECT_EQ(commit(0), kNone);
   EXPECT_EQ(commit(2), kMustAbort);
-  past_.lossless = false;
   EXPECT_EQ(commit(0), kInvalidTxnState);
   past_.epoch = base::ProducerEpoch(6);
   EXPECT_EQ(commit(2), kNone);
@@ -51,6 +49,19 @@ TEST_F(Arrival, HearsOnlyTheOutcomeThatTheLogsProve) {
   EXPECT_EQ(commit(2), kMustAbort);
   past_.complete = false;
   EXPECT_EQ(commit(2), kCoordinatorLoadInProgress);
+}
+
+TEST_F(Arrival, HearsFromTheSourceWhatTheLogsDoNotProve) {
+  past_.link = "eu";
+  EXPECT_EQ(commit(0), kInvalidTxnState);
+  EXPECT_EQ(commit(2), kInvalidTxnState);
+  past_.source = {.entry = Transaction{.producer = kOld, .state = State::kCompleteCommit}};
+  EXPECT_EQ(commit(0), kNone);
+  EXPECT_EQ(commit(2), kMustAbort);
+  past_.source = {.silent = true};
+  EXPECT_EQ(commit(0), kCoordinatorLoadInProgress);
+  now_ = base::Timestamp(100'000);
+  EXPECT_EQ(commit(0), kInvalidTxnState);
 }
 
 TEST_F(Arrival, WaitsForThePromotion) {

@@ -1,0 +1,48 @@
+// A job without members may read its group's offsets at a mirror, and the link may replace them
+// afterwards. No rebalance tells it of that, so its transaction has to fail. This is soft state: a
+// new coordinator takes each copied offset for unread, which costs a job an abort. One loop.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+
+#include "base/ids.h"
+#include "coord/group_coordinator.h"
+#include "coord/internal/durable_state.h"
+#include "metadata/image.h"
+
+namespace moldau::coord {
+
+class CopyReaders {
+ public:
+  // For a fetch of stable offsets. Only one that names its partitions can be a consumer's.
+  void fetched(const DurableState& durable, const OffsetFetchRequestGroup& request);
+  // False when the job may have begun at other offsets than the copies that it would replace.
+  [[nodiscard]] bool admit(const DurableState& durable, const metadata::Image& image,
+                           const wire::TxnOffsetCommitRequest& request);
+  // A refusal holds until this, since its response may get lost.
+  void aborted(base::ProducerId producer);
+
+ private:
+  struct Refusal {
+    base::ProducerId producer;
+    base::Offset copy;
+  };
+  struct Reading {
+    std::optional<base::Offset> served;  // by the last fetch
+    bool differed = false;  // an earlier fetch got another offset, and that may have been the job's
+    std::optional<Refusal> refusal;
+    std::optional<base::Offset> aborted_at;  // the copy of the last refusal that has ended
+  };
+
+  Reading& reading(const DurableState& durable, const base::GroupId& group,
+                   const base::TopicPartition& partition);
+
+  // At most twice as many as there were copied offsets at the last sweep, and one more.
+  std::map<base::GroupId, std::map<base::TopicPartition, Reading>> readings_;
+  std::size_t room_ = 0;  // until the next sweep
+  bool has_refusals_ = false;
+};
+
+}  // namespace moldau::coord

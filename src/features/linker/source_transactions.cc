@@ -1,0 +1,100 @@
+// One attempt, on connections of its own.
+#include "linker/source_transactions.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/result.h"
+#include "wire/describe_transactions_request.h"
+#include "wire/describe_transactions_response.h"
+#include "wire/end_txn_request.h"
+#include "wire/end_txn_response.h"
+#include "wire/find_coordinator_request.h"
+#include "wire/find_coordinator_response.h"
+
+namespace moldau::linker {
+namespace {
+
+// To find the coordinator, and as long again for its responses.
+constexpr base::Duration kTransactionAskTime = std::chrono::seconds(3);
+constexpr std::int8_t kTransactionKeyType = 1;
+constexpr std::int16_t kEndRaisesEpochVersion = 5;
+
+using Described = client::ClientResult<txn::AtSource>;
+
+txn::AtSource untold(wire::ErrorCode error) { return {.silent = wire::is_retriable(error)}; }
+
+rt::Task<Described> describe_transaction(client::Channel* channel, base::TransactionalId id) {
+  wire::DescribeTransactionsRequest request;
+  request.transactional_ids.push_back(std::move(id));
+  const auto response =
+      CO_TRY(co_await channel->call<wire::DescribeTransactionsResponse>(std::move(request), 0));
+  if (response.transaction_states.empty()) co_return txn::AtSource();
+  const auto& told = response.transaction_states.front();
+  const auto* state = std::ranges::find(txn::kStateNames, told.transaction_state);
+  if (told.error_code != wire::ErrorCode::kNone || state == txn::kStateNames.end()) {
+    co_return untold(told.error_code);
+  }
+  co_return txn::AtSource{
+      .entry = txn::Transaction{.producer = {.id = told.producer_id, .epoch = told.producer_epoch},
+                                .state = static_cast<txn::State>(state - txn::kStateNames.begin()),
+                                .timeout = told.transaction_timeout_ms,
+                                .started = told.transaction_start_time_ms}};
+}
+
+rt::Task<Described> settle_transaction(client::Channel* channel,
+                                       const TransactionQuestion* question) {
+  txn::AtSource told = CO_TRY(co_await describe_transaction(channel, question->id));
+  const auto version =
+      question->keeps_epoch
+          ? channel->common_version(wire::ApiKey::kEndTxn, 0, kEndRaisesEpochVersion - 1)
+          : channel->common_version(wire::ApiKey::kEndTxn, kEndRaisesEpochVersion,
+                                    kEndRaisesEpochVersion);
+  if (!version || !told.entry || told.entry->state != txn::State::kOngoing ||
+      told.entry->producer != question->departed) {
+    co_return told;
+  }
+  wire::EndTxnRequest abort;
+  abort.transactional_id = question->id;
+  abort.producer_id = told.entry->producer.id;
+  abort.producer_epoch = told.entry->producer.epoch;
+  abort.committed = false;
+  // The producer's own commit may have come first.
+  const auto ended =
+      CO_TRY(co_await channel->call<wire::EndTxnResponse>(std::move(abort), *version));
+  if (wire::is_retriable(ended.error_code)) co_return untold(ended.error_code);
+  co_return co_await describe_transaction(channel, question->id);
+}
+
+rt::Task<Described> ask_its_coordinator(BriefSource* source, const TransactionQuestion* question) {
+  client::Cluster* cluster = source->get();
+  CO_TRY(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
+  wire::FindCoordinatorRequest request;
+  request.key_type = kTransactionKeyType;
+  request.coordinator_keys.push_back(question->id.value());
+  const auto found = CO_TRY(co_await cluster->call_any<wire::FindCoordinatorResponse>(
+      std::move(request), cluster->default_deadline()));
+  if (found.coordinators.empty()) co_return txn::AtSource();
+  const auto& coordinator = found.coordinators.front();
+  if (coordinator.error_code != wire::ErrorCode::kNone) co_return untold(coordinator.error_code);
+  source->allow(kTransactionAskTime);
+  const auto channel = CO_TRY(co_await cluster->channel(coordinator.node_id));
+  co_return co_await settle_transaction(channel.get(), question);
+}
+
+}  // namespace
+
+rt::Task<txn::AtSource> ask_about_transaction(Home* home, TransactionQuestion question) {
+  const auto link = links::find_link(*home->broker().image(), question.link);
+  if (!link) co_return txn::AtSource();
+  auto options = co_await home->options_for(*link);
+  if (!options) co_return txn::AtSource();
+  options->patience = base::Duration(0);
+  BriefSource source(home->loop(), std::move(*options), kTransactionAskTime);
+  const Described told = co_await ask_its_coordinator(&source, &question);
+  co_await source.close();
+  co_return told.value_or(txn::AtSource{.silent = true});
+}
+
+}  // namespace moldau::linker
