@@ -17,6 +17,9 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * It has one producer and one consumer for all its life, so a fatal error ends it.
  */
 public final class Teller {
+  /** The positions may have passed records that are not booked. */
+  private static boolean mustRewind = false;
+
   private Teller() {}
 
   private static void rewind(KafkaConsumer<String, String> consumer) {
@@ -29,18 +32,21 @@ public final class Teller {
           System.out.println("has lost its position with " + partition);
         }
       });
+      mustRewind = false;
     } catch (UnknownMemberIdException | StaleMemberEpochException error) {
-      System.out.println("joins again, and so begins at the committed offsets: " + error);
+      System.out.println("cannot go back yet: " + error);
     }
   }
 
   /** The consumer's own thread may give up a partition while poll() collects its records. */
   private static ConsumerRecords<String, String> poll(KafkaConsumer<String, String> consumer) {
+    if (mustRewind) rewind(consumer);
     try {
-      return consumer.poll(Duration.ofMillis(100));
+      ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(100));
+      return mustRewind ? ConsumerRecords.empty() : records;
     } catch (IllegalStateException error) {
       if (!error.getMessage().startsWith("No current assignment")) throw error;
-      rewind(consumer);
+      mustRewind = true;
       return ConsumerRecords.empty();
     }
   }
@@ -71,7 +77,7 @@ public final class Teller {
       } catch (KafkaException error) {
         System.out.println("aborts after " + error + ", caused by " + error.getCause());
         producer.abortTransaction();
-        rewind(consumer);
+        mustRewind = true;
       }
     }
   }

@@ -38,16 +38,39 @@ def pay(settings):
             input()
 
 
+def retry(call, *arguments):
+    while True:
+        try:
+            return call(*arguments)
+        except kafka.KafkaException as error:
+            if not error.args[0].retriable():
+                raise
+
+
 def book(producer, consumer, records):
     for record in records:
         number, payer, payee, amount = record.value().decode().split()
         producer.produce("entries", f"{number} -{amount}", payer)
         producer.produce("entries", f"{number} {amount}", payee)
     ends = {record.partition(): record.offset() + 1 for record in records}
-    producer.send_offsets_to_transaction(
-        [kafka.TopicPartition("transfers", *end) for end in ends.items()],
-        consumer.consumer_group_metadata())
-    producer.commit_transaction()
+    retry(producer.send_offsets_to_transaction,
+          [kafka.TopicPartition("transfers", *end) for end in ends.items()],
+          consumer.consumer_group_metadata())
+    retry(producer.commit_transaction)
+
+
+def rewind(consumer):
+    """False while the member is unknown, or is getting its partitions."""
+    try:
+        assigned = consumer.assignment()
+        for each in consumer.committed(assigned) if assigned else []:
+            if each.error:
+                return False
+            consumer.seek(kafka.TopicPartition(each.topic, each.partition, max(each.offset, 0)))
+    except kafka.KafkaException as error:
+        print("cannot go back yet:", error, flush=True)
+        return False
+    return True
 
 
 def tell(settings):
@@ -57,10 +80,21 @@ def tell(settings):
     producer.init_transactions()
     consumer = kafka.Consumer({**settings, "group.id": "teller", "group.protocol": "consumer",
                                "auto.offset.reset": "earliest", "enable.auto.commit": False})
-    consumer.subscribe(["transfers"])
+    records, in_place = [], True
+
+    # A member that joins again reads these once more.
+    def drop(_, partitions):
+        gone = {each.partition for each in partitions}
+        records[:] = [each for each in records if each.partition() not in gone]
+
+    consumer.subscribe(["transfers"], on_revoke=drop, on_lost=drop)
     while True:
-        records = [each for each in consumer.consume(100, timeout=0.1) if not each.error()]
-        if not records:
+        records.clear()
+        in_place = in_place or rewind(consumer)
+        while (record := consumer.poll(0 if records else 0.1)) is not None:
+            if not record.error():
+                records.append(record)
+        if not records or not in_place:
             continue
         producer.begin_transaction()
         try:
@@ -68,9 +102,8 @@ def tell(settings):
             say_wrote()
         except kafka.KafkaException as error:
             print("aborts after", error, flush=True)
-            producer.abort_transaction()
-            for each in consumer.committed(consumer.assignment()):
-                consumer.seek(kafka.TopicPartition(each.topic, each.partition, max(each.offset, 0)))
+            retry(producer.abort_transaction)
+            in_place = False
 
 
 if __name__ == "__main__":
