@@ -2,7 +2,8 @@
 
 from harness import expect, guards
 from regions import Region, merge_all, numbered, wait_until_merged
-from test_continuity import EAGER, KEYED, back_up, names, restart, restore
+from test_continuity import EAGER, KEYED, back_up, earliest, names, restart, restore
+from test_producers import NONE, Producer, same
 from test_standby import Guarded, pass_marker
 
 
@@ -255,3 +256,46 @@ def test_a_merge_finds_what_a_standby_has_from_before_an_unnoticed_restore(folde
         for topic, history in histories.items():
             for region in (uk, eu):
                 ends_with(region, topic, "later", "".join(history).replace(" ", ""))
+
+
+@guards("link-source")
+def test_a_mirror_that_retention_has_emptied_notices_a_restore(folder):
+    prompt = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
+    with Region(folder, "eu") as eu, Region(folder, "us", settings=prompt) as us:
+        eu.create_topic("t", 1)
+        back_up(eu)
+        eu.write("t", ["lost"])
+        us.link_from(eu, "t", "--own-settings", "retention.ms")
+        us.wait_for_no_lag("eu", "t")
+        us.run("config", "set", "topic", "t", "retention.ms=1")
+        us.wait("the mirror is empty", lambda: earliest(us, "t") == 1)
+        us.run("config", "set", "topic", "t", "retention.ms=-1")
+        us.wait("the last batch is noted", lambda: any(
+            b" l1:" in log.read_bytes() for log in us[1].data.glob("__cluster_metadata-0/*.log")))
+        us[1].stop()
+        restore(eu)
+        for value in "reused", "later":
+            eu.write("t", [value])
+        us.start()
+        us.wait("it stops or goes on", lambda: "later" in us.values("t") or any(
+            each["stops"] for each in us.link("eu")["topics"]))
+        us.run("link", "rejoin", "eu")
+        ends_with(us, "t", "later", ["reused"])
+
+
+@guards("running-clients")
+def test_a_promoted_mirror_of_a_fork_takes_no_new_batch_for_a_repeat(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("orders", 1)
+        producer = Producer(eu)
+        same([producer.send(eu, "a"), producer.send(eu, "b")], [NONE, NONE])
+        eu.run("topic", "fork", "orders", "kept")
+        eu.run("topic", "delete", "orders")
+        eu.run("topic", "fork", "kept", "orders")
+        producer.sequence = 0
+        same(producer.send(eu, "c"), NONE)
+        us.link_from(eu, "orders")
+        us.wait_for_no_lag("eu", "orders")
+        us.run("link", "failover", "eu")
+        same(producer.send(us, "d"), NONE)
+        same(us.values("orders"), list("abcd"))

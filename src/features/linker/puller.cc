@@ -16,6 +16,7 @@ namespace {
 // A partition's replicas are at most twice this far behind their leader.
 constexpr std::size_t kUnreplicatedBytesMax = std::size_t{16} << 20;
 constexpr base::Duration kHaltedLook = std::chrono::seconds(5);
+constexpr base::Duration kEmptiedLook = std::chrono::seconds(5);
 constexpr std::uint32_t kPullLinesMax = 10;
 
 std::int64_t milliseconds_in(base::Duration duration) {
@@ -116,8 +117,9 @@ rt::Task<> Puller::run() {
     }
     for (const PullRef& pull : fresh) co_await prepare(pull);
     if (!link_.paused()) co_await find_leaders();
-    base::Instant next = base::kNever;
+    base::Instant next = kind_ == PullKind::kMirror ? loop_->now() + kEmptiedLook : base::kNever;
     for (const auto& [id, pull] : pulls_) {
+      if (kind_ == PullKind::kMirror && !scope_.stop_requested()) note_last_batch(*pull);
       const bool waits = !pull->prepared || (pull->leader == base::kNoBroker && !link_.paused());
       if (waits && !pull->doubt) next = std::min(next, pull->retry_at);
     }

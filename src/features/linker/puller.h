@@ -195,6 +195,7 @@ class Puller {
   void meet_gap(Pull& pull, const Doubt& asked);
   void stop_at(Pull& pull, const links::Stop& stop);
   void halt_as_stored(Pull& pull);
+  void note_last_batch(Pull& pull);
   void note_epochs(Pull& pull, const links::Batches& batches);
 
   // puller_fetch.cc

@@ -29,6 +29,7 @@ rt::Task<bool> Puller::prepare_mirror(PullRef pull, broker::Partition* partition
     if (batch && batch->header().next_offset() == end) last = links::Mark::of(batch->header());
   }
   const links::CopyNote& note = pull->target.stored.note;
+  if (!last.identifies() && note.last.end == last.end) last = note.last;
   last.epoch = last.end > note.owed_from ? note.epoch_at(last.end - 1) : base::kNoLeaderEpoch;
   advance(*pull, last);
   co_return true;

@@ -146,4 +146,18 @@ void Puller::note_epochs(Pull& pull, const links::Batches& batches) {
   want(pull, std::move(note));
 }
 
+// The next leader could prove the source only by its leader epoch, which a restore may repeat.
+void Puller::note_last_batch(Pull& pull) {
+  const links::CopyNote& stored = pull.target.stored.note;
+  if (pull.last.span == 0 || stored.last.end == pull.last.end || stored.stop || pull.wanted) return;
+  const broker::Partition* partition = replicas_->partitions().find_awake(pull.target.id);
+  if (partition == nullptr || !partition->is_leader() ||
+      partition->log()->log_start_offset() != pull.last.end) {
+    return;
+  }
+  links::CopyNote note = stored;
+  note.last = pull.last;
+  want(pull, std::move(note));
+}
+
 }  // namespace moldau::linker

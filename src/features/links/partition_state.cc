@@ -37,6 +37,8 @@ void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbe
     note.rejoined = {.count = all[0], .from = Mark::from(all.subspan(2)), .own_end = second};
   } else if (letter == 'k') {
     note.skips.push_back({all[0] == 1, second, third, base::Timestamp(all[3])});
+  } else if (letter == 'l') {
+    note.last = Mark::from(all);
   } else if (letter == 'f' && all[0] > 0) {
     note.earlier_skips = all[0];
     note.earlier_skipped_offsets = all[1];
@@ -105,6 +107,7 @@ std::string CopyNote::text() const {
   if (earlier_skips > 0) {
     words += " f" + numbers_text({earlier_skips, earlier_skipped_offsets});
   }
+  if (last != Mark()) words += " l" + last.text();
   return words;
 }
 

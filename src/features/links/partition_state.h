@@ -75,6 +75,7 @@ struct CopyNote {
   std::vector<Skip> skips;
   std::int64_t earlier_skips = 0;
   std::int64_t earlier_skipped_offsets = 0;
+  Mark last{};  // of the last batch of a mirror that retention has emptied
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static CopyNote from(std::string_view text);

@@ -68,6 +68,7 @@ std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::s
     if (!lost) continue;
     CopyNote next = stored.note;
     next.stop.reset();
+    next.last = {};
     next.owed_from = std::min(next.owed_from, from.end);
     std::erase_if(next.epochs, [&](const auto& one) { return one.from >= from.end; });
     if (merges) next.rejoined = {next.rejoined.count + 1, from, stop->own_end};

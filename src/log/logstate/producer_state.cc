@@ -242,11 +242,13 @@ void ProducerState::replay(const record::BatchHeader& header) {
   end_offset_ = header.next_offset();
   if (!header.has_producer_id()) return;
   ProducerEntry& entry = entry_for(header.producer_id);
-  if (entry.inherited()) {
-    const bool follows = in_sequence(entry.last_sequence(), header.base_sequence);
-    if (!follows) entry.set_epoch(base::kNoProducerEpoch);
-    entry.coordinator_epoch = -1;
+  // The mirror of a fork sees a producer begin at 0 again. Once promoted, it would take the next
+  // batches for repeats of those to the fork's source.
+  if ((entry.inherited() || header.base_sequence == base::Sequence(0)) &&
+      !in_sequence(entry.last_sequence(), header.base_sequence)) {
+    entry.set_epoch(base::kNoProducerEpoch);
   }
+  if (entry.inherited()) entry.coordinator_epoch = -1;
   entry.ending = TxnEnding::kUnknown;
   entry.add_batch(header.producer_epoch, {.last_sequence = header.last_sequence(),
                                           .last_offset = header.last_offset(),
