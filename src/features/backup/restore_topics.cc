@@ -350,6 +350,7 @@ rt::Task<> TopicRestore::create_upto(std::size_t end) {
                            .id = topic->id(),
                            .takes_over = topic->attempt.take_over};
     for (const auto& one : topic->attempt.partitions) restore.ends.push_back(one.end_offset);
+    if (const auto& cut = topic->stored->in_cut) restore.committers = cut->committers;
     plan_term(topic->plan, topic->old(), std::move(restore));
     changes.push_back(creation_of(*topic));
   }

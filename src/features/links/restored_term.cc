@@ -29,6 +29,7 @@ void note_restore(config::Values& settings, const config::Values& old, const Res
     next.forked_ids = before.forked_ids;
     next.forked_peers = before.forked_peers;
     next.compacted = before.compacted;
+    next.committers = restore.committers;
     take_disputes(next, before);
   }
   next.restored = std::move(lineage);

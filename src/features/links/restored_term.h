@@ -14,6 +14,7 @@ struct Restore {
   base::TopicId id;
   Offsets ends;
   bool takes_over = false;
+  std::string committers{};  // at the cut: see wire/committers.h
 };
 
 // Adds the topic's history to `settings`, which have what is left of the state in `old`.
