@@ -15,6 +15,7 @@
 #include "server/proxy_header.h"
 #include "server/request_gate.h"
 #include "server/request_trace.h"
+#include "server/response_weight.h"
 #include "server/served_tunnel.h"
 #include "tunnel/stream.h"
 #include "wire/frame.h"
@@ -96,7 +97,7 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
 
 ClientConnection::~ClientConnection() {
   for (const Slot& slot : slots_) {
-    if (slot.ready) processor_->answer_budget().give_back(slot.answer_bytes());
+    if (slot.ready) processor_->answer_budget().give_back(slot.weight);
   }
 }
 
@@ -558,12 +559,15 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
     processor_->stats().of(api.key).count_throttled(slot.answer.throttle);
     muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);
   }
-  if (fetches_records(api.key)) last_fetch_bytes_ = slot.answer_bytes();
+  ResponseWeight weight(stream_ == nullptr);
+  if (slot.answer.frame) weight.add(*slot.answer.frame);
+  slot.weight = weight.bytes();
+  if (fetches_records(api.key)) last_fetch_bytes_ = slot.weight;
   if (fetches_records(api.key) || running_ == 0) slot.pass = std::exchange(recipient_.pass, {});
-  slot.pass.shrink_to(slot.answer_bytes());
-  slot.overdrawn.shrink_to(slot.answer_bytes());
-  unsent_bytes_ += slot.answer_bytes();
-  processor_->answer_budget().add(slot.answer_bytes());
+  slot.pass.shrink_to(slot.weight);
+  slot.overdrawn.shrink_to(slot.weight);
+  unsent_bytes_ += slot.weight;
+  processor_->answer_budget().add(slot.weight);
   changed_.notify_all();
 }
 
@@ -624,7 +628,7 @@ rt::Task<bool> ClientConnection::send_ready() {
   for (std::size_t i = 0; i < count; ++i) {
     const ServedRequest& request = slots_.front().request;
     processor_->count_request(request, request.phases(sending, sent), peer());
-    const std::size_t bytes = slots_.front().answer_bytes();
+    const std::size_t bytes = slots_.front().weight;
     unsent_bytes_ -= bytes;
     processor_->answer_budget().give_back(bytes);
     slots_.pop_front();

@@ -102,9 +102,7 @@ class ClientConnection {
     bool brief = false;  // request_gate.h, and the only one of its connection
     Answer answer;
     ServedRequest request;
-    [[nodiscard]] std::size_t answer_bytes() const {
-      return answer.frame ? answer.frame->size() : 0;
-    }
+    std::size_t weight = 0;  // of the answer, once it is ready (response_weight.h)
   };
 
   rt::Task<> read_requests();

@@ -100,7 +100,8 @@ class FetchOperation {
   }
 
   // With `granted` it has waited for memory already, and waits for nothing else.
-  rt::Task<> run(std::optional<BatchWanted> granted) {
+  rt::Task<> run(std::optional<BatchWanted> granted, bool sends_files) {
+    sends_files_ = sends_files && !for_link_;
     if (groups_.empty()) co_return;
     granted_ = granted;
     if (granted) deadline_ = shard_.loop().now();
@@ -246,7 +247,8 @@ class FetchOperation {
                      .from_followers = from_followers_,
                      .rack = rack_,
                      .debugging = debugging_,
-                     .for_link = for_link_};
+                     .for_link = for_link_,
+                     .sends_files = sends_files_};
     if (granted_ && granted_->loop == group.loop) terms.granted_bytes = granted_->bytes;
     if (const auto quiet = plan_.quiet.find(group.loop); quiet != plan_.quiet.end()) {
       terms.lease = plan_.lease;
@@ -326,6 +328,7 @@ class FetchOperation {
   bool from_followers_ = false;
   bool debugging_ = false;
   bool for_link_ = false;
+  bool sends_files_ = false;
   std::string rack_;
   std::vector<FetchAnswer> items_;
   std::vector<Group> groups_;  // in the order in which the request first names one of their items
@@ -458,6 +461,9 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
       quotas.enabled() ? quotas.fetch_bytes_max(context) : std::nullopt;
   if (allowed) request.max_bytes = std::min(request.max_bytes, *allowed);
   const base::Instant began = shard.loop().now();
+  // A tunnel may copy the records, and a slow consumer could time out on a larger response.
+  const bool sends_files = context.relayed == nullptr && recipient != nullptr &&
+                           recipient->pace == Recipient::Pace::kPrompt;
   std::optional<FetchOperation> last;
   for (std::optional next = std::move(*plan); next; next = last->wake_changed()) {
     AnswerBudget::Hold turn(shard.answer_budget());
@@ -467,7 +473,8 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
                                           recipient, context.peer_gone)) {
       wanted.reset();
     }
-    co_await last.emplace(shard, context, request, std::move(*next), began).run(wanted);
+    co_await last.emplace(shard, context, request, std::move(*next), began)
+        .run(wanted, sends_files);
     if (waited != nullptr) *waited += last->waited();
   }
   FetchOperation& operation = *last;

@@ -8,6 +8,7 @@
 #include "apis/api_context.h"
 #include "apis/records/turned_consumers.h"
 #include "record/placeholder.h"
+#include "server/response_weight.h"
 #include "tiering/tier.h"
 
 namespace moldau::broker {
@@ -44,7 +45,9 @@ class LoopReads {
         items_(items),
         terms_(terms),
         hold_(*terms.hold),
-        bytes_left_(std::min(terms.bytes_max, hold_.budget().fetch_bytes_max(most_asked(items)))),
+        bytes_left_(terms.bytes_max),
+        weight_max_(hold_.budget().fetch_bytes_max(most_asked(items))),
+        weight_(terms.sends_files),
         has_turn_(terms.granted_bytes > 0),
         first_bytes_max_(std::max(terms.granted_bytes, AnswerBudget::kBatchBytesUsual)) {
     if (!has_turn_ || terms.granted_bytes > AnswerBudget::kSmallRecordBytes) return;
@@ -78,7 +81,7 @@ class LoopReads {
         const std::size_t batch = terms.at_least_one_batch
                                       ? std::min(first_bytes_max_, AnswerBudget::kBatchBytesUsual)
                                       : 0;
-        hold_.set(bytes_read_ + std::max(terms.bytes_max, batch));
+        hold_.set(weight_.bytes() + std::max(terms.bytes_max, batch));
         outcome = co_await (turned ? read_across_terms(&shard_, partition, &terms)
                                    : partition->read(terms));
       }
@@ -96,12 +99,12 @@ class LoopReads {
   // Something that the client must hear of now, whatever min_bytes says; or records that would
   // take room from other fetches while they wait for more.
   [[nodiscard]] bool urgent() const {
-    return urgent_ || (bytes_read_ > 0 && !hold_.budget().is_ample());
+    return urgent_ || (!nothing_read_ && !hold_.budget().is_ample());
   }
   // Nothing was read, and a download may bring something.
   [[nodiscard]] bool awaits_only_tier() const {
     const auto awaits = [](const FetchItem& item) { return item.awaits_tier.has_value(); };
-    return bytes_read_ == 0 && std::ranges::any_of(items_, awaits);
+    return nothing_read_ && std::ranges::any_of(items_, awaits);
   }
   [[nodiscard]] bool starved() const { return starved_; }
 
@@ -180,6 +183,8 @@ class LoopReads {
   }
 
   [[nodiscard]] ReadTerms read_terms(const Partition& partition, const FetchItem& item) const {
+    // Nobody knows beforehand whether the records will be mapped.
+    const std::size_t room = weight_max_ - std::min(weight_max_, weight_.bytes());
     return {.position = {.fetch_offset = item.next_offset,
                          .current_leader_epoch = item.current_leader_epoch,
                          // Where the read goes on it follows what this log has just said.
@@ -188,7 +193,7 @@ class LoopReads {
                          .leader_only = leader_only(partition, item.current_leader_epoch),
                          .isolation = terms_.committed ? replica::Isolation::kCommitted
                                                        : replica::Isolation::kHighWatermark},
-            .bytes_max = std::min(item.bytes_left, bytes_left_),
+            .bytes_max = std::min({item.bytes_left, bytes_left_, room}),
             .at_least_one_batch = nothing_read_,
             .first_bytes_max = first_bytes_max_,
             .waits_for_tier = false};
@@ -200,8 +205,8 @@ class LoopReads {
 
   std::size_t take(FetchItem& item, const ReadTerms& terms, ReadOutcome& outcome) {
     const std::size_t size = outcome.records.size();
-    bytes_read_ += size;
-    hold_.set(bytes_read_);
+    weight_.add(outcome.records);
+    hold_.set(weight_.bytes());
     const base::Offset upto = outcome.decision.upto;
     const bool refused = outcome.error != wire::ErrorCode::kNone || outcome.decision.diverging;
     urgent_ = urgent_ || refused;
@@ -249,7 +254,8 @@ class LoopReads {
   FetchTerms terms_;
   AnswerBudget::Hold& hold_;
   std::size_t bytes_left_;
-  std::size_t bytes_read_ = 0;
+  std::size_t weight_max_;
+  ResponseWeight weight_;  // of what was read
   bool has_turn_;
   std::size_t first_bytes_max_;
   bool starved_ = false;

@@ -59,6 +59,7 @@ struct FetchTerms {
   std::string rack;        // only a consumer that may be sent elsewhere has one
   bool debugging = false;  // it has chosen this replica
   bool for_link = false;
+  bool sends_files = false;  // see ResponseWeight
   // Of a session with quiet partitions on this loop; a change of one of them ends the wait.
   QuietLease lease;
   std::vector<QuietPartition> newly_quiet;

@@ -1,0 +1,39 @@
+// ResponseWeight is what a response counts in the AnswerBudget. Records that go from the page cache
+// to a socket take none of the node's memory, so most of them count an eighth: a consumer gets the
+// large responses that it asks for, and one that does not read still meets a limit.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+
+#include "base/bytes.h"
+#include "server/answer_budget.h"
+
+namespace moldau::broker {
+
+class ResponseWeight {
+ public:
+  // Without `sends_files` every byte counts.
+  explicit ResponseWeight(bool sends_files) : sends_files_(sends_files) {}
+
+  void add(const base::ByteChain& bytes) {
+    for (const base::SharedBytes& part : bytes.parts()) {
+      (sends_files_ && part.mapping() != nullptr ? mapped_ : copied_) += part.size();
+    }
+  }
+  [[nodiscard]] std::size_t bytes() const {
+    // So a large response never takes the reserve of the small ones.
+    const std::size_t in_full = std::min(mapped_, AnswerBudget::kFetchBytesMin);
+    return copied_ + in_full + (mapped_ - in_full) / kMappedPart;
+  }
+
+ private:
+  static constexpr std::size_t kMappedPart = 8;
+  static_assert(AnswerBudget::kFetchBytesMin > AnswerBudget::kSmallBytes);
+
+  bool sends_files_;
+  std::size_t copied_ = 0;
+  std::size_t mapped_ = 0;
+};
+
+}  // namespace moldau::broker
