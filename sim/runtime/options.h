@@ -71,6 +71,8 @@ struct DiskOptions {
   bool direct_writes = true;
   // Off by default: here damage shows at once, also in what a real page cache would have kept.
   bool maps_cached = false;
+  // How often read_directly() does not decline.
+  std::uint32_t direct_reads_percent = 0;
   // A read or write finishes within the call this often, in percent (as the page cache allows).
   std::uint32_t immediate_percent = 50;
   Delay write{std::chrono::microseconds(2), std::chrono::microseconds(50), 200,

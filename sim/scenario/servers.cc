@@ -111,6 +111,7 @@ Servers::Servers(Simulation& world, const ServersOptions& options, base::Rng& rn
     broker::LargeDecisions large;
     if (setup_.acts_large) shrink_thresholds(store, large, rng);
     machine.disk_options().maps_cached = setup_.acts_large;
+    machine.disk_options().direct_reads_percent = setup_.acts_large ? 50 : 0;
     processes_.push_back(std::make_unique<BrokerProcess>(world, machine, setup_.config_of(i),
                                                          broker::Guards(), store, large));
     if (options.count > 1) format_as_member(i, i == setup_.first_voter);

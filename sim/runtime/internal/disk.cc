@@ -351,6 +351,14 @@ base::SharedBytes SimDisk::map_cached(const rt::FileRange& range) {
   return base::SharedBytes::of_mapping(std::move(copy));
 }
 
+rt::Task<base::SharedBytes> SimDisk::read_directly(rt::FileRange range) {
+  const std::uint32_t percent = loop_->node().disk_options().direct_reads_percent;
+  if (percent == 0 || !rng_.chance(percent, 100)) co_return base::SharedBytes();
+  base::ByteBuffer buffer(range.length);
+  const auto count = co_await read_at(range.file, range.position, buffer.extend(range.length));
+  co_return count == range.length ? buffer.freeze() : base::SharedBytes();
+}
+
 rt::Task<rt::IoResult<void>> SimDisk::rewrite_cached(rt::FileRef file, std::uint64_t position,
                                                      std::uint64_t length) {
   co_await pause(loop_->node().disk_options().metadata);

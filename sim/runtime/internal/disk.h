@@ -50,6 +50,7 @@ class SimDisk final : public rt::Disk {
                                            std::uint64_t length, bool keep_size) override;
   rt::Task<rt::IoResult<void>> truncate(rt::FileRef file, std::uint64_t size) override;
   base::SharedBytes map_cached(const rt::FileRange& range) override;
+  rt::Task<base::SharedBytes> read_directly(rt::FileRange range) override;
   rt::Task<rt::IoResult<void>> rewrite_cached(rt::FileRef file, std::uint64_t position,
                                               std::uint64_t length) override;
   rt::Task<rt::IoResult<rt::FileInfo>> info(std::string path) override;

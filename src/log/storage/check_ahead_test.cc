@@ -16,6 +16,7 @@ class CheckAhead : public ::testing::Test {
   void write(int batches, std::size_t value_bytes, std::uint64_t seed = 1) {
     world.emplace(seed, StorageOptions(), 1);
     world->options().store.tail_cache_bytes_max = 0;
+    world->options().store.page_cache_bytes_max = 0;
     world->node->disk_options().maps_cached = true;
     world->start();
     log = world->open("t");
@@ -23,6 +24,7 @@ class CheckAhead : public ::testing::Test {
       ASSERT_TRUE(world->append(*log, {.value_bytes = value_bytes}).has_value());
     }
     ASSERT_TRUE(world->durable(*log).has_value());
+    world->simulation.run_for(1s);
     batch_bytes = make_batch({.value_bytes = value_bytes}).size();
   }
   [[nodiscard]] ReadRequest request(Offset from) const {
@@ -122,6 +124,67 @@ TEST_F(CheckAhead, RemovalAStopAndACrashMayComeMeanwhile) {
   world->start();
   log = world->open("t");
   EXPECT_EQ(read_on(Offset(0)).size(), 12U);
+}
+
+class BesideWriters : public CheckAhead {
+ protected:
+  BesideWriters() {
+    write(20, kLarge);
+    world->node->disk_options().direct_reads_percent = 100;
+    other = world->open("other");
+  }
+  ReadResult read_beside(Offset from) {
+    EXPECT_TRUE(world->append(*other, {.value_bytes = kLarge}).has_value());
+    return read(from);
+  }
+  static bool is_mapped(const ReadResult& result) {
+    return result.batches.parts().front().mapping() != nullptr;
+  }
+
+  Log* other = nullptr;
+};
+
+TEST_F(BesideWriters, TheOnlyReaderLeavesThePageCacheAloneAndSoDoTheWriters) {
+  for (const int from : {0, 3, 6}) {
+    const ReadResult result = read_beside(Offset(from));
+    EXPECT_FALSE(is_mapped(result));
+    EXPECT_EQ(values_of(result.batches).size(), 3U);
+  }
+  world->simulation.run_for(1s);
+  EXPECT_EQ(stats().bytes_checked, 9 * batch_bytes);
+  const std::uint64_t before = stats().direct_bytes;
+  ASSERT_TRUE(world->append(*log, {.value_bytes = kLarge}).has_value());
+  ASSERT_TRUE(world->durable(*log).has_value());
+  EXPECT_EQ(stats().direct_bytes, before + batch_bytes);
+  world->simulation.run_for(1s);
+  EXPECT_TRUE(is_mapped(read(Offset(9)))) << "the writers have stopped";
+}
+
+TEST_F(BesideWriters, ASecondReaderBringsBothIntoThePageCache) {
+  read_beside(Offset(0));
+  read_beside(Offset(3));
+  read_beside(Offset(6));
+  EXPECT_TRUE(is_mapped(read_beside(Offset(0))));
+  EXPECT_TRUE(is_mapped(read_beside(Offset(9))));
+}
+
+TEST_F(BesideWriters, ADiskThatDeclinesIsReadAhead) {
+  world->node->disk_options().direct_reads_percent = 0;
+  EXPECT_TRUE(is_mapped(read_beside(Offset(0))));
+  world->simulation.run_for(1s);
+  EXPECT_EQ(stats().bytes_checked, 7 * batch_bytes);
+}
+
+TEST_F(BesideWriters, ADirectReadFindsDamageAndVouchesForNoLaterRead) {
+  read_beside(Offset(0));
+  turn_bits(*world, "t-0/00000000000000000000.log", batch_bytes + 1'000);
+  turn_bits(*world, "t-0/00000000000000000000.log", 4 * batch_bytes + 1'000);
+  const ReadResult direct = read_beside(Offset(3));
+  EXPECT_FALSE(is_mapped(direct));
+  EXPECT_EQ(direct.next_offset, Offset(4));
+  EXPECT_EQ(read_beside(Offset(0)).next_offset, Offset(1));
+  EXPECT_EQ(read_on(Offset(0)).size(), 20U);
+  EXPECT_EQ(stats().lost_offsets, 2U);
 }
 
 }  // namespace

@@ -192,6 +192,9 @@ class Disk {
   // The range without a copy, if the page cache has all of it; else empty. It is meant for
   // Connection::send_file(): to read it in this process is fatal once the file was cut short.
   [[nodiscard]] virtual base::SharedBytes map_cached(const FileRange& range) = 0;
+  // All of a range that is synced, past the page cache. Empty where read_at() is the better way:
+  // the page cache has the range, the disk is slow, or anything fails.
+  [[nodiscard]] virtual Task<base::SharedBytes> read_directly(FileRange range) = 0;
   // Writes all bytes or fails; the file grows as needed.
   DiskAwait write_at(FileRef file, std::uint64_t position, base::Bytes bytes) {
     return {*this, std::move(file), position, bytes};

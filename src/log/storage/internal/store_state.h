@@ -24,6 +24,7 @@
 #include "storage/internal/log/checked_spans.h"
 #include "storage/internal/log/checks_ahead.h"
 #include "storage/internal/log/committer.h"
+#include "storage/internal/log/direct_reads.h"
 #include "storage/internal/log/log_state.h"
 #include "storage/internal/log/page_window.h"
 #include "storage/internal/log/segment.h"
@@ -128,6 +129,7 @@ struct StoreState {
   PageWindow page_window;
   CheckedSpans checked_spans;
   ChecksAhead checks_ahead;
+  DirectReads direct_reads{options.span_bytes};
   bool forgetting = false;  // a task gives pages back
   std::deque<std::weak_ptr<Segment>> loaded_indexes;
   std::size_t loaded_index_bytes = 0;

@@ -47,6 +47,7 @@ class LoopDisk final : public rt::Disk, public rt::FileIdentities {
                                                       std::uint64_t size) override;
   [[nodiscard]] std::unique_ptr<rt::DirectMemory> direct_memory() override;
   [[nodiscard]] base::SharedBytes map_cached(const rt::FileRange& range) override;
+  [[nodiscard]] rt::Task<base::SharedBytes> read_directly(rt::FileRange range) override;
   [[nodiscard]] rt::Task<> forget_all(std::vector<rt::FileRange> ranges) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> rewrite_cached(rt::FileRef file,
                                                             std::uint64_t position,

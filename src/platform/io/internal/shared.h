@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "io/internal/acceptor.h"
+#include "io/internal/direct_reader.h"
 #include "io/internal/log_writer.h"
 #include "io/internal/open_file.h"
 #include "io/internal/resolver.h"
@@ -52,6 +53,7 @@ struct Shared {
   LogWriter log;
   AcceptorTable acceptors;
   DirectBuffers direct_buffers;
+  DirectReader direct_reader{direct_buffers};
   FileLocks locks;
   // Apart from each other, so that what answers wait for never queues behind what may take long.
   std::deque<ThreadPool> writers;  // buffered writes, in batches

@@ -15,7 +15,7 @@ struct LogState;
 class ChecksAhead {
  public:
   // Each has a buffer of about 1 MiB. A reader that finds no place reads when it asks.
-  static constexpr std::size_t kMax = 4;
+  static constexpr std::size_t kMax = 8;
 
   // The reader will go on at `from`, and the task begins at `reached`. A log has one at a time.
   [[nodiscard]] bool try_begin(const LogState& log, base::Offset from, base::Offset reached) {

@@ -214,6 +214,7 @@ Result<void> append_batches(LogState& log, std::span<record::StoredBatch> batche
   }
   log.pending_bytes += shape.bytes;
   log.store->pending_bytes += shape.bytes;
+  log.store->direct_reads.note_append(shape.bytes, log.store->loop->now());
   log.committer->appended(log, batches.size());
   return {};
 }

@@ -76,7 +76,7 @@ struct Slice {
   bool reached_end = false;  // every batch that was read lies before the wanted offset
   bool after_gap = false;    // the first batch begins above the wanted offset
   std::optional<record::LostOffsets> lost;  // `batches` is one placeholder without its record
-  std::vector<CheckedSpan> spans;           // of `batches`
+  std::vector<CheckedSpan> spans;           // of `batches`, unless they were read directly
 };
 
 struct SliceFault {
@@ -252,6 +252,59 @@ rt::Task<Result<base::SharedBytes>> read_bytes(LogState* log, rt::FileRef file,
   co_return buffer.freeze();
 }
 
+// For a fetch, unless the operator leaves the page cache to the kernel.
+bool avoids_page_cache(const LogState& log, const Segment& segment, base::Offset from,
+                       const ReadRequest& request) {
+  const StoreState& store = *log.store;
+  return from < request.mapped_upto && store.options.page_cache_bytes_max.has_value() &&
+         store.direct_reads.suits(segment.readers, from, store.loop->now());
+}
+
+// A small read needs the kernel's read-ahead.
+bool is_worth_a_direct_read(const LogState& log, std::size_t bytes) {
+  return bytes >= 4 * log.store->options.span_bytes;
+}
+
+// Empty when the range is to be read through the page cache.
+rt::Task<base::SharedBytes> try_direct_read(LogState* log, SegmentRef segment, rt::FileRange range,
+                                            ReadRequest request) {
+  if (!is_worth_a_direct_read(*log, range.length) ||
+      range.position + range.length > segment->synced ||
+      !avoids_page_cache(*log, *segment, request.from, request)) {
+    co_return base::SharedBytes();
+  }
+  StoreState& store = *log->store;
+  store.direct_reads.begin();
+  base::SharedBytes bytes = co_await disk_of(*log).read_directly(std::move(range));
+  store.direct_reads.end(segment->readers, !bytes.empty(), store.loop->now());
+  store.stats.bytes_read += bytes.size();
+  if (!bytes.empty()) store.loop->mark("read directly");
+  co_return bytes;
+}
+
+void note_disk_read(LogState& log, Segment& segment, const ReadRequest& request,
+                    base::Offset upto) {
+  const base::Instant now = log.store->loop->now();
+  ++log.store->stats.reads_disk;
+  // A reader that does without the page cache does not make the writers fill it.
+  if (!segment.readers.direct || !avoids_page_cache(log, segment, request.from, request)) {
+    log.last_disk_read = now;
+  }
+  if (request.from < std::min(upto, request.mapped_upto)) {
+    DirectReads::note_served(segment.readers, request.from, upto, now);
+  }
+}
+
+rt::Task<std::expected<Slice, SliceFault>> cut_slice(LogState* log, base::SharedBytes bytes,
+                                                     ReadStart start, base::Offset limit,
+                                                     ReadRequest request) {
+  const auto cut = [=, span_bytes = log->store->options.span_bytes] {
+    return SliceCut(bytes, start, limit, request, span_bytes).run();
+  };
+  if (bytes.size() <= kCheckedAtOnceBytes) co_return cut();
+  co_return co_await rt::run_work(*log->store->loop, cut);
+}
+
 // Means nothing when the log was truncated or the segment replaced meanwhile.
 rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequest request) {
   // Its file, and even the log's directory, may not exist yet.
@@ -275,21 +328,17 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
     const std::uint64_t left = segment->written - start.position;
     probes = probes && left > log.store->options.mapped_bytes_min;
     const std::size_t size = std::min<std::uint64_t>(probes ? kIndexSlackBytes : wanted, left);
-    const base::SharedBytes bytes = CO_TRY(co_await read_bytes(&log, file, start.position, size));
-    const base::Offset limit = limit_of(log, segment);
-    const std::size_t span_bytes = log.store->options.span_bytes;
-    std::expected<Slice, SliceFault> slice;
-    if (size <= kCheckedAtOnceBytes) {
-      slice = SliceCut(bytes, start, limit, request, span_bytes).run();
-    } else {
-      slice = co_await rt::run_work(*log.store->loop, [bytes, start, limit, request, span_bytes] {
-        return SliceCut(bytes, start, limit, request, span_bytes).run();
-      });
-    }
+    base::SharedBytes bytes = co_await try_direct_read(
+        &log, segment, {.file = file, .position = start.position, .length = size}, request);
+    const bool direct = !bytes.empty();
+    if (!direct) bytes = CO_TRY(co_await read_bytes(&log, file, start.position, size));
+    auto slice = co_await cut_slice(&log, bytes, start, limit_of(log, segment), request);
     if (truncations != log.truncations || segment->deleted) co_return Slice();
     if (!slice) {
       co_return note_damage(log, segment, slice.error().position, slice.error().text);
     }
+    // The check says nothing of what the page cache has, or will read.
+    if (direct) slice->spans.clear();
     const bool too_large = slice->unread && slice->wanted > request.bytes_max;
     if (std::exchange(probes, false) && !too_large) continue;
     // If the index names the very offset that is missing, the batch there has a damaged base
@@ -367,6 +416,8 @@ rt::Task<> check_ahead(LogState* log, AheadPlan plan) {
 // While the reader is busy with `served`, the disk brings what it will probably ask for next.
 void begin_check_ahead(LogState& log, const SegmentRef& segment, const CheckedSpan& served,
                        const ReadRequest& request) {
+  const bool is_large = segment->readers.direct || is_worth_a_direct_read(log, request.bytes_max);
+  if (is_large && avoids_page_cache(log, *segment, served.upto, request)) return;
   base::Offset upto = std::min(request.upto, request.mapped_upto);
   if (!log.tail().empty()) upto = std::min(upto, log.tail().front().base_offset);
   const std::size_t bytes = served.bytes + std::min(request.bytes_max, kDiskReadBytesMax);
@@ -439,7 +490,7 @@ ReadResult result_of(LogState& log, const SegmentRef& segment, const Slice& slic
                      const ReadRequest& request) {
   log.store->stats.bytes_checked += slice.batches.size();
   base::SharedBytes batches;
-  if (slice.batches.size() >= log.store->options.mapped_bytes_min &&
+  if (!slice.spans.empty() && slice.batches.size() >= log.store->options.mapped_bytes_min &&
       slice.next_offset <= request.mapped_upto) {
     log.store->checked_spans.add(*segment, slice.spans, log.store->loop->now());
     if (segment->file != nullptr) {
@@ -551,8 +602,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
     if (segment == nullptr) segment = log.segments.front();
     ReadRequest part = request;
     if (auto checked = try_checked(log, segment, part)) {
-      ++log.store->stats.reads_disk;
-      log.last_disk_read = log.store->loop->now();
+      note_disk_read(log, *segment, request, checked->next_offset);
       co_return std::move(*checked);
     }
     const std::uint64_t truncations = log.truncations;
@@ -567,8 +617,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
       }
       co_return std::unexpected(std::move(cause));
     }
-    ++log.store->stats.reads_disk;
-    log.last_disk_read = log.store->loop->now();
+    note_disk_read(log, *segment, request, slice->next_offset);
     if (slice->reached_end) {
       const Segment* above = log.segment_after(segment);
       // The offset lies in a gap, and the batch behind it is not written yet.

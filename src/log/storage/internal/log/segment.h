@@ -18,6 +18,7 @@
 #include "base/time.h"
 #include "logstate/aborted_txn.h"
 #include "rt/disk.h"
+#include "storage/internal/log/direct_reads.h"
 #include "storage/internal/log/sparse_index.h"
 
 namespace moldau::storage {
@@ -56,6 +57,7 @@ struct Segment {
   bool index_dirty = false;   // the index files are behind `index`, or lack its last time entry
   std::optional<base::Instant> found_whole;  // when all of its file was checked last
   std::uint64_t checked_as = 0;              // its number in CheckedSpans; 0: it has none there
+  SegmentReaders readers;
   std::size_t offsets_saved = 0;
   std::size_t times_saved = 0;
   SegmentIndex index;

@@ -124,6 +124,8 @@ std::unexpected<Error> note_damage(LogState& log, const SegmentRef& segment, std
                                    std::string_view fault) {
   log.damaged = segment;
   CheckedSpans::forget(*segment);
+  // Readers must see the bytes that the mending sees.
+  segment->readers.cached_until = log.store->loop->now() + DirectReads::kSharedFor;
   log.store->loop->mark("damaged segment");
   return damage_error(log.file_path(segment->base_offset, kLogSuffix), position, fault);
 }

@@ -1,0 +1,51 @@
+// DirectReads decides which fetches read past the page cache: those of a segment's only reader,
+// while producers write. Filling fresh pages would take the cores and the disk from the producers,
+// for bytes that nobody reads again (docs/internals/decisions/0025-checked-once.md). It keeps no
+// bytes, so a wrong guess changes only the speed. One loop.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+#include "base/ids.h"
+#include "base/time.h"
+
+namespace moldau::storage::internal {
+
+// What fetches have done with one segment.
+struct SegmentReaders {
+  base::Offset served_upto{0};
+  base::Instant served_at;
+  base::Instant cached_until;  // reads go through the page cache
+  bool direct = false;         // the last large read did not
+};
+
+class DirectReads {
+ public:
+  // Each takes a thread and may take a buffer. Further readers use the page cache.
+  static constexpr std::size_t kMax = 4;
+  static constexpr base::Duration kBusyFor = std::chrono::milliseconds(200);
+  static constexpr base::Duration kSharedFor = std::chrono::minutes(5);
+  static constexpr base::Duration kDeclinedFor = std::chrono::seconds(10);
+
+  // The loop is busy for a while each time that its logs have got `busy_bytes`.
+  explicit DirectReads(std::size_t busy_bytes) : busy_bytes_(busy_bytes) {}
+
+  void note_append(std::size_t bytes, base::Instant now);
+  static void note_served(SegmentReaders& readers, base::Offset from, base::Offset upto,
+                          base::Instant now);
+  [[nodiscard]] bool suits(const SegmentReaders& readers, base::Offset from,
+                           base::Instant now) const;
+
+  void begin() { ++running_; }
+  // Not `read`: the disk has declined.
+  void end(SegmentReaders& readers, bool read, base::Instant now);
+
+ private:
+  std::size_t busy_bytes_;
+  std::size_t appended_bytes_ = 0;
+  base::Instant busy_until_;
+  std::size_t running_ = 0;
+};
+
+}  // namespace moldau::storage::internal
