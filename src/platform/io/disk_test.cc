@@ -321,6 +321,7 @@ rt::Task<> forget_some(Runtime& runtime, std::string folder) {
   const rt::FileRef file = co_await open(loop, folder + "/f");
   CO_ASSERT(file != nullptr);
   EXPECT_TRUE((co_await loop.disk().write_at(file, 0, all)).has_value());
+  co_await loop.disk().write_back({{.file = file, .position = kSize / 2, .length = kSize}});
   co_await loop.disk().forget(file, 0, kSize / 2);  // not on the disk yet: nothing may be lost
   EXPECT_TRUE((co_await loop.disk().sync(file)).has_value());
   co_await loop.disk().forget(file, 0, kSize);

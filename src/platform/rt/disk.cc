@@ -16,6 +16,8 @@ std::unique_ptr<DirectMemory> Disk::direct_memory() {
   return std::make_unique<OnHeap>();
 }
 
+Task<> Disk::write_back(std::vector<FileRange>) { co_return; }
+
 Task<> Disk::forget_all(std::vector<FileRange>) { co_return; }
 
 Task<> Disk::forget(FileRef file, std::uint64_t position, std::uint64_t length) {

@@ -121,6 +121,7 @@ struct DiskOperation : ResumeJob {
   IoResult<std::size_t> result = 0;     // bytes read (fewer only at the end of the file) or written
   bool sync_failed = false;             // of a write that is to be durable: the error is the sync's
   bool went_directly = false;           // kDirectWrite: past the page cache indeed
+  bool joins_next = false;              // kWrite: a hint to share the trip of the next synced write
   void* runtime = nullptr;              // the runtime's own bookkeeping while in flight
   DiskOperation* runtime_next = nullptr;
 };
@@ -229,6 +230,8 @@ class Disk {
   [[nodiscard]] virtual Task<IoResult<void>> preallocate(FileRef file, std::uint64_t position,
                                                          std::uint64_t length, bool keep_size) = 0;
   [[nodiscard]] virtual Task<IoResult<void>> truncate(FileRef file, std::uint64_t size) = 0;
+  // A hint to begin writing the ranges to the disk, so that a later sync has less to do.
+  [[nodiscard]] virtual Task<> write_back(std::vector<FileRange> ranges);
   // A hint that the ranges will hardly be read soon: pages of them that are on the disk leave the
   // page cache, of the others the writing back begins. Changes nothing but speed and memory.
   [[nodiscard]] virtual Task<> forget_all(std::vector<FileRange> ranges);

@@ -82,12 +82,13 @@ base::SharedBytes DirectReader::read_blocks(int direct, dev_t device, const rt::
   std::byte* const memory = buffer.extend(whole + rt::kDirectBlockBytes).data();
   const std::size_t skipped = bytes_to_next_block(reinterpret_cast<std::uintptr_t>(memory));
   // A smaller block has small pages, and pinning those costs more than a copy.
-  DirectBuffer large = whole < base::kLargeBlockBytes ? buffers_->take() : DirectBuffer();
+  const base::MutableBytes large =
+      whole < base::kLargeBlockBytes ? buffers_->take(whole) : base::MutableBytes();
   std::size_t done = 0;
   while (done < needed) {
     const std::size_t piece = std::min(whole - done, kDirectBufferBytes);
     std::byte* const place = memory + skipped + done;
-    std::byte* const into = large.bytes() != nullptr ? large.bytes() : place;
+    std::byte* const into = large.empty() ? place : large.data();
     const base::Instant began = monotonic_now();
     const ssize_t count =
         ::pread(direct, into, piece, static_cast<off_t>(range.position - lead + done));
@@ -98,7 +99,7 @@ base::SharedBytes DirectReader::read_blocks(int direct, dev_t device, const rt::
     const std::lock_guard guard(mutex_);
     paces_[device].note(piece, began, ended);
   }
-  if (large.bytes() != nullptr) buffers_->give_back(std::move(large));
+  buffers_->give_back(large);
   if (done < needed) return {};
   return buffer.freeze().slice(skipped + lead, range.length);
 }

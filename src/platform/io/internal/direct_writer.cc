@@ -187,10 +187,12 @@ bool DirectWriter::may_lose_size(const rt::DiskOperation& operation) const {
 DirectWriter::Outcome DirectWriter::write(rt::DiskOperation& operation, std::uint64_t changes) {
   const std::lock_guard guard(mutex_);
   if (may_lose_size(operation)) return Outcome::kNotThis;
-  DirectBuffer buffer = buffers_->take();
-  if (buffer.bytes() == nullptr) return Outcome::kNotThis;
-  const Outcome outcome = write_from(buffer.bytes(), operation, changes);
-  buffers_->give_back(std::move(buffer));
+  // Pieces fills no more than this, in whole blocks.
+  const base::MutableBytes buffer =
+      buffers_->take((operation.position % kBlock) + transfer_bytes(operation));
+  if (buffer.empty()) return Outcome::kNotThis;
+  const Outcome outcome = write_from(buffer.data(), operation, changes);
+  buffers_->give_back(buffer);
   return outcome;
 }
 

@@ -84,7 +84,7 @@ bool LoopDisk::submit(rt::DiskOperation& operation) {
       reads_.waiting.push(operation);
       break;
     case rt::DiskOperation::Kind::kWrite:
-      writes_.waiting.push(operation);
+      (operation.joins_next ? synced_writes_ : writes_).waiting.push(operation);
       break;
     case rt::DiskOperation::Kind::kSync:
       (static_cast<const OpenFile&>(*operation.file).syncs_together() ? syncs_together_ : syncs_)
@@ -152,18 +152,21 @@ void LoopDisk::flush_syncs_together() {
   loop_->shared().syncs.submit(chain);
 }
 
-// One batch takes operations until it has bytes_max; at zero each operation is a batch of its own.
+// One batch takes operations until it has bytes_max; at zero each operation is a batch of its own,
+// with those that join it.
 void LoopDisk::flush_to(ThreadPool& pool, Kind& kind, std::size_t bytes_max) {
   PoolChain chain;
   while (!kind.waiting.empty()) {
     Batch* batch = take_batch(kind);
     if (batch == nullptr) break;  // The rest goes when a batch comes back.
     std::size_t bytes = 0;
+    bool joins_next = false;
     do {
       rt::DiskOperation& operation = *kind.waiting.pop();
       bytes += transfer_bytes(operation);
+      joins_next = operation.joins_next;
       batch->operations.push(operation);
-    } while (!kind.waiting.empty() && bytes < bytes_max);
+    } while (!kind.waiting.empty() && (joins_next || bytes < bytes_max));
     chain.push(*batch);
   }
   pool.submit(chain);

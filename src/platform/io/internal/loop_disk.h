@@ -48,6 +48,7 @@ class LoopDisk final : public rt::Disk, public rt::FileIdentities {
   [[nodiscard]] std::unique_ptr<rt::DirectMemory> direct_memory() override;
   [[nodiscard]] base::SharedBytes map_cached(const rt::FileRange& range) override;
   [[nodiscard]] rt::Task<base::SharedBytes> read_directly(rt::FileRange range) override;
+  [[nodiscard]] rt::Task<> write_back(std::vector<rt::FileRange> ranges) override;
   [[nodiscard]] rt::Task<> forget_all(std::vector<rt::FileRange> ranges) override;
   [[nodiscard]] rt::Task<rt::IoResult<void>> rewrite_cached(rt::FileRef file,
                                                             std::uint64_t position,

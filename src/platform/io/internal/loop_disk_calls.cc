@@ -2,6 +2,7 @@
 #include <cerrno>
 #include <chrono>
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <tuple>
 #include <type_traits>
@@ -16,6 +17,7 @@
 #include "io/internal/loop_disk.h"
 #include "io/internal/off_loop.h"
 #include "io/internal/open_file.h"
+#include "io/internal/page_pool.h"
 #include "io/internal/shared.h"
 #include "rt/sleep.h"
 
@@ -35,11 +37,14 @@ rt::FileRef file_of(Shared& shared, std::string path, OpenedFile opened) {
 
 class MappedMemory final : public rt::DirectMemory {
  public:
-  explicit MappedMemory(DirectBuffer buffer) : buffer_(std::move(buffer)) {}
-  base::MutableBytes bytes() override { return {buffer_.bytes(), kDirectBufferBytes}; }
+  explicit MappedMemory(std::byte* page) : page_(page) {}
+  MappedMemory(const MappedMemory&) = delete;
+  MappedMemory& operator=(const MappedMemory&) = delete;
+  ~MappedMemory() override { ::munmap(page_, PagePool::kPageBytes); }
+  base::MutableBytes bytes() override { return {page_, PagePool::kPageBytes}; }
 
  private:
-  DirectBuffer buffer_;
+  std::byte* page_;
 };
 
 // Files are closed on other threads, and connections come and go: a want of descriptors mostly ends
@@ -61,9 +66,9 @@ rt::Task<std::invoke_result_t<Call&>> with_descriptor(EventLoop* loop, PoolChain
 }  // namespace
 
 std::unique_ptr<rt::DirectMemory> LoopDisk::direct_memory() {
-  DirectBuffer buffer = loop_->shared().direct_buffers.take();
-  if (buffer.bytes() == nullptr) return nullptr;
-  return std::make_unique<MappedMemory>(std::move(buffer));
+  std::byte* const page = map_large_pages(1);
+  if (page == nullptr) return nullptr;
+  return std::make_unique<MappedMemory>(page);
 }
 
 rt::Task<rt::IoResult<rt::FileRef>> LoopDisk::open(std::string path, rt::OpenMode mode) {
@@ -100,6 +105,17 @@ rt::Task<> LoopDisk::forget_all(std::vector<rt::FileRange> ranges) {
       // A hint: a kernel that does not take it is no error.
       std::ignore = ::posix_fadvise(descriptor_of(range.file), static_cast<off_t>(range.position),
                                     static_cast<off_t>(range.length), POSIX_FADV_DONTNEED);
+    }
+    return std::monostate();
+  });
+}
+
+rt::Task<> LoopDisk::write_back(std::vector<rt::FileRange> ranges) {
+  co_await blocking([ranges = std::move(ranges)] {
+    for (const rt::FileRange& range : ranges) {
+      // Without a flag that waits, a failure is left for the next sync to report.
+      std::ignore = ::sync_file_range(descriptor_of(range.file), static_cast<off_t>(range.position),
+                                      static_cast<off_t>(range.length), SYNC_FILE_RANGE_WRITE);
     }
     return std::monostate();
   });

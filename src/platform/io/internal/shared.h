@@ -21,6 +21,7 @@ struct Shared {
       : options(wanted),
         disk_backend(backend),
         log(wanted.log_descriptor, wanted.log_format),
+        direct_buffers(kDirectPagesPerCore * cores),
         syncs("io-sync", wanted.disk_threads_max, log),
         blocking("io-disk", wanted.disk_threads_max, log, Waking::kOneByOne),
         bulk("io-bulk", kBulkThreads, log, Waking::kOneByOne),
@@ -46,6 +47,7 @@ struct Shared {
   }
 
   static constexpr std::size_t kLoopsInWriterPool = 2;  // and threads
+  static constexpr std::size_t kDirectPagesPerCore = 2;
   static constexpr std::size_t kBulkThreads = 2;
 
   const RuntimeOptions options;
