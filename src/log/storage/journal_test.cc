@@ -51,6 +51,23 @@ TEST(Journal, TakesSmallAppends) {
   EXPECT_EQ(stats.in_place_bytes, 0U);
 }
 
+// Small rounds of two loops share a trip, and only the second loop's write fails.
+TEST(Journal, GivesEachLoopTheResultsOfTheWritesThatItCarried) {
+  Filled filled(1);
+  World& world = filled.world;
+  Log* other = world.open("t", 1);
+  world.node->disk_faults().error_path = "t-1/00000000000000000000.log";
+  for (int round = 0; round < 5; ++round) {
+    const bool fails = round == 4;
+    if (fails) world.node->disk_faults().write_errors = 1'000'000;
+    ASSERT_TRUE(world.append(*filled.log, {.text = "first"}).has_value());
+    ASSERT_TRUE(world.append(*other, {.text = "second"}).has_value());
+    EXPECT_EQ(world.durable(*other, 1).has_value(), !fails);
+    if (!fails) ASSERT_TRUE(world.durable(*filled.log).has_value());
+  }
+  EXPECT_EQ(other->durable_end(), Offset(4));
+}
+
 // Preparing it takes several writes; what comes meanwhile is synced in its own file.
 TEST(Journal, DoesNotDelayTheFirstAnswerWhileItIsPrepared) {
   World world(24);

@@ -26,6 +26,9 @@ constexpr std::size_t kSlotsToBeReady = 2;
 constexpr std::size_t kSlotsAtStart = 4;
 // What one write takes at most, over all loops.
 constexpr std::size_t kRoundBytesMax = std::size_t{8} << 20;
+// What it carries at most. One thread writes these first, so each delays the whole round.
+constexpr std::size_t kCarriedWritesMax = 32;
+constexpr std::size_t kCarriedBytesMax = std::size_t{256} << 10;
 // A round after a pause waits for the other loops half as long as a write takes, and at most this.
 constexpr base::Duration kExpectedWaitMax = std::chrono::microseconds(300);
 constexpr base::Duration kRetryDelay = std::chrono::seconds(1);
@@ -315,6 +318,11 @@ rt::Task<JournalReceipt> Journal::submit(JournalSubmission submission) {
   co_return waiting.receipt;
 }
 
+bool Journal::carries(std::size_t writes, std::size_t bytes) const {
+  const std::size_t loops = participants_.size();
+  return writes * loops <= kCarriedWritesMax && bytes * loops <= kCarriedBytesMax;
+}
+
 rt::Task<JournalReceipt> Journal::commit(JournalSubmission submission) {
   if (!ready()) co_return JournalReceipt{};
   co_return co_await submit(submission);
@@ -364,12 +372,24 @@ rt::Task<std::size_t> Journal::write_rounds() {
 }
 
 rt::Task<rt::IoResult<std::size_t>> Journal::write_round() {
-  const rt::FileRef file = file_;
-  // Of our own regions no two share a block.
-  if (header_.region_bytes % rt::kDirectBlockBytes == 0) {
-    co_return co_await loop_->disk().write_directly(file, round_position_, slices_);
+  using Kind = rt::DiskOperation::Kind;
+  trip_.clear();
+  for (const Waiting* waiting : round_) {
+    if (waiting->submission.carried != nullptr) trip_.carry(*waiting->submission.carried);
   }
-  co_return co_await loop_->disk().write_and_sync(file, round_position_, slices_);
+  // Of our own regions no two share a block.
+  const bool direct = header_.region_bytes % rt::kDirectBlockBytes == 0;
+  trip_.add_write(direct ? Kind::kDirectWrite : Kind::kWriteAndSync, file_, round_position_,
+                  slices_);
+  co_await trip_.run();
+  std::size_t index = 0;
+  for (Waiting* waiting : round_) {
+    if (waiting->submission.carried == nullptr) continue;
+    trip_.give_results(index, *waiting->submission.carried);
+    index += waiting->submission.carried->size();
+    waiting->receipt.carried = true;
+  }
+  co_return trip_.result(index);
 }
 
 // Fills round_ and slices_ from the queue; what cannot be taken is refused.

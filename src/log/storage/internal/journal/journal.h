@@ -33,6 +33,7 @@
 #include "storage/error.h"
 #include "storage/internal/dirs/space_budget.h"
 #include "storage/internal/journal/journal_format.h"
+#include "storage/internal/log/disk_batch.h"
 #include "storage/journal_evidence.h"
 #include "storage/outage.h"
 
@@ -51,6 +52,7 @@ struct JournalSubmission {
   std::span<PendingEntry> entries;  // in the order in which they lie there, then in `staged`
   std::size_t bytes = 0;            // of the slices
   base::Bytes staged;               // of a JournalStage: behind them, from the next block on
+  DiskBatch* carried = nullptr;     // writes to segments, for the same trip off the loop
 
   [[nodiscard]] std::size_t bytes_max() const {
     return staged.empty() ? bytes : bytes + rt::kDirectBlockBytes + staged.size();
@@ -60,6 +62,7 @@ struct JournalSubmission {
 struct JournalReceipt {
   bool durable = false;      // false: sync in place
   std::uint64_t region = 0;  // that holds the entries
+  bool carried = false;      // the carried writes have their results; else none has begun
 };
 
 // One loop's side, called through rt::call on its loop.
@@ -134,6 +137,8 @@ class Journal {
   [[nodiscard]] std::size_t submission_bytes_max() const {
     return submission_bytes_max_.load(std::memory_order_acquire);
   }
+  // Whether a loop's writes to its segments are so few that its submission should carry them.
+  [[nodiscard]] bool carries(std::size_t writes, std::size_t bytes) const;
   [[nodiscard]] rt::Task<JournalReceipt> commit(JournalSubmission submission);
   // Durable when it returns without error; free when the journal holds nothing. Fails when the
   // journal stays full for long, is about to be closed, or the directory is offline. What the note
@@ -273,6 +278,7 @@ class Journal {
   std::deque<Waiting*> queue_;
   std::vector<Waiting*> round_;
   std::vector<base::Bytes> slices_;
+  DiskBatch trip_{loop_->disk()};
   std::array<std::byte, kRegionHeaderBytes> region_header_{};
   std::uint64_t round_position_ = 0;
   std::uint64_t round_first_entry_ = 0;

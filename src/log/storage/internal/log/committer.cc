@@ -308,19 +308,27 @@ void Committer::add_small(Round& round, LogState& log) {
 rt::Task<> Committer::write_segments(Round& round, WriteKind kind) {
   const PendingSyncs::Sync sync(store_->syncs);
   for (int attempt = 0;; ++attempt) {
-    round.writing.clear();
-    for (const SegmentWrite& write : round.writes) {
-      store_->open_files.touch(*write.segment);
-      const std::size_t count = write.slice_count + (write.fill_bytes > 0 ? 1 : 0);
-      const auto slices =
-          std::span<const base::Bytes>(round.slices).subspan(write.first_slice, count);
-      round.writing.add_write(kind, write.file, write.position, slices);
-    }
+    list_writes(round, kind);
     co_await round.writing.run();
     if (!metadata_lacked_space(round)) break;
     const rt::IoError full{.code = rt::IoErrorCode::kNoSpace};
     if (!co_await make_space_for_metadata(full, attempt)) break;
   }
+  finish_writes(round, kind);
+}
+
+void Committer::list_writes(Round& round, WriteKind kind) {
+  round.writing.clear();
+  for (const SegmentWrite& write : round.writes) {
+    store_->open_files.touch(*write.segment);
+    const std::size_t count = write.slice_count + (write.fill_bytes > 0 ? 1 : 0);
+    const auto slices =
+        std::span<const base::Bytes>(round.slices).subspan(write.first_slice, count);
+    round.writing.add_write(kind, write.file, write.position, slices);
+  }
+}
+
+void Committer::finish_writes(Round& round, WriteKind kind) {
   for (std::size_t i = 0; i < round.writes.size(); ++i) note_written(round, i, kind);
   for (const LogCommit& commit : round.logs) {
     LogState& log = *commit.log;
@@ -468,8 +476,18 @@ rt::Task<> Committer::sync_and_complete(LogCommit commit, base::Instant began) {
 // frees the region, would cover nothing of it.
 rt::Task<> Committer::commit_journaled(Round& round) {
   ++submissions_started_;
-  scope_.spawn(send_to_journal(round));
-  co_await write_segments(round);
+  if (round.bytes < store_->options.staged_round_bytes &&
+      journal_->carries(round.writes.size(), round.bytes) &&
+      !base::planted(base::PlantedBug::kAnswerBeforeSync)) {
+    const PendingSyncs::Sync sync(store_->syncs);
+    list_writes(round, WriteKind::kWrite);
+    co_await send_to_journal(round, &round.writing);
+    if (!round.receipt.carried) co_await round.writing.run();
+    finish_writes(round, WriteKind::kWrite);
+  } else {
+    scope_.spawn(send_to_journal(round, nullptr));
+    co_await write_segments(round);
+  }
   while (!round.journal_answered) co_await journal_answered_.wait();
   write_back(round);  // Not sooner: the journal's write would wait behind it.
   if (round.receipt.durable) {
@@ -484,18 +502,21 @@ rt::Task<> Committer::commit_journaled(Round& round) {
 
 void Committer::write_back(const Round& round) {
   write_back_.begin_round(round.bytes, journaled_logs_.count());
+  std::vector<rt::FileRange> pieces;
   for (const SegmentWrite& write : round.writes) {
     const auto piece = write_back_.take(write.segment);
     if (!piece.has_value()) continue;
-    scope_.spawn(loop().disk().forget(write.file, piece->position, piece->length));
+    pieces.push_back({.file = write.file, .position = piece->position, .length = piece->length});
   }
+  if (!pieces.empty()) scope_.spawn(loop().disk().write_back(std::move(pieces)));
 }
 
-rt::Task<> Committer::send_to_journal(Round& round) {
+rt::Task<> Committer::send_to_journal(Round& round, DiskBatch* carried) {
   const JournalSubmission submission{.slices = round.journal_slices,
                                      .entries = round.entries,
                                      .bytes = round.submitted_bytes,
-                                     .staged = round.staged};
+                                     .staged = round.staged,
+                                     .carried = carried};
   round.receipt = co_await rt::call(*store_->loop, journal_->loop(), journal_->commit(submission));
   if (round.receipt.durable) {
     for (const LogCommit& commit : round.logs) {

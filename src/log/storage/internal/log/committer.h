@@ -132,6 +132,8 @@ class Committer final : public JournalParticipant {
   [[nodiscard]] rt::Task<> commit_written(std::unique_ptr<Round> round);
   [[nodiscard]] rt::Task<> finish_in_place(std::unique_ptr<Round> round);
   [[nodiscard]] rt::Task<> write_segments(Round& round, WriteKind kind = WriteKind::kWrite);
+  void list_writes(Round& round, WriteKind kind);
+  void finish_writes(Round& round, WriteKind kind);
   [[nodiscard]] bool metadata_lacked_space(const Round& round) const;
   void note_written(Round& round, std::size_t index, WriteKind kind);
   void note_direct(const Round& round, std::size_t index);
@@ -140,7 +142,7 @@ class Committer final : public JournalParticipant {
   [[nodiscard]] std::size_t count_staged(Round& round) const;
   void append_entry(Round& round, const SegmentWrite& write, std::byte* header);
   void take_staged(const Round& round, const SegmentWrite& write);
-  [[nodiscard]] rt::Task<> send_to_journal(Round& round);
+  [[nodiscard]] rt::Task<> send_to_journal(Round& round, DiskBatch* carried);
   [[nodiscard]] rt::Task<> sync_and_complete(LogCommit commit, base::Instant began);
   void complete(const LogCommit& commit);
   void release(LogState& log);

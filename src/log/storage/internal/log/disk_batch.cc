@@ -22,11 +22,25 @@ std::size_t DiskBatch::add(rt::DiskOperation::Kind kind, rt::FileRef file, std::
   operation.result = 0;
   operation.sync_failed = false;
   operation.went_directly = false;
+  operation.joins_next = false;
   operation.kind = kind;
   operation.file = std::move(file);
   operation.position = position;
   operation.slices = slices;
   return used_ - 1;
+}
+
+void DiskBatch::carry(const DiskBatch& other) {
+  for (const auto& write : std::span(other.operations_).first(other.used_)) {
+    ASSERT(write->kind == rt::DiskOperation::Kind::kWrite);
+    const std::size_t index = add(write->kind, write->file, write->position, write->slices);
+    operations_[index]->joins_next = true;
+  }
+}
+
+void DiskBatch::give_results(std::size_t first, DiskBatch& other) const {
+  for (std::size_t i = 0; i < other.used_; ++i) other.operations_[i]->result = result(first + i);
+  other.release_files();
 }
 
 bool DiskBatch::start(std::coroutine_handle<> waiter) {

@@ -33,6 +33,11 @@ class DiskBatch {
   std::size_t add_sync(rt::FileRef file) {
     return add(rt::DiskOperation::Kind::kSync, std::move(file), 0, {});
   }
+  // The plain writes of `other`, for the trip of the synced write that is added next. `other` may
+  // be of another loop, which leaves it alone until give_results().
+  void carry(const DiskBatch& other);
+  // After run(): `other`, whose writes begin at index `first`, is as if it had run itself.
+  void give_results(std::size_t first, DiskBatch& other) const;
 
   [[nodiscard]] std::size_t size() const { return used_; }
   [[nodiscard]] const rt::IoResult<std::size_t>& result(std::size_t index) const {
