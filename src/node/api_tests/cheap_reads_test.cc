@@ -77,6 +77,42 @@ TEST_F(CheckedOnce, WhatLeftThePageCacheIsCheckedAgain) {
   EXPECT_GT(read_from(0, 500'000), 90 * kValueBytes);
 }
 
+// The bytes of records in two responses to the same request, on one connection.
+rt::Task<std::vector<std::size_t>> fetch_twice(rt::Loop* loop, rt::Endpoint endpoint,
+                                               wire::FetchRequest request) {
+  const auto channel = (co_await client::Channel::connect(*loop, endpoint, {})).value();
+  std::vector<std::size_t> sizes(2);
+  for (std::size_t& size : sizes) {
+    const auto response =
+        co_await channel->call_at<wire::FetchResponse>(request, kTestedFetchVersion);
+    for (const auto& part : response.value().responses.at(0).partitions) {
+      size += part.records.value().size();
+    }
+  }
+  co_await channel->close_and_join();
+  co_return sizes;
+}
+
+TEST(MappedResponses, APromptConsumerGetsMoreThanWouldFitInMemory) {
+  constexpr std::size_t kBytes = 200'000;
+  TestNode node(1, {{"moldau.tail.cache.bytes", "0"}, {"moldau.answer.bytes", "5600000"}});
+  node.create("t", 8);
+  std::vector<std::pair<std::int32_t, std::int64_t>> all;
+  for (std::int32_t i = 0; i < 8; ++i) {
+    node.produce("t", i, batch_of({.value_bytes = kBytes}));
+    all.emplace_back(i, 0);
+  }
+  node.world.run_for(1s);
+  for (const bool maps : {false, true}) {
+    node.node->disk_options().maps_cached = maps;
+    const auto sizes =
+        node.run(fetch_twice(&node.node->loop(0), node.broker->listener("PLAINTEXT")->advertised,
+                             TestNode::fetch_request("t", all)));
+    EXPECT_EQ(sizes[0] / kBytes, 3U);
+    EXPECT_EQ(sizes[1] / kBytes, maps ? 8U : 3U);
+  }
+}
+
 class QuietSession : public ::testing::Test {
  protected:
   static constexpr std::int32_t kPartitions = 40;
