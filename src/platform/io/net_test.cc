@@ -259,6 +259,23 @@ rt::Task<> wait_without_memory(Runtime& runtime) {
 }
 TEST(Net, ReceivingIntoNothingWaitsForBytes) { run(1, wait_without_memory); }
 
+rt::Task<> receive_in_steps(Runtime& runtime) {
+  Pair pair = co_await connected(runtime.loop(0));
+  std::string sent;
+  for (int number = 0; number < 3000; ++number) sent += std::to_string(number);
+  EXPECT_TRUE((co_await pair.server->send(base::as_bytes(sent))).has_value());
+  pair.server.reset();
+  std::string received;
+  for (std::size_t step = 1; co_await pair.client->receive({}); step = step * 7 % 2501) {
+    std::vector<std::byte> into(step);
+    const auto count = co_await pair.client->receive(into);
+    if (!count) break;
+    received += base::as_text(base::Bytes(into).first(*count));
+  }
+  EXPECT_EQ(received, sent);
+}
+TEST(Net, AClientGetsWhatWasReadAheadBeforeTheEnd) { run(1, receive_in_steps); }
+
 rt::Task<> connect_failures(Runtime& runtime) {
   rt::Loop& loop = runtime.loop(0);
   rt::Endpoint gone;

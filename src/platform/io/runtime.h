@@ -49,6 +49,9 @@ struct RuntimeOptions {
   DiskBackend disk = DiskBackend::kAuto;
   std::size_t disk_threads_max =
       16;  // threads that sync, and as many for the rare calls; all but one started on need
+  // Other threads may run a sleeping loop (internal/visitor.h). Not for commands whose loops block
+  // on a terminal or start programs.
+  bool visits = false;
   IdlePoll idle_poll = IdlePoll::kNever;
   base::LogLevel log_level = base::LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;

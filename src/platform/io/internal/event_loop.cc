@@ -12,6 +12,7 @@
 #include "io/internal/loop_net.h"
 #include "io/internal/loop_work.h"
 #include "io/internal/shared.h"
+#include "io/internal/visitor.h"
 
 namespace moldau::io::internal {
 
@@ -42,6 +43,7 @@ void EventLoop::run() {
   // Timers may be late by this much; the kernel's default is 50 us.
   constexpr unsigned long kTimerSlackNs = 1000;
   ::prctl(PR_SET_TIMERSLACK, kTimerSlackNs);
+  const std::lock_guard running(running_);
   disk_->open();
   while (!finished()) turn();
   disk_->close();
@@ -56,10 +58,7 @@ void EventLoop::stop() {
 void EventLoop::drain() {
   const EventLoop* before = std::exchange(current_loop, this);
   do {
-    inbox_.drain(ready_);
-    run_jobs();
-    work_->flush();
-    disk_->flush();
+    run_posted();
   } while (!ready_.empty());
   current_loop = before;
 }
@@ -71,14 +70,46 @@ bool EventLoop::finished() const {
 
 void EventLoop::turn() {
   turns_.add();
-  inline_left_ = kInlinePerTurn;
-  const std::size_t received = inbox_.drain(ready_);
-  posts_received_.add(received);
+  posts_received_.add(inbox_.drain(ready_));
   if (!timers_.empty()) run_timers();
-  run_jobs();
+  if (load_.permille(now_) > kVisitingLoadMax) {
+    run_posted();
+  } else {
+    Visitor visitor;
+    run_posted();
+    while (ready_.empty() && visitor.visit()) run_posted();
+  }
+  poll();
+}
+
+void EventLoop::run_posted(base::Instant until) {
+  inline_left_ = kInlinePerTurn;
+  posts_received_.add(inbox_.drain(ready_));
+  run_jobs(until);
   disk_->flush();
   work_->flush();
-  poll();
+}
+
+void EventLoop::visit() {
+  if (!inbox_.has_jobs()) return;  // The loop has woken for another reason, and taken them.
+  std::unique_lock running(running_, std::try_to_lock);
+  bool sleeps_on = running.owns_lock() && asleep_since_.value() != 0;
+  if (sleeps_on) {
+    const EventLoop* before = std::exchange(current_loop, this);
+    const base::Instant began = monotonic_now();
+    visited_ = true;
+    run_posted(began + Visitor::kPatience);
+    visited_ = false;
+    current_loop = before;
+    const base::Duration taken = monotonic_now() - began;
+    visited_in_sleep_ += taken;
+    visited_ns_.add(static_cast<std::uint64_t>(taken.count()));
+    queue_depth_.set(ready_.size());
+    sleeps_on = ready_.empty() && timers_.next() >= wake_at_ &&
+                !stopping_.load(std::memory_order_acquire) && inbox_.prepare_sleep();
+  }
+  if (running.owns_lock()) running.unlock();
+  if (!sleeps_on) poller_.wake();
 }
 
 void EventLoop::run_timers() {
@@ -92,7 +123,7 @@ void EventLoop::run_timers() {
   }
 }
 
-void EventLoop::run_jobs() {
+void EventLoop::run_jobs(base::Instant until) {
   queue_depth_.set(ready_.size());
   queue_depth_max_.raise(ready_.size());
   std::size_t count = 0;
@@ -102,6 +133,9 @@ void EventLoop::run_jobs() {
     job->queue = nullptr;
     run_one(*job);
     ++count;
+    if (ready_.empty()) break;
+    Visitor::wake_if_late();
+    if (until != base::kNever && monotonic_now() >= until) break;
   }
   jobs_.add(count);
 }
@@ -109,21 +143,27 @@ void EventLoop::run_jobs() {
 void EventLoop::poll() {
   if (!ready_.empty() || !inbox_.prepare_sleep()) {
     poller_.wait(base::Duration::zero());
+    poller_.dispatch();
     if (turns_.value() % kTurnsPerReport == 0) load_.slept(base::Duration::zero(), monotonic_now());
     return;
   }
   queue_depth_.set(0);
   const base::Instant asleep = monotonic_now();
   asleep_since_.set(static_cast<std::uint64_t>(asleep.since_start.count()));
-  const base::Instant wake_at = timers_.next();
-  base::Duration timeout = std::chrono::hours(1);
-  if (wake_at != base::kNever) timeout = std::min(timeout, wake_at - asleep);
+  wake_at_ = std::min(timers_.next(), asleep + std::chrono::hours(1));
+  const base::Duration timeout = wake_at_ - asleep;
   sleeps_.add();
+  running_.unlock();
   poller_.wait(timeout);
-  const base::Instant awake = monotonic_now();
+  // Before the lock, so that visitors cannot keep this thread out by turns.
   asleep_since_.set(0);
+  const base::Instant awake = monotonic_now();
   slept_ns_.add(static_cast<std::uint64_t>((awake - asleep).count()));
-  load_.slept(awake - asleep, awake);
+  running_.lock();
+  const base::Duration visited = std::exchange(visited_in_sleep_, {});
+  load_.slept(std::max(awake - asleep - visited, base::Duration::zero()), awake);
+  posts_received_.add(inbox_.drain(ready_));  // That takes the mark away.
+  poller_.dispatch();
 }
 
 void EventLoop::post(rt::Job& job) {
@@ -132,7 +172,7 @@ void EventLoop::post(rt::Job& job) {
   if (current_loop == this) {
     ready_.push(job);
   } else if (inbox_.push(job)) {
-    poller_.wake();
+    if (!shared_->options.visits || !Visitor::owe(*this)) poller_.wake();
   }
 }
 
@@ -197,6 +237,7 @@ rt::LoopStats EventLoop::stats() const {
   base::Duration slept(static_cast<std::int64_t>(slept_ns_.value()));
   const base::Instant asleep{base::Duration(static_cast<std::int64_t>(asleep_since_.value()))};
   if (asleep.since_start.count() != 0) slept += std::max(now - asleep, base::Duration::zero());
+  slept -= std::min(slept, base::Duration(static_cast<std::int64_t>(visited_ns_.value())));
   return {.turns = turns_.value(),
           .jobs = jobs_.value(),
           .sleeps = sleeps_.value(),

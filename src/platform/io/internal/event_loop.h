@@ -1,12 +1,14 @@
 // EventLoop is rt::Loop on Linux. A turn takes in what other threads posted, fires due timers, runs
 // jobs up to a limit, hands disk and CPU work gathered in the turn to their threads, and then asks
 // the kernel which sockets are ready: without waiting when jobs are left, else until something
-// happens. Everything but post() and stats() belongs to the thread in run().
+// happens. Everything but post() and stats() belongs to the thread in run(), or, while that sleeps,
+// to one visitor (visitor.h).
 #pragma once
 
 #include <atomic>
 #include <cstddef>
 #include <memory>
+#include <mutex>
 #include <span>
 #include <string_view>
 
@@ -39,6 +41,9 @@ class EventLoop final : public rt::Loop {
   void stop();
   // Runs what was posted after run() had returned; any thread once the loop's own has ended.
   void drain();
+  // For Visitor: runs what was posted, and wakes the loop's own thread for whatever is left.
+  void visit();
+  [[nodiscard]] bool is_visited() const { return visited_; }
 
   [[nodiscard]] std::size_t index() const override { return index_; }
   void post(rt::Job& job) override;
@@ -88,9 +93,13 @@ class EventLoop final : public rt::Loop {
   // A loop that never sleeps tells so this often.
   static constexpr std::size_t kTurnsPerReport = 16;
 
+  // In thousandths. A busier loop needs its thread for itself.
+  static constexpr std::uint64_t kVisitingLoadMax = 700;
+
   void turn();
+  void run_posted(base::Instant until = base::kNever);
   void run_timers();
-  void run_jobs();
+  void run_jobs(base::Instant until);
   void poll();
   [[nodiscard]] bool finished() const;
   void run_one(rt::Job& job) {
@@ -101,6 +110,10 @@ class EventLoop final : public rt::Loop {
   const std::size_t index_;
   Shared* const shared_;
 
+  std::mutex running_;  // the own thread holds it unless it sleeps
+  base::Instant wake_at_;
+  base::Duration visited_in_sleep_{0};
+  bool visited_ = false;
   Poller poller_;
   JobQueue ready_;
   TimerHeap timers_;
@@ -122,6 +135,7 @@ class EventLoop final : public rt::Loop {
   Counter queue_depth_;
   Counter queue_depth_max_;
   Counter slept_ns_;
+  Counter visited_ns_;
   Counter asleep_since_;  // ns of the monotonic clock; 0 while awake
   base::Instant started_;
 

@@ -63,6 +63,12 @@ class Inbox {
     return top == &asleep_;
   }
 
+  // Any thread.
+  [[nodiscard]] bool has_jobs() const {
+    const rt::Job* top = top_.load(std::memory_order_relaxed);
+    return top != nullptr && top != &asleep_;
+  }
+
   // The loop's thread, as all below. Moves everything to the queue; returns how many.
   std::size_t drain(JobQueue& into) {
     if (top_.load(std::memory_order_relaxed) == nullptr) return 0;

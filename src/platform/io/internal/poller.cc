@@ -15,35 +15,41 @@ rt::IoResult<void> Poller::open() {
   wake_ = Descriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!wake_.valid()) return std::unexpected(rt::io_error_from_errno(errno));
   // Edge-triggered: each write is an edge, so the counter never has to be read.
-  epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
-  if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) != 0) {
+  if (control(EPOLL_CTL_ADD, wake_.get(), EPOLLIN | EPOLLET) != 0) {
     return std::unexpected(rt::io_error_from_errno(errno));
   }
   return {};
 }
 
+int Poller::control(int operation, int descriptor, std::uint32_t events) {
+  ASSERT(descriptor >= 0);
+  const auto index = static_cast<std::size_t>(descriptor);
+  if (index >= watched_.size()) watched_.resize(index + 1);
+  const std::uint64_t name = (std::uint64_t{watched_[index].serial} << 32) | index;
+  epoll_event event{.events = events, .data = {.u64 = name}};
+  return ::epoll_ctl(epoll_.get(), operation, descriptor, &event);
+}
+
 rt::IoResult<void> Poller::add(int descriptor, Watch& watch, std::uint32_t events) {
-  epoll_event event{.events = events, .data = {.ptr = &watch}};
-  if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, descriptor, &event) != 0) {
+  if (control(EPOLL_CTL_ADD, descriptor, events) != 0) {
     return std::unexpected(rt::io_error_from_errno(errno));
   }
+  watched_[static_cast<std::size_t>(descriptor)].watch = &watch;
   return {};
 }
 
 void Poller::change(int descriptor, Watch& watch, std::uint32_t events) {
-  epoll_event event{.events = events, .data = {.ptr = &watch}};
-  const int result = ::epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, descriptor, &event);
+  const int result = control(EPOLL_CTL_MOD, descriptor, events);
   ASSERT(result == 0);
+  ASSERT(watched_[static_cast<std::size_t>(descriptor)].watch == &watch);
 }
 
 void Poller::remove(int descriptor, Watch& watch) {
-  epoll_event unused{};
-  const int result = ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, descriptor, &unused);
+  const int result = control(EPOLL_CTL_DEL, descriptor, 0);
   ASSERT(result == 0);
-  for (int i = next_; i < count_; ++i) {
-    auto& event = events_[static_cast<std::size_t>(i)];
-    if (event.data.ptr == &watch) event.data.ptr = nullptr;
-  }
+  Watched& watched = watched_[static_cast<std::size_t>(descriptor)];
+  ASSERT(watched.watch == &watch);
+  watched = {.watch = nullptr, .serial = watched.serial + 1};
 }
 
 void Poller::wait(base::Duration timeout) {
@@ -69,10 +75,13 @@ void Poller::wait(base::Duration timeout) {
     return;
   }
   count_ = found;
-  for (next_ = 0; next_ < count_;) {
-    const epoll_event event = events_[static_cast<std::size_t>(next_)];
-    ++next_;
-    if (event.data.ptr != nullptr) static_cast<Watch*>(event.data.ptr)->on_ready(event.events);
+}
+
+void Poller::dispatch() {
+  for (int i = 0; i < count_; ++i) {
+    const epoll_event event = events_[static_cast<std::size_t>(i)];
+    const auto [watch, serial] = watched_[static_cast<std::uint32_t>(event.data.u64)];
+    if (watch != nullptr && serial == event.data.u64 >> 32) watch->on_ready(event.events);
   }
   count_ = 0;
 }

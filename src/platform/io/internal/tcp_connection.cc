@@ -19,6 +19,9 @@ namespace moldau::io::internal {
 namespace {
 
 constexpr std::size_t kSlicesPerCall = 256;
+// Clients ask for a response's size, then for exactly the response, and then for the next size.
+// With so much room behind each of those, a small response takes one system call and not three.
+constexpr std::size_t kAheadBytes = std::size_t{2} << 10;
 // The kernel lets the socket's buffer grow to what is gathered.
 constexpr std::size_t kGatherBytesMax = std::size_t{1} << 20;
 
@@ -42,7 +45,8 @@ TcpConnection::TcpConnection(EventLoop& loop, Descriptor socket, std::shared_ptr
       socket_(std::move(socket)),
       guest_(std::move(guest)),
       peer_(peer_address(socket_.get()).endpoint()),
-      local_(local_address(socket_.get()).endpoint()) {
+      local_(local_address(socket_.get()).endpoint()),
+      spare_(guest_ == nullptr ? kAheadBytes : 0) {
   const int on = 1;
   ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   // As Kafka on both sides: a peer that is gone without a word is found out one day.
@@ -88,7 +92,7 @@ bool TcpConnection::submit(rt::NetOperation& operation) {
   ASSERT(place == nullptr);  // one of each kind at a time
   bool done = false;
   if (receives) {
-    done = readable_ && try_receive(operation);
+    done = take_ahead(operation) || (readable_ && try_receive(operation));
   } else {
     slice_ = 0;
     slice_offset_ = 0;
@@ -175,13 +179,29 @@ bool TcpConnection::fail(rt::NetOperation& operation, int os_error) {
   return true;
 }
 
+bool TcpConnection::take_ahead(rt::NetOperation& operation) {
+  if (ahead_.empty()) return false;
+  const std::size_t size = std::min(ahead_.size(), operation.into.size());
+  std::ranges::copy(ahead_.first(size), operation.into.begin());
+  ahead_ = ahead_.subspan(size);
+  operation.result = size;
+  return true;
+}
+
 bool TcpConnection::try_receive(rt::NetOperation& operation) {
+  ASSERT(ahead_.empty());
   const bool looks = operation.into.empty();
   std::byte next{};
   const base::MutableBytes into = looks ? base::MutableBytes(&next, 1) : operation.into;
   const int flags = MSG_DONTWAIT | (looks ? MSG_PEEK : 0);
+  std::array parts{iovec{.iov_base = into.data(), .iov_len = into.size()},
+                   iovec{.iov_base = spare_.data(), .iov_len = spare_.size()}};
+  msghdr message{};
+  message.msg_iov = parts.data();
+  message.msg_iovlen = parts.size();
   for (;;) {
-    const ssize_t count = ::recv(socket_.get(), into.data(), into.size(), flags);
+    const ssize_t count = spare_.empty() ? ::recv(socket_.get(), into.data(), into.size(), flags)
+                                         : ::recvmsg(socket_.get(), &message, flags);
     if (count > 0 && looks) {
       operation.result = 0;
       return true;
@@ -189,9 +209,10 @@ bool TcpConnection::try_receive(rt::NetOperation& operation) {
     if (count > 0) {
       const auto size = static_cast<std::size_t>(count);
       // The end of the stream makes no second edge: after it every receive asks.
-      readable_ = size == operation.into.size() || ended_;
+      readable_ = size == into.size() + spare_.size() || ended_;
       loop_->bytes_received.add(size);
-      operation.result = size;
+      operation.result = std::min(size, into.size());
+      ahead_ = base::Bytes(spare_).first(size - *operation.result);
       return true;
     }
     if (count == 0) {

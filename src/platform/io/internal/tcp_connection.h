@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "base/time.h"
 #include "io/internal/descriptor.h"
@@ -51,6 +52,7 @@ class TcpConnection final : public rt::Connection, private Watch, private rt::Ti
   void set_low_water_mark(std::size_t bytes);
   // True when the operation is over; else it waits for readiness.
   [[nodiscard]] bool try_receive(rt::NetOperation& operation);
+  [[nodiscard]] bool take_ahead(rt::NetOperation& operation);
   [[nodiscard]] bool try_send(rt::NetOperation& operation);
   [[nodiscard]] bool try_send_file(rt::NetOperation& operation);
   [[nodiscard]] bool fail(rt::NetOperation& operation, int os_error);
@@ -64,6 +66,8 @@ class TcpConnection final : public rt::Connection, private Watch, private rt::Ti
   rt::Endpoint peer_;
   rt::Endpoint local_;
 
+  std::vector<std::byte> spare_;  // of a connection that this process has opened
+  base::Bytes ahead_;             // in it: received, and not asked for yet
   bool watched_ = false;
   bool gathering_ = false;
   bool readable_ = true;                 // as far as we know

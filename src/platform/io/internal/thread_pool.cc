@@ -114,7 +114,8 @@ bool ThreadPool::grow() {
 }
 
 rt::IoResult<void> ThreadPool::add_thread() {
-  threads_.push_back(TRY(starter_(name_, kPoolStackBytes, &ThreadPool::enter, this)));
+  // A task may visit a loop.
+  threads_.push_back(TRY(starter_(name_, kLoopStackBytes, &ThreadPool::enter, this)));
   ++coming_;
   return {};
 }

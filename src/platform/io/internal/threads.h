@@ -18,8 +18,9 @@ inline constexpr std::size_t kStackScale = 8;  // instrumented frames are larger
 inline constexpr std::size_t kStackScale = 1;
 #endif
 // Only touched pages cost memory; small stacks keep huge pages away from them.
-inline constexpr std::size_t kLoopStackBytes = kStackScale * (1 << 20);
 inline constexpr std::size_t kPoolStackBytes = kStackScale * (256 << 10);
+// As the main thread has, whose loop other threads visit.
+inline constexpr std::size_t kLoopStackBytes = 8 << 20;
 
 // Fails when the process may not have another thread (a limit of its cgroup or user, or no memory).
 using ThreadStarter = rt::IoResult<pthread_t> (*)(const std::string& name, std::size_t stack_bytes,

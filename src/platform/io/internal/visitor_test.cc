@@ -1,0 +1,59 @@
+#include "io/internal/visitor.h"
+
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <gtest/gtest.h>
+
+#include "io/internal/poller.h"
+#include "io/internal/testing.h"
+#include "rt/call.h"
+#include "rt/sleep.h"
+
+namespace moldau::io::internal {
+namespace {
+
+constexpr std::chrono::milliseconds kNap(2);
+
+// The loop has no other timer, so its thread has gone to sleep for an hour.
+rt::Task<bool> arm_as_visitor(rt::Loop* loop, pid_t caller) {
+  const bool visits = ::gettid() == caller;
+  EXPECT_TRUE(loop->is_current());
+  co_await rt::sleep_for(*loop, kNap);
+  co_return visits;
+}
+
+rt::Task<> visit_a_sleeper(Runtime& runtime) {
+  bool visited = false;
+  for (int tries = 0; tries < 1000 && !visited; ++tries) {
+    co_await rt::sleep_for(runtime.loop(0), kNap);
+    visited = co_await rt::call(runtime.loop(0), runtime.loop(1),
+                                arm_as_visitor(&runtime.loop(1), ::gettid()));
+  }
+  EXPECT_TRUE(visited);
+}
+TEST(Visitor, RunsASleepingLoopAndWakesItForAnEarlierTimer) { run(2, visit_a_sleeper); }
+
+struct CountingWatch final : Watch {
+  void on_ready(std::uint32_t /*events*/) override { ++events; }
+  int events = 0;
+};
+
+TEST(Visitor, MayReplaceAWatchWhoseEventIsFoundAlready) {
+  Poller poller;
+  ASSERT_TRUE(poller.open());
+  const Descriptor ready(::eventfd(1, EFD_CLOEXEC));
+  CountingWatch watch;
+  ASSERT_TRUE(poller.add(ready.get(), watch, EPOLLIN));
+  poller.wait({});
+  poller.remove(ready.get(), watch);
+  ASSERT_TRUE(poller.add(ready.get(), watch, EPOLLIN));
+  poller.dispatch();
+  EXPECT_EQ(watch.events, 0);
+  poller.wait({});
+  poller.dispatch();
+  EXPECT_EQ(watch.events, 1);
+}
+
+}  // namespace
+}  // namespace moldau::io::internal
