@@ -95,3 +95,8 @@ def test_a_cluster_of_4e1cc0ea_opens(folder):
 @guards("upgrade")
 def test_a_cluster_of_0d8c2718_opens(folder):
     expect_it_opens(folder, "0d8c2718", has_schemas=True)
+
+
+@guards("upgrade")
+def test_a_cluster_of_81278e51_opens(folder):
+    expect_it_opens(folder, "81278e51", has_schemas=True)

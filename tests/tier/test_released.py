@@ -82,3 +82,13 @@ def test_a_node_of_0d8c2718_opens_with_its_store(folder):
 @guards("upgrade", "restore")
 def test_a_store_of_0d8c2718_is_restored(folder):
     expect_it_is_restored(folder, "0d8c2718")
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_81278e51_opens_with_its_store(folder):
+    expect_it_opens(folder, "81278e51", "--take-over")
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_81278e51_is_restored(folder):
+    expect_it_is_restored(folder, "81278e51")

@@ -584,6 +584,7 @@ rt::Task<> ClientConnection::write_answers() {
 rt::Task<bool> ClientConnection::send_ready() {
   std::array<FrameSize, kAnswersPerSendMax> sizes;
   std::vector<base::Bytes> slices;
+  slices.reserve(2 * kAnswersPerSendMax);
   std::vector<MappedSlice> mapped;
   std::size_t count = 0;
   std::size_t total = 0;
