@@ -18,6 +18,9 @@ import (
 // More than a batch holds, so that no codec finds a whole value twice.
 const documents = 1 << 14
 
+// Java's retry.backoff.ms.
+const javaBackoff = 100 * time.Millisecond
+
 var codecs = map[string]kgo.CompressionCodec{
 	"": kgo.NoCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
@@ -32,7 +35,10 @@ func (s settings) client(options ...kgo.Opt) (*kgo.Client, error) {
 		roots.AppendCertsFromPEM(text)
 		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
 	}
-	return kgo.NewClient(append(options, kgo.SeedBrokers(s.brokers))...)
+	// franz-go repeats a refused batch only after new metadata, which by default it fetches at
+	// most every 5 s. That wait would be the p99 of Kafka's transactions.
+	return kgo.NewClient(append(options, kgo.SeedBrokers(s.brokers), kgo.MetadataMinAge(javaBackoff),
+		kgo.RetryBackoffFn(func(int) time.Duration { return javaBackoff }))...)
 }
 
 func (s settings) producer(more ...kgo.Opt) (*kgo.Client, error) {
