@@ -18,22 +18,27 @@ class ResponseWeight {
 
   void add(const base::ByteChain& bytes) {
     for (const base::SharedBytes& part : bytes.parts()) {
-      (sends_files_ && part.mapping() != nullptr ? mapped_ : copied_) += part.size();
+      const bool is_mapped = sends_files_ && part.mapping() != nullptr;
+      (is_mapped ? mapped_ : copied_) += part.size();
+      if (is_mapped) of_mappings_ += std::min(part.size(), kMappingBytes);
     }
   }
   [[nodiscard]] std::size_t bytes() const {
     // So a large response never takes the reserve of the small ones.
     const std::size_t in_full = std::min(mapped_, AnswerBudget::kFetchBytesMin);
-    return copied_ + in_full + (mapped_ - in_full) / kMappedPart;
+    return copied_ + std::max(of_mappings_, in_full + (mapped_ - in_full) / kMappedPart);
   }
 
  private:
   static constexpr std::size_t kMappedPart = 8;
+  // What a mapping counts at least. It keeps a file open, and Linux gives a process 65,530 of them.
+  static constexpr std::size_t kMappingBytes = std::size_t{64} << 10;
   static_assert(AnswerBudget::kFetchBytesMin > AnswerBudget::kSmallBytes);
 
   bool sends_files_;
   std::size_t copied_ = 0;
   std::size_t mapped_ = 0;
+  std::size_t of_mappings_ = 0;
 };
 
 }  // namespace moldau::broker
