@@ -34,6 +34,7 @@ EventLoop::~EventLoop() = default;
 rt::IoResult<void> EventLoop::open() {
   started_ = monotonic_now();
   load_.start(started_);
+  busy_.start(started_);
   return poller_.open();
 }
 
@@ -93,17 +94,16 @@ void EventLoop::run_posted(base::Instant until) {
 void EventLoop::visit() {
   if (!inbox_.has_jobs()) return;  // The loop has woken for another reason, and taken them.
   std::unique_lock running(running_, std::try_to_lock);
-  bool sleeps_on = running.owns_lock() && asleep_since_.value() != 0;
+  bool sleeps_on = running.owns_lock() && asleep_.load(std::memory_order_relaxed);
   if (sleeps_on) {
     const EventLoop* before = std::exchange(current_loop, this);
     const base::Instant began = monotonic_now();
+    busy_.start(began);
     visited_ = true;
     run_posted(began + Visitor::kPatience);
     visited_ = false;
     current_loop = before;
-    const base::Duration taken = monotonic_now() - began;
-    visited_in_sleep_ += taken;
-    visited_ns_.add(static_cast<std::uint64_t>(taken.count()));
+    busy_.stop(monotonic_now());
     queue_depth_.set(ready_.size());
     sleeps_on = ready_.empty() && timers_.next() >= wake_at_ &&
                 !stopping_.load(std::memory_order_acquire) && inbox_.prepare_sleep();
@@ -149,19 +149,21 @@ void EventLoop::poll() {
   }
   queue_depth_.set(0);
   const base::Instant asleep = monotonic_now();
-  asleep_since_.set(static_cast<std::uint64_t>(asleep.since_start.count()));
+  const base::Duration busy_before = busy_.read(asleep);
+  busy_.stop(asleep);
+  asleep_.store(true, std::memory_order_relaxed);
   wake_at_ = std::min(timers_.next(), asleep + std::chrono::hours(1));
   const base::Duration timeout = wake_at_ - asleep;
   sleeps_.add();
   running_.unlock();
   poller_.wait(timeout);
   // Before the lock, so that visitors cannot keep this thread out by turns.
-  asleep_since_.set(0);
-  const base::Instant awake = monotonic_now();
-  slept_ns_.add(static_cast<std::uint64_t>((awake - asleep).count()));
+  asleep_.store(false, std::memory_order_relaxed);
   running_.lock();
-  const base::Duration visited = std::exchange(visited_in_sleep_, {});
-  load_.slept(std::max(awake - asleep - visited, base::Duration::zero()), awake);
+  const base::Instant awake = monotonic_now();
+  const base::Duration visited = busy_.read(awake) - busy_before;
+  busy_.start(awake);
+  load_.slept(awake - asleep - visited, awake);
   posts_received_.add(inbox_.drain(ready_));  // That takes the mark away.
   poller_.dispatch();
 }
@@ -233,19 +235,14 @@ rt::Work& EventLoop::work() { return *work_; }
 
 rt::LoopStats EventLoop::stats() const {
   const base::Instant now = monotonic_now();
-  const base::Duration uptime = now - started_;
-  base::Duration slept(static_cast<std::int64_t>(slept_ns_.value()));
-  const base::Instant asleep{base::Duration(static_cast<std::int64_t>(asleep_since_.value()))};
-  if (asleep.since_start.count() != 0) slept += std::max(now - asleep, base::Duration::zero());
-  slept -= std::min(slept, base::Duration(static_cast<std::int64_t>(visited_ns_.value())));
   return {.turns = turns_.value(),
           .jobs = jobs_.value(),
           .sleeps = sleeps_.value(),
           .posts_received = posts_received_.value(),
           .queue_depth = queue_depth_.value(),
           .queue_depth_max = queue_depth_max_.value(),
-          .busy = uptime - std::min(uptime, slept),
-          .uptime = uptime,
+          .busy = busy_.read(now),
+          .uptime = now - started_,
           .connections = connections.load(std::memory_order_relaxed),
           .readers_woken = readers_woken_.value(),
           .bytes_received = bytes_received.value(),

@@ -12,6 +12,7 @@
 #include <span>
 #include <string_view>
 
+#include "io/internal/busy_clock.h"
 #include "io/internal/counter.h"
 #include "io/internal/inbox.h"
 #include "io/internal/load.h"
@@ -112,7 +113,7 @@ class EventLoop final : public rt::Loop {
 
   std::mutex running_;  // the own thread holds it unless it sleeps
   base::Instant wake_at_;
-  base::Duration visited_in_sleep_{0};
+  std::atomic<bool> asleep_{false};
   bool visited_ = false;
   Poller poller_;
   JobQueue ready_;
@@ -134,9 +135,7 @@ class EventLoop final : public rt::Loop {
   Counter readers_woken_;
   Counter queue_depth_;
   Counter queue_depth_max_;
-  Counter slept_ns_;
-  Counter visited_ns_;
-  Counter asleep_since_;  // ns of the monotonic clock; 0 while awake
+  BusyClock busy_;
   base::Instant started_;
 
   alignas(64) Inbox inbox_;  // written by other threads: kept off the loop's own cache lines

@@ -1,6 +1,7 @@
 #include "io/internal/visitor.h"
 
 #include <sys/eventfd.h>
+#include <thread>
 #include <unistd.h>
 
 #include <gtest/gtest.h>
@@ -15,10 +16,19 @@ namespace {
 
 constexpr std::chrono::milliseconds kNap(2);
 
+// As a request quota times it.
+void expect_work_is_timed(const rt::Loop& loop) {
+  const rt::LoopStats before = loop.stats();
+  std::this_thread::sleep_for(kNap);
+  const rt::LoopStats after = loop.stats();
+  EXPECT_EQ(after.busy - before.busy, after.uptime - before.uptime);
+}
+
 // The loop has no other timer, so its thread has gone to sleep for an hour.
 rt::Task<bool> arm_as_visitor(rt::Loop* loop, pid_t caller) {
   const bool visits = ::gettid() == caller;
   EXPECT_TRUE(loop->is_current());
+  expect_work_is_timed(*loop);
   co_await rt::sleep_for(*loop, kNap);
   co_return visits;
 }
