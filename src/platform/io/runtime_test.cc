@@ -19,6 +19,7 @@
 
 #include <gtest/gtest.h>
 
+#include "io/internal/posted.h"
 #include "io/internal/testing.h"
 #include "rt/call.h"
 #include "rt/published.h"
@@ -41,6 +42,16 @@ TEST(Runtime, ReturnsWhatTheMainTaskReturns) {
   EXPECT_EQ(make_runtime(1)->run(answer()), 42);
   EXPECT_EQ(make_runtime(3)->run(answer()), 42);
 }
+
+rt::Task<> leave_jobs_behind(Runtime& runtime) {
+  constexpr int kMoreThanATurn = 1000;
+  for (rt::Loop* loop : runtime.loops()) {
+    for (int i = 0; i < kMoreThanATurn; ++i) internal::post_function(*loop, [] {});
+  }
+  co_return;
+}
+
+TEST(Runtime, EndsWhenJobsComeTogetherWithTheStop) { run(3, leave_jobs_behind); }
 
 TEST(Runtime, WithoutRunItJustGoesAway) {
   EXPECT_NE(make_runtime(2), nullptr);

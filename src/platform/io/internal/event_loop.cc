@@ -141,7 +141,8 @@ void EventLoop::run_jobs(base::Instant until) {
 }
 
 void EventLoop::poll() {
-  if (!ready_.empty() || !inbox_.prepare_sleep()) {
+  // The wake of stop() may have come with jobs, and so be used up.
+  if (!ready_.empty() || finished() || !inbox_.prepare_sleep()) {
     poller_.wait(base::Duration::zero());
     poller_.dispatch();
     if (turns_.value() % kTurnsPerReport == 0) load_.slept(base::Duration::zero(), monotonic_now());
