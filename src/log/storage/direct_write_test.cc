@@ -73,6 +73,15 @@ TEST_F(Direct, WhatIsBeforeItIsDurableFirst) {
   EXPECT_GT(direct_bytes_of(kLargeBytes), 0U);
 }
 
+TEST_F(Direct, GoesOnOverASmallerPieceButNotOverMany) {
+  constexpr std::size_t kSmallerBytes = 5'000;
+  append(kLargeBytes, 5);
+  EXPECT_GT(direct_bytes_of(kSmallerBytes), 0U);
+  EXPECT_GT(direct_bytes_of(kLargeBytes), 0U);
+  append(kSmallerBytes, 4);
+  EXPECT_EQ(direct_bytes_of(kSmallerBytes), 0U);
+}
+
 TEST_F(Direct, SurvivesACrash) {
   for (const auto kind : {sim::CrashKind::kPower, sim::CrashKind::kProcess}) {
     world.simulation.run_for(61s);  // Nobody reads.

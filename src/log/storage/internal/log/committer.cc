@@ -27,6 +27,8 @@ constexpr std::size_t kJournaledBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kRatherInPlaceBytes = std::size_t{32} << 10;
 // One log's part of one round.
 constexpr std::size_t kLogRoundBytesMax = std::size_t{16} << 20;
+// A piece counts with no more in its log's average, so that one burst is soon forgotten.
+constexpr std::size_t kUsualBytesMax = std::size_t{192} << 10;
 // Logs in place at one time, up to which each one's write and sync are one trip.
 constexpr std::size_t kSyncedWritesMax = 8;
 
@@ -249,8 +251,10 @@ bool Committer::goes_in_place(const LogState& log, const Round& journaled) const
   if (cost > room) return true;
   if (journaled.journal_bytes + cost > room && log.pending_bytes >= kRatherInPlaceBytes)
     return true;
-  // The fuller the journal, the more its bytes cost: they are written twice.
   const std::size_t crossover = store_->options.in_place_bytes;
+  // A journaled piece between large ones would send the next of them through the page cache too.
+  if (log.usual_bytes >= crossover / 3 * 2 && writes_directly(log)) return true;
+  // The fuller the journal, the more its bytes cost: they are written twice.
   const std::uint32_t used = journal_->used_percent();
   if (used >= 85) return log.pending_bytes >= crossover / 16;
   if (used >= 60) return log.pending_bytes >= crossover / 4;
@@ -289,6 +293,7 @@ void Committer::add(Round& round, LogState& log) {
     commit.end_offset = write->end_offset;
   }
   commit.end_number = number;
+  log.usual_bytes = ((3 * log.usual_bytes) + std::min(commit.bytes, kUsualBytesMax)) / 4;
   round.bytes += commit.bytes;
   round.logs.push_back(commit);
 }

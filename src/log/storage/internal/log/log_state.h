@@ -217,6 +217,7 @@ struct LogState : TailOwner {
   std::uint64_t next_to_write = 0;   // number in the tail
   std::size_t pending_bytes = 0;     // appended, not durable
   std::size_t taken_bytes = 0;       // of these, taken from the disk's budget
+  std::size_t usual_bytes = 0;       // of its last rounds, as a moving average
   std::uint64_t listed_region = 0;   // 1 + the newest journal region whose list has this log
   std::size_t listed_at = 0;         // where in that list
   bool syncing_for_journal = false;  // so that regions become free
