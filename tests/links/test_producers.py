@@ -21,7 +21,7 @@ class Producer:
     """Of partition 0 of `orders`. `version` is that of the transaction protocol."""
 
     def __init__(self, region, name=None, version=2):
-        self.name, self.version, self.sequence = name, version, 0
+        self.name, self.group, self.version, self.sequence = name, name, version, 0
         self.identity = {"producer_id": -1, "producer_epoch": -1}
         self.init(region)
 
@@ -146,9 +146,9 @@ def test_no_cluster_tells_the_wrong_outcome_after_a_failover(folder):
 
 def send_offsets(region, job, topic, offset=0, wanted=NONE):
     def request():
-        ask(region[1], "FindCoordinator", 3, key=job.name)
+        ask(region[1], "FindCoordinator", 3, key=job.group)
         partitions = [{"partition_index": 0, "committed_offset": offset}]
-        said = ask(region[1], "TxnOffsetCommit", 5, transactional_id=job.name, group_id=job.name,
+        said = ask(region[1], "TxnOffsetCommit", 5, transactional_id=job.name, group_id=job.group,
                    **job.identity, topics=[{"name": topic, "partitions": partitions}])
         return said["topics"][0]["partitions"][0]
 
@@ -195,10 +195,13 @@ def test_a_job_without_members_must_read_the_offsets_of_the_promotion(folder):
                 us.start()
             for _ in range(2):
                 send_offsets(us, job, "orders", 3, UNKNOWN_MEMBER)
-            job.recover(us)
-            same(offset_of(us, job.name), 2)
+            if job is watched:
+                job.name, job.identity = "restarted", Producer(us, "restarted").identity
+            else:
+                job.recover(us)
+            same(offset_of(us, job.group), 2)
             send_offsets(us, job, "orders", 3)
-            same([job.end(us), offset_of(us, job.name)], [NONE, 3])
+            same([job.end(us), offset_of(us, job.group)], [NONE, 3])
 
 
 @guards("running-clients")

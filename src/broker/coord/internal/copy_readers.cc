@@ -63,6 +63,10 @@ bool CopyReaders::admit(const DurableState& durable, const metadata::Image& imag
       const auto copy = copied_offset(durable, request.group_id, topic.name, index);
       if (!copy || is_mirror_at_rest(image, topic.name)) continue;
       Reading& one = reading(durable, request.group_id, {topic.name, index});
+      // A job that restarts under a new transactional id leaves its transaction to the timeout.
+      if (one.refusal && one.refusal->producer != request.producer_id) {
+        one = {.served = one.served, .aborted_at = one.refusal->copy};
+      }
       // A job that has read an older offset must read again. One that reads none only aborts.
       const bool current = (one.served ? one.served : one.aborted_at) == copy;
       if (current && !one.differed && !one.refusal) continue;

@@ -21,7 +21,7 @@ class CopyReaders {
   // False when the job may have begun at other offsets than the copies that it would replace.
   [[nodiscard]] bool admit(const DurableState& durable, const metadata::Image& image,
                            const wire::TxnOffsetCommitRequest& request);
-  // A refusal holds until this, since its response may get lost.
+  // A refusal holds for its producer until this, since its response may get lost.
   void aborted(base::ProducerId producer);
 
  private:
