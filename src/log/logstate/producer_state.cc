@@ -17,6 +17,9 @@ constexpr std::int32_t kSequenceMax = std::numeric_limits<std::int32_t>::max();
 // What is evicted at once when the table is full: so rarely that finding the oldest may take a
 // scan.
 constexpr std::size_t kEvictedShare = 16;
+// A client may give a batch a new timestamp when it sends it again. This is Java's delivery
+// timeout.
+constexpr std::int64_t kRestampedMaxMs = 120'000;
 
 std::unexpected<ProducerRefusal> refuse(ErrorCode code, std::string message) {
   return std::unexpected(ProducerRefusal{.code = code, .message = std::move(message)});
@@ -105,6 +108,20 @@ const ProducerEntry* ProducerState::find_binding(base::ProducerId id) const {
 
 namespace {
 
+// The producer may number its batches from 0 again: the inherited ones went to the source of a fork
+// that was mirrored, or its client has forgotten the topic when that got another id.
+bool begins_anew(const ProducerEntry& entry, const record::BatchHeader& header) {
+  if (!entry.inherited() || entry.epoch != header.producer_epoch ||
+      header.base_sequence != base::Sequence(0) || header.max_timestamp < base::Timestamp(0) ||
+      header.attributes.timestamp_type() == record::TimestampType::kLogAppendTime) {
+    return false;
+  }
+  for (std::size_t i = 0; i < entry.batch_count(); ++i) {
+    if (header.max_timestamp - kRestampedMaxMs <= entry.batch(i).timestamp) return false;
+  }
+  return true;
+}
+
 const BatchMetadata* find_duplicate(const ProducerEntry& entry, const record::BatchHeader& header) {
   if (entry.epoch != header.producer_epoch) return nullptr;
   for (std::size_t i = 0; i < entry.batch_count(); ++i) {
@@ -158,6 +175,7 @@ std::expected<std::optional<BatchMetadata>, ProducerRefusal> ProducerState::chec
     const record::BatchHeader& header, AppendOrigin origin, bool verified) const {
   if (!header.has_producer_id()) return std::nullopt;
   const ProducerEntry* entry = find(header.producer_id);
+  if (entry != nullptr && begins_anew(*entry, header)) entry = nullptr;
   if (origin == AppendOrigin::kClient && entry != nullptr) {
     if (const BatchMetadata* duplicate = find_duplicate(*entry, header)) return *duplicate;
   }

@@ -366,6 +366,21 @@ TEST(InheritedProducer, RepeatsNothingAndJumpsAheadOnce) {
   EXPECT_EQ(log.append({.producer = kId, .sequence = 30}), ErrorCode::kOutOfOrderSequenceNumber);
 }
 
+TEST(InheritedProducer, MayBeginAgainWithMuchNewerRecords) {
+  constexpr std::int64_t kId = std::int64_t{1} << 51;
+  constexpr std::int64_t kLater = 600'000;
+  Log log;
+  ASSERT_EQ(log.append({.producer = kId}), ErrorCode::kNone);
+  ASSERT_EQ(log.append({.producer = kId, .sequence = 1}), ErrorCode::kNone);
+  const Batch first{.producer = kId, .timestamp = kLater};
+  EXPECT_EQ(log.append(first), ErrorCode::kDuplicateSequenceNumber);
+  promote_and_reload(log);
+  EXPECT_EQ(log.append({.producer = kId, .timestamp = 9000}), ErrorCode::kDuplicateSequenceNumber);
+  EXPECT_EQ(log.append(first), ErrorCode::kNone);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 1, .timestamp = kLater}), ErrorCode::kNone);
+  EXPECT_EQ(log.append(first), ErrorCode::kDuplicateSequenceNumber);
+}
+
 TEST(InheritedProducer, IsNotOneOfTheSourceOfARestoredFork) {
   constexpr std::int64_t kId = std::int64_t{1} << 51;
   using base::LeaderEpoch;
