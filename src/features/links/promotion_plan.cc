@@ -45,6 +45,8 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
   note_imports(next, situation, topic, reports);
   Change change = topic.change_to(next);
   begin_epochs(change, situation, topic, ends);
+  if (next.promotion && next.promotion->command == std::to_underlying(wire::LinkCommand::kFailover))
+    end_retention_pause(change, *situation.image, topic, situation.now);
   return change;
 }
 
@@ -60,8 +62,6 @@ Change begin_term(const Situation& situation, const LocalTopic& topic) {
   if (next.link == kOwnCluster) next.link.clear();
   Change change = topic.change_to(next);
   drop_bequeathed_cut(change, topic);
-  if (next.promotion && next.promotion->command == std::to_underlying(wire::LinkCommand::kFailover))
-    end_retention_pause(change, *situation.image, topic, situation.now);
   return change;
 }
 
