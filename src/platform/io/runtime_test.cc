@@ -43,15 +43,21 @@ TEST(Runtime, ReturnsWhatTheMainTaskReturns) {
   EXPECT_EQ(make_runtime(3)->run(answer()), 42);
 }
 
-rt::Task<> leave_jobs_behind(Runtime& runtime) {
-  constexpr int kMoreThanATurn = 1000;
-  for (rt::Loop* loop : runtime.loops()) {
-    for (int i = 0; i < kMoreThanATurn; ++i) internal::post_function(*loop, [] {});
-  }
-  co_return;
+// Without visits, so a job may spin until another loop has done something.
+void run_on_own_threads(std::size_t cores, rt::Task<> (*body)(Runtime&)) {
+  const auto runtime = Runtime::create({.cores = cores, .log_level = base::LogLevel::kWarn});
+  ASSERT_TRUE(runtime);
+  EXPECT_EQ((*runtime)->run(internal::as_main(body(**runtime))), 0);
 }
 
-TEST(Runtime, EndsWhenJobsComeTogetherWithTheStop) { run(3, leave_jobs_behind); }
+rt::Task<> leave_jobs_behind(Runtime& runtime) {
+  co_await rt::sleep_for(runtime.loop(0), 2ms);  // The other loops fall asleep.
+  for (rt::Loop* loop : runtime.loops().subspan(1)) internal::post_function(*loop, [] {});
+}
+
+TEST(Runtime, EndsWhenAJobComesTogetherWithTheStop) {
+  for (int i = 0; i < 30; ++i) run_on_own_threads(8, leave_jobs_behind);
+}
 
 TEST(Runtime, WithoutRunItJustGoesAway) {
   EXPECT_NE(make_runtime(2), nullptr);
@@ -166,7 +172,7 @@ rt::Task<> publish_to_all(Runtime& runtime) {
   co_await scope.join();
 }
 
-TEST(Runtime, APublishedValueIsReadWholeOnAllLoops) { run(3, publish_to_all); }
+TEST(Runtime, APublishedValueIsReadWholeOnAllLoops) { run_on_own_threads(3, publish_to_all); }
 
 using PublishedNumber = rt::PublishedToLoops<int>;
 
@@ -195,7 +201,9 @@ rt::Task<> publish_to_copies(Runtime& runtime) {
   co_await scope.join();
 }
 
-TEST(Runtime, NoLoopsCopyIsOlderThanWhatAnotherHasSeen) { run(4, publish_to_copies); }
+TEST(Runtime, NoLoopsCopyIsOlderThanWhatAnotherHasSeen) {
+  run_on_own_threads(4, publish_to_copies);
+}
 
 TEST(Runtime, ALoopsCopyTakesOneReferenceOfThePublishedValue) {
   const auto first = std::make_shared<const int>(1);

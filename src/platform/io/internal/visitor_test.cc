@@ -10,6 +10,7 @@
 #include "io/internal/testing.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
+#include "rt/work.h"
 
 namespace moldau::io::internal {
 namespace {
@@ -37,6 +38,8 @@ rt::Task<> visit_a_sleeper(Runtime& runtime) {
   bool visited = false;
   for (int tries = 0; tries < 1000 && !visited; ++tries) {
     co_await rt::sleep_for(runtime.loop(0), kNap);
+    // The call must come from a job: a timer wakes the loops that it posts to.
+    co_await rt::run_work(runtime.loop(0), [] { return true; });
     visited = co_await rt::call(runtime.loop(0), runtime.loop(1),
                                 arm_as_visitor(&runtime.loop(1), ::gettid()));
   }
