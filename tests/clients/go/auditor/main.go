@@ -22,7 +22,7 @@ func main() {
 		kgo.SeedBrokers(os.Args[1]), kgo.TransactionalID("auditor"), kgo.ConsumerGroup("auditor"),
 		kgo.ConsumeTopics("entries"), kgo.DefaultProduceTopic("statements"),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond),
-		kgo.MetadataMinAge(500*time.Millisecond), kgo.SessionTimeout(10*time.Second),
+		kgo.SessionTimeout(10*time.Second),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, nil)))
 	must(err)
 	ctx := context.Background()
