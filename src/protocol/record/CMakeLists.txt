@@ -1,1 +1,1 @@
-add_module(record DEPS base PRIVATE_LIBS dep::zstd dep::lz4 dep::snappy dep::z)
+add_module(record DEPS base PRIVATE_LIBS dep::zstd dep::lz4 dep::xxhash dep::snappy dep::z)

@@ -205,6 +205,49 @@ TEST(Decompressor, RefusesLz4FramesThatJavaCannotRead) {
   EXPECT_FALSE(decompress(Codec::kLz4, frame, contexts));
 }
 
+std::optional<std::string> unpacked_by_liblz4(base::Bytes frame) {
+  LZ4F_dctx* context = nullptr;
+  EXPECT_EQ(LZ4F_createDecompressionContext(&context, LZ4F_VERSION), 0U);
+  std::string text(100'000, ' ');
+  std::size_t made = text.size();
+  std::size_t used = frame.size();
+  const std::size_t hint =
+      LZ4F_decompress(context, text.data(), &made, frame.data(), &used, nullptr);
+  LZ4F_freeDecompressionContext(context);
+  return hint == 0 ? std::optional(text.substr(0, made)) : std::nullopt;
+}
+
+void expect_as_liblz4(base::Bytes frame) {
+  CodecContexts contexts;
+  const auto ours = decompress(Codec::kLz4, frame, contexts);
+  EXPECT_TRUE((ours ? std::optional<std::string>(ours->text()) : std::nullopt) ==
+              unpacked_by_liblz4(frame));
+}
+
+// In blocks of 64 KiB the second one is stored. A larger block outgrows the first buffer.
+TEST(Decompressor, JudgesCutAndDamagedLz4FramesAsLiblz4Does) {
+  const std::string text = std::string(64 << 10, 'a') + "0123456789";
+  for (unsigned choice = 0; choice < 16; ++choice) {
+    LZ4F_preferences_t preferences{};
+    LZ4F_frameInfo_t& info = preferences.frameInfo;
+    info.blockMode = LZ4F_blockIndependent;
+    if ((choice & 1U) != 0) info.blockChecksumFlag = LZ4F_blockChecksumEnabled;
+    if ((choice & 2U) != 0) info.contentChecksumFlag = LZ4F_contentChecksumEnabled;
+    if ((choice & 4U) != 0) info.contentSize = text.size();
+    if ((choice & 8U) != 0) info.blockSizeID = LZ4F_max4MB;
+    std::vector<std::byte> frame = lz4_frame(text, preferences);
+    ASSERT_TRUE(unpacked_by_liblz4(frame) == text);
+    expect_as_liblz4(frame);
+    for (std::size_t at = 0; at < frame.size(); ++at) {
+      SCOPED_TRACE(std::to_string(choice) + " at " + std::to_string(at));
+      expect_as_liblz4(base::Bytes(frame).first(at));
+      frame[at] ^= std::byte{4};
+      expect_as_liblz4(frame);
+      frame[at] ^= std::byte{4};
+    }
+  }
+}
+
 TEST(Decompressor, IgnoresAnLz4HeaderChecksumWhenAsked) {
   const std::string text = sample(1000);
   for (const unsigned long long content_size : {0ULL, 1000ULL}) {

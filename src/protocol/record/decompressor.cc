@@ -1,9 +1,7 @@
 #include <algorithm>
-#include <bit>
 #include <cstring>
 #include <string>
 
-#include <lz4frame.h>
 #include <snappy-c.h>
 #include <zlib.h>
 #include <zstd.h>
@@ -21,6 +19,13 @@ using internal::CodecState;
 std::unexpected<Fault> bad_stream(Codec codec, std::string_view why) {
   return fault(Error::kInvalidRecord,
                "cannot unpack " + std::string(to_string(codec)) + ": " + std::string(why));
+}
+
+std::size_t take_from_block(CodecState& state, base::MutableBytes out) {
+  const std::size_t size = std::min(out.size(), state.block_size - state.block_taken);
+  std::memcpy(out.data(), state.block.data() + state.block_taken, size);
+  state.block_taken += size;
+  return size;
 }
 
 // --- gzip
@@ -133,108 +138,29 @@ Result<std::size_t> read_snappy(CodecState& state, base::Bytes input, base::Muta
       return 0;
     }
   }
-  const std::size_t size = std::min(out.size(), state.block_size - state.block_taken);
-  std::memcpy(out.data(), state.block.data() + state.block_taken, size);
-  state.block_taken += size;
-  return size;
+  return take_from_block(state, out);
 }
 
 // --- lz4
 
-constexpr std::uint32_t kLz4Magic = 0x184D2204;
-constexpr std::size_t kLz4FlagsAt = 4;
-constexpr std::size_t kLz4BlockSizeAt = 5;
-constexpr std::size_t kLz4HeaderBytesMin = 7;
-constexpr unsigned kLz4ContentSizeBit = 0x08;
-
-// XXH32 with seed 0 of fewer than 16 bytes: the frame header's checksum is its second byte.
-std::uint32_t xxh32_short(base::Bytes bytes) {
-  constexpr std::uint32_t kPrime1 = 0x9E3779B1;
-  constexpr std::uint32_t kPrime2 = 0x85EBCA77;
-  constexpr std::uint32_t kPrime3 = 0xC2B2AE3D;
-  constexpr std::uint32_t kPrime4 = 0x27D4EB2F;
-  constexpr std::uint32_t kPrime5 = 0x165667B1;
-  std::uint32_t hash = kPrime5 + static_cast<std::uint32_t>(bytes.size());
-  for (; bytes.size() >= 4; bytes = bytes.subspan(4)) {
-    std::uint32_t word = 0;
-    std::memcpy(&word, bytes.data(), sizeof word);
-    hash = std::rotl(hash + word * kPrime3, 17) * kPrime4;
-  }
-  for (const std::byte b : bytes) {
-    hash = std::rotl(hash + std::to_integer<std::uint32_t>(b) * kPrime5, 11) * kPrime1;
-  }
-  hash = (hash ^ (hash >> 15)) * kPrime2;
-  hash = (hash ^ (hash >> 13)) * kPrime3;
-  return hash ^ (hash >> 16);
-}
-
-// liblz4 passes over a stored block without bytes; Java's reader takes it for the frame's end.
-bool has_empty_lz4_block(base::Bytes input, unsigned flags) {
-  constexpr unsigned kBlockChecksumBit = 0x10;
-  constexpr std::uint32_t kStoredBit = 0x8000'0000;
-  std::uint32_t word = 0;
-  std::size_t at =
-      (flags & kLz4ContentSizeBit) != 0 ? internal::kLz4HeaderBytesMax : kLz4HeaderBytesMin;
-  while (at + sizeof word <= input.size()) {
-    std::memcpy(&word, input.data() + at, sizeof word);
-    if ((word & ~kStoredBit) == 0) return word != 0;
-    at += sizeof word + (word & ~kStoredBit) + ((flags & kBlockChecksumBit) != 0 ? sizeof word : 0);
-  }
-  return false;
-}
-
-// Java's reader knows only independent blocks and no dictionary: a frame with either would be
-// acknowledged here and unreadable there.
 Result<void> start_lz4(CodecState& state, base::Bytes input, bool ignore_header_checksum) {
-  if (input.size() < kLz4HeaderBytesMin) return bad_stream(Codec::kLz4, "it ends too early");
-  std::uint32_t magic = 0;
-  std::memcpy(&magic, input.data(), sizeof magic);
-  if (magic != kLz4Magic) return bad_stream(Codec::kLz4, "it is not an LZ4 frame");
-  const auto flags = std::to_integer<unsigned>(input[kLz4FlagsAt]);
-  const auto block = std::to_integer<unsigned>(input[kLz4BlockSizeAt]);
-  if ((flags >> 6) != 1 || (flags & 0x03) != 0 || (block & 0x8F) != 0 || (block >> 4) < 4) {
-    return bad_stream(Codec::kLz4, "its frame has flags that Kafka does not know");
-  }
-  if ((flags & 0x20) == 0) return bad_stream(Codec::kLz4, "its blocks depend on each other");
-  if (has_empty_lz4_block(input, flags)) return bad_stream(Codec::kLz4, "it has an empty block");
-  if (state.lz4_decompressor() == nullptr) return bad_stream(Codec::kLz4, "no memory");
-
-  state.lz4_header_size = 0;
-  state.lz4_header_fed = 0;
-  if (!ignore_header_checksum) return {};
-  const std::size_t size =
-      (flags & kLz4ContentSizeBit) != 0 ? internal::kLz4HeaderBytesMax : kLz4HeaderBytesMin;
-  if (input.size() < size) return bad_stream(Codec::kLz4, "it ends too early");
-  std::memcpy(state.lz4_header.data(), input.data(), size);
-  const base::Bytes descriptor =
-      base::Bytes(state.lz4_header).subspan(kLz4FlagsAt, size - kLz4FlagsAt - 1);
-  state.lz4_header[size - 1] = static_cast<std::byte>(xxh32_short(descriptor) >> 8);
-  state.lz4_header_size = size;
-  state.position = size;
+  state.block_size = 0;
+  state.block_taken = 0;
+  const auto started = state.lz4_frame.start(input, ignore_header_checksum);
+  if (!started) return bad_stream(Codec::kLz4, started.error());
   return {};
 }
 
-Result<std::size_t> read_lz4(CodecState& state, base::Bytes input, base::MutableBytes out,
-                             bool& ended) {
-  for (;;) {
-    const bool in_header = state.lz4_header_fed < state.lz4_header_size;
-    const base::Bytes rest = in_header ? base::Bytes(state.lz4_header)
-                                             .first(state.lz4_header_size)
-                                             .subspan(state.lz4_header_fed)
-                                       : input.subspan(state.position);
-    std::size_t used = rest.size();
-    std::size_t made = out.size();
-    const std::size_t hint =
-        LZ4F_decompress(state.lz4_decompress.get(), out.data(), &made, rest.data(), &used, nullptr);
-    if (LZ4F_isError(hint) != 0) return bad_stream(Codec::kLz4, LZ4F_getErrorName(hint));
-    (in_header ? state.lz4_header_fed : state.position) += used;
-    if (hint == 0) {
-      ended = true;  // bytes after the frame are ignored, as Java's reader does
-      return made;
-    }
-    if (made > 0) return made;
-    if (used == 0) return bad_stream(Codec::kLz4, "it ends too early");
+Result<std::size_t> read_lz4(CodecState& state, base::MutableBytes out, bool& ended) {
+  while (state.block_taken == state.block_size) {
+    const auto size = state.lz4_frame.next_block(state.block);
+    if (!size) return bad_stream(Codec::kLz4, size.error());
+    ended = state.lz4_frame.ended();
+    if (ended) return 0;
+    state.block_size = *size;
+    state.block_taken = 0;
   }
+  return take_from_block(state, out);
 }
 
 // --- zstd
@@ -308,7 +234,7 @@ Result<std::size_t> Decompressor::read_some(base::MutableBytes out) {
     case Codec::kSnappy:
       return read_snappy(*state_, input_, out, bytes_left_, ended_);
     case Codec::kLz4:
-      return read_lz4(*state_, input_, out, ended_);
+      return read_lz4(*state_, out, ended_);
     case Codec::kZstd:
       return read_zstd(*state_, input_, out, ended_);
   }

@@ -33,16 +33,6 @@ LZ4F_cctx* CodecState::lz4_compressor() {
   return lz4_compress.get();
 }
 
-LZ4F_dctx* CodecState::lz4_decompressor() {
-  if (lz4_decompress == nullptr) {
-    LZ4F_dctx* context = nullptr;
-    if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)) != 0) return nullptr;
-    lz4_decompress.reset(context);
-  }
-  LZ4F_resetDecompressionContext(lz4_decompress.get());
-  return lz4_decompress.get();
-}
-
 z_stream* CodecState::deflater(int level) {
   if (deflate != nullptr && deflate_level == level) {
     deflateReset(deflate.get());

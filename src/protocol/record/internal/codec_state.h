@@ -13,14 +13,12 @@
 #include <zstd.h>
 
 #include "base/bytes.h"
+#include "record/internal/lz4_frame.h"
 
 namespace moldau::record::internal {
 
 // A decoder that once needed a large window (zstd --ultra) does not keep it.
 inline constexpr std::size_t kKeptDecoderBytesMax = std::size_t{16} << 20;
-
-// magic, FLG, BD, content size, header checksum.
-inline constexpr std::size_t kLz4HeaderBytesMax = 15;
 
 struct ZstdCompressFree {
   void operator()(ZSTD_CCtx* context) const { ZSTD_freeCCtx(context); }
@@ -30,9 +28,6 @@ struct ZstdDecompressFree {
 };
 struct Lz4CompressFree {
   void operator()(LZ4F_cctx* context) const { LZ4F_freeCompressionContext(context); }
-};
-struct Lz4DecompressFree {
-  void operator()(LZ4F_dctx* context) const { LZ4F_freeDecompressionContext(context); }
 };
 struct DeflateFree {
   void operator()(z_stream* stream) const {
@@ -51,7 +46,6 @@ struct CodecState {
   std::unique_ptr<ZSTD_CCtx, ZstdCompressFree> zstd_compress;
   std::unique_ptr<ZSTD_DCtx, ZstdDecompressFree> zstd_decompress;
   std::unique_ptr<LZ4F_cctx, Lz4CompressFree> lz4_compress;
-  std::unique_ptr<LZ4F_dctx, Lz4DecompressFree> lz4_decompress;
   std::unique_ptr<z_stream, DeflateFree> deflate;
   int deflate_level = 0;
   std::unique_ptr<z_stream, InflateFree> inflate;
@@ -60,11 +54,8 @@ struct CodecState {
   std::size_t position = 0;
   // zstd: between two frames.
   bool at_frame_end = false;
-  // lz4: a corrected copy of the frame header, and what of it has been fed.
-  std::array<std::byte, kLz4HeaderBytesMax> lz4_header{};
-  std::size_t lz4_header_size = 0;
-  std::size_t lz4_header_fed = 0;
-  // snappy: one unpacked block, and what of it has been handed out.
+  Lz4Frame lz4_frame;
+  // snappy and lz4: one unpacked block, and what of it has been handed out.
   std::vector<std::byte> block;
   std::size_t block_size = 0;
   std::size_t block_taken = 0;
@@ -77,7 +68,6 @@ struct CodecState {
   ZSTD_CCtx* zstd_compressor();
   ZSTD_DCtx* zstd_decompressor();
   LZ4F_cctx* lz4_compressor();
-  LZ4F_dctx* lz4_decompressor();
   z_stream* deflater(int level);
   z_stream* inflater();
 };

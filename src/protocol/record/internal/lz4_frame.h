@@ -1,0 +1,49 @@
+// Lz4Frame unpacks an LZ4 frame block by block, and checks all that the frame says of itself.
+// liblz4's own reader takes twice the largest block that the header allows: 8 MiB for each batch of
+// franz-go that is read at one time. Only what Java's reader knows is accepted, because anything
+// else would be acknowledged here and unreadable there. Bytes after the frame are ignored, as in
+// Java.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <string_view>
+#include <vector>
+
+#define XXH_STATIC_LINKING_ONLY
+#include <xxhash.h>
+
+#include "base/bytes.h"
+
+namespace moldau::record::internal {
+
+class Lz4Frame {
+ public:
+  template <class Value>
+  using OrWhy = std::expected<Value, std::string_view>;
+
+  // `input` stays until the last call.
+  [[nodiscard]] OrWhy<void> start(base::Bytes input, bool ignore_header_checksum);
+  // Yields how many bytes of `into` the next block has filled. `into` grows, to 4 MiB at most.
+  [[nodiscard]] OrWhy<std::size_t> next_block(std::vector<std::byte>& into);
+  // The last call found the end, and no block.
+  [[nodiscard]] bool ended() const { return ended_; }
+
+ private:
+  [[nodiscard]] OrWhy<base::Bytes> take(std::size_t size);
+  template <class Number>
+  [[nodiscard]] OrWhy<Number> take_number();
+  [[nodiscard]] OrWhy<std::size_t> unpack(base::Bytes block, std::vector<std::byte>& into) const;
+  [[nodiscard]] OrWhy<void> check_end();
+
+  base::Bytes rest_;
+  unsigned flags_ = 0;
+  std::size_t block_bytes_max_ = 0;
+  std::uint64_t stated_bytes_ = 0;  // 0: the header does not say
+  std::uint64_t unpacked_bytes_ = 0;
+  XXH32_state_t checksum_{};
+  bool ended_ = false;
+};
+
+}  // namespace moldau::record::internal
