@@ -128,7 +128,8 @@ def test_a_job_has_time_for_its_input_after_a_failover_at_an_old_cut(folder):
         us.create_topic("witness", 1)
         hold_the_cut(eu, us)
         bill_beyond_the_cut(eu, us)
-        eu.run("config", "set", "topic", "orders", "retention.ms=15000")
+        # The marker of the promotion would keep the segment that it lies in.
+        eu.run("config", "set", "topic", "orders", "retention.ms=15000", "segment.ms=1")
         us.run("config", "set", "topic", "witness", "retention.ms=8000")
         see_retention_at_work(us)
         us.run("config", "set", "topic", "witness", "retention.ms=1")
