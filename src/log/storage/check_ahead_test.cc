@@ -134,7 +134,7 @@ class BesideWriters : public CheckAhead {
     other = world->open("other");
   }
   ReadResult read_beside(Offset from) {
-    EXPECT_TRUE(world->append(*other, {.value_bytes = kLarge}).has_value());
+    EXPECT_TRUE(world->append(*other, {.value_bytes = 3 * kLarge}).has_value());
     return read(from);
   }
   static bool is_mapped(const ReadResult& result) {
@@ -158,6 +158,18 @@ TEST_F(BesideWriters, TheOnlyReaderLeavesThePageCacheAloneAndSoDoTheWriters) {
   EXPECT_EQ(stats().direct_bytes, before + batch_bytes);
   world->simulation.run_for(1s);
   EXPECT_TRUE(is_mapped(read(Offset(9)))) << "the writers have stopped";
+}
+
+TEST_F(BesideWriters, AReaderThatGoesOnNeedsNoReadForTheSizeOfItsBatch) {
+  read_beside(Offset(0));
+  const std::uint64_t one_read = stats().bytes_read;
+  ReadRequest rest = request(Offset(3));
+  rest.at_least_one_batch = false;
+  rest.bytes_max = batch_bytes - 1;
+  EXPECT_TRUE(world->run(0, log->read(rest)).value().batches.empty());
+  rest.bytes_max = kFetchBytes;
+  EXPECT_EQ(world->run(0, log->read(rest)).value().next_offset, Offset(6));
+  EXPECT_EQ(stats().bytes_read, 2 * one_read);
 }
 
 TEST_F(BesideWriters, ASecondReaderBringsBothIntoThePageCache) {

@@ -129,7 +129,7 @@ struct StoreState {
   PageWindow page_window;
   CheckedSpans checked_spans;
   ChecksAhead checks_ahead;
-  DirectReads direct_reads{options.span_bytes};
+  DirectReads direct_reads{4 * options.span_bytes};
   bool forgetting = false;  // a task gives pages back
   std::deque<std::weak_ptr<Segment>> loaded_indexes;
   std::size_t loaded_index_bytes = 0;

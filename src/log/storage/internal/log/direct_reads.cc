@@ -1,8 +1,10 @@
 #include "storage/internal/log/direct_reads.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
+#include "storage/internal/store_state.h"
 
 namespace moldau::storage::internal {
 namespace {
@@ -14,10 +16,12 @@ bool follows_another_reader(const SegmentReaders& readers, base::Offset from, ba
 }  // namespace
 
 void DirectReads::note_append(std::size_t bytes, base::Instant now) {
+  if (now - counted_from_ > kBusyFor) {
+    counted_from_ = now;
+    appended_bytes_ = 0;
+  }
   appended_bytes_ += bytes;
-  if (appended_bytes_ < busy_bytes_) return;
-  appended_bytes_ = 0;
-  busy_until_ = now + kBusyFor;
+  if (appended_bytes_ >= busy_bytes_) busy_until_ = now + kBusyFor;
 }
 
 void DirectReads::note_served(SegmentReaders& readers, base::Offset from, base::Offset upto,
@@ -37,6 +41,46 @@ void DirectReads::end(SegmentReaders& readers, bool read, base::Instant now) {
   --running_;
   readers.direct = read;
   if (!read) readers.cached_until = std::max(readers.cached_until, now + kDeclinedFor);
+}
+
+bool avoids_page_cache(const LogState& log, const Segment& segment, base::Offset from,
+                       const ReadRequest& request) {
+  const StoreState& store = *log.store;
+  return from < request.mapped_upto && store.options.page_cache_bytes_max.has_value() &&
+         store.direct_reads.suits(segment.readers, from, store.loop->now());
+}
+
+bool is_worth_a_direct_read(const LogState& log, std::size_t bytes) {
+  return bytes >= 4 * log.store->options.span_bytes;
+}
+
+rt::Task<base::SharedBytes> try_direct_read(LogState* log, SegmentRef segment, rt::FileRange range,
+                                            ReadRequest request) {
+  if (!is_worth_a_direct_read(*log, range.length) ||
+      range.position + range.length > segment->synced ||
+      !avoids_page_cache(*log, *segment, request.from, request)) {
+    co_return base::SharedBytes();
+  }
+  StoreState& store = *log->store;
+  store.direct_reads.begin();
+  base::SharedBytes bytes = co_await disk_of(*log).read_directly(std::move(range));
+  store.direct_reads.end(segment->readers, !bytes.empty(), store.loop->now());
+  store.stats.bytes_read += bytes.size();
+  if (!bytes.empty()) store.loop->mark("read directly");
+  co_return bytes;
+}
+
+void note_disk_read(LogState& log, Segment& segment, const ReadRequest& request,
+                    base::Offset upto) {
+  const base::Instant now = log.store->loop->now();
+  ++log.store->stats.reads_disk;
+  // A reader that does without the page cache does not make the writers fill it.
+  if (!segment.readers.direct || !avoids_page_cache(log, segment, request.from, request)) {
+    log.last_disk_read = now;
+  }
+  if (request.from < std::min(upto, request.mapped_upto)) {
+    DirectReads::note_served(segment.readers, request.from, upto, now);
+  }
 }
 
 }  // namespace moldau::storage::internal

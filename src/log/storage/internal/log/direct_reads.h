@@ -6,11 +6,20 @@
 
 #include <chrono>
 #include <cstddef>
+#include <memory>
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "rt/disk.h"
+
+namespace moldau::storage {
+struct ReadRequest;
+}
 
 namespace moldau::storage::internal {
+
+struct LogState;
+struct Segment;
 
 // What fetches have done with one segment.
 struct SegmentReaders {
@@ -28,7 +37,7 @@ class DirectReads {
   static constexpr base::Duration kSharedFor = std::chrono::minutes(5);
   static constexpr base::Duration kDeclinedFor = std::chrono::seconds(10);
 
-  // The loop is busy for a while each time that its logs have got `busy_bytes`.
+  // The loop is busy while its logs get `busy_bytes` in each kBusyFor.
   explicit DirectReads(std::size_t busy_bytes) : busy_bytes_(busy_bytes) {}
 
   void note_append(std::size_t bytes, base::Instant now);
@@ -44,8 +53,21 @@ class DirectReads {
  private:
   std::size_t busy_bytes_;
   std::size_t appended_bytes_ = 0;
+  base::Instant counted_from_;
   base::Instant busy_until_;
   std::size_t running_ = 0;
 };
+
+// Only a fetch does, and not when the operator leaves the page cache to the kernel.
+[[nodiscard]] bool avoids_page_cache(const LogState& log, const Segment& segment, base::Offset from,
+                                     const ReadRequest& request);
+// A small read needs the kernel's read-ahead.
+[[nodiscard]] bool is_worth_a_direct_read(const LogState& log, std::size_t bytes);
+// Empty when the range is to be read through the page cache.
+[[nodiscard]] rt::Task<base::SharedBytes> try_direct_read(LogState* log,
+                                                          std::shared_ptr<Segment> segment,
+                                                          rt::FileRange range, ReadRequest request);
+// The request has got the segment's records below `upto`, in either way.
+void note_disk_read(LogState& log, Segment& segment, const ReadRequest& request, base::Offset upto);
 
 }  // namespace moldau::storage::internal

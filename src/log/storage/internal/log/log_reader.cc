@@ -11,6 +11,7 @@
 #include "record/placeholder.h"
 #include "rt/work.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/direct_reads.h"
 #include "storage/internal/log/epoch_check.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/txn_index.h"
@@ -73,8 +74,9 @@ struct Slice {
   std::size_t wanted = 0;  // size of the first batch, when it is not whole in what was read
   std::optional<record::BatchHeader> unread;  // of that batch, if its header is whole
   std::size_t withheld = 0;
-  bool reached_end = false;  // every batch that was read lies before the wanted offset
-  bool after_gap = false;    // the first batch begins above the wanted offset
+  std::size_t next_bytes = 0;  // of the batch at next_position, if its header was read
+  bool reached_end = false;    // every batch that was read lies before the wanted offset
+  bool after_gap = false;      // the first batch begins above the wanted offset
   std::optional<record::LostOffsets> lost;  // `batches` is one placeholder without its record
   std::vector<CheckedSpan> spans;           // of `batches`, unless they were read directly
 };
@@ -116,6 +118,10 @@ class SliceCut {
       }
     }
     slice_.batches = bytes_.slice(from_, upto_ - from_);
+    if (found_ && bytes_.size() - upto_ >= record::kBatchHeaderBytes) {
+      const auto next = record::parse_header(bytes_.span().subspan(upto_));
+      if (next && !is_misplaced(*next, upto_)) slice_.next_bytes = next->size();
+    }
     slice_.reached_end = !found_ && !done_ && batches_.remaining() == 0;
     return std::move(slice_);
   }
@@ -214,11 +220,22 @@ class SliceCut {
   bool done_ = false;  // the next batch does not belong to the answer
 };
 
-rt::Task<Result<ReadStart>> find_start(LogState& log, SegmentRef segment, base::Offset offset) {
+const ReadCursor* cursor_at(const LogState& log, const Segment& segment, base::Offset offset) {
   for (const ReadCursor& cursor : log.cursors) {
-    if (cursor.offset == offset && cursor.segment_base == segment->base_offset) {
-      co_return ReadStart{.position = cursor.position, .offset_min = cursor.passed};
-    }
+    if (cursor.offset == offset && cursor.segment_base == segment.base_offset) return &cursor;
+  }
+  return nullptr;
+}
+
+// Of the batch that a read from there begins with; 0 unless the read before has seen it.
+std::size_t known_batch_bytes(const LogState& log, const Segment& segment, base::Offset offset) {
+  const ReadCursor* cursor = cursor_at(log, segment, offset);
+  return cursor == nullptr ? 0 : cursor->batch_bytes;
+}
+
+rt::Task<Result<ReadStart>> find_start(LogState& log, SegmentRef segment, base::Offset offset) {
+  if (const ReadCursor* cursor = cursor_at(log, *segment, offset)) {
+    co_return ReadStart{.position = cursor->position, .offset_min = cursor->passed};
   }
   const std::uint64_t position = CO_TRY(co_await position_for(log, segment, offset));
   co_return ReadStart{
@@ -252,49 +269,6 @@ rt::Task<Result<base::SharedBytes>> read_bytes(LogState* log, rt::FileRef file,
   co_return buffer.freeze();
 }
 
-// For a fetch, unless the operator leaves the page cache to the kernel.
-bool avoids_page_cache(const LogState& log, const Segment& segment, base::Offset from,
-                       const ReadRequest& request) {
-  const StoreState& store = *log.store;
-  return from < request.mapped_upto && store.options.page_cache_bytes_max.has_value() &&
-         store.direct_reads.suits(segment.readers, from, store.loop->now());
-}
-
-// A small read needs the kernel's read-ahead.
-bool is_worth_a_direct_read(const LogState& log, std::size_t bytes) {
-  return bytes >= 4 * log.store->options.span_bytes;
-}
-
-// Empty when the range is to be read through the page cache.
-rt::Task<base::SharedBytes> try_direct_read(LogState* log, SegmentRef segment, rt::FileRange range,
-                                            ReadRequest request) {
-  if (!is_worth_a_direct_read(*log, range.length) ||
-      range.position + range.length > segment->synced ||
-      !avoids_page_cache(*log, *segment, request.from, request)) {
-    co_return base::SharedBytes();
-  }
-  StoreState& store = *log->store;
-  store.direct_reads.begin();
-  base::SharedBytes bytes = co_await disk_of(*log).read_directly(std::move(range));
-  store.direct_reads.end(segment->readers, !bytes.empty(), store.loop->now());
-  store.stats.bytes_read += bytes.size();
-  if (!bytes.empty()) store.loop->mark("read directly");
-  co_return bytes;
-}
-
-void note_disk_read(LogState& log, Segment& segment, const ReadRequest& request,
-                    base::Offset upto) {
-  const base::Instant now = log.store->loop->now();
-  ++log.store->stats.reads_disk;
-  // A reader that does without the page cache does not make the writers fill it.
-  if (!segment.readers.direct || !avoids_page_cache(log, segment, request.from, request)) {
-    log.last_disk_read = now;
-  }
-  if (request.from < std::min(upto, request.mapped_upto)) {
-    DirectReads::note_served(segment.readers, request.from, upto, now);
-  }
-}
-
 rt::Task<std::expected<Slice, SliceFault>> cut_slice(LogState* log, base::SharedBytes bytes,
                                                      ReadStart start, base::Offset limit,
                                                      ReadRequest request) {
@@ -318,8 +292,9 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
   std::uint64_t indexed = start.from_index ? start.position : 0;
   // A fetch offers what is left of its limit to each further partition, where it often is less than
   // a batch. So the first read only looks for the size.
-  bool probes =
-      !request.at_least_one_batch && request.bytes_max >= log.store->options.mapped_bytes_min;
+  bool probes = !request.at_least_one_batch &&
+                request.bytes_max >= log.store->options.mapped_bytes_min &&
+                known_batch_bytes(log, *segment, request.from) == 0;
   for (;;) {
     if (start.position >= segment->written) {
       co_return Slice{
@@ -517,6 +492,14 @@ base::SharedBytes batches_to_send(const Slice& slice) {
                     : slice.batches;
 }
 
+// A consumer ends at a corrupt message, and tries again after this.
+Error as_retriable(const LogState& log, Error cause) {
+  if (cause.code == ErrorCode::kCorruptMessage && !log.is_metadata) {
+    cause.code = ErrorCode::kKafkaStorageError;
+  }
+  return cause;
+}
+
 using FoundHeader = std::optional<record::BatchHeader>;
 
 // Nothing when the segment has no batch that ends at or after `offset`. Means nothing as above.
@@ -605,17 +588,15 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
       note_disk_read(log, *segment, request, checked->next_offset);
       co_return std::move(*checked);
     }
+    if (!part.at_least_one_batch && known_batch_bytes(log, *segment, part.from) > part.bytes_max) {
+      co_return ReadResult{.next_offset = request.from};
+    }
     const std::uint64_t truncations = log.truncations;
     const auto slice = co_await read_segment(log, segment, part);
     if (truncations != log.truncations || segment->deleted) continue;  // Look again.
     if (!slice) {
       if (co_await mending.helps(slice.error().code)) continue;
-      // A consumer ends at a corrupt message, and tries again after this.
-      Error cause = slice.error();
-      if (cause.code == ErrorCode::kCorruptMessage && !log.is_metadata) {
-        cause.code = ErrorCode::kKafkaStorageError;
-      }
-      co_return std::unexpected(std::move(cause));
+      co_return std::unexpected(as_retriable(log, slice.error()));
     }
     note_disk_read(log, *segment, request, slice->next_offset);
     if (slice->reached_end) {
@@ -645,7 +626,8 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
     log.remember_cursor({.offset = slice->next_offset,
                          .segment_base = segment->base_offset,
                          .position = slice->next_position,
-                         .passed = slice->passed});
+                         .passed = slice->passed,
+                         .batch_bytes = slice->next_bytes});
     const base::SharedBytes batches = batches_to_send(*slice);
     std::vector<DoubtedBatch> doubted = find_doubted_epochs(log, batches);
     if (doubted.empty() && !slice->lost) co_return result_of(log, segment, *slice, request);

@@ -44,7 +44,8 @@ struct ReadCursor {
   base::Offset offset{-1};
   base::Offset segment_base{0};
   std::uint64_t position = 0;
-  base::Offset passed{0};  // where the batch before it ends
+  base::Offset passed{0};       // where the batch before it ends
+  std::size_t batch_bytes = 0;  // of the batch there; 0: not known
 };
 
 enum class CommitPhase : std::uint8_t {
