@@ -149,7 +149,8 @@ def send_offsets(region, job, topic, offset=0, wanted=NONE):
         ask(region[1], "FindCoordinator", 3, key=job.group)
         partitions = [{"partition_index": 0, "committed_offset": offset}]
         said = ask(region[1], "TxnOffsetCommit", 5, transactional_id=job.name, group_id=job.group,
-                   **job.identity, topics=[{"name": topic, "partitions": partitions}])
+                   member_id="", **job.identity,
+                   topics=[{"name": topic, "partitions": partitions}])
         return said["topics"][0]["partitions"][0]
 
     same(settled(region, request)["error_code"], wanted)
