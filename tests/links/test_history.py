@@ -287,15 +287,17 @@ def test_a_mirror_that_retention_has_emptied_notices_a_restore(folder):
 def test_a_promoted_mirror_of_a_fork_takes_no_new_batch_for_a_repeat(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("orders", 1)
-        producer = Producer(eu)
+        producer, early = Producer(eu), Producer(eu)
+        same(early.send(eu, "x"), NONE)
         same([producer.send(eu, "a"), producer.send(eu, "b")], [NONE, NONE])
         eu.run("topic", "fork", "orders", "kept")
         eu.run("topic", "delete", "orders")
         eu.run("topic", "fork", "kept", "orders")
-        producer.sequence = 0
+        producer.sequence = early.sequence = 0
         same(producer.send(eu, "c"), NONE)
         us.link_from(eu, "orders")
         us.wait_for_no_lag("eu", "orders")
         us.run("link", "failover", "eu")
-        same(producer.send(us, "d"), NONE)
-        same(us.values("orders"), list("abcd"))
+        producer.sequence = 0  # It repeats its batch.
+        same([producer.send(us, "c"), producer.send(us, "d"), early.send(us, "y")], [NONE] * 3)
+        same(us.values("orders"), list("xabcdy"))

@@ -41,6 +41,7 @@ struct Restoration {
   bool from_earlier_run = false;
   bool resumes_take_over = false;
   std::string problem;  // why it is not restored
+  links::Offsets forked_at{};
 
   [[nodiscard]] const OldTopic& old() const { return stored->topic; }
   [[nodiscard]] base::TopicId id() const {
@@ -52,6 +53,17 @@ struct Restoration {
                                [](const auto& one) { return one.uncut_end != base::kNoOffset; });
   }
 };
+
+// The mirrors of a restored fork need it, and its leader epochs will not tell them.
+void note_fork_point(links::Offsets& points, const OldTopic& old, std::size_t place,
+                     const tier::Manifest& kept) {
+  const auto epoch = config::whole_number_of(config::text_at(old.settings, links::kForkEpochKey));
+  if (!epoch || links::read_state(old.settings).restored) return;
+  const auto own = std::ranges::find_if(
+      kept.epochs, [first = *epoch](const auto& one) { return one.epoch.value() >= first; });
+  points.resize(std::max(points.size(), place + 1), base::Offset(0));
+  points[place] = own == kept.epochs.end() ? kept.end : own->start_offset;
+}
 
 base::Uuid draw_topic_secret(rt::Loop& loop) {
   std::array<std::byte, 2 * sizeof(std::uint64_t)> bytes{};
@@ -241,6 +253,7 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
                           .first_offset = open.first_offset,
                           .aborted = open.aborted});
   }
+  note_fork_point(topic->forked_at, old, place, kept);
   if (!noted.open.empty()) end_mirroring(topic->plan);
   // The old cluster may have elected a leader since its manifests were read.
   std::string& epoch = topic->plan.settings["moldau.fork.epoch"];
@@ -351,6 +364,7 @@ rt::Task<> TopicRestore::create_upto(std::size_t end) {
                            .takes_over = topic->attempt.take_over};
     for (const auto& one : topic->attempt.partitions) restore.ends.push_back(one.end_offset);
     if (const auto& cut = topic->stored->in_cut) restore.committers = cut->committers;
+    restore.forked_at = topic->forked_at;
     plan_term(topic->plan, topic->old(), std::move(restore));
     changes.push_back(creation_of(*topic));
   }

@@ -41,7 +41,8 @@ bool has_running_producers(const logstate::ProducerState& producers) {
 }
 
 std::vector<record::StoredBatch> promotion_markers(const logstate::ProducerState& producers,
-                                                   base::Offset first, base::Timestamp now) {
+                                                   base::Offset first, base::Timestamp now,
+                                                   base::Offset forked_at) {
   std::vector<record::StoredBatch> markers;
   for (const auto& [began, id] : producers.open_transactions()) {
     const logstate::ProducerEntry& entry = *producers.find(id);
@@ -50,6 +51,15 @@ std::vector<record::StoredBatch> promotion_markers(const logstate::ProducerState
     const base::ProducerEpoch next(
         static_cast<std::int16_t>(std::min(entry.epoch.value() + 1, INT16_MAX)));
     markers.push_back(abort_marker_at(std::exchange(first, first + 1), entry, next, now));
+  }
+  // These have written only the source of a fork, and will number their batches here from 0. The
+  // reset drops the batches of a producer that has had a marker.
+  for (const auto& [id, entry] : producers.producers()) {
+    if (entry.last_batch() == nullptr || entry.last_batch()->last_offset >= forked_at ||
+        entry.coordinator_epoch >= 0 || entry.current_txn_first_offset || record::is_reserved(id)) {
+      continue;
+    }
+    markers.push_back(abort_marker_at(std::exchange(first, first + 1), entry, entry.epoch, now));
   }
   const bool forgets = base::planted(base::PlantedBug::kProducersReset);
   markers.push_back(record::end_txn_batch(

@@ -19,7 +19,8 @@ namespace moldau::linker {
 [[nodiscard]] bool has_running_producers(const logstate::ProducerState& producers);
 // What a promotion appends from `first` on: the aborts, and the marker that inherits the producers.
 [[nodiscard]] std::vector<record::StoredBatch> promotion_markers(
-    const logstate::ProducerState& producers, base::Offset first, base::Timestamp now);
+    const logstate::ProducerState& producers, base::Offset first, base::Timestamp now,
+    base::Offset forked_at);
 
 // Aborts the open transactions of `purged` among `batches`, which follow offset `from`. A marker
 // takes a free offset before its producer's next batch, or the place of that batch if it is an

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "config/value.h"
+#include "linker/epoch_ends.h"
 #include "linker/surveyor.h"
 #include "linker/table_proof.h"
 #include "links/epoch_plan.h"
@@ -146,6 +147,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
     round->draining = false;
     co_return problem;
   }
+  if (!link_.merges()) co_await learn_fork_points(round);
   round->reports = co_await home_->gather({});
   plan(*round);
   co_await prove_tables(round);
@@ -157,6 +159,19 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   co_await look_for_late_records(round);
   co_return problem;
+}
+
+// A fork knows its first batch by the leader epoch, which its mirror does not keep.
+rt::Task<> LinkManager::learn_fork_points(Round* round) {
+  for (links::SourceTopic& topic : round->topics) {
+    if (!topic.linked.contains(links::kForkEpochKey) || !topic.state.forked_at.empty() ||
+        round->plans.contains(topic.name)) {
+      continue;
+    }
+    const auto local = links::LocalTopic::find(*round->image, topic.name.view());
+    if (local && (!local->has_source(topic.id) || !local->stored().forked_at.empty())) continue;
+    topic.state.forked_at = co_await ask_fork_point(source_.get(), &topic);
+  }
 }
 
 rt::Task<> LinkManager::prove_tables(Round* round) {

@@ -64,6 +64,7 @@ class LinkManager {
   rt::Task<std::string> take_round(Round* round);
   void leave_out(Round& round) const;
   void plan(Round& round);
+  rt::Task<> learn_fork_points(Round* round);
   rt::Task<> prove_tables(Round* round);
   rt::Task<> follow_cuts(Round* round);
   // False when there was nothing to store.

@@ -296,7 +296,8 @@ void LoopLinks::take_step(const links::LocalTopic& topic) {
     if (partition == nullptr || partition->config().link.step != topic.step()) continue;
     // The markers of a promotion need the epoch of its term.
     if (partition->replica()->leader_epoch() < led.epoch) continue;
-    if (topic.state() == config::LinkState::kClosing) end_transactions(*partition);
+    if (topic.state() == config::LinkState::kClosing)
+      end_transactions(*partition, links::offset_at(topic.stored().forked_at, index_of(led)));
     std::optional<base::Offset> end;
     if (rewinding != nullptr) end = rewinding->end_of(index_of(led));
     if (links::trim_stage(topic) == links::Trim::Stage::kRewinding) {
@@ -309,14 +310,14 @@ void LoopLinks::take_step(const links::LocalTopic& topic) {
 }
 
 // Their coordinator is in the other cluster, so readers of committed records would wait for ever.
-void LoopLinks::end_transactions(broker::Partition& partition) {
+void LoopLinks::end_transactions(broker::Partition& partition, base::Offset forked_at) {
   ASSERT(partition.is_leader());
   ASSERT(partition.log()->prepared());
   const logstate::ProducerState& producers = partition.log()->producers();
   if (!has_running_producers(producers)) return;
   const base::Timestamp now = loop().wall_now();
   const base::Offset end = partition.log()->end_offset();
-  std::vector<record::StoredBatch> batches = promotion_markers(producers, end, now);
+  std::vector<record::StoredBatch> batches = promotion_markers(producers, end, now, forked_at);
   if (producers.has_open_transactions()) loop().mark("transaction aborted by a promotion");
   // After a refusal the producers are still there, and the next look tries again.
   static_cast<void>(partition.append_copied(std::move(batches)));

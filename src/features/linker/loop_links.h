@@ -66,7 +66,7 @@ class LoopLinks {
   [[nodiscard]] broker::Partition* ready(const base::TopicIdPartition& id);
   rt::Task<> load(base::TopicIdPartition id);
   void take_step(const links::LocalTopic& topic);
-  void end_transactions(broker::Partition& partition);
+  void end_transactions(broker::Partition& partition, base::Offset forked_at);
   rt::Task<> rewind(base::TopicIdPartition id, std::int64_t step, base::Offset end);
 
   // loop_links_cut.cc

@@ -4,13 +4,13 @@
 #include <chrono>
 #include <utility>
 
+#include "linker/epoch_ends.h"
 #include "linker/home.h"
 #include "linker/puller.h"
 #include "record/placeholder.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "wire/offset_for_leader_epoch_request.h"
-#include "wire/offset_for_leader_epoch_response.h"
 
 namespace moldau::linker {
 namespace {
@@ -23,8 +23,6 @@ constexpr std::size_t kSearchReadBytes = std::size_t{256} << 10;
 constexpr int kRecallReadsMax = 80;
 constexpr std::int16_t kFetchByNameVersion = 12;
 constexpr base::Duration kCommitLook = std::chrono::milliseconds(20);
-
-using EpochEnds = std::map<std::pair<base::TopicName, base::PartitionIndex>, base::Offset>;
 
 // Null unless the client knows that very topic, and a leader of the partition.
 const client::PartitionInfo* leader_of(client::Cluster& cluster, const PullTarget& target) {
@@ -41,29 +39,6 @@ base::Offset offset_of(const links::EndsByTopic& all, const PullTarget& target) 
   const auto index = static_cast<std::size_t>(target.id.partition.value());
   return found != all.end() && index < found->second.size() ? found->second[index]
                                                             : base::kNoOffset;
-}
-
-// A partition is missing when it is worth asking again, and has -1 when the source will never tell.
-rt::Task<EpochEnds> ask_epoch_ends(client::Cluster* cluster, base::BrokerId leader,
-                                   wire::OffsetForLeaderEpochRequest request) {
-  EpochEnds ends;
-  const auto told =
-      co_await cluster->call_broker<wire::OffsetForLeaderEpochResponse>(leader, request);
-  if (told) {
-    for (const auto& topic : told->topics) {
-      for (const auto& one : topic.partitions) {
-        if (one.error_code != wire::ErrorCode::kNone && wire::is_retriable(one.error_code))
-          continue;
-        ends[{topic.topic, one.partition}] =
-            one.error_code == wire::ErrorCode::kNone ? one.end_offset : base::kNoOffset;
-      }
-    }
-  } else if (told.error().kind == client::ClientErrorKind::kUnsupported) {
-    for (const auto& topic : request.topics) {
-      for (const auto& one : topic.partitions) ends[{topic.topic, one.partition}] = base::kNoOffset;
-    }
-  }
-  co_return ends;
 }
 
 // Apache Kafka tells nothing. After a failure the link stops at a gap, and asks again.

@@ -28,6 +28,8 @@ void note_restore(config::Values& settings, const config::Values& old, const Res
     next.lineage.reset();
     next.forked_ids = before.forked_ids;
     next.forked_peers = before.forked_peers;
+    next.forked_at = before.forked_at;
+    if (next.forked_at.empty() && can_store(restore.forked_at)) next.forked_at = restore.forked_at;
     next.compacted = before.compacted;
     next.committers = restore.committers;
     take_disputes(next, before);

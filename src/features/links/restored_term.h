@@ -15,6 +15,7 @@ struct Restore {
   Offsets ends;
   bool takes_over = false;
   std::string committers{};  // at the cut: see wire/committers.h
+  Offsets forked_at{};       // by the manifests
 };
 
 // Adds the topic's history to `settings`, which have what is left of the state in `old`.

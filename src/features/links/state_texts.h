@@ -30,6 +30,7 @@ inline constexpr std::string_view kDisputedFromKey = "moldau.link.disputed.from"
 inline constexpr std::string_view kDisputedUptoKey = "moldau.link.disputed.upto";
 inline constexpr std::string_view kMergedForksKey = "moldau.link.copy.forks";
 inline constexpr std::string_view kInheritedPrefix = "moldau.link.copy.inherited.";
+inline constexpr std::string_view kForkedAtKey = "moldau.link.forked.at";
 inline constexpr std::string_view kKinPrefix = "moldau.link.copy.kin.";
 inline constexpr std::string_view kRejoinFloorPrefix = "moldau.link.copy.floor.";
 // Followed by the partition, and in a merged topic by a dot and the id of the peer's topic.

@@ -74,6 +74,7 @@ void take_lineage(TopicState& next, const Situation& situation, const LocalTopic
   lineage.store(next, whole);
   next.forked_ids = source.state.forked_ids;
   next.forked_peers = source.state.forked_peers;
+  if (!source.state.forked_at.empty()) next.forked_at = source.state.forked_at;
   take_disputes(next, source.state);
   if (whole) next.imported = source.state.imported;
 }

@@ -46,6 +46,7 @@ void for_each_field(Row row) {
   row(config::kRestoredTermsKey, &TopicState::restored);
   row(config::kForkedIdsKey, &TopicState::forked_ids);
   row(config::kForkedPeersKey, &TopicState::forked_peers);
+  row(texts::kForkedAtKey, &TopicState::forked_at);
   row(config::kCompactedKey, &TopicState::compacted);
   row(texts::kDisputedFromKey, &TopicState::disputed_from);
   row(texts::kDisputedUptoKey, &TopicState::disputed_upto);

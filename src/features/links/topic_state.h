@@ -238,6 +238,7 @@ struct TopicState {
   std::optional<Lineage> restored;          // with which it came out of the store
   std::vector<base::TopicId> forked_ids;    // whose log a fork, or its mirror, begins with
   std::vector<base::TopicId> forked_peers;  // that were merged into those
+  Offsets forked_at;  // of a fork's copy: the batches below were written to the fork's source
   std::optional<Compacted> compacted;
   // Between these a writer has lost records, so an offset does not tell one record (disputes.h).
   Offsets disputed_from;
