@@ -155,15 +155,15 @@ ErrorCode check_commit(Shard& shard, const Caller& caller, const Request& reques
     // Without verification nobody else has looked, and such offsets would count at once.
     if (request.producer_id.value() < 0 || request.producer_epoch.value() < 0)
       return ErrorCode::kInvalidProducerIdMapping;
+    // A consumer that has never joined may still name its group.instance.id.
+    if (request.generation_id_or_member_epoch < 0 &&
+        !shard.copy_readers.admit(shard.durable, *shard.image, request)) {
+      return ErrorCode::kUnknownMemberId;
+    }
   }
   if (share_group(shard, request.group_id) != nullptr) return ErrorCode::kGroupIdNotFound;
   // Producers before Kafka 2.5 name no member, and are fenced by their transactional id alone.
-  if constexpr (kInTransaction<Request>) {
-    if (!names_member(request)) {
-      const bool admitted = shard.copy_readers.admit(shard.durable, *shard.image, request);
-      return admitted ? ErrorCode::kNone : ErrorCode::kUnknownMemberId;
-    }
-  }
+  if (kInTransaction<Request> && !names_member(request)) return ErrorCode::kNone;
   if (is_copy(request)) return ErrorCode::kNone;  // each topic is checked by itself
   const GroupStatus status = status_of(shard, request.group_id);
   if (status.consumers != nullptr) return check_consumer(*status.consumers, caller, request);
