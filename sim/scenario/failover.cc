@@ -291,7 +291,7 @@ class FailoverWorld {
     const base::Instant deadline = world().now() + kRestWithin;
     for (base::Duration pause = 1s; world().now() < deadline; pause += pause / 4) {
       if (!regions_.run_for(pause)) return false;
-      RegionsAtRest found;
+      RegionsAtRest found{.mirror_is_recopied = compacts_};
       const std::string unrest = look(found);
       problems =
           unrest.empty() ? ledger_.audit(found, handover_) : std::vector{"no rest: " + unrest};

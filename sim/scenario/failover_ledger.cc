@@ -64,7 +64,9 @@ struct FailoverRules {
       std::set<base::LeaderEpoch> present;
       for (const PartitionRecords* region : {&regions->writer, &regions->mirror}) {
         if (!region->contains(id)) continue;
+        const bool recopied = regions->mirror_is_recopied && region == &regions->mirror;
         for (const Posting& one : region->at(id)) {
+          if (recopied && one.offset < start) continue;
           (one.offset < start ? earlier : present).insert(one.epoch);
         }
       }

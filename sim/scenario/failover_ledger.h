@@ -27,6 +27,8 @@ struct RegionsAtRest {
   PartitionRecords mirror;  // empty after a restore
   std::set<std::string> set_aside;
   std::map<base::TopicPartition, base::Offset> term_starts;  // of the writer's term
+  // A compacted topic that fails back is copied afresh, so its old records get the present epoch.
+  bool mirror_is_recopied = false;
 };
 
 // What one change of the writer may cost.
