@@ -122,6 +122,16 @@ def test_neither_input_nor_output_expires_beyond_an_old_cut(folder):
 
 
 @thorough
+def test_the_input_of_a_job_that_has_ended_expires(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", 1, OFTEN) as us:
+        begin(eu, us)
+        eu.write("orders", ["unread"])
+        us.wait_for_no_lag("eu", "orders")
+        eu.run("config", "set", "topic", "orders", "retention.ms=20000")
+        us.wait("the input expires", lambda: not us.values("orders"))
+
+
+@thorough
 def test_a_job_has_time_for_its_input_after_a_failover_at_an_old_cut(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", 1, OFTEN) as us:
         begin(eu, us)
