@@ -26,7 +26,7 @@ struct PageRange {
 
 class PageWindow {
  public:
-  static constexpr std::uint64_t kStepBytes = std::uint64_t{256} << 10;
+  static constexpr std::uint64_t kStepBytes = std::uint64_t{1} << 20;
 
   // No budget: nothing is ever given back.
   explicit PageWindow(std::optional<std::size_t> bytes_max) : bytes_max_(bytes_max) {}

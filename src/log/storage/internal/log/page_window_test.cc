@@ -113,14 +113,12 @@ TEST(PageWindow, WithoutABudgetNothingIsGivenBack) {
   EXPECT_FALSE(window.next().has_value());
 }
 
-constexpr std::uint64_t kStreamSteps = 12'000'000 / kStep;
-
 struct Stream {
   std::size_t direct_bytes = std::numeric_limits<std::size_t>::max();
   bool reader_behind = false;
 };
 
-// What was given back of a stream of 12 MB when two steps may stay for readers.
+// What was given back of a stream of 12 MB when 2 MiB may stay for readers.
 std::uint64_t given_back(const Stream& stream) {
   using namespace storage::testing;
   StorageOptions options;
@@ -143,12 +141,12 @@ std::uint64_t given_back(const Stream& stream) {
 
 TEST(PageWindow, AStreamIsGivenBackAsFarBehindItsEndAsReadersAre) {
   const std::uint64_t bytes = given_back({.reader_behind = true});
-  EXPECT_GE(bytes, (kStreamSteps - 3) * kStep);
-  EXPECT_LE(bytes, (kStreamSteps - 1) * kStep);
+  EXPECT_GE(bytes, 8 * kStep);
+  EXPECT_LE(bytes, 10 * kStep);
 }
 
 TEST(PageWindow, AStreamThatNobodyIsBehindIsGivenBackWhole) {
-  EXPECT_EQ(given_back({}), kStreamSteps * kStep);
+  EXPECT_EQ(given_back({}), 11 * kStep);
 }
 
 TEST(PageWindow, MoreRangesThanOneTripTakesAreAllGivenBack) {
@@ -168,8 +166,7 @@ TEST(PageWindow, MoreRangesThanOneTripTakesAreAllGivenBack) {
 }
 
 TEST(PageWindow, WhatNeverCameIntoThePageCacheIsNotGivenBack) {
-  EXPECT_EQ(given_back({.direct_bytes = 1}), LogStoreOptions().space_ahead_from)
-      << "while the log was small";
+  EXPECT_EQ(given_back({.direct_bytes = 1}), kStep) << "the first step, while the log was small";
 }
 
 }  // namespace
