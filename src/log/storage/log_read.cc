@@ -61,6 +61,8 @@ ReadRequest first_batch_now(base::Offset from, base::Offset upto) {
   return {.from = from, .upto = upto, .bytes_max = 1, .waits_for_tier = false};
 }
 
+bool is_out_of_range(const Error& cause) { return cause.code == ErrorCode::kOffsetOutOfRange; }
+
 std::unexpected<Error> not_downloaded() {
   return error(ErrorCode::kKafkaStorageError, "the batch is being downloaded from tiered storage");
 }
@@ -234,7 +236,7 @@ rt::Task<Result<std::optional<FoundOffset>>> Log::find_record(Lookup lookup) {
   co_return std::optional<FoundOffset>();
 }
 
-// Looks again when compaction has replaced segments meanwhile.
+// Looks again when compaction has replaced segments meanwhile, or the log start has moved.
 rt::Task<Result<std::optional<FoundOffset>>> Log::offset_for_timestamp(base::Timestamp timestamp,
                                                                        base::Offset upto) {
   CO_TRY(co_await prepare());
@@ -249,6 +251,7 @@ rt::Task<Result<std::optional<FoundOffset>>> Log::offset_for_timestamp(base::Tim
       if (!found && co_await mending.helps(found.error().code)) continue;
       // Segments have moved into the store, and neither search has seen them.
       if (local_start != state_->log_start && internal::has_remote_part(*state_)) break;
+      if (!found && local_start != state_->log_start && is_out_of_range(found.error())) break;
       if (replacements != state_->replacements) continue;
       co_return state_->outage().checked(std::move(found));
     }
@@ -283,7 +286,9 @@ rt::Task<Result<std::optional<FoundOffset>>> Log::offset_for_max_timestamp() {
     internal::Mending mending(*state_);
     for (;;) {
       const std::uint64_t replacements = state_->replacements;
+      const base::Offset local_start = state_->log_start;
       auto found = co_await look_for_max_timestamp();
+      if (!found && local_start != state_->log_start && is_out_of_range(found.error())) continue;
       if (!found && co_await mending.helps(found.error().code)) continue;
       if (replacements != state_->replacements) continue;
       local = CO_TRY(state_->outage().checked(std::move(found)));
