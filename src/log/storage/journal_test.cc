@@ -18,7 +18,8 @@ using namespace testing;
 
 // A world whose journal holds acknowledged appends that no segment has on disk for certain.
 struct Filled {
-  explicit Filled(std::uint64_t seed) : world(seed) {
+  explicit Filled(std::uint64_t seed, StorageOptions options = {})
+      : world(seed, std::move(options)) {
     world.start();
     log = world.open("t");
     world.simulation.run_for(2s);  // The journal gets ready.
@@ -557,7 +558,8 @@ TEST(Journal, ADiskThatIsFullDuringTheReplayLosesNothing) {
 TEST(Journal, KeepsARegionUntilItsSegmentsAreWritten) {
   for (std::uint64_t seed = 50; seed < 60; ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
-    Filled filled(seed);
+    // The journal itself would wait for a write that it carries.
+    Filled filled(seed, {.store = {.staged_round_bytes = 0}});
     World& world = filled.world;
     Log* busy = world.open("busy", 1);
     world.node->disk_faults().odd_path = "/t-0/00000000000000000000.log";

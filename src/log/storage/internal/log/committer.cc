@@ -476,14 +476,21 @@ rt::Task<> Committer::sync_and_complete(LogCommit commit, base::Instant began) {
   complete(commit);
 }
 
+// Whether the journal's write carries those to the segments.
+bool Committer::goes_in_one_trip(const Round& round) const {
+  if (base::planted(base::PlantedBug::kAnswerBeforeSync)) return false;
+  // Files that are pushed out meanwhile would stay open for longer.
+  if (store_->open_files.count() >= store_->options.open_files_max) return false;
+  return round.bytes < store_->options.staged_round_bytes &&
+         journal_->carries(round.writes.size(), round.bytes);
+}
+
 // Afterwards round.logs holds those that must still be synced in place. The submission is finished
 // only when its segments are written too: before that a sync of theirs, by which flush_region()
 // frees the region, would cover nothing of it.
 rt::Task<> Committer::commit_journaled(Round& round) {
   ++submissions_started_;
-  if (round.bytes < store_->options.staged_round_bytes &&
-      journal_->carries(round.writes.size(), round.bytes) &&
-      !base::planted(base::PlantedBug::kAnswerBeforeSync)) {
+  if (goes_in_one_trip(round)) {
     const PendingSyncs::Sync sync(store_->syncs);
     list_writes(round, WriteKind::kWrite);
     co_await send_to_journal(round, &round.writing);

@@ -124,6 +124,7 @@ class Committer final : public JournalParticipant {
   static void add_small(Round& round, LogState& log);
   [[nodiscard]] rt::Task<> open_files(LogState& log);
 
+  [[nodiscard]] bool goes_in_one_trip(const Round& round) const;
   [[nodiscard]] rt::Task<> commit_journaled(Round& round);
   void start_in_place();
   [[nodiscard]] bool writes_directly(const LogState& log) const;

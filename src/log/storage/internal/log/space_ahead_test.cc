@@ -56,6 +56,7 @@ void append(World& world, Log& log, int count) {
   for (int i = 0; i < count; ++i) {
     ASSERT_TRUE(world.append(log, {.value_bytes = 10'000}).has_value());
     ASSERT_TRUE(world.durable(log).has_value());
+    world.simulation.run_for(100ms);  // Blocks are reserved behind the acknowledgement.
   }
   world.simulation.run_for(1s);
 }
