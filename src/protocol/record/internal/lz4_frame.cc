@@ -19,6 +19,7 @@ constexpr unsigned kLz4BlockChecksumBit = 0x10;
 constexpr unsigned kLz4IndependentBit = 0x20;
 constexpr std::uint32_t kLz4StoredBit = 0x8000'0000;
 constexpr std::size_t kLz4SmallestBlockBytes = std::size_t{64} << 10;
+constexpr std::size_t kLz4UsualRatio = 4;
 
 std::uint32_t xxh32(base::Bytes bytes) { return XXH32(bytes.data(), bytes.size(), 0); }
 
@@ -72,7 +73,8 @@ Lz4Frame::OrWhy<std::size_t> Lz4Frame::next_block(std::vector<std::byte>& into) 
   if ((flags_ & kLz4BlockChecksumBit) != 0 && take_number<std::uint32_t>() != xxh32(block)) {
     return std::unexpected("a block has a wrong checksum");
   }
-  into.resize(std::max({into.size(), size, kLz4SmallestBlockBytes}));
+  const std::size_t guess = std::min(std::bit_ceil(kLz4UsualRatio * size), block_bytes_max_);
+  into.resize(std::max({into.size(), guess, kLz4SmallestBlockBytes}));
   if ((word & kLz4StoredBit) != 0) {
     std::ranges::copy(block, into.begin());
   } else {
