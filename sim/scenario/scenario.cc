@@ -92,7 +92,7 @@ constexpr std::array<std::string_view, 17> kDamageMarks = {
     "damaged: segment",
 };
 
-constexpr std::array<std::string_view, 11> kClusterMarks = {
+constexpr std::array<std::string_view, 12> kClusterMarks = {
     "controller moved",
     "leader moved",
     "leader alone in the ISR",
@@ -104,6 +104,7 @@ constexpr std::array<std::string_view, 11> kClusterMarks = {
     "decision in a transaction",
     "controller killed in a decision",
     "checked ahead",
+    "read directly",
 };
 
 constexpr std::array<std::string_view, 2> kVoterMarks = {"voter removed", "disk emptied"};
