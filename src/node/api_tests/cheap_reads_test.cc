@@ -96,12 +96,14 @@ rt::Task<std::vector<std::size_t>> fetch_twice(rt::Loop* loop, rt::Endpoint endp
 TEST(MappedResponses, APromptConsumerGetsMoreThanWouldFitInMemory) {
   constexpr std::size_t kBytes = 200'000;
   TestNode node(1, {{"moldau.tail.cache.bytes", "0"}, {"moldau.answer.bytes", "5600000"}});
-  node.create("t", 8);
+  node.create("t", 16);
   std::vector<std::pair<std::int32_t, std::int64_t>> all;
-  for (std::int32_t i = 0; i < 8; ++i) {
+  for (std::int32_t i = 0; i < 16; ++i) {
+    if (node.loop_of_partition("t", i) != 0) continue;
     node.produce("t", i, batch_of({.value_bytes = kBytes}));
     all.emplace_back(i, 0);
   }
+  ASSERT_EQ(all.size(), 8U);
   node.world.run_for(1s);
   for (const bool maps : {false, true}) {
     node.node->disk_options().maps_cached = maps;
