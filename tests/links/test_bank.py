@@ -44,12 +44,12 @@ def with_transactions_of_version_1(folder, teller):
         bank.fail_over()
 
 
-@thorough
+@guards("running-clients")
 def test_the_books_balance_with_javas_older_protocols(folder):
     with_transactions_of_version_1(folder, "classic")
 
 
-@thorough
+@guards("running-clients")
 def test_the_books_balance_with_a_teller_of_librdkafka(folder):
     with_transactions_of_version_1(folder, "librdkafka")
 
@@ -69,7 +69,7 @@ def test_a_producer_leaves_the_former_writer_although_the_balancer_keeps_connect
         expect(len(set(values)) == len(values) > count, values)
 
 
-@thorough
+@guards("running-clients")
 def test_kafka_streams_counts_exactly_there_and_back(folder):
     with TwoRegions(folder) as both:
         both.start("input", "counts")
