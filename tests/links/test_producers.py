@@ -179,21 +179,26 @@ def test_a_job_without_members_must_read_the_offsets_of_the_promotion(folder):
                 same(job.end(eu), NONE)
 
         eu.write("orders", ["a", "b", "c"])
-        at_source = [Producer(eu, name) for name in ("early", "watched", "forgotten", "late")]
+        at_source = [Producer(eu, name)
+                     for name in ("early", "watched", "forgotten", "first", "late")]
+        us.wait_for_no_lag("eu", "orders")
+        ask(us[1], "FindCoordinator", 3, key="first")
+        same(offset_of(us, "first"), -1)
         commit_at_source(1)
-        early, watched, forgotten = (Producer(us, job.name) for job in at_source[:3])
+        early, watched, forgotten, first = (Producer(us, job.name) for job in at_source[:4])
         for job in (early, watched, forgotten):
             us.wait("the copy", lambda job=job: offset_of(us, job.name) == 1)
         commit_at_source(2)
         switch_over(eu, us)
-        same([offset_of(us, "watched"), offset_of(us, "late")], [2, 2])
+        same([offset_of(us, group) for group in ("watched", "first", "late")], [2, 2, 2])
         send_offsets(us, Producer(us, "late"), "orders", 3)
         send_offsets(us, early, "orders", 3, UNKNOWN_MEMBER)
         early.recover(us)  # without reading again
-        for job in (early, watched, forgotten):
+        for job in (early, watched, first, forgotten):
             if job is forgotten:
                 us[1].stop()
                 us.start()
+                same(offset_of(us, job.group), 2)  # by another consumer
             for _ in range(2):
                 send_offsets(us, job, "orders", 3, UNKNOWN_MEMBER)
             if job is watched:
@@ -256,6 +261,7 @@ def test_a_stale_instance_that_wakes_first_after_a_switch_back_is_fenced(folder)
         has_committed(eu, ["a", "job", "idle"])
 
 
+@guards("running-clients")
 def test_a_switchover_does_not_wait_for_a_producer_that_was_turned_before(folder):
     with linked(folder) as (eu, us), concurrent.futures.ThreadPoolExecutor() as pool:
         producers = [Producer(eu, f"v{version}", version) for version in (1, 2)]

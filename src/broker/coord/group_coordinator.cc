@@ -67,6 +67,7 @@ void GroupCoordinator::activate(const Moment& moment) {
   ASSERT(!shard.active);
   shard.active = true;
   ASSERT(shard.durable.settled());
+  shard.copy_readers.begin(shard.durable, *shard.image);
   Step step(moment);
   const auto size_max = static_cast<std::size_t>(shard.settings.group_size_max);
   for (const auto& [id, entry] : shard.durable.groups()) {
@@ -189,7 +190,7 @@ Output GroupCoordinator::step(const Caller& caller, const OffsetFetchRequestGrou
                  auto& answers = require_stable ? step.held_back : step.answers;
                  const ErrorCode error = check_fetching_member(shard, request);
                  if (require_stable && error == ErrorCode::kNone) {
-                   shard.copy_readers.fetched(shard.durable, request);
+                   shard.copy_readers.fetched(shard.durable, *shard.image, request);
                  }
                  answers.push_back({.token = caller.token,
                                     .response = error == ErrorCode::kNone

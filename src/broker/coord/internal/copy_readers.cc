@@ -4,10 +4,38 @@
 #include <iterator>
 #include <utility>
 
+#include "base/hash.h"
 #include "config/link_settings.h"
+#include "coord/group_partition.h"
 
 namespace moldau::coord {
 namespace {
+
+constexpr std::size_t kDoubtBits = 65'521;  // a prime, so that all of the hash counts
+
+std::size_t doubt_bit(const base::GroupId& group, const base::TopicPartition& partition) {
+  base::Fnv64 hash;
+  hash.add(group.view());
+  hash.add(partition.partition.value());
+  hash.add(partition.topic.view());
+  return hash.value() % kDoubtBits;
+}
+
+// The topic of offsets comes with the first request for a coordinator, often after the mirrors.
+bool is_first_coordinator(const metadata::Image& image, const base::GroupId& group) {
+  const metadata::Topic* topic = image.topic(std::string_view("__consumer_offsets"));
+  if (topic == nullptr || topic->partitions.empty()) return false;
+  const metadata::Partition* own = topic->partitions.find(
+      partition_of_group(group, static_cast<std::int32_t>(topic->partitions.size())));
+  return own != nullptr && own->leader_epoch == base::LeaderEpoch(0);
+}
+
+// A job may also start before the link has created the mirror.
+bool may_get_copies(const metadata::Image& image, const base::TopicName& topic) {
+  const config::Values& settings = image.configs(metadata::ResourceType::kTopic, topic.view());
+  return image.topic(topic.view()) == nullptr ||
+         config::topic_link_of(settings).state != config::LinkState::kOpen;
+}
 
 std::optional<base::Offset> copied_offset(const DurableState& durable, const base::GroupId& group,
                                           const base::TopicName& topic,
@@ -25,6 +53,23 @@ bool is_mirror_at_rest(const metadata::Image& image, const base::TopicName& topi
 
 }  // namespace
 
+void CopyReaders::begin(const DurableState& durable, const metadata::Image& image) {
+  older_topics_ = image.topic_names();
+  loaded_groups_ = !durable.groups().empty();
+}
+
+void CopyReaders::doubt(const base::GroupId& group, const base::TopicPartition& partition) {
+  doubted_.resize(kDoubtBits);
+  doubted_[doubt_bit(group, partition)] = true;
+}
+
+bool CopyReaders::knows_all_readers(const metadata::Image& image, const base::GroupId& group,
+                                    const base::TopicPartition& partition) const {
+  if (!doubted_.empty() && doubted_[doubt_bit(group, partition)]) return false;
+  return !older_topics_.contains(partition.topic.value()) ||
+         (!loaded_groups_ && is_first_coordinator(image, group));
+}
+
 CopyReaders::Reading& CopyReaders::reading(const DurableState& durable, const base::GroupId& group,
                                            const base::TopicPartition& partition) {
   if (room_ == 0) {
@@ -41,11 +86,14 @@ CopyReaders::Reading& CopyReaders::reading(const DurableState& durable, const ba
   return readings_[group][partition];
 }
 
-void CopyReaders::fetched(const DurableState& durable, const OffsetFetchRequestGroup& request) {
+void CopyReaders::fetched(const DurableState& durable, const metadata::Image& image,
+                          const OffsetFetchRequestGroup& request) {
   if (!request.topics) return;
   for (const auto& topic : *request.topics) {
+    const bool replaceable = may_get_copies(image, topic.name);
     for (const base::PartitionIndex index : topic.partition_indexes) {
       const auto copy = copied_offset(durable, request.group_id, topic.name, index);
+      if (!copy && replaceable) doubt(request.group_id, {topic.name, index});
       if (!copy) continue;
       Reading& one = reading(durable, request.group_id, {topic.name, index});
       if (one.served && one.served != copy && one.aborted_at != copy) one.differed = true;
@@ -69,7 +117,9 @@ bool CopyReaders::admit(const DurableState& durable, const metadata::Image& imag
       }
       // A job that has read an older offset must read again. One that reads none only aborts.
       const bool current = (one.served ? one.served : one.aborted_at) == copy;
-      if (current && !one.differed && !one.refusal) continue;
+      const bool trusted =
+          one.aborted_at == copy || knows_all_readers(image, request.group_id, {topic.name, index});
+      if (current && trusted && !one.differed && !one.refusal) continue;
       one.refusal = Refusal{.producer = request.producer_id, .copy = *copy};
       has_refusals_ = true;
       admitted = false;

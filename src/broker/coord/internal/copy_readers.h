@@ -1,11 +1,13 @@
 // A job without members may read its group's offsets at a mirror, and the link may replace them
 // afterwards. No rebalance tells it of that, so its transaction has to fail. This is soft state: a
-// new coordinator takes each copied offset for unread, which costs a job an abort. One loop.
+// new coordinator trusts no reading of an older topic, which costs a job an abort. One loop.
 #pragma once
 
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "base/ids.h"
 #include "coord/group_coordinator.h"
@@ -16,8 +18,13 @@ namespace moldau::coord {
 
 class CopyReaders {
  public:
+  // When the coordinator has loaded its log.
+  void begin(const DurableState& durable, const metadata::Image& image);
+  // Somebody may have read an offset of it that has no reading here.
+  void doubt(const base::GroupId& group, const base::TopicPartition& partition);
   // For a fetch of stable offsets. Only one that names its partitions can be a consumer's.
-  void fetched(const DurableState& durable, const OffsetFetchRequestGroup& request);
+  void fetched(const DurableState& durable, const metadata::Image& image,
+               const OffsetFetchRequestGroup& request);
   // False when the job may have begun at other offsets than the copies that it would replace.
   [[nodiscard]] bool admit(const DurableState& durable, const metadata::Image& image,
                            const wire::TxnOffsetCommitRequest& request);
@@ -39,6 +46,12 @@ class CopyReaders {
   Reading& reading(const DurableState& durable, const base::GroupId& group,
                    const base::TopicPartition& partition);
 
+  [[nodiscard]] bool knows_all_readers(const metadata::Image& image, const base::GroupId& group,
+                                       const base::TopicPartition& partition) const;
+
+  metadata::PersistentMap<std::string, base::TopicId> older_topics_;  // than this coordinator
+  bool loaded_groups_ = false;
+  std::vector<bool> doubted_;  // by a hash, whose collision costs an abort; empty while none is set
   // At most twice as many as there were copied offsets at the last sweep, and one more.
   std::map<base::GroupId, std::map<base::TopicPartition, Reading>> readings_;
   std::size_t room_ = 0;  // until the next sweep

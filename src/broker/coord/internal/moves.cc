@@ -27,6 +27,7 @@ void adopt_moved(Shard& shard, Step& step, const MovedOffsets& moved) {
         GroupRecord{.group = moved.group, .value = to_stored(std::move(empty))});
   }
   for (const auto& [at, value] : moved.offsets) {
+    shard.copy_readers.doubt(moved.group, at);
     const PartitionOffsets* own = shard.durable.offsets(moved.group, at.topic, at.partition);
     const bool superseded = own != nullptr && own->committed &&
                             own->committed->commit_timestamp >= value.commit_timestamp;
