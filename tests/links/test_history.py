@@ -221,6 +221,33 @@ def test_a_former_writer_gets_back_what_it_compacted_without_a_note(folder):
         expect(set(side) == {"tail"}, side)
 
 
+@guards("link-source")
+def test_a_failback_mends_holes_that_were_copied_by_a_link_that_began_late(folder):
+    with (Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us,
+          Region(folder, "uk") as uk):
+        def is_thinned():
+            eu.write("t", ["a:tail"], *KEYED)
+            return "first" not in eu.values("t")
+
+        eu.create_topic("t", 1, "-c", "segment.ms=1", "-c", "min.cleanable.dirty.ratio=0")
+        for record in ("x:trimmed", "b:second", "a:first", "c:third"):
+            eu.write("t", [record], *KEYED)
+        eu.run("topic", "trim", "t", "--before", 1, "--execute")
+        us.link_from(eu, "t")
+        us.wait_for_no_lag("eu", "t")
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        us.write("t", ["d:later"], *KEYED)
+        eu.run("config", "set", "topic", "t", "cleanup.policy=compact")
+        eu.wait("the former writer has compacted", is_thinned)
+        eu.run("config", "set", "topic", "t", "cleanup.policy=delete")
+        uk.link_from(eu, "t")
+        uk.wait_for_no_lag("eu", "t")
+        uk.run("link", "delete", "eu")
+        uk.link_from(us, "t")
+        ends_with(uk, "t", "later", ["first", "second", "third"])
+
+
 @guards("links", "link-source")
 def test_a_merge_finds_what_a_standby_has_from_before_an_unnoticed_restore(folder):
     # Before the backup, after it, and after the restore. Each word is a batch of its letters.

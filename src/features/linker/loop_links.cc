@@ -80,14 +80,14 @@ void tell_producer(links::PartitionReport& told, const storage::Log& log, base::
       (fork.inherits() && log.epoch_for_offset(log.end_offset() - 1) < fork.first_own);
 }
 
-// A log takes any gap in what it copies for compaction. Where a link has begun late or skipped a
-// range, only the own cleaner's mark is evidence.
+// A log takes any gap in what it copies for compaction. A link that has begun late or skipped a
+// range explains a mark up to there, and no higher one.
 base::Offset compacted_upto_of(const links::LocalTopic& topic, const PullTarget& led,
                                const storage::Log& log) {
   const base::Offset marked = log.compaction_marks().compacted_upto;
   if (marked <= log.cleaned_upto()) return marked;
   const links::CopyNote note = links::read_note(topic.settings(), {}, index_of(led), false).note;
-  return note.owed_from > base::Offset(0) ? log.cleaned_upto() : marked;
+  return marked <= note.owed_from ? log.cleaned_upto() : marked;
 }
 
 }  // namespace

@@ -165,9 +165,11 @@ bool Puller::take_mirrored(Pull& pull, links::Batches batches, base::Offset sour
   if (stored.empty()) return true;
   if (!abort_purged(pull, *partition->log(), purged, stored)) return false;
   if (!append(pull, *partition, std::move(stored))) return false;
-  partition->log()->bound_fetched_gaps(source_end);
-  if (links::has_holes(batches, pull.cursor) && partition->config().cleanup_compact)
-    pull.compacted_upto = source_end;
+  const bool holes = links::has_holes(batches, pull.cursor);
+  const bool compacts = partition->config().cleanup_compact;
+  // A gap below the cursor is no sign that later records have replaced any.
+  partition->log()->bound_fetched_gaps(holes || compacts ? source_end : pull.cursor);
+  if (holes && compacts) pull.compacted_upto = source_end;
   if (end == base::Offset(0) && pull.cursor > end) pull.new_start = pull.cursor;
   if (!batches.empty()) advance(pull, links::Mark::of(batches.back().header()));
   return true;
