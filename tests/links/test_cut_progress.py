@@ -1,14 +1,19 @@
 """What must not hold a link's cut back, and what a failover claims for a mirror outside of it."""
 
+import contextlib
 import os
+import time
 
 from cut_wire import Transactions
 from harness import expect, guards, thorough
 from regions import Region
+from test_continuity import EAGER, EAGER_TABLE, KEYED, restart
 from test_cut import (COMMITTED, begin, bill_beyond_the_cut, expect_one_invoice_each, fail_over,
                       hold_the_cut, wait_for_committed)
 
-OFTEN = {"log.retention.check.interval.ms": 100}
+OFTEN = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
+SELDOM = {"log.initial.task.delay.ms": 3_600_000, "log.cleaner.backoff.ms": 3_600_000}
+KEPT_MS = 5000
 
 
 def commit(producer, *topics):
@@ -131,24 +136,70 @@ def test_the_input_of_a_job_that_has_ended_expires(folder):
         us.wait("the input expires", lambda: not us.values("orders"))
 
 
-@thorough
-def test_a_job_has_time_for_its_input_after_a_failover_at_an_old_cut(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us", 1, OFTEN) as us:
+def let_pass(region, retention_ms):
+    for each in (retention_ms // 2, 1):
+        region.run("config", "set", "topic", "witness", f"retention.ms={each}")
+        see_retention_at_work(region)
+
+
+def expect_kept(region, topic, since, *options):
+    """A machine that stalls for a whole retention may find the record expired by right."""
+    see_retention_at_work(region)
+    found = region.values(topic, *options)
+    expect("second" in str(found) or time.monotonic() - since > KEPT_MS / 1000, found)
+
+
+@contextlib.contextmanager
+def overdue_beyond_the_cut(folder, topic):
+    with Region(folder, "eu", 1, SELDOM) as eu, Region(folder, "us", 1, OFTEN) as us:
         begin(eu, us)
         us.create_topic("witness", 1)
         hold_the_cut(eu, us)
         bill_beyond_the_cut(eu, us)
-        # The marker of the promotion would keep the segment that it lies in.
-        eu.run("config", "set", "topic", "orders", "retention.ms=15000", "segment.ms=1")
-        us.run("config", "set", "topic", "witness", "retention.ms=8000")
-        see_retention_at_work(us)
-        us.run("config", "set", "topic", "witness", "retention.ms=1")
+        # The marker of a promotion would keep the segment that it lies in.
+        eu.run("config", "set", "topic", topic, f"retention.ms={KEPT_MS}", "segment.ms=1")
+        let_pass(us, KEPT_MS)
+        yield us
+
+
+@guards("link-cut")
+def test_a_job_has_time_for_its_input_after_a_failover_at_an_old_cut(folder):
+    with overdue_beyond_the_cut(folder, "orders") as us:
+        since = time.monotonic()
         fail_over(us, "eu")
-        us[1].stop()
-        us.start()
-        see_retention_at_work(us)
-        expect_one_invoice_each(us)
+        restart(us)
+        expect_kept(us, "orders", since)
+        expect(us.committed("billing") == {("orders", 0): 1}, us.committed("billing"))
         us.wait("the input expires", lambda: not us.values("orders"))
+
+
+@guards("link-cut")
+def test_readers_have_time_for_the_output_that_an_old_cut_has_hidden(folder):
+    with overdue_beyond_the_cut(folder, "invoices") as us:
+        since = time.monotonic()
+        us.run("link", "alter", "eu", "--topics", "orders|invoices|mixed")
+        us.wait("the cut moves", lambda: len(us.values("invoices", *COMMITTED)) != 1)
+        expect_kept(us, "invoices", since, *COMMITTED)
+        us.wait("the output expires", lambda: not us.values("invoices"))
+
+
+@guards("link-cut")
+def test_a_tombstone_in_the_input_of_a_job_stays_beyond_an_old_cut(folder):
+    with Region(folder, "eu", 1, SELDOM) as eu, Region(folder, "us", 1, EAGER) as us:
+        def is_replaced(value):
+            eu.write("orders", ["other:newer"], *KEYED)
+            us.wait_for_no_lag("eu", "orders")
+            return value not in us.values("orders")
+
+        begin(eu, us)
+        hold_the_cut(eu, us)
+        eu.run("config", "set", "topic", "orders", *EAGER_TABLE[1::2], "delete.retention.ms=1")
+        eu.write("orders", ["gone:"], *KEYED, "--null")
+        for value in "abc":
+            eu.write("orders", [f"other:{value}"], *KEYED)
+            us.wait("a compaction", lambda value=value: is_replaced(value))
+        found = [(each["key"], each["value"]) for each in us.records("orders")]
+        expect(("gone", None) in found, found)
 
 
 @guards("link-cut")

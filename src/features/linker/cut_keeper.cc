@@ -45,6 +45,29 @@ bool is_time_outdated(const metadata::Image& image, const links::TopicCuts& cuts
   });
 }
 
+// For the topics whose readers see more once the cuts are the `next` ones.
+std::vector<links::Change> pauses_for_holds(Home& home, const metadata::Image& image,
+                                            std::string_view link, const links::TopicCuts& next,
+                                            std::optional<base::Timestamp> good_until) {
+  std::vector<links::Change> pauses;
+  for (const auto& [name, cut] : links::cuts_in_ledger(image, link)) {
+    const auto after = next.find(name);
+    const bool shows = after == next.end() ? cut.has_commits
+                                           : after->second.has_commits &&
+                                                 after->second.partitions != cut.partitions;
+    const metadata::Topic* found = image.topic(std::string_view(name));
+    if (!shows || found == nullptr) continue;
+    const links::LocalTopic topic(image, *found);
+    const auto since =
+        cut.stays_at ? cut.stays_at : std::max(links::cut_time_of(image, topic), good_until);
+    if (!since || !links::is_cut_of(cut, topic)) continue;
+    const auto retention = home.broker().publisher().topic_config(*found)->retention_time;
+    auto pause = links::make_up_for_hold(topic, retention, *since, home.loop().wall_now());
+    if (pause) pauses.push_back(std::move(*pause));
+  }
+  return pauses;
+}
+
 }  // namespace
 
 rt::Task<> CutKeeper::follow(client::Cluster* source, links::LinkSpec link, links::CutScope topics,
@@ -247,6 +270,16 @@ rt::Task<bool> CutKeeper::store(broker::ImagePtr image, const links::TopicCuts* 
     change = links::store_cuts(*image, link_, {}, std::nullopt);
   }
   if (!change || scope_.stop_requested()) co_return false;
+  if (auto pauses = pauses_for_holds(*home_, *image, link_.name, *cuts, good_until_);
+      !pauses.empty()) {
+    const std::vector<Home::Result> noted = co_await home_->store(std::move(pauses));
+    for (const Home::Result& one : noted) {
+      if (one.error_code == wire::ErrorCode::kNone) continue;
+      obstacle_ = "A pause of retention cannot be stored here: " + one.error_message;
+      co_return false;
+    }
+    if (scope_.stop_requested()) co_return false;
+  }
   std::int64_t bytes = 0;
   for (const auto& one : change->settings) {
     bytes += std::ssize(one.name) + (one.value ? std::ssize(*one.value) : 0);

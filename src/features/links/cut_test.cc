@@ -89,6 +89,25 @@ TEST_F(StoredCuts, AMirrorThatAlwaysLagsCompletesCuts) {
   }
 }
 
+TEST_F(StoredCuts, ReadersGetBackTheTimeForWhichACutHasHiddenRecords) {
+  const auto at = [](std::int64_t seconds) { return base::Timestamp(seconds * 1000); };
+  const auto held = [&](std::int64_t since, std::int64_t now) {
+    const base::Milliseconds64 retention(100'000);
+    store(make_up_for_hold(local("a"), retention, at(since), at(now)).value_or(Change()));
+    return retention_pause_of(delta_.image(), local("a"));
+  };
+  EXPECT_EQ(held(1, 9).first, base::Timestamp(INT64_MAX));
+  EXPECT_EQ(held(10, 500), std::pair(at(10), at(500)));
+  EXPECT_EQ(held(200, 505), std::pair(at(10), at(500)));
+  EXPECT_EQ(held(400, 520), std::pair(at(30), at(520)));
+  EXPECT_EQ(held(700, 750), std::pair(at(700), at(750)));
+  cuts_["a"].is_input = true;
+  for (const auto& [time, from] : {std::pair(760, 710), std::pair(860, 860)}) {
+    store(store_cuts(delta_.image(), link_, cuts_, at(time)).value_or(Change()));
+    EXPECT_EQ(retention_pause_of(delta_.image(), local("a")).first, at(from));
+  }
+}
+
 TEST_F(StoredCuts, APlainTopicCountsAsFarAsTransactionsHaveReadIt) {
   source_cuts_at(10).offsets[{base::GroupId("job"), base::PartitionIndex(0)}] = {
       .offset = base::Offset(4), .transactional = true};

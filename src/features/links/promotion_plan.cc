@@ -37,7 +37,8 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
   }
   TopicState next = topic.next_step(Closing{.ends = ends});
   next.aborted = open;
-  next.committers = cut_of(*situation.image, topic).value_or(TopicCut()).committers;
+  const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
+  next.committers = cut ? cut->committers : "";
   next.tails.clear();
   for (std::size_t i = 0; i < reports.size() && next.link != kOwnCluster; ++i) {
     if (auto tail = Tail::parse(reports[i]->tail)) next.tails[std::to_string(i)] = std::move(*tail);
@@ -45,8 +46,13 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
   note_imports(next, situation, topic, reports);
   Change change = topic.change_to(next);
   begin_epochs(change, situation, topic, ends);
-  if (next.promotion && next.promotion->command == std::to_underlying(wire::LinkCommand::kFailover))
-    end_retention_pause(change, *situation.image, topic, situation.now);
+  if (!cut) return change;
+  bool pauses = cut->is_input && next.promotion &&
+                next.promotion->command == std::to_underlying(wire::LinkCommand::kFailover);
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    pauses = pauses || reports[i]->commits_end > cut->at(i).end;
+  }
+  if (pauses) end_retention_pause(change, *situation.image, topic, situation.now);
   return change;
 }
 

@@ -14,6 +14,7 @@ constexpr std::string_view kLedgerCutPrefix = "ledger.cut.";
 constexpr std::string_view kBequeathedPrefix = "moldau.link.last.cut.";
 constexpr std::string_view kCutSerialKey = "ledger.cuts";
 constexpr std::string_view kRetentionPauseKey = "moldau.link.retention.pause";
+constexpr std::int64_t kHoldIgnoredMs = 2'000;
 constexpr std::size_t kCutPartitionsInPage = 64;
 constexpr std::size_t kCutOffsetsPageBytes = 8'000;
 
@@ -41,6 +42,26 @@ std::optional<base::Timestamp> read_cut_time(std::string_view text) {
   return config::whole_number_of(text).transform(
       [](std::int64_t time) { return base::Timestamp(time); });
 }
+
+// A pause of retention that has ended.
+struct NotedPause {
+  explicit NotedPause(const LocalTopic& topic) {
+    auto fields = config::fields_of(config::text_at(topic.settings(), kRetentionPauseKey), ',');
+    fields.resize(3);
+    from = read_cut_time(fields[0]).value_or(from);
+    until = read_cut_time(fields[1]).value_or(from);
+    lapses = read_cut_time(fields[2]).value_or(lapses);
+  }
+
+  // A log knows one pause, so the next one begins earlier by this one while readers need it.
+  [[nodiscard]] base::Timestamp set_back(base::Timestamp time) const {
+    return time < lapses ? std::max(time - (until - from), base::Timestamp(0)) : time;
+  }
+
+  base::Timestamp from{INT64_MAX};
+  base::Timestamp until{INT64_MAX};
+  base::Timestamp lapses{0};
+};
 
 std::optional<TopicCut> read_cut_head(std::string_view text) {
   std::vector<std::string_view> fields = config::fields_of(text, ';');
@@ -211,20 +232,36 @@ bool fits_other_mirrors(const metadata::Image& image, const LocalTopic& topic,
 
 std::pair<base::Timestamp, base::Timestamp> retention_pause_of(const metadata::Image& image,
                                                                const LocalTopic& topic) {
-  const base::Timestamp never(INT64_MAX);
-  if (const auto time = input_cut_time(image, topic)) return {*time, never};
-  auto fields = config::fields_of(config::text_at(topic.settings(), kRetentionPauseKey), ',');
-  if (fields.size() < 2) return {never, never};
-  return {read_cut_time(fields[0]).value_or(never),
-          read_cut_time(fields[1]).value_or(base::Timestamp(0))};
+  const NotedPause noted(topic);
+  if (const auto time = input_cut_time(image, topic)) {
+    return {noted.set_back(*time), base::Timestamp(INT64_MAX)};
+  }
+  return {noted.from, noted.until};
 }
 
 void end_retention_pause(Change& change, const metadata::Image& image, const LocalTopic& topic,
                          base::Timestamp now) {
-  if (const auto time = input_cut_time(image, topic)) {
+  if (const auto time = cut_time_of(image, topic)) {
+    const base::Timestamp from = NotedPause(topic).set_back(*time);
     set(change, kRetentionPauseKey,
-        std::to_string(time->value()) + "," + std::to_string(now.value()));
+        std::to_string(from.value()) + "," + std::to_string(now.value()));
   }
+}
+
+std::optional<Change> make_up_for_hold(const LocalTopic& topic, base::Milliseconds64 retention,
+                                       base::Timestamp since, base::Timestamp now) {
+  // Each cut hides records for a moment, and a link that always lags must not note each.
+  const std::int64_t slack = std::max(retention.count() / 10, kHoldIgnoredMs);
+  if (retention.count() < 0 || now - since <= slack) return std::nullopt;
+  const NotedPause noted(topic);
+  const base::Timestamp covered = noted.set_back(now);
+  if (covered - since <= slack && now - noted.until <= slack) return std::nullopt;
+  const base::Timestamp lapses = now + std::min(retention.count(), INT64_MAX - now.value());
+  Change change = topic.change();
+  set(change, kRetentionPauseKey,
+      std::to_string(std::min(since, covered).value()) + "," + std::to_string(now.value()) + "," +
+          std::to_string(lapses.value()));
+  return change;
 }
 
 Change pin_cut(const metadata::Image& image, const LinkSpec& link) {

@@ -86,9 +86,14 @@ using TopicCuts = std::map<std::string, TopicCut, std::less<>>;  // by name
 // then have as much time to read it as they had at the cut. INT64_MAX stands for never.
 [[nodiscard]] std::pair<base::Timestamp, base::Timestamp> retention_pause_of(
     const metadata::Image& image, const LocalTopic& topic);
-// `change` ends a failover, and with it the topic's cut.
+// `change` ends the topic's cut, after which jobs go back to it or readers see what it has hidden.
 void end_retention_pause(Change& change, const metadata::Image& image, const LocalTopic& topic,
                          base::Timestamp now);
+// Gives readers the `retention` for what a cut has hidden `since` then. Store it before the cut
+// moves. Nothing when they lose little without it.
+[[nodiscard]] std::optional<Change> make_up_for_hold(const LocalTopic& topic,
+                                                     base::Milliseconds64 retention,
+                                                     base::Timestamp since, base::Timestamp now);
 
 // Changes no cut, and makes each change of one fail that was planned on this image or before.
 [[nodiscard]] Change pin_cut(const metadata::Image& image, const LinkSpec& link);

@@ -78,13 +78,15 @@ LogCleaner::LogCleaner(LogState& log, CleanerShare share, DirtyRange range)
 
 CompactionRules LogCleaner::rules() const {
   const base::Timestamp now = log_->store->loop->wall_now();
+  const base::Milliseconds64 kept = log_->options->delete_retention;
+  const std::int64_t paused = log_->options->retention_pause.extend(kept, now) - kept.count();
   return {.first_dirty = range_.from,
           // No more keys than offsets.
           .keys_max = std::clamp(static_cast<std::size_t>(range_.upto - range_.from),
                                  std::size_t{1}, share_.keys_max),
           .secret = fresh_secret(*log_->store->loop),
-          .now = now,
-          .delete_horizon = now + log_->options->delete_retention.count(),
+          .now = now - paused,
+          .delete_horizon = now + kept.count(),
           .tombstones_kept_from = log_->options->tombstones_kept_from,
           .high_watermark = log_->high_watermark,
           .producers = last_of_producers(log_->producer_state(), range_.upto)};
