@@ -29,13 +29,16 @@ namespace {
 // is progress that look() sees, so they are small where that may decide.
 constexpr std::size_t kAnswersPerSendMax = 16;
 constexpr std::size_t kSendPieceBytes = std::size_t{128} << 10;
+// Each piece wakes the receiver, and a follower does not pause as a consumer may.
+constexpr std::size_t kSendPieceBytesToNode = std::size_t{1} << 20;
 
 // From the refusal of a login until the connection is closed, unless the client closes it first:
 // kafka-python drops a response that arrives together with the end of the connection.
 constexpr base::Duration kRefusalReadTime = std::chrono::milliseconds(100);
 
-std::size_t piece_bytes(const AnswerBudget& budget) {
-  return budget.is_ample() ? kSendPieceBytes : kProgressBytesMin;
+std::size_t piece_bytes(const AnswerBudget& budget, bool to_node) {
+  if (!budget.is_ample()) return kProgressBytesMin;
+  return to_node ? kSendPieceBytesToNode : kSendPieceBytes;
 }
 
 bool fetches_records(wire::ApiKey key) {
@@ -614,7 +617,7 @@ rt::Task<bool> ClientConnection::send_ready() {
     }
   } else if (!mapped.empty()) {
     if (!co_await send_with_files(slices, std::move(mapped))) co_return false;
-  } else if (total > piece_bytes(processor_->answer_budget())) {
+  } else if (total > piece_bytes(processor_->answer_budget(), of_cluster_)) {
     if (!co_await send_in_pieces(slices)) co_return false;
   } else if (!slices.empty()) {
     if (!co_await connection_->send(slices)) co_return false;
@@ -645,7 +648,8 @@ rt::Task<bool> ClientConnection::send_with_files(std::span<const base::Bytes> sl
     if (!co_await send_in_pieces(slices.subspan(next, index - next))) co_return false;
     next = index + 1;
     while (range.length > 0) {
-      const std::size_t piece = std::min(range.length, piece_bytes(processor_->answer_budget()));
+      const std::size_t piece =
+          std::min(range.length, piece_bytes(processor_->answer_budget(), of_cluster_));
       if (!co_await connection_->send_file(range.file, range.position, piece)) co_return false;
       sent_bytes_ += piece;
       range.position += piece;
@@ -659,7 +663,7 @@ rt::Task<bool> ClientConnection::send_in_pieces(std::span<const base::Bytes> sli
   std::vector<base::Bytes> piece;
   std::size_t sent_of_first = 0;
   while (!slices.empty()) {
-    const std::size_t most = piece_bytes(processor_->answer_budget());
+    const std::size_t most = piece_bytes(processor_->answer_budget(), of_cluster_);
     std::size_t room = most;
     piece.clear();
     while (!slices.empty() && room > 0) {

@@ -46,7 +46,7 @@ std::vector<base::Bytes> next_piece(std::span<base::Bytes>& rest) {
 rt::Task<rt::IoResult<void>> receive_all(rt::Connection& connection, base::MutableBytes into,
                                          std::uint64_t* total) {
   while (!into.empty()) {
-    const std::size_t count = CO_TRY(co_await connection.receive(into));
+    const std::size_t count = CO_TRY(co_await connection.receive_announced(into));
     into = into.subspan(count);
     *total += count;
   }
