@@ -34,18 +34,21 @@ rt::Task<bool> arm_as_visitor(rt::Loop* loop, pid_t caller) {
   co_return visits;
 }
 
-rt::Task<> visit_a_sleeper(Runtime& runtime) {
+rt::Task<> visit_a_sleeper(Runtime* runtime) {
   bool visited = false;
   for (int tries = 0; tries < 1000 && !visited; ++tries) {
-    co_await rt::sleep_for(runtime.loop(0), kNap);
+    co_await rt::sleep_for(runtime->loop(0), kNap);
     // The call must come from a job: a timer wakes the loops that it posts to.
-    co_await rt::run_work(runtime.loop(0), [] { return true; });
-    visited = co_await rt::call(runtime.loop(0), runtime.loop(1),
-                                arm_as_visitor(&runtime.loop(1), ::gettid()));
+    co_await rt::run_work(runtime->loop(0), [] { return true; });
+    visited = co_await rt::call(runtime->loop(0), runtime->loop(1),
+                                arm_as_visitor(&runtime->loop(1), ::gettid()));
   }
   EXPECT_TRUE(visited);
 }
-TEST(Visitor, RunsASleepingLoopAndWakesItForAnEarlierTimer) { run(2, visit_a_sleeper); }
+TEST(Visitor, RunsASleepingLoopAndWakesItForAnEarlierTimer) {
+  const auto runtime = make_runtime(2);
+  EXPECT_EQ(runtime->run(as_main(visit_a_sleeper(runtime.get()))), 0);
+}
 
 struct CountingWatch final : Watch {
   void on_ready(std::uint32_t /*events*/) override { ++events; }
