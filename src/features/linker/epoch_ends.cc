@@ -61,7 +61,8 @@ rt::Task<links::Offsets> ask_fork_point(client::Cluster* cluster, const links::S
   for (const auto& [partition, end] : ends) {
     if (end != base::Offset(INT64_MAX)) points.push_back(std::max(end, base::Offset(0)));
   }
-  co_return std::ssize(points) == count&& links::can_store(points) ? points : links::Offsets();
+  const bool usable = std::ssize(points) == count && links::can_store(points);
+  co_return usable ? points : links::Offsets();
 }
 
 }  // namespace moldau::linker

@@ -128,7 +128,7 @@ rt::Task<bool> LoopPromotions::has_successor(base::TransactionalId id) {
   if (!told.entry || told.entry->started < away->arrived) co_return false;
   // The source may use the same id for a job of its own topics.
   const std::optional<txn::Past> past = co_await past_of(told.entry->producer.id);
-  co_return past&& has_written_moved_topic(*past);
+  co_return past.has_value() && has_written_moved_topic(*past);
 }
 
 rt::Task<> LoopPromotions::abort_abandoned(base::Milliseconds64 age) {
