@@ -42,6 +42,8 @@ enum class TextForm : std::uint8_t {
   kCanonical,   // what a registry stores and returns; equal texts and references are one schema
   kNormalized,  // the same for normalize=true
   kSerialized,  // Protobuf's descriptor in base64; for the other formats as kCanonical
+  // Never stored or served. Equal for two schemas exactly when a lookup finds one by the other.
+  kIdentity,
 };
 
 // What is left to a series of validations or comparisons, each of which also has a limit of its
@@ -70,6 +72,9 @@ class Schema {
   // The documents that a $ref names and that are not among the references. Other registries fetch
   // them, and so have stored such schemas.
   [[nodiscard]] virtual std::span<const std::string> missing() const { return {}; }
+  // What validate() cannot check, or what is not understood, like a broken logical type. parse()
+  // takes such a schema, because a registry may have stored it.
+  [[nodiscard]] virtual std::vector<Error> unchecked() const { return {}; }
 
   // The full name of the payload's type, for subjects that are named after it. It may be empty.
   [[nodiscard]] virtual Result<std::string_view> record_name(base::Bytes payload) const = 0;
