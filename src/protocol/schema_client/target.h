@@ -1,0 +1,92 @@
+// What a topic will do with the records that a tool is about to write: refuse them, delete them at
+// once, change their timestamps, or keep bytes that its readers cannot decode. `produce`,
+// `sql --into` and the console ask here. The broker has the last word: it alone checks a record
+// against its schema and its own clock.
+#pragma once
+
+#include <bitset>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/cluster.h"
+#include "record/builder.h"
+#include "schema_client/registry.h"
+
+namespace moldau::schema_client {
+
+struct Target {
+  base::TopicName topic;
+  std::int32_t partitions = 1;
+  // False without the right to DescribeConfigs. The settings below are then a guess.
+  bool described = false;
+  std::size_t batch_bytes_max = SIZE_MAX;
+  bool compacted = false;
+  std::int64_t retention_ms = 604'800'000;  // both are -1 unless cleanup.policy has delete
+  std::int64_t retention_bytes = -1;
+  bool log_append_time = false;
+  std::int64_t timestamp_before_max_ms = INT64_MAX;
+  std::int64_t timestamp_after_max_ms = INT64_MAX;
+  // moldau.schema.key and moldau.schema.value.
+  bool demands_key_schema = false;
+  bool demands_value_schema = false;
+  // TOPIC-key and TOPIC-value.
+  bool has_key_subject = false;
+  bool has_value_subject = false;
+  bool registry_away = false;  // so the topic may have those subjects all the same
+
+  // Why the topic is sure to refuse the record, whatever its size and time.
+  [[nodiscard]] std::optional<std::string> refusal(const record::NewRecord& record) const;
+  [[nodiscard]] bool has_expired(base::Timestamp timestamp, base::Timestamp now) const;
+};
+
+// Fails only if the topic has no metadata. Without a registry it asks that of the cluster, if there
+// is one, and waits two seconds at most.
+rt::Task<client::ClientResult<Target>> ask_target(client::Cluster* cluster, base::TopicName topic,
+                                                  Registry* registry = nullptr);
+// Reads the settings again. They stay as they are if the cluster does not give them.
+rt::Task<> refresh_settings(client::Cluster* cluster, Target* target);
+
+// The value of the record's last header with that name.
+[[nodiscard]] std::optional<base::Bytes> last_header(const record::NewRecord& record,
+                                                     std::string_view name);
+
+// What the writer expects the topic to keep.
+enum class Expectation : std::uint8_t {
+  kContent,
+  kTimestamp,  // too, since the user chose it
+  kWholeCopy,  // and every record, since they are a saved topic
+};
+
+class TargetWarnings {
+ public:
+  // Sentences that begin in lower case and have no full stop. Each kind comes once.
+  [[nodiscard]] std::vector<std::string> of(const Target& target, const record::NewRecord& record,
+                                            base::Timestamp now,
+                                            Expectation expected = Expectation::kContent);
+
+ private:
+  enum Kind : std::uint8_t {
+    kRefused,
+    kPlainKey,
+    kPlainValue,
+    kRestamped,
+    kOutOfLimits,
+    kExpired,
+    kCompacted,
+    kOverflows,
+    kKinds,
+  };
+
+  [[nodiscard]] bool first(Kind kind);
+  [[nodiscard]] std::optional<std::string> of_time(const Target& target, base::Timestamp timestamp,
+                                                   base::Timestamp now, Expectation expected);
+
+  std::bitset<kKinds> given_;
+  std::int64_t copied_bytes_ = 0;
+};
+
+}  // namespace moldau::schema_client
