@@ -1,0 +1,45 @@
+// A Protobuf record names its message by indexes. A descriptor counts the entry of a map, and a
+// group, among the nested messages; Java counts only those that a text declares. These functions
+// let a registry give each id one numbering. They take schemas of any format. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "serde/schema.h"
+
+namespace moldau::serde {
+
+// Of a stored schema: a message whose index depends on who wrote the record.
+[[nodiscard]] std::optional<Error> unclear_numbering(const Schema& stored);
+
+struct Sent {
+  const Schema* schema = nullptr;
+  // The client itself asks for it. Java then counts no entries, whatever its text declares.
+  bool normalizes = false;
+};
+
+// As Schema::text(), with a numbering that is clear.
+[[nodiscard]] std::string text_for_new_id(Sent sent, TextForm form);
+
+enum class NumberingFit : std::uint8_t {
+  kNone,
+  kReader,  // Java prints the stored text so, with its fields before its messages
+  kWriter,
+};
+
+// Both have one identity.
+[[nodiscard]] NumberingFit numbering_fit(Sent sent, const Schema& stored);
+
+// A stored Protobuf text that declares entries is served as text_with_places(), since protoc and
+// Go refuse those. Any other is served as respelled().
+[[nodiscard]] bool declares_entries(std::string_view stored);
+[[nodiscard]] std::string text_with_places(const Schema& stored);
+// With strings in UTF-8, and no plus sign in a number, as Java's parser needs them.
+[[nodiscard]] std::string respelled(std::string_view text);
+// Whether the client sent text, and may count otherwise unless it gets the served one back.
+[[nodiscard]] bool may_count_by_text(const Schema& sent);
+
+}  // namespace moldau::serde
