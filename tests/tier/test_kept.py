@@ -65,6 +65,9 @@ def test_replicas_from_copies_of_their_disks_go_on_where_the_store_ends(folder):
 def test_a_cluster_that_has_gone_on_without_its_store_keeps_both_histories(folder):
     with Site(folder, "old", NODES, QUICK) as site:
         later = go_on_and_back(site, folder)
+        # As of leaders that were stopped between an upload and its manifest.
+        for nonce, path in enumerate(site.objects("*.log"), 1):
+            shutil.copy(path, path.with_name(f"{path.name.rpartition('-')[0]}-{nonce}.log"))
         with moved_away(site.store):
             site.start()
             site.wait_for_full_isr("t")

@@ -101,4 +101,23 @@ rt::Task<Result<std::optional<base::Offset>>> first_lacking(const Archive* archi
   co_return std::nullopt;
 }
 
+rt::Task<Result<bool>> has_copies(const Archive* archive, const tier::Manifest* manifest,
+                                  const Orphan* orphan, base::Offset from) {
+  if (from < manifest->start || from >= manifest->end) co_return false;
+  ChunkHeaders headers;
+  for (const record::BatchView& batch : orphan->batches) {
+    const record::BatchHeader& own = batch.header();
+    if (own.next_offset() <= from || own.base_offset >= manifest->end) continue;
+    if (headers.empty() || headers.back().next_offset() <= own.last_offset()) {
+      auto read = co_await headers_of_chunk(archive, manifest, own.last_offset());
+      if (!read && is_loss(read.error())) co_return false;
+      headers = CO_TRY(std::move(read));
+    }
+    const auto named =
+        std::ranges::lower_bound(headers, own.base_offset, {}, &record::BatchHeader::base_offset);
+    if (named == headers.end() || *named != own) co_return false;
+  }
+  co_return true;
+}
+
 }  // namespace moldau::tiering

@@ -34,4 +34,10 @@ struct Orphan {
     const Archive* archive, const tier::Manifest* manifest, const Orphan* orphan, base::Offset from,
     base::Offset cleaned_upto = base::Offset(0));
 
+// Whether the manifest's objects have the very batches that the orphan has from `from` to the
+// manifest's end. The manifest may be of any log.
+[[nodiscard]] rt::Task<Result<bool>> has_copies(const Archive* archive,
+                                                const tier::Manifest* manifest,
+                                                const Orphan* orphan, base::Offset from);
+
 }  // namespace moldau::tiering

@@ -59,6 +59,22 @@ TEST(Orphans, OneStaysWhoseRecordsTheManifestHasInALostObject) {
   EXPECT_EQ(world.rescued().front().bytes(), world.manifest().segments.front().bytes());
 }
 
+TEST(Orphans, WhatWasSetAsideWithAManifestComesAgainOnlyIfThatCopyIsDamaged) {
+  World world;
+  Replica replica(world);
+  replica.fill(3);
+  ASSERT_TRUE(replica.sync());
+  ASSERT_TRUE(replica.run(rescue(&replica.tier(), kId, world.manifest(), Offset(1), {})));
+  const tier::Manifest cut{.topic = world.manifest().topic, .start = Offset(1), .end = Offset(1)};
+  rescue_orphans(replica, cut);
+  EXPECT_EQ(world.rescued().size(), 1U);
+  for (const std::string& key : world.keys(".log")) {
+    if (key.starts_with(tier::rescue_folder(kCluster))) world.spoil(key);
+  }
+  rescue_orphans(replica, cut);
+  EXPECT_EQ(world.rescued().size(), 2U);
+}
+
 TEST(Orphans, AHeldClusterDeletesNone) {
   World world;
   Replica replica(world);

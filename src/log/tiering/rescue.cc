@@ -1,6 +1,7 @@
 #include "tiering/rescue.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "record/control.h"
 #include "rt/scope.h"
 #include "tier/names.h"
+#include "tiering/lost_objects.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::tiering {
@@ -18,6 +20,8 @@ constexpr std::size_t kRescuesAtOnce = 8;
 // Leaves room for the suffix in a topic's name.
 constexpr std::size_t kRescuedStemMax = 200;
 constexpr std::uint64_t kRescueNumbers = 1'000'000;
+// Each costs a request. An orphan that only a further one has is set aside once more.
+constexpr std::size_t kRescuesComparedMax = 256;
 
 struct RescueCopies {
   rt::Task<> copy(tier::ObjectId id);
@@ -68,10 +72,14 @@ rt::Task<Result<void>> copy_for_rescue(rt::Loop* loop, RescueCopies* copies,
   co_return copies->outcome;
 }
 
+std::string rescued_stem(const base::TopicName& topic, base::PartitionIndex partition) {
+  return topic.value().substr(0, kRescuedStemMax) + ".rescued-" +
+         std::to_string(partition.value()) + "-";
+}
+
 void describe_as_rescued(tier::Manifest& manifest, base::PartitionIndex partition,
                          std::uint64_t number) {
-  manifest.topic = base::TopicName(manifest.topic.value().substr(0, kRescuedStemMax) + ".rescued-" +
-                                   std::to_string(partition.value()) + "-" +
+  manifest.topic = base::TopicName(rescued_stem(manifest.topic, partition) +
                                    std::to_string(number % kRescueNumbers));
   manifest.partitions = 1;
   use_rescue_settings(manifest);
@@ -81,6 +89,52 @@ void describe_as_rescued(tier::Manifest& manifest, base::PartitionIndex partitio
 std::string rescue_prefix(std::string_view cluster_id, std::uint64_t nonce, std::uint64_t offset) {
   const base::TopicId topic(base::Uuid{.msb = nonce, .lsb = ~offset});
   return tier::partition_prefix(tier::rescue_folder(cluster_id), {topic, base::PartitionIndex(0)});
+}
+
+// The prefixes of the rescued topics that begin at or before the offset, by how far before.
+using NearRescues = std::multimap<std::uint64_t, std::string>;
+
+rt::Task<Result<NearRescues>> rescues_near(const OrphanRescue::Terms* terms, std::uint64_t offset) {
+  NearRescues near;
+  objects::ListRequest request{
+      .prefix = tier::cluster_prefix(tier::rescue_folder(terms->cluster_id)), .shallow = true};
+  do {
+    objects::Page page = CO_TRY(co_await terms->store->list(request, terms->limit));
+    for (std::string& folder : page.folders) {
+      folder.pop_back();
+      const auto id = base::Uuid::parse(folder.substr(request.prefix.size()));
+      if (!id || ~id->lsb > offset) continue;
+      near.emplace(offset - ~id->lsb, rescue_prefix(terms->cluster_id, id->msb, ~id->lsb));
+      if (near.size() > kRescuesComparedMax) near.erase(std::prev(near.end()));
+    }
+    request.from = std::move(page.next);
+  } while (!request.from.empty());
+  co_return near;
+}
+
+// Up to where a rescued topic has the orphan's batches from `from` on. An upload that was not
+// committed is repeated by the next leader, whose object may have been set aside since.
+rt::Task<Result<base::Offset>> rescued_upto(const OrphanRescue::Terms* terms, const Orphan* orphan,
+                                            base::Offset from) {
+  const std::string stem = rescued_stem(terms->source->topic, terms->partition);
+  const NearRescues near =
+      CO_TRY(co_await rescues_near(terms, static_cast<std::uint64_t>(from.value())));
+  // Such a transaction counts as aborted there, and an orphan may have its commit.
+  const auto is_torn = [orphan](const tier::OpenTxn& txn) {
+    return txn.first_offset < orphan->end();
+  };
+  for (const auto& [distance, prefix] : near) {
+    const Archive archive(*terms->loop, *terms->store, prefix, terms->limit);
+    auto stored = co_await archive.load();
+    if (!stored && is_loss(stored.error())) continue;
+    const tier::Manifest made = CO_TRY(std::move(stored)).manifest;
+    if (!made.topic.view().starts_with(stem) || made.state == tier::State::kDeleted ||
+        std::ranges::any_of(made.open, is_torn)) {
+      continue;
+    }
+    if (CO_TRY(co_await has_copies(&archive, &made, orphan, from))) co_return made.end;
+  }
+  co_return from;
 }
 
 // The first offset of the open transaction that the batch aborts.
@@ -244,6 +298,11 @@ rt::Task<Result<void>> OrphanRescue::add_unbroken(const Orphan* orphan, base::Of
   const Archive archive(*terms_.loop, *terms_.store,
                         rescue_prefix(terms_.cluster_id, orphan->id.nonce, offset), terms_.limit);
   Stored stored = CO_TRY(co_await archive.load());
+  if (!stored.version) {
+    const base::Offset upto = CO_TRY(co_await rescued_upto(&terms_, orphan, from));
+    if (upto >= orphan->end()) co_return Result<void>();
+    if (upto > from) co_return co_await add_unbroken(orphan, upto);
+  }
   Range& range = ranges_.emplace_back(archive, std::move(stored));
   if (range.stored.version) co_return Result<void>();
   range.stored.manifest = {.topic = terms_.source->topic,

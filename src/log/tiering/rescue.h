@@ -27,7 +27,8 @@ void use_rescue_settings(tier::Manifest& manifest);
                                                          rt::StopToken token);
 
 // Sets the records of one partition's orphans aside, each once. Those that follow each other become
-// one topic. A repeated run finds what an earlier one has made. After an error it is of no use.
+// one topic. A repeated run finds what an earlier one has made, and what rescue() has. After an
+// error it is of no use.
 class OrphanRescue {
  public:
   struct Terms {
