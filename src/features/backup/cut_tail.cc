@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "links/linked_topic.h"
 #include "record/control.h"
 #include "tier/names.h"
 #include "tiering/lost_objects.h"
@@ -154,7 +155,7 @@ std::optional<base::Offset> TailCutter::end_in_cut() const {
     return std::nullopt;
   // It is newer than the cut, but for the records that it has from a fork or a restore.
   const std::int64_t own =
-      config::whole_number_of(config::text_at(topic.settings, "moldau.fork.epoch")).value_or(0);
+      config::whole_number_of(config::text_at(topic.settings, links::kForkEpochKey)).value_or(0);
   for (const logstate::EpochEntry& entry : whole_.epochs) {
     if (entry.epoch.value() >= own) return entry.start_offset;
   }

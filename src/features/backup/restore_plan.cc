@@ -12,6 +12,7 @@
 #include "config/residency.h"
 #include "config/restored_merge.h"
 #include "config/term_epochs.h"
+#include "links/linked_topic.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/schemas_topic.h"
 
@@ -91,7 +92,7 @@ void plan_links(TopicPlan& plan, const OldTopic& old) {
 // The old cluster may have had more elections than the store tells. A mirror that was promoted
 // meanwhile wins, so the restore stays below that one's epochs.
 void plan_term_epochs(TopicPlan& plan, const OldTopic& old, const links::Offsets& starts) {
-  std::string& epoch = plan.settings["moldau.fork.epoch"];
+  std::string& epoch = plan.settings[std::string(links::kForkEpochKey)];
   const base::LeaderEpoch lowest =
       std::max(config::term_epoch_of(old.settings),
                base::LeaderEpoch(static_cast<std::int32_t>(
@@ -109,7 +110,7 @@ void plan_term_epochs(TopicPlan& plan, const OldTopic& old, const links::Offsets
 // A fork has forgotten the producers before it, and so has a restore before release 0.10.0.
 void plan_producers(TopicPlan& plan, const OldTopic& old) {
   std::string_view from = config::text_at(old.settings, config::kRestoredProducersKey);
-  if (from.empty()) from = config::text_at(old.settings, "moldau.fork.epoch");
+  if (from.empty()) from = config::text_at(old.settings, links::kForkEpochKey);
   plan.settings[std::string(config::kRestoredProducersKey)] = from.empty() ? "0" : from;
 }
 
@@ -196,7 +197,7 @@ std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old, const NewC
       plan.settings.try_emplace("cleanup.policy", "compact");
     }
     plan.settings[std::string(metadata::kRemoteStorageKey)] = "true";
-    plan.settings["moldau.fork.epoch"] =
+    plan.settings[std::string(links::kForkEpochKey)] =
         std::to_string(std::int64_t{old.highest_epoch.value()} + 1);
   }
   plan_links(plan, old);

@@ -18,6 +18,7 @@
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "controller/controller.h"
+#include "links/linked_topic.h"
 #include "security/fork_ticket.h"
 #include "tier/names.h"
 
@@ -256,7 +257,7 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
   note_fork_point(topic->forked_at, old, place, kept);
   if (!noted.open.empty()) end_mirroring(topic->plan);
   // The old cluster may have elected a leader since its manifests were read.
-  std::string& epoch = topic->plan.settings["moldau.fork.epoch"];
+  std::string& epoch = topic->plan.settings[std::string(links::kForkEpochKey)];
   epoch = std::to_string(std::max(config::whole_number_of(epoch).value_or(0),
                                   std::int64_t{manifest->highest_epoch().value()} + 1));
 }
