@@ -13,7 +13,7 @@ from test_cut import (COMMITTED, begin, bill_beyond_the_cut, expect_one_invoice_
 
 OFTEN = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
 SELDOM = {"log.initial.task.delay.ms": 3_600_000, "log.cleaner.backoff.ms": 3_600_000}
-KEPT_MS = 5000
+KEPT_MS = (5000, 15_000, 40_000)
 
 
 def commit(producer, *topics):
@@ -142,45 +142,51 @@ def let_pass(region, retention_ms):
         see_retention_at_work(region)
 
 
-def expect_kept(region, topic, since, *options):
-    """A machine that stalls for a whole retention may find the record expired by right."""
-    see_retention_at_work(region)
-    found = region.values(topic, *options)
-    expect("second" in str(found) or time.monotonic() - since > KEPT_MS / 1000, found)
-
-
 @contextlib.contextmanager
-def overdue_beyond_the_cut(folder, topic):
+def overdue_beyond_the_cut(folder, topic, kept_ms):
     with Region(folder, "eu", 1, SELDOM) as eu, Region(folder, "us", 1, OFTEN) as us:
         begin(eu, us)
         us.create_topic("witness", 1)
         hold_the_cut(eu, us)
         bill_beyond_the_cut(eu, us)
         # The marker of a promotion would keep the segment that it lies in.
-        eu.run("config", "set", "topic", topic, f"retention.ms={KEPT_MS}", "segment.ms=1")
-        let_pass(us, KEPT_MS)
+        eu.run("config", "set", "topic", topic, f"retention.ms={kept_ms}", "segment.ms=1")
+        let_pass(us, kept_ms)
         yield us
+
+
+def expect_kept_after(release, folder, topic, *options):
+    """A machine that stalls for a whole retention may find the record expired by right. That proves
+    nothing, so it gets a longer one."""
+    for kept_ms in KEPT_MS:
+        with overdue_beyond_the_cut(folder / str(kept_ms), topic, kept_ms) as us:
+            since = time.monotonic()
+            release(us)
+            see_retention_at_work(us)
+            found = us.values(topic, *options)
+            if "second" in str(found):
+                us.wait("the record expires", lambda: not us.values(topic))
+                return
+            expect(time.monotonic() - since > kept_ms / 1000 and kept_ms != KEPT_MS[-1], found)
 
 
 @guards("link-cut")
 def test_a_job_has_time_for_its_input_after_a_failover_at_an_old_cut(folder):
-    with overdue_beyond_the_cut(folder, "orders") as us:
-        since = time.monotonic()
+    def release(us):
         fail_over(us, "eu")
         restart(us)
-        expect_kept(us, "orders", since)
         expect(us.committed("billing") == {("orders", 0): 1}, us.committed("billing"))
-        us.wait("the input expires", lambda: not us.values("orders"))
+
+    expect_kept_after(release, folder, "orders")
 
 
 @guards("link-cut")
 def test_readers_have_time_for_the_output_that_an_old_cut_has_hidden(folder):
-    with overdue_beyond_the_cut(folder, "invoices") as us:
-        since = time.monotonic()
+    def release(us):
         us.run("link", "alter", "eu", "--topics", "orders|invoices|mixed")
         us.wait("the cut moves", lambda: len(us.values("invoices", *COMMITTED)) != 1)
-        expect_kept(us, "invoices", since, *COMMITTED)
-        us.wait("the output expires", lambda: not us.values("invoices"))
+
+    expect_kept_after(release, folder, "invoices", *COMMITTED)
 
 
 @guards("link-cut")
