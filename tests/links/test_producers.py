@@ -8,7 +8,7 @@ from regions import Region
 from share_wire import ask, batch
 
 NONE, NOT_ENOUGH_REPLICAS, INVALID_TXN_STATE, UNKNOWN_PRODUCER, ABORTABLE = 0, 19, 48, 59, 120
-UNKNOWN_MEMBER, INVALID_MAPPING, FENCED, UNSTABLE = 25, 49, 90, 88
+UNKNOWN_MEMBER, OUT_OF_ORDER, INVALID_MAPPING, FENCED, UNSTABLE = 25, 45, 49, 90, 88
 RETRIED = (6, 14, 15, 16, NOT_ENOUGH_REPLICAS, 51, UNSTABLE)
 
 
@@ -47,9 +47,9 @@ class Producer:
         said = self.call(region, "EndTxn", 3 + self.version, committed=commit)
         return self.take(said) if hears else said["error_code"]
 
-    def offer(self, region, value, sequence):
+    def offer(self, region, value, sequence, **form):
         records = batch(value.encode(), producer=(*self.identity.values(), sequence),
-                        transactional=bool(self.name))
+                        transactional=bool(self.name), **form)
         said = ask(region[1], "Produce", 12, transactional_id=self.name, acks=-1, timeout_ms=60_000,
                    topic_data=[{"name": "orders",
                                 "partition_data": [{"index": 0, "records": records}]}])
@@ -101,6 +101,33 @@ def test_a_batch_waits_for_the_new_writer_and_is_stored_once(folder):
         new.sequence += 3  # as if the failover had lost these
         same([old.send(eu, "c"), new.send(eu, "d")], [NONE, NONE])
         same(eu.values("orders"), ["a", "b", "c", "d"])
+
+
+@guards("running-clients")
+def test_the_records_tell_a_retry_from_a_producer_that_begins_again(folder):
+    def offer(region, producer, value, sequence, **form):
+        said = settled(region, lambda: producer.offer(region, value, sequence, **form))
+        return said["error_code"], said["base_offset"]
+
+    with linked(folder) as (eu, us):
+        trimmed, slow, purged, stamped = (Producer(eu) for _ in range(4))
+        same(offer(eu, trimmed, "a", 0, age=600_000), (NONE, 0))
+        same(offer(eu, slow, "b", 0, age=600_000), (NONE, 1))
+        same([purged.send(eu, "c"), purged.send(eu, "d"), stamped.send(eu, "e")], [NONE] * 3)
+        us.wait_for_no_lag("eu", "orders")
+        us.run("link", "failover", "eu")
+        us.run("topic", "trim", "orders", "--before", 1, "--execute")
+        us[1].stop()
+        us.start()
+        same(offer(us, slow, "b", 0, packed=True), (NONE, 1))
+        same(offer(us, trimmed, "x", 0), (OUT_OF_ORDER, -1))
+        same(offer(us, purged, "g", 1), (OUT_OF_ORDER, -1))
+        for _ in range(2):
+            same([offer(us, purged, "f", 0), offer(us, purged, "g", 1)], [(NONE, 6), (NONE, 7)])
+        us.run("config", "set", "topic", "orders", "message.timestamp.type=LogAppendTime",
+               "compression.type=zstd")
+        same([offer(us, stamped, "e", 0), offer(us, stamped, "h", 0)], [(NONE, 4), (NONE, 8)])
+        same(us.values("orders"), list("bcdefgh"))
 
 
 @guards("running-clients")

@@ -49,3 +49,9 @@ def test_producers_go_on_at_a_restored_cluster(folder):
     with Site(folder, "third") as third:
         third.restore(new)
         same(offset_of(third, idle, "c", 0), 2)
+        third.tier("sync")
+        third.lose()
+    with Site(folder, "fourth") as fourth:
+        fourth.restore(third)
+        offset_of(fourth, idle, "begins again", 0)
+        same(fourth.read("orders")[-1], "begins again")

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/tier_settings.h"
+#include "replication/inherited_batch.h"
 #include "replication/record_rules.h"
 #include "replication/replica_manager.h"
 #include "replication/uncounted_replicas.h"
@@ -545,6 +546,7 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
     if (check) check->begin(true);
     Validation validation = validate_here(records, options);
     if (is_for_worker(validation, check.get()) || (check && check->undecided())) return false;
+    if (validation && inherited_namesake(*log_, validation->batch.header)) return false;
     note_judgement(records, false);
     append(std::move(validation), terms, parked);
   }
@@ -591,6 +593,9 @@ rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
     }
   }
   note_judgement(input.records, false);
+  if (*validation && inherited_namesake(*log_, (*validation)->batch.header)) {
+    terms.guard = co_await judge_sequence(&replicas_->loop(), log_, (*validation)->batch);
+  }
   append(*std::move(validation), terms, parked);
 }
 
@@ -620,9 +625,11 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     return;
   }
   const bool verified = is_verified(validation->batch.header, terms.guard);
-  if (verified && overtakes_unverified(validation->batch.header)) {
+  const bool conflicts = terms.guard == kConflictGuard;
+  if (conflicts || (verified && overtakes_unverified(validation->batch.header))) {
     outcome.error = wire::ErrorCode::kOutOfOrderSequenceNumber;
-    outcome.message = "an earlier batch of the transaction has not been appended";
+    outcome.message = conflicts ? "an earlier batch has this sequence, and may have other records"
+                                : "an earlier batch of the transaction has not been appended";
     outcome.log_start_offset = log_->log_start_offset();
     return;
   }
@@ -631,8 +638,11 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     log_->begin_unshared(replica_->leader_epoch());
     tell_core_of_unshared();
   }
+  // As for a coordinator, the log does not look at the sequence then.
+  const auto origin = terms.guard == kBeginsAnewGuard ? logstate::AppendOrigin::kCoordinator
+                                                      : logstate::AppendOrigin::kClient;
   const auto info = log_->append_as_leader(std::move(validation->batch), replica_->leader_epoch(),
-                                           logstate::AppendOrigin::kClient, verified);
+                                           origin, verified);
   if (!info) {
     outcome.error = to_wire(info.error().code);
     outcome.message = info.error().message;

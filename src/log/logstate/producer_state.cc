@@ -17,9 +17,6 @@ constexpr std::int32_t kSequenceMax = std::numeric_limits<std::int32_t>::max();
 // What is evicted at once when the table is full: so rarely that finding the oldest may take a
 // scan.
 constexpr std::size_t kEvictedShare = 16;
-// A client may give a batch a new timestamp when it sends it again. This is Java's delivery
-// timeout.
-constexpr std::int64_t kRestampedMaxMs = 120'000;
 
 std::unexpected<ProducerRefusal> refuse(ErrorCode code, std::string message) {
   return std::unexpected(ProducerRefusal{.code = code, .message = std::move(message)});
@@ -108,16 +105,20 @@ const ProducerEntry* ProducerState::find_binding(base::ProducerId id) const {
 
 namespace {
 
-// The producer may number its batches from 0 again: the inherited ones went to the source of a fork
-// that was mirrored, or its client has forgotten the topic when that got another id.
+// An inherited producer may number its batches from 0 again. No client has more batches in flight
+// than an entry holds, so one from before those is not retried. While the entry has the first
+// batch, only its records tell, and the caller has to compare them.
 bool begins_anew(const ProducerEntry& entry, const record::BatchHeader& header) {
   if (!entry.inherited() || entry.epoch != header.producer_epoch ||
-      header.base_sequence != base::Sequence(0) || header.max_timestamp < base::Timestamp(0) ||
+      header.base_sequence != base::Sequence(0) || entry.batch_count() < kBatchesRetained ||
       header.attributes.timestamp_type() == record::TimestampType::kLogAppendTime) {
     return false;
   }
   for (std::size_t i = 0; i < entry.batch_count(); ++i) {
-    if (header.max_timestamp - kRestampedMaxMs <= entry.batch(i).timestamp) return false;
+    const BatchMetadata& batch = entry.batch(i);
+    if (batch.first_sequence() == base::Sequence(0) || header.max_timestamp <= batch.timestamp) {
+      return false;
+    }
   }
   return true;
 }

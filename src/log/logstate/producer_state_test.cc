@@ -366,16 +366,20 @@ TEST(InheritedProducer, RepeatsNothingAndJumpsAheadOnce) {
   EXPECT_EQ(log.append({.producer = kId, .sequence = 30}), ErrorCode::kOutOfOrderSequenceNumber);
 }
 
-TEST(InheritedProducer, MayBeginAgainWithMuchNewerRecords) {
+TEST(InheritedProducer, MayBeginAgainWhenItsFirstBatchCannotBeInFlight) {
   constexpr std::int64_t kId = std::int64_t{1} << 51;
   constexpr std::int64_t kLater = 600'000;
   Log log;
-  ASSERT_EQ(log.append({.producer = kId}), ErrorCode::kNone);
-  ASSERT_EQ(log.append({.producer = kId, .sequence = 1}), ErrorCode::kNone);
   const Batch first{.producer = kId, .timestamp = kLater};
-  EXPECT_EQ(log.append(first), ErrorCode::kDuplicateSequenceNumber);
+  ASSERT_EQ(log.append({.producer = kId}), ErrorCode::kNone);
+  for (std::int32_t sequence = 1; sequence <= 5; ++sequence) {
+    promote_and_reload(log);
+    EXPECT_EQ(log.append(first), ErrorCode::kDuplicateSequenceNumber);
+    ASSERT_EQ(log.append({.producer = kId, .sequence = sequence}), ErrorCode::kNone);
+  }
+  EXPECT_EQ(log.append(first), ErrorCode::kOutOfOrderSequenceNumber);
   promote_and_reload(log);
-  EXPECT_EQ(log.append({.producer = kId, .timestamp = 9000}), ErrorCode::kDuplicateSequenceNumber);
+  EXPECT_EQ(log.append({.producer = kId}), ErrorCode::kOutOfOrderSequenceNumber);
   EXPECT_EQ(log.append(first), ErrorCode::kNone);
   EXPECT_EQ(log.append({.producer = kId, .sequence = 1, .timestamp = kLater}), ErrorCode::kNone);
   EXPECT_EQ(log.append(first), ErrorCode::kDuplicateSequenceNumber);

@@ -1,0 +1,31 @@
+// A producer may use the sequences of its inherited batches again: those went to the source of a
+// fork that was mirrored, or its client has forgotten the topic when that got another id. Only the
+// records tell that from a retry, whose timestamps and compression may differ. The log's loop.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "logstate/producer_state.h"
+#include "logstate/verifications.h"
+#include "record/batch.h"
+#include "rt/loop.h"
+#include "storage/log.h"
+
+namespace moldau::broker {
+
+// Values of ProduceTerms::guard, which a batch outside a transaction has no other use for.
+// The batch has other records, and sequence 0.
+inline constexpr std::uint64_t kBeginsAnewGuard = logstate::kUnverifiedGuard - 1;
+// The batch may be neither appended nor acknowledged.
+inline constexpr std::uint64_t kConflictGuard = logstate::kUnverifiedGuard - 2;
+
+// The batch from before a promotion or a restore that begins with the same sequence.
+[[nodiscard]] std::optional<logstate::BatchMetadata> inherited_namesake(
+    const storage::Log& log, const record::BatchHeader& header);
+
+// Reads the namesake, and yields the guard. With kNoGuard the producer state decides.
+[[nodiscard]] rt::Task<std::uint64_t> judge_sequence(rt::Loop* loop, storage::Log* log,
+                                                     record::StoredBatch batch);
+
+}  // namespace moldau::broker
