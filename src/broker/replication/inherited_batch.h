@@ -1,6 +1,6 @@
-// A producer may use the sequences of its inherited batches again: those went to the source of a
-// fork that was mirrored, or its client has forgotten the topic when that got another id. Only the
-// records tell that from a retry, whose timestamps and compression may differ. The log's loop.
+// A producer may use the sequences of its inherited batches again: its client may have forgotten
+// the topic when that got another id. Only the records tell that from a retry, whose timestamps and
+// compression may differ. The log's loop.
 #pragma once
 
 #include <cstdint>
