@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "sql/inherited_rule.h"
+#include "sql/internal/blame.h"
 #include "sql/internal/transactor.h"
 
 namespace moldau::sql {
@@ -79,11 +80,9 @@ class Enrichment {
     internal::Output output = TRY(internal::Output::create(*query_, target));
     output_ = &output;
     if (options_->dead_letter) {
-      const internal::Target dead =
-          TRY(client_->call(transactor_.describe(*options_->dead_letter)));
-      dead_bytes_max_ = dead.batch_bytes_max;
-      if (dead.compacted) {
-        return fail(ErrorKind::kQuery, "the dead-letter topic " + dead.topic.value() +
+      dead_ = TRY(client_->call(transactor_.describe(*options_->dead_letter)));
+      if (dead_.compacted) {
+        return fail(ErrorKind::kQuery, "the dead-letter topic " + dead_.topic.value() +
                                            " is compacted, and would drop records; name another");
       }
     }
@@ -142,7 +141,7 @@ class Enrichment {
     return ranges;
   }
 
-  // True at the end of the stream, false when the partitions are to be dealt anew.
+  // True at the end of the stream, false when a new term must go on from the last commit.
   Result<bool> term() {
     const auto committed = TRY(client_->call(transactor_.begin_term(client_->cancel_token())));
     const std::vector<Range> ranges = TRY(ranges_from(committed));
@@ -163,35 +162,92 @@ class Enrichment {
       Result<bool> stays = prepared ? process(chunk) : std::unexpected(prepared.error());
       if (!stays && stays.error().kind != ErrorKind::kTransient && !write_failed_) {
         // What was done before a record that fails, or a cancellation, is kept.
-        TRY(hand_on(true));
+        if (!TRY(hand_on(true)) && stays.error().kind != ErrorKind::kCancelled) return false;
       }
       if (!TRY(stays)) return false;
       if (chunk.last) return true;
     }
   }
 
+  Result<void> add_rows_of(const Row& row) {
+    Result<void> made = output_->add_rows_of(row);
+    if (made || made.error().kind != ErrorKind::kRecord) return made;
+    if (client_->ticks() >= settings_due_) {
+      // No record fails by a setting that has been changed.
+      client_->run(schema_client::refresh_settings(client_->cluster(), &output_->target()));
+      if (options_->dead_letter) {
+        client_->run(schema_client::refresh_settings(client_->cluster(), &dead_));
+      }
+      settings_due_ = client_->ticks() + kRuleCheckTicks;
+      return add_rows_of(row);
+    }
+    query_works_ = query_works_ || output_->query_has_worked();
+    if (!options_->dead_letter || made.error().surely_of_record || query_works_) return made;
+    internal::Output scratch = TRY(internal::Output::create(*query_, output_->target()));
+    const internal::Blame blame = TRY(internal::blame_for(row, *source_, *query_, scratch));
+    query_works_ = blame == internal::Blame::kRecords;
+    if (blame != internal::Blame::kQuery) return made;
+    return fail(ErrorKind::kQuery,
+                made.error().message +
+                    "; the query makes no row of any record near it, so the error counts as the "
+                    "query's: correct the query, or leave such records out with WHERE");
+  }
+
+  // Adds the record's rows or its dead letter.
+  Result<void> take(const Row& row) {
+    const auto known = refused_.find(row.partition);
+    const bool was_refused = known != refused_.end() && known->second.offset == row.record.offset;
+    internal::LetterForm form;
+    if (was_refused) {
+      reason_ = known->second.reason;
+      form = known->second.form;
+    } else {
+      const std::size_t before = output_->records().size();
+      Result<void> made = add_rows_of(row);
+      piece_.counts.written += output_->records().size() - before;
+      if (made || made.error().kind != ErrorKind::kRecord) return made;
+      reason_ = std::move(made.error().message);
+    }
+    if (!options_->dead_letter) {
+      return fail(ErrorKind::kRecord,
+                  reason_ + "; --dead-letter TOPIC sets such records aside and goes on");
+    }
+    form.bytes_max = std::min(form.bytes_max, dead_.batch_bytes_max);
+    form.restamped |= dead_.has_expired(row.record.timestamp, transactor_.time_of_last_write());
+    output_->add_dead_letter(row, reason_, form);
+    ++piece_.counts.dead;
+    if (!std::exchange(told_of_dead_, true)) {
+      observer_->notice(reason_ + "; such records go to " + dead_.topic.value());
+    }
+    return {};
+  }
+
+  // Decides what the next term does with the last record, which a topic has refused.
+  Result<void> note_refusal(const Transactor::Refusal& refusal) {
+    Row row{.partition = last_.first};
+    row.record.offset = last_.second;
+    const std::string why = refusal.error.message + ", at " + place_of(query_->stream(), row);
+    Refused& refused = refused_[row.partition];
+    if (refused.offset != row.record.offset) refused = {.offset = row.record.offset};
+    refused.reason = refusal.of_dead_letter ? reason_ : "a row is refused by " + why;
+    if (!refusal.of_dead_letter) return {};
+    internal::LetterForm& form = refused.form;
+    if (internal::is_too_large(refusal.error) && std::exchange(form.bytes_max, 0) != 0) return {};
+    const bool of_time = refusal.error.code == wire::ErrorCode::kInvalidTimestamp;
+    if (of_time && !std::exchange(form.restamped, true)) return {};
+    return fail(ErrorKind::kFailed, "a dead letter is refused by " + why +
+                                        "; name a dead-letter topic that takes any record");
+  }
+
   Result<bool> process(const Chunk& chunk) {
     std::uint64_t tick = client_->ticks();
     for (const Row& row : chunk.rows) {
-      const std::size_t before = output_->records().size();
-      if (Result<void> made = output_->add_rows_of(row); made) {
-        piece_.counts.written += output_->records().size() - before;
-      } else if (made.error().kind == ErrorKind::kRecord && options_->dead_letter) {
-        output_->add_dead_letter(row, made.error().message, dead_bytes_max_);
-        ++piece_.counts.dead;
-        if (!std::exchange(told_of_dead_, true)) {
-          observer_->notice(made.error().message + "; such records go to " +
-                            options_->dead_letter->value());
-        }
-      } else {
-        if (made.error().kind == ErrorKind::kRecord) {
-          made.error().message += "; --dead-letter TOPIC sets such records aside and goes on";
-        }
-        return std::unexpected(std::move(made).error());
-      }
+      TRY(take(row));
+      last_ = {row.partition, row.record.offset};
       ++piece_.counts.read;
       piece_.positions[row.partition] = row.record.offset + 1;
-      if (output_->bytes() < kPieceBytes && client_->ticks() == tick) continue;
+      const bool full = output_->bytes() >= kPieceBytes || piece_.counts.read >= transactor_.room();
+      if (!full && client_->ticks() == tick) continue;
       if (!TRY(hand_on(false))) return false;
       tick = client_->ticks();
     }
@@ -205,9 +261,19 @@ class Enrichment {
     // Some of its records may have been sent: nothing more may be committed in this term.
     write_failed_ = !stays.has_value();
     output_->clear();
+    output_->set_time(transactor_.time_of_last_write());
     piece_ = {.output = output_};
-    return stays;
+    const std::optional<Transactor::Refusal>& refusal = transactor_.refusal();
+    if (!refusal) return stays;
+    if (refusal->alone) TRY(note_refusal(*refusal));
+    return false;
   }
+
+  struct Refused {
+    base::Offset offset = base::kNoOffset;
+    std::string reason;
+    internal::LetterForm form;
+  };
 
   BlockingClient* client_;
   Source* source_;
@@ -219,8 +285,13 @@ class Enrichment {
   Transactor::Piece piece_;
   Offsets first_offsets_;
   Offsets ends_;
-  std::size_t dead_bytes_max_ = 0;
-  std::uint64_t rule_due_ = 0;  // in ticks
+  internal::Target dead_;
+  std::map<base::PartitionIndex, Refused> refused_;     // the latest that a broker has refused
+  std::pair<base::PartitionIndex, base::Offset> last_;  // the record that was taken last
+  std::string reason_;                                  // of the last failure
+  std::uint64_t settings_due_ = 0;                      // in ticks
+  std::uint64_t rule_due_ = 0;                          // in ticks
+  bool query_works_ = false;
   bool write_failed_ = false;
   bool told_of_dead_ = false;
 };

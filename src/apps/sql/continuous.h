@@ -8,6 +8,7 @@
 
 #include "client/consumer.h"
 #include "record/compression.h"
+#include "schema_client/registry.h"
 #include "sql/blocking_client.h"
 #include "sql/query.h"
 
@@ -20,9 +21,10 @@ namespace moldau::sql {
 struct EnrichmentOptions {
   base::GroupId group;
   base::TopicName into;
-  std::optional<base::TopicName> dead_letter;  // without it a record that fails ends the run
-  client::StartAt from;                        // of partitions where the group has no offset
-  bool follow = false;                         // else up to the stream's ends at the start
+  std::optional<base::TopicName> dead_letter;         // without it a record that fails ends the run
+  client::StartAt from;                               // of partitions where the group has no offset
+  bool follow = false;                                // else up to the stream's ends at the start
+  schema_client::Registry* other_registry = nullptr;  // than that of the cluster
   record::Compression compression;
   base::Duration commit_interval = std::chrono::milliseconds(100);
   base::Milliseconds32 session_timeout{6000};  // the least that brokers allow by default

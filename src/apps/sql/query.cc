@@ -109,6 +109,7 @@ struct Query::State {
   internal::Functions functions;
   internal::JsonFields fields;
   internal::Decoding decoding;
+  internal::CopiedHeaders copied_headers;
   internal::VirtualTables tables;
   // All above outlive it, and it outlives the statements below.
   internal::Database database;
@@ -343,6 +344,10 @@ Result<std::unique_ptr<Query>> Query::prepare(Source& source, Observer& observer
   TRY(state->compile(sql));
   if (state->statement == nullptr) return nullptr;
   TRY(state->check_one_query(sql));
+  if (mode == Mode::kContinuous) {
+    state->copied_headers.open(state->statement.get());
+    state->tables.copied_headers = &state->copied_headers;
+  }
   for (int i = 0; i < sqlite3_column_count(state->statement.get()); ++i) {
     state->columns.emplace_back(sqlite3_column_name(state->statement.get(), i));
   }
@@ -413,6 +418,9 @@ Error Query::State::explain_failure() {
   sqlite3_reset(statement.get());
   std::string schema;
   const std::string culprit = functions.culprit ? search_for_culprit(schema).value_or("") : "";
+  // Bytes that name a schema are sound, and the query lacks decode().
+  error.surely_of_record =
+      !culprit.empty() && (schema.empty() || error.message != internal::kMalformedJson);
   if (culprit.empty()) {
     if (functions.culprit && error.message == internal::kMalformedJson) {
       error.message += " in " + internal::excerpt_of(*functions.culprit);
@@ -507,7 +515,10 @@ void Query::begin(const Row& row) {
   sqlite3_reset(state_->statement.get());
   state_->tables.stopped.clear();
   state_->context.stream_row = &row;
+  state_->copied_headers.begin_record();
 }
+
+internal::CopiedHeaders& Query::copied_headers() { return state_->copied_headers; }
 
 Result<void> Query::prepare_for(const Chunk& chunk) {
   internal::Context& context = state_->context;

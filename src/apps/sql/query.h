@@ -14,6 +14,10 @@
 
 namespace moldau::sql {
 
+namespace internal {
+class CopiedHeaders;
+}  // namespace internal
+
 struct Value {
   enum class Type : std::uint8_t { kNull, kInteger, kReal, kText, kBlob };
   Type type = Type::kNull;
@@ -57,6 +61,7 @@ class Query {
   [[nodiscard]] Result<void> prepare_for(const Chunk& chunk);
   // The next steps give the rows that this record makes.
   void begin(const Row& row);
+  [[nodiscard]] internal::CopiedHeaders& copied_headers();
 
  private:
   struct State;

@@ -10,6 +10,7 @@
 #include "client/settings_admin.h"
 #include "schema_client/cluster_registry.h"
 #include "serde/framing.h"
+#include "wire/read_schemas_request.h"
 
 namespace moldau::schema_client {
 namespace {
@@ -85,8 +86,16 @@ rt::Task<client::ClientResult<Target>> ask_target(client::Cluster* cluster, base
     co_await ask_subjects(registry, &target);
     co_return target;
   }
+  using Read = wire::ReadSchemasRequest;
+  const auto channel = co_await cluster->any_channel();
+  if (channel &&
+      !(*channel)->common_version(Read::kApiKey, Read::kMinVersion, Read::kStableVersion)) {
+    co_return target;
+  }
+  client::ClusterOptions options = cluster->options();
+  options.channel.connect_timeout = options.channel.request_timeout = kSubjectsTimeout;
   // A registry without a leader delays its response, and all that follow on that connection.
-  client::Cluster aside(cluster->loop(), cluster->options());
+  client::Cluster aside(cluster->loop(), std::move(options));
   ClusterRegistry own(aside, kSubjectsTimeout);
   co_await ask_subjects(&own, &target);
   co_await aside.close();

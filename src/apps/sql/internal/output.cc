@@ -8,6 +8,7 @@
 
 #include "base/json_escapes.h"
 #include "base/result.h"
+#include "serde/framing.h"
 #include "sql/internal/json_walk.h"
 
 namespace moldau::sql::internal {
@@ -48,6 +49,18 @@ std::optional<std::string> header_value_of(std::string_view json) {
   return value;
 }
 
+// SQLite finds these mistakes only when it runs the function, which a CASE may do for few records.
+bool is_misuse_of_function(std::string_view message) {
+  return (message.starts_with("json") && message.contains("number of arguments")) ||
+         message.starts_with("JSON path error") || message.starts_with("bad JSON path") ||
+         message.starts_with("ESCAPE expression");
+}
+
+std::unexpected<Error> refused_row(std::string why) {
+  return std::unexpected(
+      Error{.kind = ErrorKind::kRecord, .message = std::move(why), .surely_of_record = true});
+}
+
 }  // namespace
 
 Result<Output> Output::create(Query& query, Target target) {
@@ -76,6 +89,10 @@ Result<Output> Output::create(Query& query, Target target) {
   }
   if (!columns.value)
     return fail(ErrorKind::kQuery, "--into needs a column named value: ... AS value");
+  if (output.target_.compacted && !columns.key) {
+    return fail(ErrorKind::kQuery, "the query has no key, which the compacted topic " +
+                                       output.target_.topic.value() + " needs: ... AS key");
+  }
   return output;
 }
 
@@ -126,6 +143,48 @@ Result<void> Output::read_headers(base::Bytes json, std::vector<record::NewHeade
               R"(the column headers is no JSON object like {"a":"text","b":{"hex":"00ff"}})");
 }
 
+// A header that names a schema belongs to the bytes that it came with. One that the query has
+// written itself stays.
+Result<void> Output::carry_schema_header(const Row& source, Column part,
+                                         const record::NewRecord& made,
+                                         std::vector<record::NewHeader>& headers) {
+  const std::optional<std::size_t> column = part == kKey ? columns_.key : columns_.value;
+  const std::optional<base::Bytes> bytes = part == kKey ? made.key : made.value;
+  if (!column || !bytes) return {};
+  const std::string_view name = part == kKey ? serde::kKeySchemaHeader : serde::kValueSchemaHeader;
+  CopiedHeaders& copied = query_->copied_headers();
+  const std::optional<std::string> own = TRY(copied.header_of(*column, part, *bytes));
+  if (const auto given = schema_client::last_header({.headers = headers}, name)) {
+    if (own == base::as_text(*given)) return {};
+    // The query may have read the headers alone.
+    copied.note(query_->stream(), source, part);
+    if (!copied.describes_binary(base::as_text(*given))) return {};
+    std::erase_if(headers, [name](const record::NewHeader& one) { return one.key == name; });
+  }
+  if (!own) return {};
+  headers.push_back({.key = name, .value = keep(base::as_bytes(*own))});
+  bytes_ += kHeaderFramingBytes + name.size();
+  return {};
+}
+
+// A refusal that is foreseen costs no aborted transaction.
+Result<void> Output::ask_target(const Row& source, const record::NewRecord& made,
+                                std::size_t bytes) {
+  if (bytes > target_.batch_bytes_max) {
+    return refused_row(
+        fmt::format("a row of {} bytes is over the {} that max.message.bytes allows for {}", bytes,
+                    target_.batch_bytes_max, target_.topic.view()));
+  }
+  if (auto why = target_.refusal(made)) return refused_row(std::move(*why));
+  if (!now_) return {};
+  using schema_client::Expectation;
+  const auto expected = columns_.timestamp ? Expectation::kTimestamp : Expectation::kContent;
+  for (const std::string& text : warnings_.of(target_, made, *now_, expected)) {
+    query_->warn(text, "at " + place_of(query_->stream(), source) + ": " + text);
+  }
+  return {};
+}
+
 Result<void> Output::add_row(const Row& source) {
   const std::size_t bytes_before = bytes_;
   bytes_ += kFramingBytes;
@@ -139,19 +198,17 @@ Result<void> Output::add_row(const Row& source) {
     // So that the records of a partition stay in order.
     made.partition = base::PartitionIndex(source.partition.value() % target_.partitions);
   }
+  std::vector<record::NewHeader> headers;
   if (const auto json = columns_.headers ? query_->bytes(*columns_.headers) : std::nullopt) {
-    TRY(read_headers(*json, headers_.emplace_back()));
-    made.record.headers = headers_.back();
+    TRY(read_headers(*json, headers));
   }
-  if (bytes_ - bytes_before > target_.batch_bytes_max) {
-    return fail(ErrorKind::kRecord,
-                fmt::format("a row of {} bytes is over the {} that max.message.bytes allows for {}",
-                            bytes_ - bytes_before, target_.batch_bytes_max, target_.topic.view()));
+  for (const Column part : {kKey, kValue}) {
+    TRY(carry_schema_header(source, part, made.record, headers));
   }
-  if (target_.compacted && !made.record.key) {
-    return fail(ErrorKind::kRecord,
-                "a row has no key, which the compacted topic " + target_.topic.value() + " needs");
-  }
+  if (!headers.empty()) made.record.headers = headers_.emplace_back(std::move(headers));
+  // NULL passes through even a wrong expression.
+  if (!source.record.value.value_or(base::Bytes()).empty()) query_has_worked_ = true;
+  TRY(ask_target(source, made.record, bytes_ - bytes_before));
   if (!made.record.value && source.record.value && !std::exchange(told_of_tombstone_, true)) {
     query_->warn("tombstone", "the column value is NULL for the record at " +
                                   place_of(query_->stream(), source) +
@@ -170,6 +227,7 @@ Result<void> Output::add_rows_of(const Row& source) {
     if (stepped && !*stepped) return {};
     if (!stepped) {
       records_.resize(records_before);
+      if (is_misuse_of_function(stepped.error().message)) stepped.error().kind = ErrorKind::kQuery;
       return std::unexpected(std::move(stepped).error());
     }
     Result<void> added = add_row(source);
@@ -184,20 +242,23 @@ Result<void> Output::add_rows_of(const Row& source) {
   }
 }
 
-void Output::add_dead_letter(const Row& source, const std::string& reason, std::size_t bytes_max) {
+void Output::add_dead_letter(const Row& source, const std::string& reason, LetterForm form) {
   const auto kept = [this](const std::optional<base::Bytes>& bytes) {
     return bytes ? std::optional(keep(*bytes)) : std::nullopt;
   };
   std::vector<record::NewHeader>& headers = headers_.emplace_back();
-  const std::initializer_list<std::pair<std::string_view, std::string>> about{
+  std::vector<std::pair<std::string_view, std::string>> about{
       {"moldau.error", reason.substr(0, kReasonBytesMax)},
       {"moldau.topic", query_->stream().value()},
       {"moldau.partition", std::to_string(source.partition.value())},
       {"moldau.offset", std::to_string(source.record.offset.value())}};
+  if (form.restamped) {
+    about.emplace_back("moldau.timestamp", std::to_string(source.record.timestamp.value()));
+  }
   std::size_t bytes = kFramingBytes + source.record.size;
   for (const auto& [name, text] : about) bytes += kHeaderFramingBytes + name.size() + text.size();
   // The topic would refuse it at each start, and the query would never get past it.
-  const bool fits = bytes <= bytes_max;
+  const bool fits = bytes <= form.bytes_max;
   for (const record::HeaderView& header : source.record.headers()) {
     if (!fits) break;
     headers.push_back(
@@ -207,11 +268,13 @@ void Output::add_dead_letter(const Row& source, const std::string& reason, std::
   for (const auto& [name, text] : about) {
     headers.push_back({.key = name, .value = keep(base::as_bytes(text))});
   }
-  records_.push_back({.dead = true,
-                      .record = {.timestamp = source.record.timestamp,
-                                 .key = fits ? kept(source.record.key) : std::nullopt,
-                                 .value = fits ? kept(source.record.value) : std::nullopt,
-                                 .headers = headers}});
+  bytes_ += kFramingBytes + kHeaderFramingBytes * headers.size();
+  records_.push_back(
+      {.dead = true,
+       .record = {.timestamp = form.restamped ? base::kNoTimestamp : source.record.timestamp,
+                  .key = fits ? kept(source.record.key) : std::nullopt,
+                  .value = fits ? kept(source.record.value) : std::nullopt,
+                  .headers = headers}});
 }
 
 void Output::clear() {

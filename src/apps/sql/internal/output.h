@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "sql/internal/database.h"
+#include "schema_client/target.h"
+#include "sql/internal/copied_headers.h"
 #include "sql/query.h"
 
 namespace moldau::sql::internal {
@@ -15,12 +16,12 @@ namespace moldau::sql::internal {
 // Of all the rows that one record of the stream makes.
 inline constexpr std::size_t kOutputBytesMax = std::size_t{64} << 20;
 
-// What a topic would refuse. A broker refuses a whole batch, and could not say for which record.
-struct Target {
-  base::TopicName topic;
-  std::int32_t partitions = 1;
-  std::size_t batch_bytes_max = std::size_t{1} << 20;
-  bool compacted = false;
+using schema_client::Target;
+
+// What a dead letter gives up so that its topic takes and keeps it.
+struct LetterForm {
+  std::size_t bytes_max = kOutputBytesMax;  // a larger one has only our headers
+  bool restamped = false;                   // the record's timestamp moves into a header
 };
 
 struct OutputRecord {
@@ -36,11 +37,14 @@ class Output {
 
   // Runs the query for this record, and adds all of its rows or none.
   [[nodiscard]] Result<void> add_rows_of(const Row& source);
-  // The record itself, with its place and the reason in further headers. Only those headers
-  // when all of it would be over `bytes_max`.
-  void add_dead_letter(const Row& source, const std::string& reason,
-                       std::size_t bytes_max = SIZE_MAX);
+  // The record itself, with its place and the reason in further headers.
+  void add_dead_letter(const Row& source, const std::string& reason, LetterForm form = {});
+  // From now on, rows bring the target's warnings.
+  void set_time(base::Timestamp now) { now_ = now; }
 
+  [[nodiscard]] Target& target() { return target_; }
+  // It has made a row of a record with a value, even one that the topic refuses.
+  [[nodiscard]] bool query_has_worked() const { return query_has_worked_; }
   [[nodiscard]] const std::vector<OutputRecord>& records() const { return records_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   void clear();
@@ -55,6 +59,11 @@ class Output {
   [[nodiscard]] Result<std::optional<std::int64_t>> number_in(std::optional<std::size_t> column,
                                                               std::int64_t most) const;
   [[nodiscard]] Result<void> read_headers(base::Bytes json, std::vector<record::NewHeader>& into);
+  [[nodiscard]] Result<void> carry_schema_header(const Row& source, Column part,
+                                                 const record::NewRecord& made,
+                                                 std::vector<record::NewHeader>& headers);
+  [[nodiscard]] Result<void> ask_target(const Row& source, const record::NewRecord& made,
+                                        std::size_t bytes);
   [[nodiscard]] base::Bytes keep(base::Bytes bytes);
   [[nodiscard]] std::optional<base::Bytes> keep_column(std::optional<std::size_t> column);
 
@@ -66,6 +75,9 @@ class Output {
   std::deque<std::string> blocks_;
   std::deque<std::vector<record::NewHeader>> headers_;
   std::size_t bytes_ = 0;
+  schema_client::TargetWarnings warnings_;
+  std::optional<base::Timestamp> now_;
+  bool query_has_worked_ = false;
   bool told_of_tombstone_ = false;
 };
 

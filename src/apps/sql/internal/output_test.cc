@@ -4,6 +4,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "sql/internal/blame.h"
+#include "sql/internal/refusal_search.h"
 #include "sql/testing/memory_source.h"
 
 namespace moldau::sql::internal {
@@ -71,7 +73,70 @@ TEST(Output, WarnsOnceWhenItMakesATombstoneOfAValue) {
   EXPECT_SAYS(source.notices[0], "offset 1, which writes a tombstone");
 }
 
+TEST(Output, KeepsASchemaHeaderWithItsBytes) {
+  const auto made = [](const std::string& sql) {
+    testing::MemorySource source;
+    source.add_topic("s", 1);
+    source.add_topic("t", 1);
+    // All keys and values have the same bytes.
+    source.add("t", 0, "P", "P", 0, {{.key = "__value_schema_id", .value = base::as_bytes("T")}});
+    const Row row = source.add("s", 0, "P", "P", 0,
+                               {{.key = "__value_schema_id", .value = base::as_bytes("S")}});
+    const auto query = Query::prepare(source, source, sql, Query::Mode::kContinuous);
+    EXPECT_TRUE((*query)->prepare_for({.rows = {row}}));
+    auto output = Output::create(**query, {});
+    EXPECT_TRUE(output->add_rows_of(row));
+    return described(*output);
+  };
+  for (const char* sql : {"SELECT key, value FROM s", "SELECT key, value, headers FROM s",
+                          "SELECT key || '' AS key, coalesce(value, 1) AS value FROM s"}) {
+    EXPECT_EQ(made(sql), "[-1 0 P P __value_schema_id=S]") << sql;
+  }
+  EXPECT_EQ(made("SELECT value AS key, key AS value FROM s"), "[-1 0 P P __key_schema_id=S]");
+  EXPECT_EQ(made("SELECT t.value, s.headers FROM s JOIN t USING (key)"),
+            "[0 0 NULL P __value_schema_id=T]");
+  EXPECT_EQ(made("SELECT '{}' AS value, headers FROM s"), "[0 0 NULL {}]");
+  EXPECT_EQ(made("SELECT value, json_object('__value_schema_id', 'X') AS headers FROM s"),
+            "[0 0 NULL P __value_schema_id=X]");
+}
+
+TEST(Blame, IsTheQuerysIfItWorksForNoRecord) {
+  const auto blame = [](const std::string& sql) {
+    testing::MemorySource source =
+        testing::with_values({R"({"a":"x"})", std::nullopt, R"({"a":1})", R"({"a":2})"});
+    const auto query = Query::prepare(source, source, sql, Query::Mode::kContinuous);
+    auto scratch = Output::create(**query, {});
+    Row first{.partition = base::PartitionIndex(0)};
+    first.record.offset = base::Offset(0);
+    return *blame_for(first, source, **query, *scratch);
+  };
+  EXPECT_EQ(blame("SELECT value, value ->> 'a' AS timestamp FROM t"), Blame::kRecords);
+  EXPECT_EQ(blame("SELECT value FROM t WHERE json(value ->> 'a') = '7'"), Blame::kThisRecord);
+  EXPECT_EQ(blame("SELECT json('/' || value) AS value FROM t"), Blame::kQuery);
+  EXPECT_EQ(blame("SELECT value, 'now' AS timestamp FROM t"), Blame::kQuery);
+}
+
+TEST(RefusalSearch, FindsAnyRecordInFewTransactions) {
+  constexpr std::uint64_t kRecords = 1000;
+  for (std::uint64_t bad = 0; bad < kRecords; ++bad) {
+    RefusalSearch search;
+    bool found = false;
+    for (std::uint64_t at = 0, transactions = 0; at < kRecords; ++transactions) {
+      ASSERT_LT(transactions, 25U);
+      const std::uint64_t count = std::min(search.records_max(), kRecords - at);
+      if (!found && bad < at + count) {
+        search.refused(count);
+        found = count == 1;
+      } else {
+        search.committed(count);
+        at += count;
+      }
+    }
+  }
+}
+
 TEST(Output, RefusesOtherColumns) {
+  EXPECT_TRUE(made_by("SELECT value FROM s", true).starts_with("the query has no key"));
   EXPECT_TRUE(
       made_by("SELECT value, 1 AS stake FROM s").starts_with("the column stake is no part"));
   EXPECT_TRUE(made_by("SELECT key FROM s").contains("a column named value"));
@@ -84,7 +149,7 @@ TEST(Output, SetsAsideARecordWhoseRowsATopicWouldRefuse) {
             "from 0 to 1, at topic s, partition 3, offset 0 moldau.topic=s moldau.partition=3 "
             "moldau.offset=0]");
   EXPECT_TRUE(made_by("SELECT zeroblob(1000) AS value FROM s").contains("max.message.bytes"));
-  EXPECT_TRUE(made_by("SELECT value FROM s", true).contains("has no key"));
+  EXPECT_TRUE(made_by("SELECT NULL AS key, value FROM s", true).contains("has no key"));
   EXPECT_TRUE(made_by("SELECT value, 'now' AS timestamp FROM s").contains("no whole number"));
   EXPECT_TRUE(made_by("SELECT key ->> 'a' AS value FROM s")
                   .contains("the key at topic s, partition 3, offset 0 is not JSON"));

@@ -2,12 +2,10 @@
 #include "sql/internal/transactor.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/core.h>
 
 #include "base/result.h"
-#include "client/settings_admin.h"
 
 namespace moldau::sql::internal {
 namespace {
@@ -19,8 +17,14 @@ constexpr base::Milliseconds32 kTransactionTimeout{30'000};
 constexpr base::Duration kHeartbeatInterval = std::chrono::milliseconds(500);
 constexpr std::size_t kUnsentBytesMax = std::size_t{2} << 20;
 constexpr int kFencesAtOnce = 8;
+constexpr client::DeliveryTag kDeadLetterTag = 1;
 
 }  // namespace
+
+bool is_too_large(const client::ClientError& error) {
+  return error.code == wire::ErrorCode::kMessageTooLarge ||
+         error.code == wire::ErrorCode::kRecordListTooLarge;
+}
 
 Transactor::Transactor(client::Cluster& cluster, const EnrichmentOptions& options,
                        base::TopicName stream, EnrichmentCounts& committed)
@@ -29,6 +33,7 @@ Transactor::Transactor(client::Cluster& cluster, const EnrichmentOptions& option
       stream_(std::move(stream)),
       committed_(&committed),
       producer_options_{.compression = options.compression,
+                        .record_bytes_max = kUnsentBytesMax,
                         .buffer_bytes_max = kUnsentBytesMax,
                         .delivery_timeout = kTransactionTimeout},
       member_(cluster, {.group = options.group,
@@ -37,24 +42,11 @@ Transactor::Transactor(client::Cluster& cluster, const EnrichmentOptions& option
                         .heartbeat_interval = kHeartbeatInterval}) {}
 
 rt::Task<ClientResult<Target>> Transactor::describe(base::TopicName topic) {
-  const client::TopicInfo info = CO_TRY(co_await cluster_->topic(topic));
-  Target target{.topic = topic,
-                .partitions = std::max(1, static_cast<std::int32_t>(info.partitions.size()))};
-  client::SettingsAdmin admin(*cluster_);
-  // Without the right to see them, Kafka's defaults are the best guess.
-  const auto settings = co_await admin.describe_one(client::ConfigResource::kTopic, topic.value());
-  for (std::size_t i = 0; settings && i < settings->configs.size(); ++i) {
-    const auto& config = settings->configs[i];
-    const std::string value = config.value.value_or("");
-    if (config.name == "cleanup.policy") target.compacted = value.contains("compact");
-    if (config.name != "max.message.bytes") continue;
-    std::from_chars(value.data(), value.data() + value.size(), target.batch_bytes_max);
-  }
+  const Target target = CO_TRY(
+      co_await schema_client::ask_target(cluster_, std::move(topic), options_->other_registry));
   client::ProducerOptions& producer = producer_options_;
   // Half, because a codec can make a batch larger.
   producer.batch_bytes = std::min(producer.batch_bytes, target.batch_bytes_max / 2);
-  producer.record_bytes_max = std::max(producer.record_bytes_max, 2 * target.batch_bytes_max);
-  producer.buffer_bytes_max = std::max(producer.buffer_bytes_max, producer.record_bytes_max);
   co_return target;
 }
 
@@ -77,6 +69,8 @@ rt::Task<> Transactor::fence(std::vector<base::PartitionIndex>* partitions) {
 }
 
 rt::Task<ClientResult<Transactor::Positions>> Transactor::begin_term(rt::StopToken cancelled) {
+  refused_batch_.reset();
+  refusal_.reset();
   const bool joins = member_.must_join();
   while (member_.must_join()) CO_TRY(co_await member_.join(cancelled));
   // Kept: a member that has lost its place has no generation, and a commit without one is taken.
@@ -87,7 +81,8 @@ rt::Task<ClientResult<Transactor::Positions>> Transactor::begin_term(rt::StopTok
   sent_.clear();
   if (own.empty()) co_return sent_;
   producer_ = std::make_unique<client::TransactionalProducer>(
-      *cluster_, id_of(own.front().partition), producer_options_);
+      *cluster_, id_of(own.front().partition), producer_options_,
+      [this](const client::Delivery& delivery) { note_delivery(delivery); });
   CO_TRY(co_await producer_->init());
   std::vector<base::PartitionIndex> others;
   for (std::size_t i = 1; joins && i < own.size(); ++i) others.push_back(own[i].partition);
@@ -102,24 +97,63 @@ rt::Task<ClientResult<Transactor::Positions>> Transactor::begin_term(rt::StopTok
                          "OffsetFetch: a partition is not in the response");
 }
 
+void Transactor::note_delivery(const client::Delivery& delivery) {
+  if (delivery.base_offset || refused_batch_) return;
+  const client::ClientError& error = delivery.base_offset.error();
+  if (is_too_large(error) || error.code == wire::ErrorCode::kInvalidRecord ||
+      error.code == wire::ErrorCode::kInvalidTimestamp) {
+    refused_batch_ = RefusedBatch{.error = error,
+                                  .records = delivery.tags.size(),
+                                  .of_dead_letter = delivery.tags.front() == kDeadLetterTag};
+  }
+}
+
 rt::Task<ClientResult<bool>> Transactor::write(const Piece* piece) {
+  written_at_ = cluster_->loop().wall_now();
   if (producer_ == nullptr) co_return !member_.must_join();
+  // The producer's buffer is small until a record needs more, which takes a new producer.
+  if (const std::size_t needed = 2 * piece->output->bytes();
+      needed > producer_options_.record_bytes_max) {
+    producer_options_.record_bytes_max = producer_options_.buffer_bytes_max = 2 * needed;
+    CO_TRY(co_await commit());
+    co_return false;
+  }
+  ASSERT(piece->counts.read <= room());
+  uncommitted_.add(piece->counts);
+  const ClientResult<bool> stays = co_await send(piece);
+  if (stays || !refused_batch_) co_return stays;
+  const RefusedBatch& batch = *refused_batch_;
+  // Without DescribeConfigs, batches may be too large for a topic that takes each of their records.
+  const bool splits = is_too_large(batch.error) && batch.records > 1;
+  if (splits) {
+    producer_options_.batch_bytes /= 2;
+  } else {
+    search_.refused(uncommitted_.read);
+  }
+  refusal_ = Refusal{.error = batch.error,
+                     .alone = !splits && uncommitted_.read == 1,
+                     .of_dead_letter = batch.of_dead_letter};
+  co_return stays;
+}
+
+rt::Task<ClientResult<bool>> Transactor::send(const Piece* piece) {
   bool first = true;
   for (const OutputRecord& one : piece->output->records()) {
     const base::TopicName& topic =
         one.dead && options_->dead_letter ? *options_->dead_letter : options_->into;
+    const client::DeliveryTag tag = one.dead ? kDeadLetterTag : 0;
     // Only send() looks whether the topic has new partitions.
-    if (!std::exchange(first, false) && producer_->try_send(topic, one.record, one.partition)) {
+    if (!std::exchange(first, false) &&
+        producer_->try_send(topic, one.record, one.partition, tag)) {
       continue;
     }
-    CO_TRY(co_await producer_->send(topic, one.record, one.partition));
+    CO_TRY(co_await producer_->send(topic, one.record, one.partition, tag));
   }
   for (const auto& [partition, offset] : piece->positions) {
     if (sent_[partition] != offset) pending_[partition] = offset;
   }
-  uncommitted_.add(piece->counts);
   const bool dealt_anew = member_.must_join();
-  if (piece->commit_now || dealt_anew || cluster_->loop().now() >= commit_at_) {
+  if (piece->commit_now || dealt_anew || room() == 0 || cluster_->loop().now() >= commit_at_) {
     CO_TRY(co_await commit());
   }
   co_return !dealt_anew;
@@ -135,6 +169,7 @@ rt::Task<Transactor::Done> Transactor::commit() {
   CO_TRY(co_await producer_->commit());
   for (const auto& [partition, offset] : pending_) sent_[partition] = offset;
   pending_.clear();
+  search_.committed(uncommitted_.read);
   committed_->add(std::exchange(uncommitted_, {}));
   commit_at_ = cluster_->loop().now() + options_->commit_interval;
   co_return {};

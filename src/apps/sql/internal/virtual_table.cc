@@ -335,6 +335,9 @@ int give_bytes(TableHandle& owner, const Row& row, Column column, sqlite3_contex
   if (JsonFields* fields = column == kKey ? owner.all->noting_keys : owner.all->noting_values) {
     fields->note_text(column == kKey ? kKeyField : kValueField, base::as_text(*bytes));
   }
+  if (CopiedHeaders* copied = owner.all->copied_headers) {
+    copied->note(owner.table->topic(), row, column);
+  }
   const Result<unsigned> subtype = owner.all->decoding->note(owner.table->topic(), row, column);
   if (!subtype) return report(owner, subtype.error());
   if (*subtype != 0) sqlite3_result_subtype(result, *subtype);

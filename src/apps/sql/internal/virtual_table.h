@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "sql/internal/copied_headers.h"
 #include "sql/internal/decoding.h"
 #include "sql/internal/table.h"
 
@@ -38,6 +39,7 @@ struct VirtualTables {
 
   Functions* functions = nullptr;
   Decoding* decoding = nullptr;
+  CopiedHeaders* copied_headers = nullptr;  // of a continuous query
   Narrowing narrowing;
   // Where a doubt depends on what they hold.
   JsonFields* noting_keys = nullptr;

@@ -1,0 +1,52 @@
+// Finds the schema header of a key or value that a continuous query only copies. SQLite hands on
+// bytes alone, so they are compared with those that the tables have given for this record.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sql/internal/database.h"
+#include "sql/internal/rows.h"
+
+namespace moldau::sql::internal {
+
+// Of one record of the stream. Beyond it, the earlier ones are forgotten.
+inline constexpr std::size_t kCopiedHeadersMax = 65'536;
+
+class CopiedHeaders {
+ public:
+  // Notes which columns of the result are a table's own.
+  void open(sqlite3_stmt* statement);
+  void begin_record() { given_.clear(); }
+  // For each key or value that SQLite gets.
+  void note(const base::TopicName& topic, const Row& row, Column part);
+
+  // Of the bytes in a column of the result, which become `part` of a record.
+  [[nodiscard]] Result<std::optional<std::string>> header_of(std::size_t column, Column part,
+                                                             base::Bytes bytes) const;
+  // Whether a key or value that is no JSON object came with this header.
+  [[nodiscard]] bool describes_binary(std::string_view header) const;
+
+ private:
+  struct Place {
+    std::string topic;
+    Column part = kKey;
+    friend auto operator<=>(const Place&, const Place&) = default;
+  };
+  struct Given {
+    std::size_t hash = 0;  // of the bytes
+    Place place;
+    std::string header;
+    bool binary = false;
+    friend auto operator<=>(const Given&, const Given&) = default;
+  };
+
+  std::vector<std::optional<Place>> origins_;  // by column; nothing for an expression
+  std::set<Given> given_;
+};
+
+}  // namespace moldau::sql::internal
