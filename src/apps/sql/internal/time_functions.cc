@@ -1,15 +1,17 @@
-// SQLite's functions of dates count days or seconds, and give NULL for Kafka's milliseconds. These
-// take those too, and warn where they give NULL.
+// SQLite's functions of dates count days or seconds, round to the millisecond, and let a month run
+// over into the next. These hand them arguments for which they are right, and warn of a guess, of
+// lost digits and of NULL.
 #include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <cmath>
-#include <memory>
+#include <vector>
 
 #include <fmt/core.h>
 
 #include "base/result.h"
 #include "sql/internal/functions.h"
+#include "sql/internal/json_field.h"
 #include "sql/internal/time_units.h"
 
 namespace moldau::sql::internal {
@@ -17,6 +19,8 @@ namespace {
 
 constexpr std::int64_t kDayMs = 86'400'000;
 constexpr double kJulianDayOf1970 = 2'440'587.5;
+constexpr double kJulianDayOfYear0 = 1'721'059.5;
+constexpr double kJulianDaysEnd = 5'373'484.5;
 // As seconds, this is the year 10000, where SQLite's dates end.
 constexpr double kSecondsEnd = 253'402'300'800;
 constexpr double kSecondsBegin = -62'167'219'200;
@@ -28,7 +32,12 @@ std::optional<double> number_in(const Call& call, std::size_t argument) {
   const int type = sqlite3_value_type(call.arguments[argument]);
   const bool number = type == SQLITE_INTEGER || type == SQLITE_FLOAT ||
                       (type == SQLITE_TEXT && is_numeric(call.text(argument)));
-  return number ? std::optional(sqlite3_value_double(call.arguments[argument])) : std::nullopt;
+  if (!number) return std::nullopt;
+  const double near = sqlite3_value_double(call.arguments[argument]);
+  // Text may have more nines than a double holds, and must not reach the next second by that.
+  const bool raised = type == SQLITE_TEXT && near > 0 && near == std::floor(near) &&
+                      call.text(argument).contains(".999") && !call.text(argument).contains('e');
+  return raised ? std::nextafter(near, 0) : near;
 }
 
 std::int64_t rounded_down(std::int64_t number, std::int64_t step) {
@@ -62,6 +71,39 @@ bool append_time(std::string& out, std::string_view format, std::int64_t seconds
   return true;
 }
 
+// Leaves three digits behind the point. True if a digit other than 0 is lost.
+bool cut_to_milliseconds(std::string& time) {
+  const std::size_t point = time.find('.');
+  if (point == time.npos) return false;
+  const std::size_t kept = point + 4;
+  const std::size_t end = std::min(time.find_first_not_of("0123456789", point + 1), time.size());
+  if (end <= kept) return false;
+  const bool lost = time.find_first_not_of('0', kept) < end;
+  time.erase(kept, end - kept);
+  return lost;
+}
+
+// SQLite lets each month have 31 days.
+void warn_of_missing_day(Functions& functions, const std::string& time) {
+  if (!begins_with_day(time) || time.compare(8, 2, "29") < 0) return;
+  const auto part = [&](std::size_t at) { return std::atoi(time.c_str() + at); };
+  if ((std::chrono::year(part(0)) / part(5) / part(8)).ok()) return;
+  functions.warn("no such day", "the calendar has no day " + excerpt_of(time) +
+                                    ", and it may count for the next month");
+}
+
+bool matches_modifier(const std::string& modifier, const char* pattern) {
+  return sqlite3_strlike(pattern, modifier.c_str(), 0) == 0;
+}
+
+bool adds_whole_months(const std::string& modifier) {
+  if (!matches_modifier(modifier, "% month%") && !matches_modifier(modifier, "% year%")) {
+    return false;
+  }
+  const double count = std::strtod(modifier.c_str(), nullptr);
+  return count != 0 && count == std::floor(count);
+}
+
 class DateFunction {
  public:
   DateFunction(Functions& functions, std::string name)
@@ -75,27 +117,112 @@ class DateFunction {
 
   Result<void> operator()(const Call& call) {
     if (give_plain(call) || call.has_null()) return {};
-    if (std::exchange(count_, call.arguments.size()) != count_ || expression_.empty()) {
-      expression_ = name_ + "(";
-      for (std::size_t i = 0; i < count_; ++i) expression_ += i == 0 ? "?" : ",?";
-      expression_ += ')';
+    words_.clear();
+    for (std::size_t i = time_at_; i < call.arguments.size(); ++i)
+      words_.emplace_back(call.text(i));
+    const std::optional<double> number = words_.empty() ? std::nullopt : number_in(call, time_at_);
+    bool lost = false;
+    if (number) {
+      lost = respell_number(*number);
+    } else if (!words_.empty()) {
+      lost = cut_to_milliseconds(words_[0]);
+      warn_of_missing_day(*functions_, words_[0]);
     }
-    sqlite3_stmt* own = TRY(functions_->builtin(expression_));
-    for (std::size_t i = 0; i < count_; ++i) {
-      sqlite3_bind_value(own, static_cast<int>(i) + 1, call.arguments[i]);
+    if ((lost && shows_fraction(call)) || shifts_too_finely()) {
+      warn("digits", call,
+           "drops what is finer than a millisecond; compare and order the times themselves");
     }
-    const double number = time_at_ < count_ ? number_in(call, time_at_).value_or(0) : 0;
-    if (number >= kSecondsEnd) {
-      const bool as_seconds = time_at_ + 1 < count_ &&
-                              sqlite3_stricmp(call.text(time_at_ + 1).data(), "unixepoch") == 0;
-      sqlite3_bind_double(own, static_cast<int>(time_at_) + 1,
-                          as_seconds ? number / 1000 : number / kDayMs + kJulianDayOf1970);
+    TRY(keep_within_months());
+    if (time_at_ > 0 && !call.arguments.empty()) words_.emplace(words_.begin(), call.text(0));
+    sqlite3_stmt* own = TRY(bound(name_ + "(", words_.size()));
+    if (!TRY(functions_->give_builtin(own, call.result))) {
+      warn(name_, call, why_null(call, number.value_or(0)));
     }
-    if (!TRY(functions_->give_builtin(own, call.result))) warn_of_null(call, number);
     return {};
   }
 
  private:
+  // The call that begins so, with the first `count` words as its further arguments.
+  Result<sqlite3_stmt*> bound(std::string expression, std::size_t count) {
+    for (std::size_t i = 0; i < count; ++i) expression += i == 0 ? "?" : ",?";
+    sqlite3_stmt* own = TRY(functions_->builtin(expression += ')'));
+    for (std::size_t i = 0; i < count; ++i) {
+      sqlite3_bind_text(own, static_cast<int>(i) + 1, words_[i].c_str(), -1, SQLITE_TRANSIENT);
+    }
+    return own;
+  }
+
+  [[nodiscard]] bool has_word(std::size_t at, const char* pattern) const {
+    return at < words_.size() && matches_modifier(words_[at], pattern);
+  }
+
+  [[nodiscard]] bool has_any_word(const char* pattern) const {
+    return std::ranges::any_of(words_,
+                               [&](const auto& one) { return matches_modifier(one, pattern); });
+  }
+
+  // Decides what the number counts, and spells it for SQLite. True if digits are lost.
+  bool respell_number(double number) {
+    const bool may_be_day = number >= 0 && number < kJulianDaysEnd;
+    const bool named = has_word(1, "unixepoch") || has_word(1, "auto") || has_word(1, "julianday");
+    const bool whole = !words_[0].contains('.');
+    if (may_be_day && (named ? !has_word(1, "unixepoch") : !whole || number >= kJulianDayOfYear0)) {
+      // time(0.5) is a way to print a part of a day.
+      const bool ancient = number < kJulianDayOfYear0 && name_.starts_with("date");
+      if (!named && (whole || ancient)) warn_of_guess("a Julian day");
+      words_[0] = fmt::format("{}", number);
+      return false;
+    }
+    if (has_word(1, "julianday") && number < kSecondsEnd) return false;
+    // Most likely seconds: NULL misleads less than a day in January 1970.
+    if (!named && like_seconds(std::abs(number))) return false;
+    const bool seconds = named && number < kSecondsEnd;
+    if (seconds && like_milliseconds(number)) warn_of_guess("seconds");
+    if (!named && number != 0 && std::abs(number) < 1e8) warn_of_guess("milliseconds");
+    // The product of 1.001 and 1000 is less than 1001.
+    const double scale = seconds ? 1000 : 1;
+    double ms = std::round(number * scale);
+    const bool lost = ms / scale != number;
+    if (ms / scale > number) --ms;
+    if (named) words_.erase(words_.begin() + 1);
+    words_[0] = fmt::format("{}", ms / kDayMs + kJulianDayOf1970);
+    return lost;
+  }
+
+  // 31 January and a month is the last day of February.
+  Result<void> keep_within_months() {
+    const auto day_after = [this](std::size_t count) -> Result<std::string> {
+      sqlite3_stmt* own = TRY(bound("strftime('%d',", count));
+      return TRY(functions_->text_of_builtin(own)).value_or("");
+    };
+    for (std::size_t at = 1; at < words_.size(); ++at) {
+      // With these two, which SQLite has since 3.46, the query says what it wants.
+      if (!adds_whole_months(words_[at]) || has_word(at + 1, "ceiling") ||
+          has_word(at + 1, "floor")) {
+        continue;
+      }
+      const std::string before = TRY(day_after(at));
+      const std::string after = before > "28" ? TRY(day_after(at + 1)) : before;
+      if (after == before) continue;
+      words_.insert(words_.begin() + static_cast<std::ptrdiff_t>(at) + 1, "-" + after + " days");
+    }
+    return {};
+  }
+
+  [[nodiscard]] bool shows_fraction(const Call& call) const {
+    return name_ == "julianday" || has_any_word("subsec%") ||
+           (time_at_ > 0 && (call.text(0).contains("%f") || call.text(0).contains("%J")));
+  }
+
+  [[nodiscard]] bool shifts_too_finely() const {
+    for (std::size_t at = 1; at < words_.size(); ++at) {
+      std::string shift = words_[at];
+      if (cut_to_milliseconds(shift) && (has_word(at, "% second%") || shift.contains(':')))
+        return true;
+    }
+    return false;
+  }
+
   // What a scan mostly asks for, without the way through another statement.
   bool give_plain(const Call& call) {
     const std::size_t count = call.arguments.size();
@@ -108,6 +235,7 @@ class DateFunction {
     constexpr auto kEnd = static_cast<std::int64_t>(kSecondsEnd);
     const std::int64_t number = sqlite3_value_int64(call.arguments[time_at_]);
     if (number < (modified ? 0 : kEnd) || number >= kEnd * 1000) return false;
+    if (number < kEnd && like_milliseconds(static_cast<double>(number))) return false;
     const std::string_view format = time_at_ > 0 ? call.text(0) : format_;
     text_.clear();
     if (format.empty() || !append_time(text_, format, number < kEnd ? number : number / 1000)) {
@@ -117,15 +245,32 @@ class DateFunction {
     return true;
   }
 
-  void warn_of_null(const Call& call, double number) {
-    if (functions_->has_warned(name_)) return;
+  static const char* why_null(const Call& call, double number) {
+    const auto names_unit = [](sqlite3_value* one) {
+      return Call{.arguments = {&one, 1}}.text(0) == "unixepoch";
+    };
+    if (like_seconds(std::abs(number)) && std::ranges::none_of(call.arguments, names_unit)) {
+      return "is NULL; seconds since 1970 need 'unixepoch' as the next argument, and so do "
+             "milliseconds from 1966 to 1973, divided by 1000.0";
+    }
+    return "is NULL; SQLite does not know such a time, format or modifier. For a named zone, run "
+           "the command with TZ=Europe/Prague and write 'localtime'";
+  }
+
+  void warn(std::string_view subject, const Call& call, const char* rest) {
+    if (functions_->has_warned(subject)) return;
     std::string list;
-    for (std::size_t i = 0; i < count_; ++i)
+    for (std::size_t i = 0; i < call.arguments.size(); ++i) {
       list += (i == 0 ? "" : ", ") + excerpt_of(call.text(i));
-    functions_->warn(name_, name_ + "(" + list + ") is NULL; " +
-                                (like_seconds(number)
-                                     ? "seconds since 1970 need 'unixepoch' as the next argument"
-                                     : "SQLite does not know such a time, format or modifier"));
+    }
+    functions_->warn(subject, name_ + "(" + list + ") " + rest);
+  }
+
+  void warn_of_guess(std::string_view unit) {
+    if (functions_->has_warned(unit)) return;
+    functions_->warn(unit, fmt::format("{}() takes {} for {}; to leave no doubt, give it seconds "
+                                       "since 1970 and 'unixepoch', or a day and 'julianday'",
+                                       name_, excerpt_of(words_[0]), unit));
   }
 
   Functions* functions_;
@@ -133,8 +278,7 @@ class DateFunction {
   std::size_t time_at_;
   std::string_view format_;  // if it has one of its own
   std::string text_;
-  std::size_t count_ = 0;
-  std::string expression_;
+  std::vector<std::string> words_;  // the time and its modifiers, as SQLite gets them
 };
 
 // One of the two is zero.
@@ -199,7 +343,10 @@ Result<void> time_bucket(Functions& functions, const Call& call) {
   if (!ms) {
     sqlite3_stmt* own = TRY(functions.builtin(
         "CAST(round((julianday(?) - julianday('1970-01-01')) * 86400000) AS INTEGER)"));
-    sqlite3_bind_value(own, 1, call.arguments[1]);
+    std::string time(call.text(1));
+    cut_to_milliseconds(time);
+    warn_of_missing_day(functions, time);
+    sqlite3_bind_text(own, 1, time.c_str(), -1, SQLITE_TRANSIENT);
     const std::optional<std::string> digits = TRY(functions.text_of_builtin(own));
     if (digits) ms = std::strtod(digits->c_str(), nullptr);
   } else if (like_seconds(*ms) && !functions.has_warned("bucket")) {
