@@ -209,6 +209,11 @@ std::string Query::State::hint_for(const std::string& message, std::string_view 
       std::ranges::any_of(tokens, [](const Token& token) { return token.is("WITHIN"); })) {
     return "; a percentile is written percentile_cont(value ->> 'ms', 0.95)";
   }
+  if (tokens[1].is("SHOW")) return "; `moldau topic list` shows the tables";
+  if (same_but_for_case(message, "no such function: greatest") ||
+      same_but_for_case(message, "no such function: least")) {
+    return "; write max(a, b) or min(a, b), which are NULL if one argument is";
+  }
   if (message.ends_with("may not be modified")) return "; --into writes rows to a topic";
   const bool unreadable = message.ends_with("syntax error") || message.starts_with("unrecognized");
   if (!unreadable || !list_topics()) return {};
@@ -293,6 +298,7 @@ Result<void> Query::State::check_one_query(std::string_view sql) {
 
 // Until now no condition narrows a pass, so the program shows each of them.
 Result<void> Query::State::review(std::string_view body) {
+  TRY(internal::check_precedence(body));
   const internal::Program program = TRY(internal::program_of(database.get(), body));
   for (const internal::Instruction& one : program) {
     if (one.begins(internal::kNoDocumentPlan))
@@ -306,6 +312,8 @@ Result<void> Query::State::review(std::string_view body) {
   }
   if (found.decodes) decoding.use();
   std::ranges::move(internal::doubts_about_names(database.get(), body), std::back_inserter(doubts));
+  std::ranges::move(internal::doubts_about_selects(body, context.continuous),
+                    std::back_inserter(doubts));
   std::ranges::move(found.doubts, std::back_inserter(doubts));
   tables.narrowing = narrowing_for(body, found);
   return {};

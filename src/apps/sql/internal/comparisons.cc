@@ -15,8 +15,9 @@ void Comparisons::note_key(const Origin& origin, int affinity) {
 void Comparisons::compare(const Origin& left, const Origin& right, int affinity,
                           Relation relation) {
   const bool ordered = relation != Relation::kEqual;
+  const Relation mirrored = relation == Relation::kLess ? Relation::kGreater : Relation::kLess;
   for (const auto& [a, b] : {std::pair(&left, &right), std::pair(&right, &left)}) {
-    compare_forms(*a, *b, ordered, relation == (a == &left ? Relation::kGreater : Relation::kLess));
+    compare_instants(*a, *b, a == &left || !ordered ? relation : mirrored);
     if (a->is_text_of_time() && affinity < kTextAffinity) compare_time_text(*a, *b);
     if (!ordered) note_key(*a, affinity);
     if (a->sort == Sort::kMilliseconds) compare_time(*b, true);
@@ -50,32 +51,28 @@ void Comparisons::compare_time_text(const Origin& time, const Origin& other) {
   }
 }
 
-// Times are compared as text, so both must be written alike. `above`: the comparison is
-// time > other or time <= other.
-void Comparisons::compare_forms(const Origin& time, const Origin& other, bool ordered, bool above) {
-  constexpr std::string_view kHint = "; times are compared as text, so put datetime() around both";
-  const auto mixed = [&](const Origin& one, unsigned form, std::string_view what) {
-    const std::string rest = std::string(what).append(kHint);
-    if (one.sort == Sort::kField) findings_->doubt_field(one, form, "holds times " + rest);
-    if ((form_of_time(one.example) & form) != 0) findings_->doubt("the query has a time " + rest);
-  };
-  if (time.sort == Sort::kField && other.sort == Sort::kField) {
-    findings_->doubt("the fields " + excerpt_of(time.text) + " and " + excerpt_of(other.text) +
-                         " hold times with and without a T" + std::string(kHint),
-                     {{time.text, kTimeAfterT}, {other.text, kTimeAfterSpace}});
+void Comparisons::miss_fraction(const Origin& time) {
+  if (!time.cut_field) return;
+  findings_->doubt_field(
+      {.text = *time.cut_field}, kTimeWithFraction,
+      "has fractions of a second, which datetime() and unixepoch() drop; compare "
+      "and order the field itself, or write date_trunc('second', ...) around it "
+      "to say that this is meant");
+}
+
+void Comparisons::compare_instants(const Origin& time, const Origin& other, Relation relation) {
+  const bool literal = other.sort == Sort::kStringLiteral;
+  // Against a whole second, < and >= come out the same with the fraction and without.
+  if (relation != Relation::kLess || other.sort == Sort::kField ||
+      (literal && other.text.contains('.'))) {
+    miss_fraction(time);
   }
-  if (other.example.empty()) return;
-  const unsigned form = form_of_time(other.example);
-  if (form == kTimeAfterSpace) mixed(time, kTimeAfterT, "with a T, held against one with a space");
-  if ((form & kTimeAfterT) != 0 && time.sort == Sort::kField) {
-    mixed(time, kTimeAfterSpace, "with a space, held against one with a T");
-  }
-  if (form != 0 && other.example.ends_with('Z')) {
-    mixed(time, kTimeNotInUtc, "in another zone, held against one in UTC");
-  }
-  // A day's text is less than that of its midnight, where many buckets begin.
-  if (form == 0 && (!ordered || (above && among(time.text, {"time_bucket", "date_trunc"})))) {
-    mixed(time, kTimeAfterT | kTimeAfterSpace, "of day, held against a bare date");
+  const bool day = literal ? begins_with_day(other.text) && !other.text.contains(':')
+                           : other.sort == Sort::kDateText && other.text.ends_with("date");
+  if (day && relation == Relation::kEqual && time.sort == Sort::kField) {
+    findings_->doubt_field(time, kTimeOfDay,
+                           "holds times of day, and a bare date equals only its midnight; put "
+                           "date() around the field");
   }
 }
 
@@ -103,7 +100,7 @@ void Comparisons::compare_bytes(const Origin& column, const Origin& other, bool 
   if (ordered_as_text && other.is_number()) {
     findings_->doubt(
         fmt::format("the column {0} is compared with a number as text, where '10' is less than "
-                    "'9'; write CAST({0} AS REAL)",
+                    "'9'; write CAST({0} AS DECIMAL)",
                     column.text));
   }
   if (other.sort == Sort::kBlobLiteral) {
@@ -134,7 +131,7 @@ void Comparisons::compare_field(const Origin& field, const Origin& other, bool o
   if (other.is_number()) {
     findings_->doubt_field(field, ordered ? kAnyString : kNumericString,
                            "holds text, which is greater than any number that it is compared with; "
-                           "CAST(... AS REAL) makes it a number");
+                           "CAST(... AS DECIMAL) makes it a number");
   } else if (other.sort == Sort::kField) {
     findings_->doubt(
         fmt::format("the field {} holds numbers as text, and is compared with numbers in {}, "
@@ -155,18 +152,19 @@ void Comparisons::compare_field(const Origin& field, const Origin& other, bool o
 }
 
 void Comparisons::order(const Origin& origin, unsigned any) {
+  miss_fraction(origin);
   // Keys are names, whose order mostly only has to be the same each time.
   if (origin.sort == Sort::kBytes && origin.text == "value") {
     findings_->doubt_bytes(
         origin, {.any = any, .none = kOtherString},
-        "is ordered as text, where '10' comes before '9'; CAST({0} AS REAL) orders "
+        "is ordered as text, where '10' comes before '9'; CAST({0} AS DECIMAL) orders "
         "numbers by size");
   }
   if (origin.sort == Sort::kJson) findings_->doubt(json_hint(origin), {{origin.text, kAnyNumber}});
   if (origin.sort != Sort::kField) return;
   findings_->doubt_field(origin, any,
                          "holds numbers as text, where '10' comes before '9'; "
-                         "CAST(... AS REAL) orders them by size");
+                         "CAST(... AS DECIMAL) orders them by size");
   group(origin);
 }
 
@@ -174,7 +172,7 @@ void Comparisons::group(const Origin& origin) {
   if (origin.sort != Sort::kField) return;
   findings_->doubt("the field " + excerpt_of(origin.text) +
                        " holds numbers both with and without quotes, " +
-                       "and 7 is not '7'; CAST(... AS REAL) makes them alike",
+                       "and 7 is not '7'; CAST(... AS DECIMAL) makes them alike",
                    {{origin.text, kNumericString}, {origin.text, kAnyNumber}});
 }
 

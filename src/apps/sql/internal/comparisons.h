@@ -17,12 +17,14 @@ class Comparisons {
   void compare_time(const Origin& other, bool with_text);
   void mix_units(const Origin& field, unsigned like);
   void order(const Origin& origin, unsigned any = kUnevenStrings);
+  // For a use of a time in which the fraction of its second counts.
+  void miss_fraction(const Origin& time);
   void group(const Origin& origin);
   void note_key(const Origin& origin, int affinity);
 
  private:
   void compare_time_text(const Origin& time, const Origin& other);
-  void compare_forms(const Origin& time, const Origin& other, bool ordered, bool above);
+  void compare_instants(const Origin& time, const Origin& other, Relation relation);
   void compare_bytes(const Origin& column, const Origin& other, bool ordered_as_text);
   void compare_json(const Origin& json, const Origin& other);
   void compare_field(const Origin& field, const Origin& other, bool ordered);

@@ -8,15 +8,6 @@ namespace {
 // An expression of more fields is taken for unknown.
 constexpr std::size_t kSignsMax = 16;
 
-// Empty if the text does not begin with a day.
-std::string example_of_time(const std::string& function, const std::string& format) {
-  if (function == "time") return "";
-  if (among(function, {"date", "current_date"})) return "2026-01-31";
-  if (function != "strftime") return "2026-01-31 12:00:00Z";
-  constexpr std::string_view kDay = "%Y-%m-%d";
-  return format.starts_with(kDay) ? "2026-01-31" + format.substr(kDay.size()) : "";
-}
-
 }  // namespace
 
 Origin Computations::as_number(const Origin& origin, unsigned unless) {
@@ -33,7 +24,7 @@ Origin Computations::as_number(const Origin& origin, unsigned unless) {
   }
   if (origin.sort == Sort::kJson)
     findings_->doubt(json_hint(origin), {{origin.text, kAnyString | kBoolean}});
-  if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds};
+  if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds, .cut_field = origin.cut_field};
   if (origin.sort != Sort::kField) return origin.is_number() ? origin : Origin();
   findings_->doubt_field(
       origin, kOtherString,
@@ -48,6 +39,15 @@ void Computations::mean_division(const Origin& origin) {
 }
 
 Origin Computations::computed(char operation, const Origin& left, const Origin& right) {
+  if (left.sort == Sort::kJoinedText || right.sort == Sort::kJoinedText) {
+    findings_->doubt(
+        "SQLite does || before arithmetic, and computes with the joined text; put "
+        "parentheses around the arithmetic, or CAST the text to a number");
+  }
+  if (operation == 'S' && left.cut_field && right.cut_field) {
+    comparisons_->miss_fraction(left);
+    comparisons_->miss_fraction(right);
+  }
   const Origin a = as_number(left);
   const Origin b = as_number(right);
   if (operation == 'R') mean_division(a);
@@ -83,7 +83,7 @@ Origin Computations::computed_time(char operation, const Origin& a, const Origin
   const Origin& other = a.sort >= Sort::kSeconds ? b : a;
   const bool shifts = other.sort == Sort::kWhole && other.signs.empty() &&
                       (operation == 'A' || (operation == 'S' && &time == &a));
-  if (shifts && !other.is_seconds()) return {.sort = time.sort};
+  if (shifts && !other.is_seconds()) return {.sort = time.sort, .cut_field = time.cut_field};
   if (other.number == 1000 && operation == (time.sort == Sort::kSeconds ? 'M' : 'D')) {
     return {.sort = operation == 'M' ? Sort::kMilliseconds : Sort::kSeconds};
   }
@@ -121,18 +121,32 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
     return {.sort = Sort::kFraction};
   }
   if (name == "min" || name == "max") {
-    comparisons_->order(a);
+    // The greatest of cut times is the greatest time, cut.
+    if (!a.cut_field) comparisons_->order(a);
     return a.number ? Origin() : a;
   }
+  const Origin& time = name == "strftime" ? b : a;
+  const bool cuts =
+      among(name, {"unixepoch", "datetime"}) || (name == "strftime" && a.text == "%s");
+  const auto cut_field =
+      cuts && time.sort == Sort::kField ? std::optional(time.text) : std::nullopt;
   if (among(name, {"unixepoch", "julianday"}) || (name == "strftime" && a.text == "%s")) {
-    return {.sort = Sort::kSeconds, .text = name == "strftime" ? a.text : ""};
+    return {
+        .sort = Sort::kSeconds, .text = name == "strftime" ? a.text : "", .cut_field = cut_field};
   }
   if (!among(name, {"date", "time", "datetime", "strftime", "time_bucket", "date_trunc",
                     "current_date", "current_timestamp"})) {
     return {};
   }
-  if (!name.starts_with("current")) mean_division(name == "strftime" ? b : a);
-  return {.sort = Sort::kDateText, .text = name, .example = example_of_time(name, a.text)};
+  if (!name.starts_with("current")) mean_division(time);
+  return {.sort = Sort::kDateText, .text = name, .cut_field = cut_field};
+}
+
+void Computations::tested(const Origin& condition) {
+  if (condition.sort != Sort::kField) return;
+  findings_->doubt_field(condition, kOtherString,
+                         "holds text and stands for a condition, where even 'true' is false; "
+                         "compare it with a text");
 }
 
 Origin Computations::field(const Origin& path, bool quoted) {

@@ -15,6 +15,7 @@ class Computations {
   Origin cast(const Origin& origin, int affinity);
   // `whole_name` is as the program has it, as in max(1); `a` and `b` are the first arguments.
   Origin called(const std::string& whole_name, const Origin& a, const Origin& b);
+  void tested(const Origin& condition);
   // `quoted`: it is read with ->.
   Origin field(const Origin& path, bool quoted);
   // At the program's end: only then is it known which quotients are meant to be whole.

@@ -53,11 +53,7 @@ class Reviewer {
     if (code == "Integer") put(one.p2, {.sort = Sort::kWhole, .number = one.p1});
     if (code == "Int64") put(one.p2, {.sort = Sort::kWhole, .number = literal()});
     if (code == "Real") put(one.p2, {.sort = Sort::kFraction, .number = literal()});
-    if (code == "String8") {
-      put(one.p2, {.sort = Sort::kStringLiteral,
-                   .text = one.p4,
-                   .example = begins_with_day(one.p4) ? one.p4 : ""});
-    }
+    if (code == "String8") put(one.p2, {.sort = Sort::kStringLiteral, .text = one.p4});
     if (code == "Blob") {
       const bool text = std::ssize(one.p4) == one.p1 && is_text(base::as_bytes(one.p4));
       put(one.p2, {.sort = text ? Sort::kBlobLiteral : Sort::kUnknown});
@@ -119,6 +115,7 @@ class Reviewer {
 
   void follow_operators(const Instruction& one) {
     const std::string& code = one.opcode;
+    if (among(code, {"If", "IfNot", "Not", "IsTrue"})) computations_.tested(registers_[one.p1]);
     if (among(code, {"Eq", "Ne", "Lt", "Le", "Gt", "Ge"})) {
       comparisons_.compare(registers_[one.p3], registers_[one.p1], one.p5 & kAffinityMask,
                            among(code, {"Eq", "Ne"})   ? Relation::kEqual
@@ -133,7 +130,7 @@ class Reviewer {
     } else if (code == "Cast") {
       put(one.p1, computations_.cast(registers_[one.p1], one.p2));
     } else if (among(code, {"Concat", "And", "Or", "BitAnd", "BitOr", "ShiftLeft", "ShiftRight"})) {
-      put(one.p3, {});
+      put(one.p3, {.sort = code == "Concat" ? Sort::kJoinedText : Sort::kUnknown});
     } else if (among(code, {"Not", "BitNot", "IsTrue", "ZeroOrNull", "Rowid", "NewRowid",
                             "IdxRowid", "Sequence", "Count", "Variable", "RowData", "IntCopy"})) {
       put(one.p2, {.sort = code == "ZeroOrNull" ? Sort::kWhole : Sort::kUnknown});

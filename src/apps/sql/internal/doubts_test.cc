@@ -16,7 +16,7 @@ std::string warnings_of(const std::string& sql) {
   source.add("t", 0, "10",
              R"({"n":8,"r":0.5,"s":"10","mixed":"7","name":"n/a","zip":"60200","tags":["a"],)"
              R"("iso":"2026-01-31T08:00:00Z","sql":"2026-01-31 08:00:00","us":1769860801500000,)"
-             R"("local":"2026-01-31T08:00:00-05:00"})",
+             R"("local":"2026-01-31T08:00:00.5-05:00"})",
              1769860802500);
   source.add_topic("bare", 1);
   for (const char* value : {"9", "10"}) source.add("bare", 0, "k", value);
@@ -46,7 +46,7 @@ TEST(Doubts, AreRaisedForWhatMisleads) {
       {"SELECT max(value) FROM bare", "the column value is ordered as text"},
       {"SELECT 1 FROM t, json_each(t.value, '$.legs')", "has the field '$.legs'"},
       {"SELECT json_array_length(value, '$.legs') FROM t", "has the field '$.legs'"},
-      {"SELECT 1 FROM t WHERE value > 9", "CAST(value AS REAL)"},
+      {"SELECT 1 FROM t WHERE value > 9", "CAST(value AS DECIMAL)"},
       {"SELECT 1 FROM t WHERE key = x'61'", "equals no blob"},
       {"SELECT 1 FROM t WHERE value ->> 's' > 100", "'s' holds text"},
       {"SELECT 1 FROM t WHERE json_extract(value, '$.s') IN (9, 10, 11)", "'$.s' holds text"},
@@ -72,6 +72,19 @@ TEST(Doubts, AreRaisedForWhatMisleads) {
       {"SELECT 100 * sum(CASE WHEN key = 'a' THEN 1 ELSE 0 END) / count(*) FROM t", "fraction"},
       {"SELECT count(*) FILTER (WHERE key = 'a') / count(*) FROM t GROUP BY value", "fraction"},
       {"SELECT value ->> 'name' AS key, count(*) FROM t GROUP BY key", "the table's column"},
+      {"SELECT key, count(*) FROM t", "the column key is neither grouped"},
+      {"SELECT * FROM t GROUP BY key", "neither grouped"},
+      {"SELECT value ->> 'r', count(*) FROM t GROUP BY value ->> 'n'", "field 'r' is neither"},
+      {"SELECT key, min(offset), max(offset) FROM t", "neither grouped"},
+      {"SELECT key FROM t GROUP BY key HAVING offset > 0", "neither grouped"},
+      {"SELECT key FROM t GROUP BY key ORDER BY timestamp", "neither grouped"},
+      {"SELECT key, sum(offset) OVER () FROM t GROUP BY key", "neither grouped"},
+      {"SELECT a.key FROM t a, latest.t b GROUP BY b.key", "neither grouped"},
+      {"SELECT 1, (SELECT value FROM bare WHERE key = 'k')", "gives its first row"},
+      {"SELECT 1 UNION SELECT 2 INTERSECT SELECT 2", "before an INTERSECT"},
+      {"SELECT key || offset + 1 FROM t", "|| before arithmetic"},
+      {"SELECT CAST(key AS STRING) FROM t", "no type STRING"},
+      {"SELECT 1 FROM t WHERE value ->> 'name'", "stands for a condition"},
   };
   for (const auto& [sql, part] : cases) {
     const std::string said = warnings_of(sql);
@@ -100,24 +113,36 @@ TEST(Doubts, AreNotRaisedForWhatIsRight) {
            "SELECT value ->> 'name' AS key, count(*) FROM t GROUP BY 1 ORDER BY key",
            "SELECT sum(key), max(value), max(CAST(key AS INTEGER)) FROM t",
            "SELECT n AS key FROM (SELECT value ->> 'n' AS n FROM t) GROUP BY key",
+           "SELECT key, max(offset) FROM t GROUP BY partition ORDER BY max(offset)",
+           "SELECT upper(t.key) k, count(*) * 2 n FROM t GROUP BY (KEY) HAVING n > 0 ORDER BY k",
+           "SELECT key || 'x' AS k, CAST(count(*) AS DOUBLE PRECISION) FROM t GROUP BY k",
+           "SELECT key, max(offset, 1), count(*) FILTER (WHERE true) OVER w FROM t WINDOW w AS ()",
+           "SELECT sum(count(*)) OVER (PARTITION BY key) FROM t GROUP BY key COLLATE NOCASE",
+           "SELECT key, (SELECT count(*) + t.offset FROM bare) FROM t",
+           "SELECT b.value, count(*) FROM t a JOIN latest.t b ON a.key = b.key GROUP BY b.key",
+           "SELECT (SELECT value FROM latest.bare WHERE key = 'k') FROM t, (SELECT key FROM t)",
+           "SELECT key || (value ->> 'n'), value ->> 'n' || 'x', offset - value ->> 'n' FROM t",
+           "SELECT '[' || key || ']' ->> 0, -(value ->> 'n') FROM t",
            "EXPLAIN QUERY PLAN SELECT key AS key FROM t GROUP BY key",
        }) {
     EXPECT_EQ(warnings_of(sql), "") << sql;
   }
 }
 
+TEST(Doubts, RefuseAnOperatorThatTakesTheDocumentOfAField) {
+  for (const std::string column : {"value ->> 'n' || '/' || value ->> 's'", "key || t.value -> 'n'",
+                                   "key || decode(value) ->> 'n'", "iif(1, -value ->> 'n', 0)"}) {
+    const std::string said = warnings_of("SELECT " + column + " FROM t");
+    EXPECT_TRUE(said.starts_with("refused") && said.contains("parentheses")) << column << said;
+  }
+}
+
 TEST(Doubts, AreRaisedForTimesInUnlikeForms) {
   const std::initializer_list<std::pair<const char*, const char*>> cases{
-      {"value ->> 'iso' >= '2026-01-31 12:00'", "'iso' holds times with a T"},
-      {"value ->> 'iso' > datetime('now', '-1 hour')", "'iso' holds times with a T"},
-      {"value ->> 'sql' < '2026-01-31T07:00'", "'sql' holds times with a space"},
-      {"value ->> 'iso' < value ->> 'sql'", "with and without a T"},
-      {"value ->> 'local' < '2026-01-31T09:00:00Z'", "in another zone"},
       {"value ->> 'iso' = '2026-01-31'", "a bare date"},
-      {"datetime(timestamp) >= '2026-01-31T00:00:00'", "a time with a T"},
-      {"date_trunc('day', timestamp) = date('now')", "a bare date"},
-      {"date_trunc('day', timestamp) <= '2026-01-31'", "a bare date"},
-      {"date(timestamp) >= date_trunc('month', timestamp)", "a bare date"},
+      {"datetime(value ->> 'local') > '2026-01-31 13:00:00'", "fractions of a second"},
+      {"unixepoch(value ->> 'local') - unixepoch(value ->> 'iso') > 5", "fractions of a second"},
+      {"1 ORDER BY unixepoch(value ->> 'local')", "fractions of a second"},
       {"strftime('%H', timestamp) = 8", "gives text"},
       {"strftime('%H', timestamp) IN (8, 9, 10)", "gives text"},
       {"strftime('%s', value ->> 'iso') > 1769864000", "gives text"},
@@ -133,7 +158,8 @@ TEST(Doubts, AreRaisedForTimesInUnlikeForms) {
            "value ->> 'iso' >= '2026-01-31T12:00:00Z' OR value ->> 'iso' >= '2026-01-31'",
            "value ->> 'iso' > strftime('%Y-%m-%dT%H:%M:%SZ', 'now')",
            "value ->> 'sql' > datetime('now') OR value ->> 'local' > '2026-01-31T09:00'",
-           "datetime(value ->> 'local') > datetime('2026-01-31T09:00:00Z')",
+           "unixepoch(date_trunc('second', value ->> 'local')) > unixepoch(value ->> 'iso')",
+           "datetime(value ->> 'local') >= datetime('2026-01-31T09:00:00Z')",
            "date_trunc('day', timestamp) >= '2026-01-31' OR date(timestamp) = '2026-01-31'",
            "strftime('%H', timestamp) = '08' OR CAST(strftime('%H', timestamp) AS INTEGER) = 8",
            "strftime('%s', 'now') - 60 > value ->> 'sec'",

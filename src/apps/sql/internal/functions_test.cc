@@ -28,12 +28,13 @@ void expect_complaints(Expectations cases) {
 
 TEST(Functions, SearchText) {
   expect_results({
-      {"x'636166e920726566756e64' LIKE '%REFUND%', x'00ff6162' GLOB '*ab', x'ff61' REGEXP 'a$'",
+      {"x'636166e920726566756e64' LIKE '%refund%', x'00ff6162' GLOB '*ab', x'ff61' REGEXP 'a$'",
        "1|1|1"},
       {"'a%' LIKE 'a!%' ESCAPE '!', 'ab' LIKE 'a!%' ESCAPE '!', 'a%' LIKE 'aé%' ESCAPE 'é'",
        "1|0|1"},
       {"NULL LIKE 'a', 12 LIKE '1_', 'é' LIKE '_', 'ab' NOT REGEXP '^b', NULL REGEXP 'a'",
        "NULL|1|1|1|NULL"},
+      {"'a[*?]' LIKE '_[*?%'", "1"},
       {"instr('žluť', 'u'), instr(x'c5be75', x'75'), instr('a', 'b'), instr('', '')", "3|3|0|1"},
       {R"(regexp_extract('a=12;', '(\w)=(?<n>\d+)', 2), regexp_extract('a', 'b'))", "12|NULL"},
       {R"(regexp_replace('a1b22', '(\d+)', '<\1>'), regexp_replace('aAb', 'a', '', 'gi'))",
@@ -43,6 +44,7 @@ TEST(Functions, SearchText) {
       {"lower('ŽLUŤ@[Z'), upper('žluť`{z'), lower(1)", "žluť@[z|ŽLUŤ`{Z|1"},
   });
   expect_complaints({
+      {"'Won' LIKE 'w_n'", "1 warning: LIKE 'w_n' has matched only because it ignores case"},
       {"'a' REGEXP '('", "error: '(' is no regular expression of RE2: missing )"},
       {"'a' REGEXP printf('%.40000c', 'a')", "more than 32767 bytes"},
       {"regexp_extract('a', '(a)', 2)", "no group with the number '2'"},
@@ -59,7 +61,7 @@ TEST(Functions, TakeMillisecondsForDates) {
        "hour')",
        "2026-01-31|2026-01-31 12:00:01|13:00:01"},
       {"strftime('%H %f', 1769860801500), unixepoch(1769860801500)", "12 01.500|1769860801"},
-      {"date(1769860801, 'unixepoch'), date(2461072), date(NULL), date() = date('now')",
+      {"date(1769860801, 'unixepoch'), date(2461072.0), date(NULL), date() = date('now')",
        "2026-01-31|2026-01-31|NULL|1"},
       {"time_bucket('5 minutes', 1769861399999), time_bucket('5m', '2026-01-31T12:10:00Z')",
        "2026-01-31 12:05:00|2026-01-31 12:10:00"},
@@ -77,6 +79,51 @@ TEST(Functions, TakeMillisecondsForDates) {
       {"time_bucket(1769860801500, '1h')", "is no width"},
       {"time_bucket('1h', 'noon')", "error: a bucket needs"},
       {"time_bucket('1h', 1e300)", "error: a bucket needs"},
+  });
+}
+
+TEST(Functions, CutFractionsOff) {
+  for (const std::string time :
+       {"'2026-03-31T23:59:59.999999Z'", "'2026-03-31T18:59:59.9995-05:00'", "1775001599999.9",
+        "'1775001599999.999999'"}) {
+    expect_results({{"datetime(" + time + ", '+0 days')", "2026-03-31 23:59:59"},
+                    {"unixepoch(" + time + ")", "1775001599"},
+                    {"date_trunc('month', " + time + ")", "2026-03-01 00:00:00"}});
+    expect_complaints({{"strftime('%f', " + time + ")", "59.999 warning: "},
+                       {"julianday(" + time + ")", "finer than a millisecond"}});
+  }
+  expect_results({
+      {"date(1775001599.9999, 'unixepoch'), date(-0.0001, 'auto')", "2026-03-31|1969-12-31"},
+      {"strftime('%f', 1.001, 'unixepoch'), strftime('%f', '12:00:01.001000+01:00')",
+       "01.001|01.001"},
+  });
+  expect_complaints({{"date('2026-04-01', '-0.000001 seconds')", "finer than a millisecond"}});
+}
+
+TEST(Functions, AddMonthsWithoutRunningOver) {
+  expect_results({
+      {"date('2026-01-31', '+1 month'), date('2024-03-31', '-1 MONTHS')", "2026-02-28|2024-02-29"},
+      {"date('2024-02-29', '1 year'), date('2026-01-31', '+2 months')", "2025-02-28|2026-03-31"},
+      {"datetime(1769860801500, '+1 month', '+1 month')", "2026-03-28 12:00:01"},
+      {"date('2026-02-01T01:00+02:00', '+1 month'), date('2026-02-01', '-1 day', '+3 months')",
+       "2026-02-28|2026-04-30"},
+  });
+}
+
+TEST(Functions, TakeEarlyMillisecondsAndSayWhatTheyGuess) {
+  expect_results({
+      {"date(0), date(157766400000), date(-315619200001)", "1970-01-01|1975-01-01|1959-12-31"},
+      {"date(2461072, 'julianday'), date(julianday('2026-01-31') + 1), time(0.75)",
+       "2026-01-31|2026-02-01|06:00:00"},
+  });
+  expect_complaints({
+      {"date(20260131)", "1970-01-01 warning: date() takes '20260131' for milliseconds"},
+      {"date(2461072)", "2026-01-31 warning: date() takes '2461072' for a Julian day"},
+      {"date(157766400000, 'unixepoch')", "for seconds"},
+      {"date('2026-02-30')", "has no day"},
+      {"date_trunc('month', '2026-04-31')", "has no day"},
+      {"date(0, 'Europe/Prague')", "named zone"},
+      {"date('2026-01-31T12:00+01:00[Europe/Prague]')", "named zone"},
   });
 }
 

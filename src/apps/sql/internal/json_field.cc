@@ -27,6 +27,15 @@ unsigned likeness_to_time(std::string_view digits) {
   return like_seconds(time) ? kLikeSeconds : like_milliseconds(time) ? kLikeMilliseconds : 0;
 }
 
+unsigned form_of_time(std::string_view text) {
+  constexpr std::size_t kPoint = std::string_view("2026-01-31T12:00:00").size();
+  if (text.size() < kPoint - 3 || !begins_with_day(text)) return 0;
+  if (text.size() <= kPoint || text[kPoint] != '.') return kTimeOfDay;
+  const std::size_t at = text.find_first_not_of('0', kPoint + 1);
+  return kTimeOfDay |
+         (at != text.npos && text[at] > '0' && text[at] <= '9' ? kTimeWithFraction : 0);
+}
+
 unsigned kind_of_text(std::string_view text) {
   if (!is_numeric(text)) return kOtherString | form_of_time(text);
   return kNumericString | (is_json_integer(text) ? kWholeString | likeness_to_time(text) : 0);
@@ -72,16 +81,6 @@ bool begins_with_day(std::string_view text) {
   constexpr std::string_view kDay = "0000-00-00";
   const auto shape = [](char one) { return one >= '0' && one <= '9' ? '0' : one; };
   return std::ranges::equal(text.substr(0, kDay.size()), kDay, {}, shape);
-}
-
-unsigned form_of_time(std::string_view text) {
-  constexpr std::size_t kDayBytes = 10;
-  if (text.size() < kDayBytes + 3 || !begins_with_day(text)) return 0;
-  const std::string_view time = text.substr(kDayBytes);
-  if (time[0] != 'T' && time[0] != ' ') return 0;
-  const std::size_t sign = time.find_first_of("+-");
-  const bool shifted = sign != time.npos && time.find_first_not_of("0:", sign + 1) != time.npos;
-  return (time[0] == 'T' ? kTimeAfterT : kTimeAfterSpace) | (shifted ? kTimeNotInUtc : 0);
 }
 
 const char* json_type_of(std::string_view json) {

@@ -32,21 +32,19 @@ enum Held : std::uint16_t {
   kLikeMilliseconds = 1 << 10,
   kLikeMicroseconds = 1 << 11,  // or nanoseconds
   kArray = 1 << 12,
-  // Text that is a date with a time.
-  kTimeAfterT = 1 << 13,
-  kTimeAfterSpace = 1 << 14,
-  kTimeNotInUtc = 1 << 15,
+  kTimeOfDay = 1 << 13,  // text that is a date with a time
+  kTimeWithFraction = 1 << 14,
 };
 
 // Whether it begins as 2026-01-31 does.
 [[nodiscard]] bool begins_with_day(std::string_view text);
-// Which of the last three kinds the text is.
-[[nodiscard]] unsigned form_of_time(std::string_view text);
 
 // These stand in place of a path: for what decode() gives, and for whole keys and values.
 inline constexpr std::string_view kDecodedField = "$.[decoded";
 inline constexpr std::string_view kKeyField = "$.[key";
 inline constexpr std::string_view kValueField = "$.[value";
+// This one holds something once a division of whole numbers has left a remainder.
+inline constexpr std::string_view kRemainderField = "$.[remainder";
 
 class JsonFields {
  public:

@@ -26,17 +26,42 @@ bool groups_by(const std::vector<Token>& tokens, std::size_t alias) {
   return false;
 }
 
-// SQLite takes a type that it does not know for a number.
+// SQLite knows a type by a part of its name, and takes any other for a number.
+bool means_what_it_says(const Token& type) {
+  const std::string name(type.text);
+  const auto fits = [&](const char* part) { return sqlite3_strlike(part, name.c_str(), 0) == 0; };
+  const auto parts = {"%INT%",  "%CHAR%", "%LOB%", "%TEXT%", "%REAL%", "%FLOA%",
+                      "%DOUB%", "%DEC%",  "%NUM%", "BOOL%",  "LONG",   "%SIGNED"};
+  return !type.is("INTERVAL") && std::ranges::any_of(parts, fits);
+}
+
+// The token behind the name, the call or the brackets that begin here.
+const Token* past_primary(const Token* at) {
+  const int depth = at->depth;
+  if (at->kind == Token::Kind::kWord || at->kind == Token::Kind::kQuotedName) {
+    for (++at; at->is(".");) at += 2;
+  }
+  if (!at->is("(")) return at;
+  for (++at; at->depth > depth;) ++at;
+  return at + 1;
+}
+
+bool is_minus_sign(const Token* at) {
+  if (!at->is("-")) return false;
+  if (at[-1].kind == Token::Kind::kSymbol) return !at[-1].is(")");
+  return at[-1].is_one_of({"SELECT", "DISTINCT", "ALL", "WHERE", "ON", "HAVING", "BY", "CASE",
+                           "WHEN", "THEN", "ELSE", "AND", "OR", "NOT", "IS", "BETWEEN"});
+}
+
 std::optional<Doubt> doubt_about_casts(const std::vector<Token>& tokens) {
   for (std::size_t at = 1; at + 2 < tokens.size(); ++at) {
     if (!tokens[at].is("CAST") || !tokens[at + 1].is("(")) continue;
     const auto as = std::find_if(
         tokens.begin() + static_cast<std::ptrdiff_t>(at), tokens.end() - 1,
         [&](const Token& one) { return one.is("AS") && one.depth == tokens[at].depth + 1; });
-    if (as != tokens.end() - 1 &&
-        as[1].is_one_of({"DATE", "TIME", "DATETIME", "TIMESTAMP", "TIMESTAMPTZ"})) {
+    if (as != tokens.end() - 1 && !means_what_it_says(as[1])) {
       return Doubt{.warning = fmt::format("SQLite has no type {}, and this CAST gives a number; "
-                                          "write date(x), time(x) or datetime(x)",
+                                          "write CAST(x AS TEXT), date(x), datetime(x) or json(x)",
                                           as[1].text)};
     }
   }
@@ -44,6 +69,22 @@ std::optional<Doubt> doubt_about_casts(const std::vector<Token>& tokens) {
 }
 
 }  // namespace
+
+Result<void> check_precedence(std::string_view sql) {
+  for (const Token& token : tokens_of(sql)) {
+    const Token* sign = &token;
+    if (!sign->is("||") && !is_minus_sign(sign)) continue;
+    const Token* arrow = past_primary(sign + 1);
+    // An empty text before a document leaves it one.
+    if (!arrow->is_one_of({"->", "->>"}) || (sign[-1].text == "''" && !sign[-2].is("||"))) continue;
+    const std::string_view document(sign[1].text.begin(), arrow[-1].text.end());
+    return fail(ErrorKind::kQuery,
+                fmt::format("SQLite applies {0} to {1} before {2} takes the field; put parentheses "
+                            "around the field: {0} ({1} {2} {3})",
+                            sign->text, document, arrow->text, arrow[1].text));
+  }
+  return {};
+}
 
 std::vector<Doubt> doubts_about_names(sqlite3* database, std::string_view sql) {
   std::vector<Doubt> doubts;

@@ -32,6 +32,7 @@ enum class Sort : std::uint8_t {
   kSeconds,  // or any unit of time but Kafka's
   kMilliseconds,
   kDateText,
+  kJoinedText,  // of ||
   kStringLiteral,
   kBlobLiteral,  // of bytes that are text
   kBytes,        // the key or the value
@@ -44,8 +45,8 @@ struct Origin {
   std::string text;  // a literal, a path, or the column's name
   std::optional<double> number;
   std::vector<Sign> signs;
-  std::optional<std::size_t> quotient;  // of that division
-  std::string example;                  // of the time that a literal or a function gives as text
+  std::optional<std::size_t> quotient;   // of that division
+  std::optional<std::string> cut_field;  // whose time this is, without the fraction of its second
 
   [[nodiscard]] bool is_number() const {
     return sort >= Sort::kWhole && sort <= Sort::kMilliseconds;

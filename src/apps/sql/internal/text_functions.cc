@@ -64,6 +64,34 @@ Result<void> check_like_pattern(std::string_view pattern) {
   return fail(ErrorKind::kRecord, "LIKE or GLOB pattern too complex");
 }
 
+// GLOB is LIKE that counts case.
+std::string glob_for(std::string_view like, std::string_view escape) {
+  std::string glob;
+  for (; !like.empty(); like.remove_prefix(1)) {
+    const bool escaped = like.size() > escape.size() && like.starts_with(escape);
+    if (escaped) like.remove_prefix(escape.size());
+    const char one = like[0];
+    if (one == '*' || one == '?' || one == '[') {
+      glob += {'[', one, ']'};
+    } else {
+      glob += escaped ? one : one == '%' ? '*' : one == '_' ? '?' : one;
+    }
+  }
+  return glob;
+}
+
+void warn_of_case(Functions& functions, const Call& call, std::string_view escape) {
+  if (functions.has_warned("like")) return;
+  const std::string glob = glob_for(call.text(0), escape);
+  const auto matches = [&](std::string_view text) {
+    return sqlite3_strglob(glob.c_str(), text.data()) == 0;
+  };
+  if (any_reading(call, 1, matches)) return;
+  functions.warn("like", "LIKE " + excerpt_of(call.text(0)) +
+                             " has matched only because it ignores case; GLOB counts case, and "
+                             "lower() on both sides says that this is meant");
+}
+
 Result<void> match_like(Functions& functions, const Call& call) {
   if (call.has_null()) return {};
   const std::string_view pattern = call.text(0);
@@ -85,6 +113,7 @@ Result<void> match_like(Functions& functions, const Call& call) {
     return said && *said == "1";
   });
   if (!said) return fail(ErrorKind::kQuery, said.error().message);
+  if (found) warn_of_case(functions, call, escape);
   sqlite3_result_int(call.result, found ? 1 : 0);
   return {};
 }
