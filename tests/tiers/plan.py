@@ -231,6 +231,8 @@ def commands():
     yield program("commands", "sql", "tests/commands/sql.py", logs)
     yield program("commands", "analysts", "${MOLDAU_DUCKDB_PYTHON}", "tests/commands/analysts.py",
                   logs, needs=tools("duckdb"))
+    yield program("commands", "money", "${MOLDAU_DUCKDB_PYTHON}", "tests/commands/money/run.py",
+                  logs, needs=tools("duckdb"))
 
 
 def probe(tier, name, script, reason):
