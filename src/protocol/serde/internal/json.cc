@@ -124,6 +124,7 @@ class Document::Builder {
     std::vector<bool> dropped;
     for (std::size_t i = 1; i < count; ++i) {
       if (members[order_[i - 1]].key != members[order_[i]].key) continue;
+      document_.repeated_key_ = members[order_[i]].key;
       dropped.resize(count);
       dropped[order_[i - 1]] = true;
     }

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,6 +50,8 @@ class Document {
   // It stays where it is when the document moves.
   [[nodiscard]] const Value& root() const { return *root_; }
   [[nodiscard]] std::size_t heap_bytes() const { return heap_bytes_; }
+  // A key that one of its objects has more than once.
+  [[nodiscard]] std::optional<std::string_view> repeated_key() const { return repeated_key_; }
 
  private:
   class Builder;
@@ -60,6 +63,7 @@ class Document {
   std::span<std::byte> free_;
   std::size_t heap_bytes_ = 0;
   const Value* root_ = nullptr;
+  std::optional<std::string_view> repeated_key_;
 };
 
 struct Style {

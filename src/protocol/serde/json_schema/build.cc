@@ -110,6 +110,9 @@ struct Link {
   Node* from = nullptr;
   std::string_view target;
   Resource* within = nullptr;
+  // Up to draft 7 an $id beside the $ref does not change its base, which is then this one. Stored
+  // schemas rely on that $id, so it still counts for a $ref that would else lead nowhere.
+  Resource* outer = nullptr;
 };
 
 class Builder {
@@ -158,13 +161,20 @@ class Builder {
     return part;
   }
 
-  void cannot_check(const std::string& why) {
-    if (!model_.unchecked) model_.unchecked = error("The schema cannot check records: {}.", why);
+  void note_unordered(const Value& list) {
+    if (list.is(Kind::kArray)) model_.unordered.insert(&list);
+  }
+
+  void cannot_check(const std::string& what) {
+    if (model_.unchecked.size() == errors::kReportedMax) return;
+    Error one = error("Moldau cannot check {}.", what);
+    if (std::ranges::count(model_.unchecked, one.message, &Error::message) > 0) return;
+    model_.unchecked.push_back(std::move(one));
   }
 
   void mark_opaque(Node& node, std::string_view key) {
     node.opaque = key;
-    cannot_check(fmt::format("it has the keyword {}", key));
+    cannot_check(fmt::format("this use of the keyword {}", key));
   }
 
   Result<Resource*> load(const Source& source, std::string uri) {
@@ -209,19 +219,28 @@ class Builder {
     return resource;
   }
 
+  static const Value* find_fragment(const Resource& resource, std::string_view fragment) {
+    if (fragment.empty() || fragment.starts_with('/')) {
+      return follow_pointer(*resource.root, fragment);
+    }
+    const auto anchor = resource.anchors.find(fragment);
+    return anchor == resource.anchors.end() ? nullptr : anchor->second;
+  }
+
   Result<Node*> follow(const Link& link) {
     const std::string_view name = link.target.substr(0, link.target.find('#'));
     const std::string_view fragment =
         link.target.substr(std::min(name.size() + 1, link.target.size()));
-    Resource* resource = name.empty() ? link.within : TRY(find_resource(name, *link.within));
-    if (resource == nullptr) return &stand_in(resolve_uri(link.within->uri, name), fragment);
+    Resource* resource = nullptr;
     const Value* target = nullptr;
-    if (fragment.empty() || fragment.starts_with('/')) {
-      target = follow_pointer(*resource->root, fragment);
-    } else if (const auto anchor = resource->anchors.find(fragment);
-               anchor != resource->anchors.end()) {
-      target = anchor->second;
+    for (Resource* base : {link.outer, link.within}) {
+      if (base == nullptr || target != nullptr) continue;
+      resource = name.empty() ? base : TRY(find_resource(name, *base));
+      if (resource != nullptr) target = find_fragment(*resource, fragment);
+      // A bundled document may have the name of its own definition.
+      if (base == link.outer && target == link.within->root) target = nullptr;
     }
+    if (resource == nullptr) return &stand_in(resolve_uri(link.within->uri, name), fragment);
     if (target == nullptr) return refuse("The $ref {} leads nowhere.", cited(link.target));
     return in_field(read(*target, *resource), link.target);
   }
@@ -231,7 +250,7 @@ class Builder {
     node.opaque = "a $ref to a document that is not among its references";
     node.missing = *model_.missing_targets.insert(fmt::format("{}#{}", uri, fragment)).first;
     if (missing_.insert(uri).second) model_.missing.push_back(uri);
-    cannot_check(fmt::format("its $ref {} is not among its references", cited(uri)));
+    cannot_check(fmt::format("the $ref {}, which is not among the references", cited(uri)));
     return node;
   }
 
@@ -292,9 +311,12 @@ class Builder {
       const std::string_view key = member.key;
       if (only_ref && key != "$ref" && key != "definitions" && key != "$defs") continue;
       if (first_draft_with(key) > draft) {
-        cannot_check(fmt::format("the draft that $schema names has no keyword {}", key));
+        cannot_check(fmt::format("the keyword {} by the draft in $schema, which lacks it", key));
       }
       TRY(in_field(read_keyword(node, schema, member, resource), key));
+      if (key == "$ref" && only_ref && &resource != &outer && outer.root != &schema) {
+        links_.back().outer = &outer;
+      }
     }
     --depth_;
     return &node;
@@ -302,6 +324,7 @@ class Builder {
 
   Result<void> read_keyword(Node& node, const Value& schema, const Value& value, Resource& at) {
     const std::string_view key = value.key;
+    if (key == "type" || key == "required" || key == "enum") note_unordered(value);
     if (key == "type") return read_types(node, value);
     // Generators leave draft 3's "required": true behind, to which later drafts give no meaning.
     if (key == "required" && !value.is(Kind::kBoolean)) return read_required(node, value);
@@ -371,8 +394,9 @@ class Builder {
   // Where no other subschema looks at the same value, it means what is left over here.
   Result<void> read_unevaluated(Node& node, const Value& schema, const Value& value, Resource& at) {
     const Node* rest = TRY(read(value, at));
-    for (const std::string_view key : {"allOf", "anyOf", "oneOf", "if", "$ref", "contains",
-                                       "dependentSchemas", "dependencies"}) {
+    for (const std::string_view key :
+         {"allOf", "anyOf", "oneOf", "if", "$ref", "contains", "dependentSchemas", "dependencies",
+          "$dynamicRef", "$recursiveRef"}) {
       if (schema.find(key) != nullptr && !value.is_true()) mark_opaque(node, value.key);
     }
     const Node*& slot = value.key == "unevaluatedItems" ? node.other_items : node.other_properties;
@@ -420,6 +444,7 @@ class Builder {
     for (const Value& member : table.items) {
       Node* inner = nullptr;
       if (depends && member.is(Kind::kArray) && model_.nodes.size() < kSubschemasMax) {
+        note_unordered(member);
         inner = &add_node();
         TRY(in_field(read_required(*inner, member), member.key));
       } else {
@@ -439,15 +464,13 @@ class Builder {
     if (!is_new || failed_regexes_ > 3) return entry->second;
     auto compiled = compile_regex(text);
     if (!compiled) {
-      cannot_check(
-          fmt::format("RE2 cannot match the pattern {} ({})", cited(text), compiled.error()));
+      cannot_check(fmt::format("the pattern {} ({})", cited(text), compiled.error()));
     } else if (model_.regexes.size() > kPatternsMax ||
-               model_.instructions + compiled->instructions() > kPatternInstructionsMax) {
-      cannot_check(fmt::format("it has more than {} patterns, or they have over {} instructions",
+               model_.instructions + compiled->instructions > kPatternInstructionsMax) {
+      cannot_check(fmt::format("more than {} patterns, or {} instructions of patterns",
                                kPatternsMax, kPatternInstructionsMax));
     } else {
-      model_.instructions += compiled->instructions();
-      entry->second.steps_per_byte = steps_per_byte(text, *compiled);
+      model_.instructions += compiled->instructions;
       entry->second.compiled = std::move(*compiled);
     }
     if (!entry->second.compiled) ++failed_regexes_;

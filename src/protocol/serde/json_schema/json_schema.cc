@@ -45,15 +45,17 @@ class JsonSchema final : public Schema {
   Format format() const override { return Format::kJson; }
 
   std::string text(TextForm form) const override {
+    if (form == TextForm::kIdentity) return identity();
     std::string out;
     json::append(out, source_.document.root(), {.sorted = form == TextForm::kNormalized});
     return out;
   }
 
   std::size_t heap_bytes() const override {
-    std::size_t bytes = sizeof(*this) + source_.document.heap_bytes();
+    std::size_t bytes = sizeof(*this) + source_.document.heap_bytes() +
+                        model_.unordered.size() * base::map_entry_bytes<Unordered>();
     for (const auto& [text, regex] : model_.regexes) {
-      bytes += sizeof(regex) + (regex.compiled ? regex.compiled->heap_bytes_max() : 0);
+      bytes += sizeof(regex) + (regex.compiled ? regex.compiled->heap_bytes : 0);
     }
     for (const std::string& target : model_.missing_targets)
       bytes += 2 * base::heap_bytes(sizeof(target) + target.size());
@@ -64,9 +66,9 @@ class JsonSchema final : public Schema {
   std::vector<Error> cannot_read(const Schema& writer, Steps& left) const override {
     const Model& other = static_cast<const JsonSchema&>(writer).model_;
     // It also holds for keywords that cannot be compared.
-    const auto identity = [](const Source* one) { return identity_of(one->document.root()); };
+    const auto content = [](const Source* one) { return identity_of(one->document.root()); };
     if (model_.targets == other.targets &&
-        std::ranges::equal(model_.sources, other.sources, {}, identity, identity)) {
+        std::ranges::equal(model_.sources, other.sources, {}, content, content)) {
       return {};
     }
     return internal::within(left, kComparisonStepsMax, [&](Steps& steps) {
@@ -75,6 +77,7 @@ class JsonSchema final : public Schema {
   }
 
   std::span<const std::string> missing() const override { return model_.missing; }
+  std::vector<Error> unchecked() const override { return model_.unchecked; }
 
   Result<std::string_view> record_name(base::Bytes) const override {
     const json::Value* title = source_.document.root().find("title");
@@ -82,33 +85,67 @@ class JsonSchema final : public Schema {
   }
 
   Result<void> validate(base::Bytes payload, Steps& left) const override {
-    if (model_.unchecked) return std::unexpected(*model_.unchecked);
-    TRY(read(base::as_text(payload), left));
-    return {};
+    const json::Document document = TRY(read_unambiguous(base::as_text(payload)));
+    const Unchecked part = TRY(check(document, payload.size(), left));
+    if (!part) return {};
+    return refuse("The record depends on {}, which Moldau cannot check. Run moldau check.",
+                  cited(*part));
   }
 
   Result<void> to_json(base::Bytes payload, std::string& out) const override {
+    const auto document = TRY(json::Document::parse(base::as_text(payload), json::Source::kRecord));
     Steps left = INT64_MAX;
-    const json::Document document = TRY(read(base::as_text(payload), left));
+    // The record's writer may have understood such a schema otherwise.
+    if (model_.unchecked.empty()) TRY(check(document, payload.size(), left));
     json::append(out, document.root());
     return {};
   }
 
   Result<std::string> from_json(std::string_view text, std::string_view) const override {
+    const json::Document document = TRY(read_unambiguous(text));
+    Steps left = INT64_MAX;
+    TRY(check(document, text.size(), left));
     std::string payload;
-    TRY(to_json(base::as_bytes(text), payload));
+    json::append(payload, document.root());
     return payload;
   }
 
  private:
-  // A schema that cannot check records still lets them be read and written.
-  Result<json::Document> read(std::string_view text, Steps& left) const {
+  using Unchecked = std::optional<std::string_view>;
+
+  static Result<json::Document> read_unambiguous(std::string_view text) {
     json::Document document = TRY(json::Document::parse(text, json::Source::kRecord));
-    if (model_.unchecked) return document;
-    TRY(internal::within(left, kStepsPerRecord + kStepsPerByte * text.size(), [&](Steps& steps) {
-      return Validator(steps).validate(*model_.nodes[0], document.root());
-    }));
-    return document;
+    const auto key = document.repeated_key();
+    if (!key) return document;
+    return refuse("An object has the property {} twice, and readers differ in which they take.",
+                  cited(*key));
+  }
+
+  Result<Unchecked> check(const json::Document& document, std::size_t bytes, Steps& left) const {
+    const auto task = [&](Steps& steps) -> Result<Unchecked> {
+      Validator validator(steps);
+      TRY(validator.validate(*model_.nodes[0], document.root()));
+      return validator.unchecked();
+    };
+    return internal::within(left, kStepsPerRecord + kStepsPerByte * bytes, task);
+  }
+
+  // Each document once, with the names and numbers of those that it refers to.
+  std::string identity() const {
+    std::string out;
+    std::vector<const JsonSchema*> all{this};
+    std::map<const Schema*, std::size_t> numbers;
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      out += identity_of(all[i]->source_.document.root(), all[i]->model_.unordered);
+      std::map<std::string_view, const Schema*> by_name;
+      for (const Reference& one : all[i]->references_) by_name.emplace(one.name, one.schema.get());
+      for (const auto& [name, schema] : by_name) {
+        const auto [entry, is_new] = numbers.try_emplace(schema, all.size());
+        if (is_new) all.push_back(static_cast<const JsonSchema*>(schema));
+        out += fmt::format("{}:{}={};", name.size(), name, entry->second);
+      }
+    }
+    return out;
   }
 
   std::vector<Reference> references_;

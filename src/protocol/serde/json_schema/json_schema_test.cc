@@ -69,15 +69,15 @@ TEST(JsonSchema, ValidatesExactlyOrSaysThatItCannot) {
       {"{'multipleOf':0.01}", "19.991", "a multiple of 0.01"},
       {"{'maximum':9007199254740992}", "9007199254740993", "at most"},
       {"{'uniqueItems':true}", "[{'a':1,'b':2},{'b':2.0,'a':1}]", "[1]: The items must be unique"},
-      {"{'properties':{'a':{'type':'integer'}}}", "{'a':1,'\\u0061':'x'}", "a: The value is \"x\""},
+      {"{'properties':{'a':{'type':'integer'}}}", "{'a':1,'\\u0061':'x'}", "\"a\" twice"},
+      {"{'items':{'properties':{'a':{'minimum':0}}}}", "[{'a':-100,'a':5}]", "\"a\" twice"},
       {R"({'pattern':'^\\u00e9\\s[^]$'})", "'\\u00e9\\u00a0\\n'", ""},
       {"{'pattern':'^(a+)+$'}", "'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'",
        "does not match"},
-      {"{'pattern':'a)|(b'}", "1", "cannot check records"},
-      {"{'pattern':'^(?!a)'}", "1", "RE2 cannot match the pattern"},
-      {"{'allOf':[{}],'unevaluatedProperties':false}", "1", "keyword unevaluatedProperties"},
+      {"{'pattern':'a)|(b'}", "'a'", "cannot check"},
+      {"{'allOf':[{}],'unevaluatedProperties':false}", "{}", "unevaluatedProperties"},
       {"{'unevaluatedProperties':false}", "{'a':1}", "a: The schema has no such property"},
-      {"{'$schema':'http://json-schema.org/draft-04/schema#','const':1}", "1", "no keyword const"},
+      {"{'$schema':'http://json-schema.org/draft-04/schema#','const':1}", "2", "does not list"},
       {"{'prefixItems':[{'type':'null'}],'items':false}", "[null,1]", "[1]: The schema allows no"},
       {"{'$schema':'https://json-schema.org/draft/2020-12/schema','$ref':'#n','minimum':2,"
        "'$defs':{'n':{'$anchor':'n','type':'integer'}}}",
@@ -90,9 +90,86 @@ TEST(JsonSchema, ValidatesExactlyOrSaysThatItCannot) {
   }
 }
 
+TEST(JsonSchema, MatchesLookaheads) {
+  // What pydantic 2.13 writes for a Decimal, and for one with max_digits=5 and decimal_places=2.
+  const std::string_view any = R"(^(?!^[-+.]*$)[+-]?0*\\d*\\.?\\d*$)";
+  const std::string_view bounded =
+      R"(^(?!^[-+.]*$)[+-]?0*(?:\\d{0,3}|(?=[\\d.]{1,6}0*$)\\d{0,3}\\.\\d{0,2}0*$))";
+  const Case cases[] = {
+      {any, "-1.50", ""},
+      {any, "-.", "does not match"},
+      {any, "1.5x", "does not match"},
+      {bounded, "123.45", ""},
+      {bounded, "", "does not match"},
+      {R"(^0*(?=[\\d.]{1,4}0*$)\\d*\\.\\d*$)", "001.2300", ""},
+      {R"(^0*(?=[\\d.]{1,4}0*$)\\d*\\.\\d*$)", "001.234", "does not match"},
+      {"^((?!ab).)*$", "ba\\u00e9b", ""},
+      {"^((?!ab).)*$", "bab", "does not match"},
+      {"^(?=a)(a*b?)*c", "aabbac", ""},
+      {R"((?!\\u00e9)\\p{L}\\B)", "\\u00e9", "does not match"},
+      {R"((?!\\u00e9)\\p{L}\\B)", "\\u00e8", ""},
+      {"(?=a)(((){999}){999}){999}", "a", "cannot check"},
+      {R"((?=a)(a)\\1)", "aa", "cannot check"},
+  };
+  for (const Case& one : cases) {
+    const SchemaPtr parsed = schema(fmt::format("{{'pattern':'{}'}}", one.schema));
+    EXPECT_TRUE(says(why_invalid(parsed, fmt::format("'{}'", one.other)), one.part)) << one.schema;
+  }
+}
+
+TEST(JsonSchema, ChecksTheRulesBesideOneThatItCannot) {
+  constexpr std::string_view kOpen = "cannot check";
+  const Case cases[] = {
+      {"{'properties':{'a':?,'b':{'minimum':1}}}", "{'b':1}", ""},
+      {"{'properties':{'a':?,'b':{'minimum':1}}}", "{'a':'x','b':1}", kOpen},
+      {"{'properties':{'a':?,'b':{'minimum':1}}}", "{'a':'x','b':0}", "at least 1"},
+      {"{'not':?}", "'x'", kOpen},
+      {"{'if':?,'then':false}", "'x'", kOpen},
+      {"{'anyOf':[?,{}]}", "'x'", ""},
+      {"{'oneOf':[?,{}]}", "'x'", kOpen},
+      {"{'oneOf':[?,{},{}]}", "'x'", "more than one"},
+      {"{'contains':?,'maxContains':1}", "['x','y']", kOpen},
+      {"{'propertyNames':?}", "{'x':1}", kOpen},
+      {"{'items':?,'patternProperties':{'(?<!a)':false}}", "{'x':1}", kOpen},
+  };
+  for (const Case& one : cases) {
+    std::string text(one.schema);
+    const SchemaPtr parsed = schema(text.replace(text.find('?'), 1, "{'pattern':'(?<!a)'}"));
+    EXPECT_EQ(parsed->unchecked().size(), 1U);
+    EXPECT_TRUE(says(why_invalid(parsed, one.other), one.part)) << text;
+    const std::string refusal = error_of(parsed->from_json(json_of(one.other), ""));
+    EXPECT_TRUE(says(refusal, one.part == kOpen ? "" : one.part)) << text;
+  }
+}
+
+TEST(JsonSchema, AnIdBesideARefChangesItsBaseOnlyInLaterDrafts) {
+  const auto with = [](std::string_view draft, std::string_view outer) {
+    return schema(fmt::format(
+        "{{'$schema':'{}','$defs':{{'{}':{{'type':'number'}}}},'allOf':[{{'$id':'inner',"
+        "'$ref':'#/$defs/a','$defs':{{'a':{{'type':'string'}}}}}}]}}",
+        draft, outer));
+  };
+  EXPECT_TRUE(says(why_invalid(with("draft-07", "a"), "'x'"), "of type number"));
+  EXPECT_EQ(why_invalid(with("2020-12", "a"), "'x'"), "");
+  EXPECT_EQ(why_invalid(with("draft-07", "b"), "'x'"), "");
+}
+
+TEST(JsonSchema, ItsIdentityHasNumbersByValueAndOnlyTheOrderThatCounts) {
+  const auto of = [](std::string_view text, std::string_view referred = "{}") {
+    return schema(text, {{"r", schema(referred)}})->text(TextForm::kIdentity);
+  };
+  EXPECT_EQ(of("{'multipleOf':0.00000001,'maximum':1e2}"), of("{'maximum':100,'multipleOf':1E-8}"));
+  EXPECT_EQ(of("{'required':['a','b'],'enum':[1,2]}"), of("{'required':['b','a'],'enum':[2,1]}"));
+  EXPECT_NE(of("{'const':{'enum':[1,2]}}"), of("{'const':{'enum':[2,1]}}"));
+  EXPECT_NE(of("{'items':[true,false]}"), of("{'items':[false,true]}"));
+  EXPECT_NE(of("{'maximum':9007199254740992}"), of("{'maximum':9007199254740993}"));
+  EXPECT_EQ(of("{'$ref':'r'}", "{'const':1}"), of("{'$ref':'r'}", "{'const':1.0}"));
+  EXPECT_NE(of("{'$ref':'r'}", "{'const':1}"), of("{'$ref':'r'}", "{'const':2}"));
+}
+
 TEST(JsonSchema, DecodesAlsoWhatItCannotCheck) {
   std::string out;
-  EXPECT_TRUE(schema("{'pattern':'(?!a)'}")->to_json(base::as_bytes("[1.10,\n -2e3]"), out));
+  EXPECT_TRUE(schema("{'pattern':'(?<!a)'}")->to_json(base::as_bytes("[1.10,\n -2e3]"), out));
   EXPECT_FALSE(schema("{'type':'null'}")->to_json(base::as_bytes("1"), out));
   EXPECT_EQ(out, "[1.10,-2e3]");
 }

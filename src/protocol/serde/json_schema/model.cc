@@ -16,10 +16,18 @@ constexpr std::array<std::pair<std::string_view, Types>, 7> kTypeNames = {{
     {"null", kNull},
 }};
 
-void append_identity(std::string& out, const json::Value& value) {
+void append_identity(std::string& out, const json::Value& value, const Unordered& unordered) {
   const auto append_text = [&out](std::string_view text) {
     out.append(std::to_string(text.size())).append(":").append(text);
   };
+  if (value.is(json::Kind::kArray) && unordered.contains(&value)) {
+    std::set<std::string> items;
+    for (const json::Value& item : value.items) items.insert(identity_of(item));
+    out += '{';
+    for (const std::string& item : items) out += item;
+    out += '}';
+    return;
+  }
   out += static_cast<char>('a' + std::to_underlying(value.kind));
   if (value.is(json::Kind::kNumber)) {
     const json::Decimal number = json::Decimal::parse(value.text);
@@ -32,7 +40,7 @@ void append_identity(std::string& out, const json::Value& value) {
     const json::Value& item = value.is(json::Kind::kObject) ? value.sorted(i) : value.items[i];
     out += ',';
     append_text(item.key);
-    append_identity(out, item);
+    append_identity(out, item, unordered);
   }
   out += ';';
 }
@@ -57,9 +65,9 @@ std::string described(Types types) {
   return text;
 }
 
-std::string identity_of(const json::Value& value) {
+std::string identity_of(const json::Value& value, const Unordered& unordered) {
   std::string out;
-  append_identity(out, value);
+  append_identity(out, value, unordered);
   return out;
 }
 

@@ -11,12 +11,14 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "pattern/compact.h"
 #include "serde/internal/decimal.h"
 #include "serde/internal/errors.h"
 #include "serde/internal/json.h"
+#include "serde/json_schema/lookahead.h"
 #include "serde/schema.h"
 
 namespace moldau::serde::json_schema {
@@ -32,7 +34,7 @@ inline constexpr std::size_t kSubschemasMax = 50'000;
 inline constexpr std::size_t kLoadedBytesMax = 4 * kSchemaBytesMax;
 inline constexpr std::size_t kUriBytesMax = 1024;
 inline constexpr std::size_t kIdsMax = 10'000;
-// A schema beyond these two is registered, but cannot check records.
+// A schema beyond these two is registered, but its further patterns cannot be checked.
 inline constexpr std::size_t kPatternsMax = 256;
 inline constexpr std::size_t kPatternInstructionsMax = 200'000;
 inline constexpr std::size_t kComparisonStepsMax = 2'000'000;
@@ -53,8 +55,10 @@ inline constexpr Types kAnyType = 127;
 [[nodiscard]] Types types_named(std::string_view name);
 // "string or null"
 [[nodiscard]] std::string described(Types types);
+// Arrays whose order has no meaning.
+using Unordered = std::set<const json::Value*>;
 // Equal for values that JSON Schema holds equal, such as 1 and 1.0.
-[[nodiscard]] std::string identity_of(const json::Value& value);
+[[nodiscard]] std::string identity_of(const json::Value& value, const Unordered& unordered = {});
 // As JSON, cut if it is long.
 [[nodiscard]] std::string shown(const json::Value& value);
 
@@ -77,16 +81,22 @@ struct NumberRule {
   [[nodiscard]] std::string text() const;
 };
 
+struct CompiledRegex {
+  std::variant<pattern::Compact, LookaheadPattern> program;
+  std::size_t instructions = 0;
+  std::size_t steps_per_byte = 0;  // at worst
+  std::size_t heap_bytes = 0;      // the same
+
+  [[nodiscard]] bool matches(std::string_view text) const;
+};
+
 struct Regex {
   std::string_view text;
-  std::optional<pattern::Compact> compiled;  // none if RE2 cannot match it
-  std::size_t steps_per_byte = 0;            // at worst
+  std::optional<CompiledRegex> compiled;  // none if it cannot be checked
 };
 
 // The pattern is ECMA-262's, and may match anywhere in a text. The error is a clause.
-[[nodiscard]] std::expected<pattern::Compact, std::string> compile_regex(std::string_view text);
-
-[[nodiscard]] std::size_t steps_per_byte(std::string_view text, const pattern::Compact& compiled);
+[[nodiscard]] std::expected<CompiledRegex, std::string> compile_regex(std::string_view text);
 
 // A value must meet all of it. A null pointer demands nothing.
 struct Node {
@@ -146,7 +156,8 @@ struct Model {
   std::vector<std::uint32_t> targets;  // of each $ref
   std::set<std::string> missing_targets;
   std::vector<std::string> missing;  // the documents of those
-  std::optional<Error> unchecked;    // why it cannot validate records
+  std::vector<Error> unchecked;
+  Unordered unordered;
 };
 
 using NamedSources = std::span<const std::pair<std::string_view, const Source*>>;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/result.h"
 #include "serde/json_schema/model.h"
 
 namespace moldau::serde::json_schema {
@@ -41,10 +42,8 @@ std::string take_escape(std::string_view& text, bool in_class) {
   return std::string(escape);
 }
 
-}  // namespace
-
-std::expected<pattern::Compact, std::string> compile_regex(std::string_view text) {
-  if (text.size() > pattern::kTextBytesMax) return pattern::Compact::compile(text);
+std::expected<std::string, std::string> in_re2_syntax(std::string_view text) {
+  if (text.size() > pattern::kTextBytesMax) return std::unexpected("it is too long");
   std::string out;
   bool in_class = false;
   int open = 0;
@@ -65,7 +64,7 @@ std::expected<pattern::Compact, std::string> compile_regex(std::string_view text
   }
   // Else the text could close the group that it is put in.
   if (open != 0 || in_class) return std::unexpected("its brackets do not match");
-  return pattern::Compact::compile("(?s:.*)(?:" + out + ")(?s:.*)");
+  return out;
 }
 
 // A pattern like ^.{1,1000}$ has a long program, but a match is at only a few places of it at once.
@@ -74,6 +73,27 @@ std::size_t steps_per_byte(std::string_view text, const pattern::Compact& compil
   const bool is_narrow = text.starts_with('^') && text.find_first_of("(|") == text.npos &&
                          std::ranges::count_if(text, repeats) <= 1;
   return std::min<std::size_t>(compiled.instructions(), is_narrow ? 16 * text.size() : SIZE_MAX);
+}
+
+}  // namespace
+
+std::expected<CompiledRegex, std::string> compile_regex(std::string_view text) {
+  const auto compiled = [](const auto& program, std::size_t steps) {
+    return CompiledRegex{.program = program,
+                         .instructions = program.instructions(),
+                         .steps_per_byte = steps,
+                         .heap_bytes = program.heap_bytes_max()};
+  };
+  const std::string translated = TRY(in_re2_syntax(text));
+  const auto plain = pattern::Compact::compile("(?s:.*)(?:" + translated + ")(?s:.*)");
+  if (plain) return compiled(*plain, steps_per_byte(text, *plain));
+  if (!text.contains("(?=") && !text.contains("(?!")) return std::unexpected(plain.error());
+  const LookaheadPattern ahead = TRY(LookaheadPattern::compile(translated));
+  return compiled(ahead, ahead.instructions());
+}
+
+bool CompiledRegex::matches(std::string_view text) const {
+  return std::visit([text](const auto& one) { return one.matches(text); }, program);
 }
 
 }  // namespace moldau::serde::json_schema

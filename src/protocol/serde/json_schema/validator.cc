@@ -36,14 +36,20 @@ Result<void> Validator::validate(const Node& node, const json::Value& value) {
   return {};
 }
 
+std::optional<std::string_view> Validator::unchecked() const {
+  return doubts_ > 0 ? std::optional(unchecked_) : std::nullopt;
+}
+
 std::optional<bool> Validator::accepts(const Node& node, const json::Value& value) {
-  const bool ok = trial(node, value);
-  return std::exchange(gave_up_, std::nullopt) ? std::nullopt : std::optional(ok);
+  const Fit fit = trial(node, value);
+  if (std::exchange(gave_up_, std::nullopt) || fit == Fit::kPerhaps) return std::nullopt;
+  return fit == Fit::kYes;
 }
 
 std::optional<bool> Validator::finds(const Regex& regex, std::string_view text) {
-  const bool found = matches(regex, text);
-  return std::exchange(gave_up_, std::nullopt) ? std::nullopt : std::optional(found);
+  const Fit fit = matches(regex, text);
+  if (std::exchange(gave_up_, std::nullopt) || fit == Fit::kPerhaps) return std::nullopt;
+  return fit == Fit::kYes;
 }
 
 template <class Describe>
@@ -66,22 +72,39 @@ bool Validator::spend(std::size_t steps) {
             kStepsPerRecord, kStepsPerByte));
 }
 
-bool Validator::matches(const Regex& regex, std::string_view text) {
-  if (!regex.compiled) return give_up(error("RE2 cannot match {}.", cited(regex.text)));
-  return spend(1 + regex.steps_per_byte * (text.size() + 1) / 64) && regex.compiled->matches(text);
+Validator::Fit Validator::matches(const Regex& regex, std::string_view text) {
+  if (!regex.compiled) {
+    unchecked_ = regex.text;
+    return spend(1) ? Fit::kPerhaps : Fit::kNo;
+  }
+  const bool found = spend(1 + regex.compiled->steps_per_byte * (text.size() + 1) / 64) &&
+                     regex.compiled->matches(text);
+  return found ? Fit::kYes : Fit::kNo;
 }
 
-bool Validator::trial(const Node& node, const json::Value& value) {
+Validator::Fit Validator::trial(const Node& node, const json::Value& value) {
   const bool was_in_trial = std::exchange(in_trial_, true);
+  const std::size_t doubts = doubts_;
   const bool ok = fits(&node, value);
   in_trial_ = was_in_trial;
-  return ok;
+  const bool is_sure = std::exchange(doubts_, doubts) == doubts;
+  if (!ok) return Fit::kNo;
+  return is_sure ? Fit::kYes : Fit::kPerhaps;
+}
+
+bool Validator::may_hold(Fit fit) {
+  if (fit == Fit::kPerhaps) ++doubts_;
+  return fit != Fit::kNo;
 }
 
 bool Validator::fits(const Node* node, const json::Value& value) {
   if (node == nullptr) return true;
   if (!spend(1 + value.text.size() / 32)) return false;
-  if (!node->opaque.empty()) return give_up(error("{} cannot be checked.", node->opaque));
+  const std::size_t doubts = doubts_;
+  if (!node->opaque.empty()) {
+    unchecked_ = node->opaque;
+    ++doubts_;
+  }
   if (depth_ == kVisitDepthMax) {
     return give_up(error("Subschemas lead to each other more than {} deep.", kVisitDepthMax));
   }
@@ -95,7 +118,7 @@ bool Validator::fits(const Node* node, const json::Value& value) {
   const bool ok = fits_anew(*node, value);
   --depth_;
   constexpr std::int64_t kWorthRemembering = 16;
-  if (node->is_shared && !gave_up_ && before - steps_ > kWorthRemembering) {
+  if (node->is_shared && !gave_up_ && doubts_ == doubts && before - steps_ > kWorthRemembering) {
     if (known_.size() == kRememberedMax) known_.clear();
     known_[{node, &value}] = ok;
   }
@@ -124,11 +147,15 @@ bool Validator::fits_anew(const Node& node, const json::Value& value) {
     if (!fits(part, value)) return false;
   }
   if (!node.choices.empty() && !fits_choices(node, value)) return false;
-  if (node.negated != nullptr && trial(*node.negated, value)) {
+  const Fit negated = node.negated == nullptr ? Fit::kNo : trial(*node.negated, value);
+  if (negated == Fit::kYes) {
     return fail([] { return error("The value fits the schema under \"not\"."); });
   }
-  return node.condition == nullptr ||
-         fits(trial(*node.condition, value) ? node.if_met : node.if_not_met, value);
+  if (negated == Fit::kPerhaps) ++doubts_;
+  if (node.condition == nullptr) return true;
+  const Fit met = trial(*node.condition, value);
+  if (met == Fit::kPerhaps) return may_hold(met);
+  return fits(met == Fit::kYes ? node.if_met : node.if_not_met, value);
 }
 
 bool Validator::fits_count(Range range, std::size_t count, std::string_view what) {
@@ -157,7 +184,7 @@ bool Validator::fits_string(const Node& node, const json::Value& value) {
         std::ranges::count_if(value.text, [](char c) { return (c & 0xc0) != 0x80; });
     if (!fits_count(node.length, static_cast<std::size_t>(length), "characters")) return false;
   }
-  return node.regex == nullptr || matches(*node.regex, value.text) || fail([&] {
+  return node.regex == nullptr || may_hold(matches(*node.regex, value.text)) || fail([&] {
            return error("{} does not match the pattern {}.", shown(value), cited(node.regex->text));
          });
 }
@@ -167,6 +194,7 @@ bool Validator::fits_array(const Node& node, const json::Value& value) {
   if (node.item(0) == nullptr && !node.unique_items && node.contains == nullptr) return true;
   std::set<std::string> seen;
   std::size_t contained = 0;
+  bool is_counted = true;
   for (std::size_t i = 0; i < value.items.size(); ++i) {
     const json::Value& item = value.items[i];
     bool ok = spend(1) && fits(node.item(i), item);
@@ -179,9 +207,11 @@ bool Validator::fits_array(const Node& node, const json::Value& value) {
       if (!in_trial_) in_item(error_, i);
       return false;
     }
-    if (node.contains != nullptr && trial(*node.contains, item)) ++contained;
+    const Fit fit = node.contains == nullptr ? Fit::kNo : trial(*node.contains, item);
+    if (may_hold(fit)) ++contained;
+    if (fit == Fit::kPerhaps) is_counted = false;
   }
-  return node.contains == nullptr ||
+  return node.contains == nullptr || !is_counted ||
          fits_count(node.contained, contained, "items that fit \"contains\"");
 }
 
@@ -213,16 +243,18 @@ bool Validator::fits_property(const Node& node, const json::Value& member) {
     // The name has no lasting address to be remembered by.
     Validator of_name(steps_);
     const json::Value name{.kind = json::Kind::kString, .text = member.key};
-    const bool ok = of_name.trial(*node.property_names, name);
+    const Fit fit = of_name.trial(*node.property_names, name);
     if (of_name.gave_up_) return give_up(*of_name.gave_up_);
-    if (!ok) return fail([] { return error("The name does not fit propertyNames."); });
+    if (fit == Fit::kPerhaps) unchecked_ = of_name.unchecked_;
+    if (!may_hold(fit)) return fail([] { return error("The name does not fit propertyNames."); });
   }
   const auto declared = node.properties.find(member.key);
   bool is_known = declared != node.properties.end();
   if (is_known && !fits(declared->second, member)) return false;
   for (const auto& [regex, inner] : node.pattern_properties) {
-    if (!matches(*regex, member.key)) continue;
-    if (!fits(inner, member)) return false;
+    const Fit applies = matches(*regex, member.key);
+    if (!may_hold(applies)) continue;
+    if (applies == Fit::kYes && !fits(inner, member)) return false;
     is_known = true;
   }
   if (is_known || node.other_properties == nullptr) return true;
@@ -231,11 +263,16 @@ bool Validator::fits_property(const Node& node, const json::Value& member) {
 }
 
 bool Validator::fits_choices(const Node& node, const json::Value& value) {
+  const std::size_t decisive = node.exactly_one ? 2 : 1;
   std::size_t fitting = 0;
+  bool is_counted = true;
   for (const Node* choice : node.choices) {
     if (gave_up_) return false;
-    if (trial(*choice, value) && ++fitting == (node.exactly_one ? 2 : 1)) break;
+    const Fit fit = trial(*choice, value);
+    if (fit == Fit::kPerhaps) is_counted = false;
+    if (fit == Fit::kYes && ++fitting == decisive) break;
   }
+  if (fitting < decisive && !is_counted) return may_hold(Fit::kPerhaps);
   if (fitting == 1 || in_trial_) return fitting == 1;
   if (fitting > 1)
     return fail([] { return error("The value fits more than one choice of oneOf."); });

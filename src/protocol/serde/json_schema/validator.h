@@ -21,12 +21,17 @@ class Validator {
   // Takes what it spends off `steps`.
   explicit Validator(std::int64_t& steps) : steps_(steps) {}
 
+  // A value passes unless it breaks a rule, whatever the parts that cannot be checked would say.
   [[nodiscard]] Result<void> validate(const Node& node, const json::Value& value);
+  // After a value has passed: a keyword or pattern that might have refused it.
+  [[nodiscard]] std::optional<std::string_view> unchecked() const;
   // Nothing if it cannot tell.
   [[nodiscard]] std::optional<bool> accepts(const Node& node, const json::Value& value);
   [[nodiscard]] std::optional<bool> finds(const Regex& regex, std::string_view text);
 
  private:
+  enum class Fit : std::uint8_t { kNo, kPerhaps, kYes };
+
   // These return false after they have set the error, which a trial leaves out.
   bool fits(const Node* node, const json::Value& value);
   bool fits_anew(const Node& node, const json::Value& value);
@@ -37,16 +42,21 @@ class Validator {
   bool fits_property(const Node& node, const json::Value& member);
   bool fits_choices(const Node& node, const json::Value& value);
   bool fits_count(Range range, std::size_t count, std::string_view what);
-  bool trial(const Node& node, const json::Value& value);
-  bool matches(const Regex& regex, std::string_view text);
   bool spend(std::size_t steps);
   bool give_up(Error why);
   template <class Describe>
   bool fail(Describe describe);
 
+  Fit trial(const Node& node, const json::Value& value);
+  Fit matches(const Regex& regex, std::string_view text);
+  // False for kNo. Counts kPerhaps as a doubt.
+  bool may_hold(Fit fit);
+
   std::int64_t& steps_;
   std::size_t depth_ = 0;
   bool in_trial_ = false;
+  std::size_t doubts_ = 0;
+  std::string_view unchecked_;    // the last that was met
   std::optional<Error> gave_up_;  // overrides every verdict
   Error error_;
   // Of shared nodes, which would else be tried once for each way that leads to them.
