@@ -183,6 +183,7 @@ Result<Call> Call::parse(std::string_view method, std::string_view target) {
       std::string value = TRY(unescaped(pair.substr(std::min(end + 1, pair.size())), true));
       call.query.emplace_back(pair.substr(0, end), std::move(value));
     }
+    TRY(check_options(call));
     return call;
   }
   if (has_path) return refuse(Code::kWrongMethod, "This path does not take that method.");

@@ -180,7 +180,7 @@ TEST_F(RegistryTest, EachLevelComparesItsDirectionsAndVersions) {
     EXPECT_EQ(got, expected) << name;
   }
   level("FULL_TRANSITIVE");
-  EXPECT_EQ(add("grown", kRequired), "409");
+  EXPECT_EQ(add("grown", kRequired), "40901");
   EXPECT_TRUE(message_of(last_.response).contains("cannot read version 1"));
   EXPECT_EQ(call("POST /compatibility/subjects/grown/versions/2?verbose=True", body(kRequired)),
             R"({"is_compatible":true,"messages":[]})");
@@ -194,16 +194,18 @@ TEST_F(RegistryTest, DeletionIsSoftFirstAndFreesNoId) {
   EXPECT_EQ(call("DELETE /subjects/a/versions/latest"), "2");
   EXPECT_EQ(call("DELETE /subjects/a/versions/2"), "40406");
   EXPECT_EQ(call("GET /subjects/a/versions?deleted_only=true"), "[2]");
+  EXPECT_EQ(call("GET /subjects/a/versions?deletedAsNegative=true"), "[1,-2]");
   EXPECT_EQ(call("DELETE /subjects/a?permanent=true"), "40405");
   EXPECT_EQ(call("DELETE /subjects/a"), "[1]");
   EXPECT_EQ(call("DELETE /subjects/a"), "40404");
   compact();
   EXPECT_EQ(call("GET /subjects") + call("GET /subjects?deleted=true"), R"([]["a"])");
-  EXPECT_EQ(call("GET /config/a"), "40408");
+  EXPECT_EQ(call("GET /config/a"), R"({"compatibilityLevel":"NONE"})");
   EXPECT_EQ(at(call("GET /schemas/ids/2"), "id"), "2");
   EXPECT_EQ(add("a", kOne), "1");
   EXPECT_EQ(call("GET /subjects/a/versions"), "[3]");
-  call("DELETE /subjects/a");
+  call("DELETE /subjects/a/versions/3");
+  EXPECT_EQ(call("GET /config/a"), R"({"compatibilityLevel":"NONE"})");
   EXPECT_EQ(call("DELETE /subjects/a?permanent=true"), "[1,2,3]");
   EXPECT_EQ(state_->bytes(), 0U);
   compact();
@@ -225,6 +227,7 @@ TEST_F(RegistryTest, AReferenceHoldsItsVersion) {
   EXPECT_TRUE((*bundle.schema)->validate(base::as_bytes("\2")));
   EXPECT_EQ(bundle.subjects, std::vector<std::string>{"slip"});
   EXPECT_EQ(call("DELETE /subjects/bet"), "42206");
+  EXPECT_FALSE(message_of(last_.response).contains('2')) << "the caller may not see that id";
   call("DELETE /subjects/slip");
   EXPECT_EQ(call("DELETE /subjects/bet"), "[1]");
   EXPECT_EQ(add("other", kSlip, kToBet), "42201");
@@ -279,7 +282,7 @@ TEST_F(RegistryTest, MetadataAndRulesAreMergedAndInherited) {
   const std::string second = call("GET /schemas/ids/2");
   EXPECT_EQ(at(second, "metadata"), R"({"properties":{"major":"1","owner":"ann"}})");
   EXPECT_EQ(at(second, "ruleSet"), R"({"domainRules":[{"name":"s"},{"expr":"new","name":"r"}]})");
-  EXPECT_EQ(add("a", R"("int")"), "409");
+  EXPECT_EQ(add("a", R"("int")"), "40901");
   EXPECT_EQ(add("a", R"("int")", R"("metadata":{"properties":{"major":"2"}})"), "3");
   EXPECT_EQ(add("a", kOne), "1");
   EXPECT_EQ(at(call("GET /subjects/a/metadata?key=major&value=1"), "version"), "2");
@@ -316,6 +319,70 @@ TEST_F(RegistryTest, ASchemaThatWasStoredWithSortedKeysIsFound) {
   EXPECT_EQ(at(call("POST /subjects/a", body(R"({"type":"int","b":2,"a":1})")), "id"), "5");
   EXPECT_EQ(add("j", R"({"type":"object","title":"J"})", kJson), "6");
   EXPECT_EQ(add("j", R"({"type":"object","title":"K"})", kJson), "7");
+}
+
+TEST_F(RegistryTest, ASchemaIsFoundByItsMeaningButItsOwnTextWins) {
+  const std::string type = R"("schemaType":"JSON")";
+  write({Key{KeyKind::kSchema, "j", 1}.text(), body(R"({"maximum":100})", R"("id":1,)" + type)});
+  write({Key{KeyKind::kSchema, "j", 2}.text(), body(R"({"maximum":1e2})", R"("id":2,)" + type)});
+  for (const char* line : {"POST /subjects/j", "POST /subjects/j/versions"}) {
+    EXPECT_EQ(at(call(line, body(R"({"maximum":100})", type)), "id"), "1");
+    EXPECT_EQ(at(call(line, body(R"({"maximum":1E+2})", type)), "id"), "2");
+  }
+  EXPECT_EQ(call("POST /subjects/j", body(R"({"maximum":101})", type)), "40403");
+}
+
+TEST_F(RegistryTest, ASchemaIsFoundWithItsReferencesResolved) {
+  add("bet", kOne);
+  add("moved", kOne);
+  EXPECT_EQ(add("slip", kSlip, kToBet), "2");
+  const std::string generated = record_with(R"({"name":"bet","type":)" + kOne + "}", "Slip");
+  EXPECT_EQ(at(call("POST /subjects/slip", body(generated)), "id"), "2");
+  EXPECT_EQ(add("slip", generated), "2");
+  const std::string moved = R"("references":[{"name":"Bet","subject":"moved","version":1}])";
+  EXPECT_EQ(at(call("POST /subjects/slip", body(kSlip, moved)), "id"), "2");
+  EXPECT_EQ(add("slip", kSlip, moved), "3");
+}
+
+TEST_F(RegistryTest, ABrokenLogicalTypeIsRefusedUnlessItIsStored) {
+  const std::string stake =
+      R"({"name":"s","type":{"type":"bytes","logicalType":"decimal","precision":"10"}})";
+  EXPECT_EQ(add("a", record_with(stake)), "42201");
+  EXPECT_EQ(call("POST /compatibility/subjects/a/versions", body(record_with(stake))), "42201");
+  write({Key{KeyKind::kSchema, "a", 1}.text(), body(record_with(stake), R"("id":1)")});
+  EXPECT_EQ(add("a", record_with(stake)), "1");
+  EXPECT_EQ(add("fork", record_with(stake)), "1");
+  EXPECT_EQ(add("a", record_with(R"({"name":"b","type":"int","default":0},)" + stake)), "2");
+  EXPECT_TRUE(last_.warning.contains("precision"));
+}
+
+TEST_F(RegistryTest, AnOptionHasItsEffectOrIsRefused) {
+  add("a", kOne, R"("ruleSet":{"domainRules":[{"name":"ENCRYPT","type":"CEL"}]})");
+  for (const char* line : {"DELETE /subjects/a?permanant=true", "DELETE /subjects/a?permanent=1",
+                           "GET /schemas/ids/1?format=serialised",
+                           "GET /schemas/ids/1?findTags=PII", "DELETE /mode?recursive=true"}) {
+    EXPECT_EQ(call(line), "400") << line;
+  }
+  EXPECT_EQ(call("GET /subjects?deleted=False&&normalize=None&force=true&subject="), R"(["a"])");
+  EXPECT_EQ(call("GET /schemas?ruleType=CEL"), call("GET /schemas"));
+  EXPECT_EQ(call("GET /schemas?ruleType=ENCRYPT"), "[]");
+  EXPECT_EQ(call("POST /subjects/a/versions?force=true", body(kRequired)), "40901");
+  EXPECT_TRUE(message_of(last_.response).contains("force"));
+  EXPECT_EQ(add("b", kOne, R"("schemaTagsToAdd":[{}])"), "42205");
+  EXPECT_EQ(call("PUT /config", R"({"compatibility":"FULL","normalise":true})"), "42203");
+  EXPECT_EQ(call("PUT /config", R"({"compatibility":"FULL","alias":"","validateFields":false})"),
+            R"({"compatibility":"FULL"})");
+}
+
+TEST_F(RegistryTest, ABundleHasAllItsSubjectsHoweverLongTheyAre) {
+  State state;
+  constexpr std::size_t kCount = 8200;
+  for (std::size_t i = 0; i < kCount; ++i) {
+    state.replay(Key{KeyKind::kSchema, std::to_string(i) + std::string(1020, 's'), 1}.text(),
+                 body(R"("int")", R"("id":1)"));
+  }
+  const Outcome outcome = respond(state, *Call::parse("GET", bundle_target(1)), "", {});
+  EXPECT_EQ(parse_bundle(outcome.response.body).subjects.size(), kCount);
 }
 
 TEST_F(RegistryTest, AParsedSchemaHasALimitWithItsReferences) {
@@ -355,7 +422,7 @@ TEST_F(RegistryTest, AReplayTakesAnyLog) {
   for (const std::int32_t id : {2, 3, 4}) {
     EXPECT_FALSE(parse_bundle(call("GET " + bundle_target(id))).schema) << id;
   }
-  EXPECT_EQ(add("invalid", kOne), "409");
+  EXPECT_EQ(add("invalid", kOne), "40901");
 }
 
 TEST_F(RegistryTest, ASkipLeavesAGap) {

@@ -110,7 +110,9 @@ Outcome respond(const State& state, const Call& call, std::string_view body,
   if (decided && !outcome.records.empty() && !circumstances.read_only.empty()) {
     decided = refuse(Code::kNotPermitted, circumstances.read_only);
   }
-  if (decided && decided->size() > metadata::kRegistryResponseBytesMax) {
+  // A topic would refuse valid records without its bundle, which the size of the state limits.
+  if (decided && call.route != Route::kBundle &&
+      decided->size() > metadata::kRegistryResponseBytesMax) {
     decided = refuse(Code::kOverLimit,
                      fmt::format("The response would be over {} bytes. Ask for a list in parts, "
                                  "with offset and limit.",

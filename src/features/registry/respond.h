@@ -44,6 +44,7 @@ struct Outcome {
   Response response;
   std::vector<Record> records;
   std::string change;             // what the records do, for the audit trail
+  std::string warning;            // about the schema that they add, for the log
   std::vector<TextHash> learned;  // for State::remember()
 
   std::vector<std::string> sees_one_of;  // the subjects of a schema that is read by id

@@ -48,7 +48,7 @@ void State::remember(const std::vector<TextHash>& hashes) {
   for (const TextHash& one : hashes) {
     const Stored* stored = with_id(one.id);
     if (stored == nullptr || stored->guid != one.guid) continue;
-    stored->text_hashes.at(one.normalized ? 1 : 0) = one.hash;
+    stored->text_hashes.at(std::to_underlying(one.form)) = one.hash;
   }
 }
 

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "registry/records.h"
+#include "serde/schema.h"
 
 namespace moldau::registry {
 
@@ -25,8 +26,8 @@ struct Stored {
   std::int32_t id = 0;
   base::Uuid guid;
   Definition definition;
-  // Of the canonical and the normalized text; 0 until State::remember() has been told.
-  mutable std::array<std::uint64_t, 2> text_hashes{};
+  // By serde::TextForm; 0 until State::remember() has been told.
+  mutable std::array<std::uint64_t, 4> text_hashes{};
 };
 
 // What a call has learned by parsing a stored schema. It spares later calls the parsing of each
@@ -34,7 +35,7 @@ struct Stored {
 struct TextHash {
   std::int32_t id = 0;
   base::Uuid guid;
-  bool normalized = false;
+  serde::TextForm form = serde::TextForm::kCanonical;
   std::uint64_t hash = 0;
 };
 

@@ -161,6 +161,11 @@ rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
       if (!appended) co_return append_refused(appended.error());
       // It has waited for its turn, and for a worker; the commit gets time of its own.
       visit.deadline = std::max(visit.deadline, replicas_->loop().now() + (kLeaderPatience / 2));
+      if (!outcome.warning.empty()) {
+        LOG_WARN(replicas_->loop().log(), "registry",
+                 "a new schema of subject {subject}: {warning}", visit.question->call.subject,
+                 outcome.warning);
+      }
       if (co_await wait_for_replay(visit, *appended)) co_return reply;
       co_return outcome_unknown("The replicas of _schemas have not confirmed the change.");
     }

@@ -28,6 +28,9 @@ using Body = Result<std::string>;
 [[nodiscard]] std::string in_capitals(std::string_view text);
 [[nodiscard]] std::string_view without_default_context(std::string_view subject);
 
+// --- options.cc
+[[nodiscard]] Result<void> check_options(const Call& call);
+
 // --- respond.cc
 [[nodiscard]] Result<json::object> body_of(const Turn& turn);
 // For a record that makes the state grow.

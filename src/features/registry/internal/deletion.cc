@@ -15,11 +15,12 @@ Result<void> check_unreferenced(const Turn& turn, std::int32_t number, bool perm
   for (const Place& referrer : turn.state.referrers_of(turn.call.subject, number)) {
     if (referrer.version->deleted && !permanent) continue;
     if (whole_subject && referrer.subject == turn.call.subject) continue;
+    // The caller may have no right to see that schema.
     return refuse(Code::kReferenced,
-                  fmt::format("The schema with id {} refers to version {} of subject '{}'. Delete "
-                              "that schema {}first.",
-                              referrer.version->schema->id, number, turn.call.subject,
-                              permanent ? "permanently " : ""));
+                  fmt::format("Another schema refers to version {} of subject '{}'. Delete that "
+                              "schema {}first: the version's /referencedby{} lists it.",
+                              number, turn.call.subject, permanent ? "permanently " : "",
+                              permanent ? "?deleted=true" : ""));
   }
   return {};
 }
@@ -41,6 +42,7 @@ void drop_versions(Turn& turn, const std::vector<std::int32_t>& numbers) {
   }
   if (numbers.size() < turn.state.versions(subject)->size()) return;
   turn.state.add_tombstones({.kind = KeyKind::kDeleteSubject, .subject = subject}, records);
+  drop_settings(turn);
 }
 
 }  // namespace
@@ -75,7 +77,6 @@ Body delete_subject(Turn& turn) {
     turn.outcome.records.push_back(
         {.key = Key{.kind = KeyKind::kDeleteSubject, .subject = subject}.text(),
          .value = json::serialize(value)});
-    drop_settings(turn);
   }
   turn.outcome.change =
       fmt::format("deleted subject {}{}", subject, permanent ? " permanently" : "");
@@ -112,8 +113,6 @@ Body delete_version(Turn& turn) {
                             .deleted = true,
                             .unknown = version.unknown};
     turn.outcome.records.push_back({.key = key.text(), .value = value.text(key)});
-    const auto is_live = [](const auto& one) { return !one.second.deleted; };
-    if (std::ranges::count_if(*turn.state.versions(subject), is_live) == 1) drop_settings(turn);
   }
   turn.outcome.change = fmt::format("deleted version {} of subject {}{}", place.number, subject,
                                     permanent ? " permanently" : "");

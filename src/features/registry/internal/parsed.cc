@@ -81,6 +81,13 @@ Result<serde::SchemaPtr> ParsedSchemas::of(const Definition& definition) {
   return schema;
 }
 
+std::string ParsedSchemas::text_of(const serde::Schema& schema, serde::TextForm form) {
+  constexpr std::size_t kPrintedBytesPerParsedByte = 8;
+  std::string text = schema.text(form);
+  bytes_ += text.size() / kPrintedBytesPerParsedByte;
+  return text;
+}
+
 Result<void> ParsedSchemas::check_built(std::size_t bytes) const {
   if (bytes <= built_bytes_max_) return {};
   return refuse(Code::kSchemaTooLarge,

@@ -24,6 +24,8 @@ class ParsedSchemas {
   // more than `built_bytes_max` with its references, and else kInvalidSchema.
   [[nodiscard]] Result<serde::SchemaPtr> of(const Stored& stored);
   [[nodiscard]] Result<serde::SchemaPtr> of(const Definition& definition);
+  // Counts as parsing too, since a short text can bring in large references.
+  [[nodiscard]] std::string text_of(const serde::Schema& schema, serde::TextForm form);
 
  private:
   [[nodiscard]] Result<serde::SchemaPtr> after_its_references(const Definition& definition);

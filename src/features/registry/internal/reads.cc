@@ -94,6 +94,18 @@ Body text_in_format(Turn& turn, const Stored& stored) {
   return TRY(turn.parsed.of(stored))->text(serde::TextForm::kSerialized);
 }
 
+bool has_rule_of_type(const Definition& definition, std::string_view type) {
+  if (!definition.rule_set.contains(type)) return false;
+  const json::object rule_set = object_of(definition.rule_set);
+  return std::ranges::any_of(kRuleLists, [&](const char* name) {
+    const json::value* rules = field(rule_set, name);
+    return rules != nullptr && rules->is_array() &&
+           std::ranges::any_of(rules->get_array(), [type](const json::value& rule) {
+             return rule.is_object() && text_at(rule.get_object(), "type") == type;
+           });
+  });
+}
+
 struct Found {
   const Stored* stored = nullptr;
   std::vector<Place> places;
@@ -155,6 +167,7 @@ Body list_schemas(Turn& turn) {
   Page page = TRY(Page::of(turn.call));
   const bool with_deleted = turn.call.flag("deleted");
   const bool latest_only = turn.call.flag("latestOnly");
+  const std::string_view rule_type = turn.call.option("ruleType");
   for (auto [at, end] = subjects_with_prefix(turn); at != end && !page.full(); ++at) {
     const std::string& subject = at->first;
     if (!is_visible(turn, subject)) continue;
@@ -162,6 +175,7 @@ Body list_schemas(Turn& turn) {
         latest_only ? latest_of(turn.state, subject, with_deleted).version : nullptr;
     for (const auto& [number, version] : at->second) {
       if ((version.deleted && !with_deleted) || (latest_only && &version != only)) continue;
+      if (!rule_type.empty() && !has_rule_of_type(version.schema->definition, rule_type)) continue;
       const Place place{subject, number, &version};
       page.add([&place] { return object_of_version(place); });
     }
@@ -212,9 +226,11 @@ Body list_subjects(Turn& turn) {
 
 Body list_versions(Turn& turn) {
   Page page = TRY(Page::of(turn.call));
-  const Versions* versions = TRY(find_subject(turn, is_listed(turn.call, true)));
+  const bool with_sign = turn.call.flag("deletedAsNegative");
+  const Versions* versions = TRY(find_subject(turn, with_sign || is_listed(turn.call, true)));
   for (const auto& one : *versions) {
-    if (is_listed(turn.call, one.second.deleted)) page.add([&one] { return one.first; });
+    if (!with_sign && !is_listed(turn.call, one.second.deleted)) continue;
+    page.add([&] { return with_sign && one.second.deleted ? -one.first : one.first; });
   }
   return page.text();
 }

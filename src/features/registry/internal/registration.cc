@@ -37,6 +37,11 @@ Result<void> resolve_references(Turn& turn, Definition& definition) {
                   fmt::format("A schema has at most {} references.", serde::kReferencesMax));
   }
   for (Reference& reference : definition.references) {
+    // A denial names it to another broker, in one of Kafka's strings.
+    if (reference.subject.size() > kTargetBytesMax) {
+      return refuse(Code::kInvalidSchema,
+                    fmt::format("The subject of a reference has over {} bytes.", kTargetBytesMax));
+    }
     reference.subject = std::string(without_default_context(reference.subject));
     turn.outcome.sees_all_of.push_back(reference.subject);
     if (reference.version != kLatest) continue;
@@ -55,12 +60,24 @@ Result<void> check_affordable(const Turn& turn, const Definition& definition) {
                             definition.text.size(), most));
 }
 
+// A rule that encrypts the fields with some tag would miss them.
+Result<void> check_no_tag_changes(const json::object& body) {
+  for (const char* name : {"schemaTagsToAdd", "schemaTagsToRemove"}) {
+    const json::value* tags = field(body, name);
+    if (tags == nullptr || *tags == json::array()) continue;
+    return refuse(Code::kNotPermitted,
+                  fmt::format("This registry has no {}. Write the tags into the schema.", name));
+  }
+  return {};
+}
+
 Result<Candidate> candidate_of(Turn& turn) {
   const json::object body = TRY(body_of(turn));
   auto read = read_definition(body);
   if (!read) return refuse(Code::kInvalidSchema, std::move(read).error());
   TRY(check_metadata(field(body, "metadata")));
   TRY(check_rule_set(field(body, "ruleSet")));
+  TRY(check_no_tag_changes(body));
   Candidate candidate;
   Definition& given = candidate.given = std::move(*read);
   TRY(check_affordable(turn, given));
@@ -108,55 +125,62 @@ std::uint64_t text_hash(std::string_view text) {
   return hash.value() | 1;
 }
 
-// Another registry, or a call without normalize, has stored the same schema in another spelling.
-Result<bool> has_same_schema(Turn& turn, const Stored& stored, const Candidate& candidate,
-                             std::uint64_t hash) {
+// A candidate in the form in which stored schemas are compared with it.
+struct Sought {
+  Sought(const Candidate& candidate, serde::TextForm in)
+      : given(&candidate.given),
+        form(in),
+        text(in == candidate.form ? given->text : candidate.schema->text(in)),
+        hash(text_hash(text)) {}
+
+  const Definition* given;
+  serde::TextForm form;
+  std::string text;
+  std::uint64_t hash;
+};
+
+// Another registry, or another client, may have stored the same schema in another spelling.
+Result<bool> has_same_schema(Turn& turn, const Stored& stored, const Sought& sought) {
   const Definition& definition = stored.definition;
-  if (definition.type != candidate.given.type ||
-      !std::ranges::is_permutation(definition.references, candidate.given.references)) {
+  const Definition& given = *sought.given;
+  if (definition.type != given.type) return false;
+  if (std::ranges::is_permutation(definition.references, given.references)) {
+    if (definition.text == given.text) return true;
+  } else if (sought.form != serde::TextForm::kIdentity ||
+             (turn.call.route != Route::kLookUp && !given.references.empty())) {
+    // Who registers other references wants a version that has them.
     return false;
   }
-  if (definition.text == candidate.given.text) return true;
-  const bool normalized = candidate.form == serde::TextForm::kNormalized;
-  const std::uint64_t known = stored.text_hashes.at(normalized ? 1 : 0);
-  if (known != 0 && known != hash) return false;
+  const std::uint64_t known = stored.text_hashes.at(std::to_underlying(sought.form));
+  if (known != 0 && known != sought.hash) return false;
   const auto schema = turn.parsed.of(stored);
   if (!schema && schema.error().code == Code::kOverLimit) {
     // The hashes that are known by now let the next call get further.
     return refuse(Code::kTimedOut, "The subject has many large versions to read. Try again.");
   }
   if (!schema) return false;
-  const std::string text = (*schema)->text(candidate.form);
-  turn.outcome.learned.push_back({stored.id, stored.guid, normalized, text_hash(text)});
-  return text == candidate.given.text;
+  const std::string text = turn.parsed.text_of(**schema, sought.form);
+  turn.outcome.learned.push_back({stored.id, stored.guid, sought.form, text_hash(text)});
+  return text == sought.text;
 }
 
-Result<std::vector<Place>> versions_with_text(Turn& turn, const Candidate& candidate,
-                                              bool with_deleted) {
+// Those of the versions that `counts` which have the schema, whatever their metadata and rules. The
+// newest is first.
+template <class Counts>
+Result<std::vector<Place>> versions_like(Turn& turn, const Sought& sought, Counts counts) {
   std::vector<Place> places;
   const Versions* versions = turn.state.versions(turn.call.subject);
   if (versions == nullptr) return places;
-  const std::uint64_t hash = text_hash(candidate.given.text);
   for (auto at = versions->rbegin(); at != versions->rend(); ++at) {
-    if (at->second.deleted && !with_deleted) continue;
-    if (TRY(has_same_schema(turn, *at->second.schema, candidate, hash))) {
-      places.push_back({turn.call.subject, at->first, &at->second});
+    const Place place{turn.call.subject, at->first, &at->second};
+    if (counts(place) && TRY(has_same_schema(turn, *at->second.schema, sought))) {
+      places.push_back(place);
     }
   }
   return places;
 }
 
-// The versions with the candidate's schema, whatever their metadata and rules. The newest is first.
-Result<std::vector<Place>> versions_like(Turn& turn, const Candidate& candidate,
-                                         bool with_deleted) {
-  std::vector<Place> places = TRY(versions_with_text(turn, candidate, with_deleted));
-  if (!places.empty() || candidate.schema->format() == serde::Format::kProtobuf) return places;
-  // Karapace stores JSON with sorted keys, and its clients go on sending their own order.
-  Candidate sorted = candidate;
-  sorted.given.text = candidate.schema->text(serde::TextForm::kNormalized);
-  if (sorted.given.text == candidate.given.text) return places;
-  return versions_with_text(turn, sorted, with_deleted);
-}
+bool is_deleted_place(const Place& place) { return place.version->deleted; }
 
 const Place* with_contract_of(const std::vector<Place>& places, const Definition& wanted) {
   const auto found = std::ranges::find_if(places, [&wanted](const Place& place) {
@@ -173,6 +197,16 @@ const Place* same_version(const std::vector<Place>& places, const Candidate& can
   const bool inherits = candidate.completed != candidate.given;
   if (place == nullptr) place = with_contract_of(places, candidate.given);
   return place == nullptr && bare && inherits && !places.empty() ? &places.front() : place;
+}
+
+// A version with the candidate's text wins over one that only means the same.
+template <class Counts>
+Result<std::optional<Place>> find_same(Turn& turn, const Candidate& candidate, Counts counts) {
+  for (const serde::TextForm form : {candidate.form, serde::TextForm::kIdentity}) {
+    const std::vector<Place> places = TRY(versions_like(turn, Sought(candidate, form), counts));
+    if (const Place* place = same_version(places, candidate)) return *place;
+  }
+  return std::nullopt;
 }
 
 std::string level_of(const Candidate& candidate) {
@@ -215,12 +249,43 @@ Result<void> compare_with(Turn& turn, const Candidate& candidate, const Place& p
                             kComparedStepsMax));
 }
 
+// Null if there is none, or if it cannot be parsed.
+serde::SchemaPtr latest_schema(Turn& turn) {
+  const Version* latest = latest_of(turn.state, turn.call.subject, false).version;
+  return latest == nullptr ? nullptr : turn.parsed.of(*latest->schema).value_or(nullptr);
+}
+
+// Avro's readers pass over a broken logical type, and so read a decimal as bytes. One that is
+// stored already may stay, so that its producers go on.
+Result<void> check_understood(Turn& turn, const Candidate& candidate) {
+  if (candidate.schema->format() != serde::Format::kAvro) return {};
+  const std::vector<serde::Error> flaws = candidate.schema->unchecked();
+  if (flaws.empty() || turn.state.with_definition(candidate.completed) != nullptr) return {};
+  std::set<std::string> inherited;
+  if (const serde::SchemaPtr old = latest_schema(turn)) {
+    for (const serde::Error& flaw : old->unchecked()) inherited.insert(flaw.text());
+  }
+  for (const serde::Error& flaw : flaws) {
+    if (inherited.contains(flaw.text())) continue;
+    return refuse(Code::kInvalidSchema, "The AVRO schema is invalid. " + flaw.text());
+  }
+  return {};
+}
+
+// Empty if the whole schema is understood.
+std::string warning_about(const serde::Schema& schema) {
+  std::vector<serde::Error> flaws = schema.unchecked();
+  flaws.resize(std::min(flaws.size(), kReasonsMax));
+  std::string text;
+  for (const serde::Error& flaw : flaws) text += (text.empty() ? "" : " ") + flaw.text();
+  if (text.empty() || schema.format() != serde::Format::kJson) return text;
+  return text + " A topic with the schema rule full refuses the records that depend on that.";
+}
+
 // A new version may lack only the documents that the latest lacks, as another registry stored it.
 Result<void> check_complete(Turn& turn, const Candidate& candidate) {
   if (candidate.schema->missing().empty()) return {};
-  const Version* latest = latest_of(turn.state, turn.call.subject, false).version;
-  const serde::SchemaPtr old =
-      latest == nullptr ? nullptr : turn.parsed.of(*latest->schema).value_or(nullptr);
+  const serde::SchemaPtr old = latest_schema(turn);
   for (const std::string& uri : candidate.schema->missing()) {
     if (old != nullptr && std::ranges::count(old->missing(), uri) > 0) continue;
     return refuse(Code::kInvalidSchema,
@@ -235,6 +300,7 @@ Result<void> check_complete(Turn& turn, const Candidate& candidate) {
 Result<std::vector<std::string>> incompatibilities(Turn& turn, const Candidate& candidate,
                                                    const Version* only) {
   TRY(check_complete(turn, candidate));
+  TRY(check_understood(turn, candidate));
   std::vector<std::string> reasons;
   serde::Steps left = kComparedStepsMax;
   const std::string level = level_of(candidate);
@@ -260,6 +326,10 @@ Result<void> check_compatible(Turn& turn, const Candidate& candidate) {
       fmt::format("The schema is incompatible with subject '{}', whose level is {}.",
                   turn.call.subject, level_of(candidate));
   for (const std::string& reason : reasons) message += " " + reason;
+  // It would let whoever may write do what needs the right to alter the configuration.
+  if (turn.call.flag("force")) {
+    message += " The option force is not served: set the level to NONE for this one version.";
+  }
   return refuse(Code::kIncompatible, std::move(message));
 }
 
@@ -318,7 +388,7 @@ Result<SchemaValue> value_for(Turn& turn, const Candidate& candidate, const Plac
     if (holder != nullptr &&
         (holder->definition.metadata != candidate.completed.metadata ||
          holder->definition.rule_set != candidate.completed.rule_set ||
-         !TRY(has_same_schema(turn, *holder, candidate, text_hash(candidate.given.text))))) {
+         !TRY(has_same_schema(turn, *holder, Sought(candidate, candidate.form))))) {
       return refuse(Code::kNotPermitted,
                     fmt::format("The id {} belongs to another schema.", candidate.id));
     }
@@ -350,8 +420,9 @@ Result<SchemaValue> value_for(Turn& turn, const Candidate& candidate, const Plac
 
 // Clients keep their own text unless they get one, which only the rules make necessary.
 std::string registered(std::int32_t id, const base::Uuid& guid, std::int32_t version,
-                       const Definition& definition) {
+                       const Definition& definition, const std::string& warning) {
   json::object out{{"id", id}, {"version", version}, {"guid", serde::guid_text(guid)}};
+  if (!warning.empty()) out["warning"] = warning;
   if (!definition.metadata.empty() || !definition.rule_set.empty()) {
     write_definition(definition, out);
   }
@@ -364,9 +435,9 @@ Body look_up(Turn& turn) {
   const bool with_deleted = turn.call.flag("deleted");
   TRY(find_subject(turn, with_deleted));
   const Candidate candidate = TRY(candidate_of(turn));
-  const std::vector<Place> places = TRY(versions_like(turn, candidate, with_deleted));
-  const Place* place = same_version(places, candidate);
-  if (place != nullptr) return describe_version(turn, *place);
+  const auto counts = [=](const Place& place) { return with_deleted || !place.version->deleted; };
+  const std::optional<Place> place = TRY(find_same(turn, candidate, counts));
+  if (place) return describe_version(turn, *place);
   return refuse(Code::kNoSchema, fmt::format("Schema not found: it is no version of subject '{}'.",
                                              turn.call.subject));
 }
@@ -381,22 +452,23 @@ Body check_schema(Turn& turn) {
   const std::vector<std::string> reasons = TRY(incompatibilities(turn, candidate, only));
   json::object out{{"is_compatible", reasons.empty()}};
   if (call.flag("verbose")) out["messages"] = json::array(reasons.begin(), reasons.end());
+  const std::string warning = warning_about(*candidate.schema);
+  if (call.flag("verbose") && !warning.empty()) out["warning"] = warning;
   return json::serialize(out);
 }
 
 Body register_schema(Turn& turn) {
   const Candidate candidate = TRY(candidate_of(turn));
-  std::vector<Place> places = TRY(versions_like(turn, candidate, true));
-  std::vector<Place> live;
-  std::ranges::copy_if(places, std::back_inserter(live), [&candidate](const Place& place) {
+  const std::string warning = warning_about(*candidate.schema);
+  const auto counts = [&candidate](const Place& place) {
     return !place.version->deleted &&
            (candidate.version == 0 || candidate.version == place.number) &&
            (candidate.id == 0 || candidate.id == place.version->schema->id);
-  });
+  };
   // Also when nothing may be written, so that producers go on.
-  if (const Place* place = same_version(live, candidate)) {
+  if (const std::optional<Place> place = TRY(find_same(turn, candidate, counts))) {
     const Stored& stored = *place->version->schema;
-    return registered(stored.id, stored.guid, place->number, stored.definition);
+    return registered(stored.id, stored.guid, place->number, stored.definition, warning);
   }
   TRY(check_writable(turn));
   const bool imports = mode_in_force(turn) == "IMPORT";
@@ -411,14 +483,17 @@ Body register_schema(Turn& turn) {
   TRY(check_new_definition(turn, candidate.completed, imports));
   const std::int32_t number = TRY(number_for(turn, candidate, imports));
   if (!imports) TRY(check_compatible(turn, candidate));
+  const std::vector<Place> deleted =
+      TRY(versions_like(turn, Sought(candidate, candidate.form), is_deleted_place));
   const SchemaValue value =
-      TRY(value_for(turn, candidate, with_contract_of(places, candidate.completed)));
+      TRY(value_for(turn, candidate, with_contract_of(deleted, candidate.completed)));
   const Key key{.kind = KeyKind::kSchema, .subject = turn.call.subject, .version = number};
   turn.outcome.records.push_back({.key = key.text(), .value = value.text(key)});
   turn.outcome.change =
       fmt::format("{} version {} of subject {} with id {}", imports ? "imported" : "registered",
                   number, key.subject, value.id);
-  return registered(value.id, value.guid, number, value.definition);
+  turn.outcome.warning = warning;
+  return registered(value.id, value.guid, number, value.definition, warning);
 }
 
 }  // namespace moldau::registry

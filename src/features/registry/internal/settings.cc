@@ -54,6 +54,17 @@ Result<void> store(Turn& turn, KeyKind kind, json::object value) {
   return {};
 }
 
+// Clients send all fields of Confluent's configuration, also those that ask for nothing.
+Result<void> check_unstored_field(std::string_view name, const json::value& value) {
+  constexpr std::array<std::string_view, 5> kHarmless{
+      "compatibility", "compatibilityLevel", "subject", "validateNewSchemas", "validateRules"};
+  if (std::ranges::count(kHarmless, name) > 0 || value == false || value == "") return {};
+  return refuse(
+      Code::kInvalidLevel,
+      fmt::format("This registry has no setting '{:.100}'. Check its spelling, or leave it out.",
+                  name));
+}
+
 // The fields of the request that are stored, by the names of the record.
 Result<json::object> config_fields(const json::object& body) {
   json::object fields;
@@ -84,6 +95,7 @@ Result<json::object> config_fields(const json::object& body) {
     } else if (name == "defaultRuleSet" || name == "overrideRuleSet") {
       TRY(check_rule_set(&value));
     } else if (name != "normalize" && name != "compatibilityGroup") {
+      TRY(check_unstored_field(name, value));
       continue;
     } else if (name == "normalize" ? !value.is_bool() : !value.is_string()) {
       return refuse(Code::kMalformedBody,

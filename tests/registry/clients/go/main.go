@@ -57,7 +57,7 @@ func versions(ctx context.Context, client *sr.Client) {
 	breaking := record(stake + `,{"name":"who","type":"string"}`)
 	verdict := must(client.CheckCompatibility(sr.WithParams(ctx, sr.Verbose), subject, -1, breaking))
 	expect(!verdict.Is && len(verdict.Messages) > 0, true)
-	expect(code(client.CreateSchema(ctx, subject, breaking)), 409)
+	expect(code(client.CreateSchema(ctx, subject, breaking)), 40901)
 	none := sr.SetCompatibility{Level: sr.CompatNone}
 	expect(client.SetCompatibility(ctx, none, subject)[0].Err, nil)
 	expect(client.Compatibility(ctx, subject)[0].Level, sr.CompatNone)

@@ -1,0 +1,72 @@
+// The options of a target. Each is taken on every route, because franz-go adds those of a client
+// or a context to all its calls.
+#include <algorithm>
+#include <span>
+
+#include <fmt/core.h>
+
+#include "registry/internal/calls.h"
+
+namespace moldau::registry {
+namespace {
+
+// Python's client has the names with an underscore.
+constexpr std::string_view kFlagOptions[] = {
+    "aliases",      "defaultToGlobal", "deleted", "deletedAsNegative", "deletedOnly",
+    "deleted_only", "fetchMaxId",      "force",   "latestOnly",        "normalize",
+    "permanent",    "recursive",       "verbose"};
+constexpr std::string_view kTextOptions[] = {"findTags", "format",   "key",           "limit",
+                                             "offset",   "ruleType", "subjectPrefix", "value"};
+// These are about contexts and associations, of which there are none. Browsers add _ against
+// caches, and Node's client writes && in a query.
+constexpr std::string_view kIdleOptions[] = {"associationType",
+                                             "contextPrefix",
+                                             "lifecycle",
+                                             "referenceFormat",
+                                             "reference_format",
+                                             "resourceType",
+                                             "subject",
+                                             "_",
+                                             ""};
+
+// How clients print an argument that was left out.
+constexpr std::string_view kUnsetValues[] = {"", "NONE", "NULL", "UNDEFINED"};
+constexpr std::string_view kFormatValues[] = {"default", "ignore_extensions", "resolved",
+                                              "serialized"};
+
+bool is_among(std::span<const std::string_view> words, std::string_view word) {
+  return std::ranges::find(words, word) != words.end();
+}
+
+// The rest of a sentence about the option; empty if it is fine.
+std::string_view fault_of_option(const Call& call, std::string_view name, std::string_view value) {
+  const bool is_flag = is_among(kFlagOptions, name);
+  if (!is_flag && !is_among(kTextOptions, name) && !is_among(kIdleOptions, name)) {
+    return "is unknown. Check its spelling, or leave it out";
+  }
+  const std::string word = in_capitals(value);
+  if (is_among(kUnsetValues, word)) return {};
+  if (is_flag && word != "TRUE" && word != "FALSE") return "must be true or false";
+  if (name == "format" && !is_among(kFormatValues, value)) {
+    return "names an unknown format. Write serialized, or leave it out";
+  }
+  if (name == "findTags") return "is not served, because this registry does not read tags";
+  if (name == "recursive" && word == "TRUE" && call.route == Route::kDeleteMode &&
+      call.subject.empty()) {
+    return "is not served. Delete the mode of each subject";
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> check_options(const Call& call) {
+  for (const auto& [name, value] : call.query) {
+    const std::string_view fault = fault_of_option(call, name, value);
+    if (fault.empty()) continue;
+    return refuse(Code::kBadRequest, fmt::format("The option '{}' {}.", name, fault));
+  }
+  return {};
+}
+
+}  // namespace moldau::registry
