@@ -10,7 +10,7 @@ import uuid
 from batches import (INVALID_RECORD, NOT_ENOUGH_REPLICAS, Record, batch, produce, produce_all,
                      varint)
 from harness import ROOT, Cluster, expect
-from registries import call, framed, ok, register, registry_cluster, with_registry
+from registries import call, expect_in, framed, ok, register, registry_cluster, with_registry
 
 sys.path.insert(0, str(ROOT / "tests" / "balancers"))
 sys.path.insert(0, str(ROOT / "tests" / "links"))
@@ -174,7 +174,30 @@ def test_an_imported_schema_with_a_remote_ref_is_found_and_gets_versions(folder)
         expect(ok(node, "POST", versions, body("a"))["version"] == 2, "no new version")
         expect("never fetched" in call(node, "POST", versions, body("b"))[1]["message"], "taken")
         create(cluster, "t", value="full")
-        expect_refused(produce(node, "t", framed(7, b"{}")), 0, "not among its references")
+        expect_refused(produce(node, "t", framed(7, b'{"a":1}')), 0, "not among its references")
+
+
+def test_a_schema_that_cannot_be_checked_is_named_in_time(folder):
+    def schema(pattern):
+        return json.dumps({"properties": {"amount": {"pattern": pattern}, "cents": {"minimum": 1}}})
+
+    with registry_cluster(folder) as cluster:
+        node, rule = cluster[1], "moldau.schema.value=full"
+        for command in (("schema", "check", "t-value", "-"), ("schema", "add", "t-value", "-"),
+                        ("topic", "create", "t", "--config", rule),
+                        ("config", "set", "topic", "t", rule)):
+            expect_in("(?<!x)", cluster.run(*command, text=schema("(?<!x)")).stderr)
+        expect_in("id 1, version 1 of subject t-value", cluster.run("check", status=1).stdout)
+        cluster.wait("the log tells it", lambda: "(?<!x)" in node.log.read_text())
+        refused = cluster.run("produce", "open", "--schema", "t-value", status=None,
+                              text='{"amount":"1","cents":0}\n')
+        expect(refused.returncode != 0 and "at least 1" in refused.stderr, refused.stderr)
+        cluster.run("schema", "delete", "t-value")
+        decimal = register(node, "t-value", schema(r"^(?!^[-+.]*$)[+-]?0*\d*\.?\d*$"), "JSON")
+        expect("t-value" not in cluster.run("check", status=None).stdout, "it is still named")
+        expect_refused(produce(node, "t", framed(decimal, b'{"amount":"-."}')), 0, "pattern")
+        expect_refused(produce(node, "t", framed(decimal, b'{"cents":0,"cents":5}')), 0, "twice")
+        expect_stored(produce(node, "t", framed(decimal, b'{"amount":"1.50"}')), 0)
 
 
 def test_a_demand_without_a_registry_is_explained(folder):

@@ -55,8 +55,10 @@ def test_the_life_of_a_subject(folder):
         cluster.run("schema", "add", "user", "-", "--reference", "m.proto=money:1",
                     text='syntax = "proto3"; import "m.proto"; message User { Money has = 1; }')
         expect_in("PROTOBUF  m.proto=money:1", cluster.run("schema", "list", "user").stdout)
+        cluster.run("schema", "add", "cr", "-", text='{ // a note\r"type": "object"}')
         for words, text, *wrong in (
                 ("--type", '{"type": "string"}', "add", "s", "-"), ("empty", "", "add", "s", "-"),
+                ("line 2", '{"type": "object",\n}', "add", "s", "-"),
                 ("NAME=SUBJECT:VERSION", '"int"', "add", "s", "-", "--reference", "a=b"),
                 ("empty", "", "compatibility", "", "--set", "none"), ("--id", "", "get")):
             expect_in(words, cluster.run("schema", *wrong, text=text, status=2).stderr)

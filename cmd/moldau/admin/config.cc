@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/secret.h"
+#include "cmd/moldau/check/schema_findings.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "config/describe.h"
@@ -56,6 +57,19 @@ bool is_secret(ConfigResource kind, std::string_view key) {
   return broker::may_be_secret(static_cast<broker::ConfigType>(kind), key);
 }
 
+// A topic's settings after the changes. Empty if they leave its schema rule alone.
+config::Values new_schema_rule(const Settings& before,
+                               const std::vector<client::SettingChange>& changes) {
+  config::Values values;
+  for (const client::SettingChange& change : changes) {
+    if (change.name.starts_with("moldau.schema.")) values[change.name] = change.value.value_or("");
+  }
+  if (values.empty()) return values;
+  for (const Setting& setting : before.configs)
+    values.emplace(setting.name, setting.value.value_or(""));
+  return values;
+}
+
 // Says what becomes of each key: "retention.ms: 604800000 (7d) -> 3600000 (1h)".
 rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& options,
                               std::vector<client::SettingChange> changes) {
@@ -97,6 +111,7 @@ rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& opt
     if (!no_effect.empty()) std::cout << "  without effect: " << no_effect << "\n";
   }
   if (options.client.json) print_json(documents);
+  co_await warn_of_unchecked_schemas(&cluster, name, new_schema_rule(*before, changes));
   co_return kExitDone;
 }
 

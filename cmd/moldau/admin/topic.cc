@@ -7,6 +7,7 @@
 #include "client/settings_admin.h"
 #include "cmd/moldau/admin/topic_fork.h"
 #include "cmd/moldau/admin/topic_trim.h"
+#include "cmd/moldau/check/schema_findings.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -85,6 +86,7 @@ rt::Task<> suggest_topics(client::Cluster* cluster, std::vector<client::TopicOut
 
 rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
   std::vector<client::NewTopic> topics;
+  config::Values settings;
   for (const std::string& name : options.names) {
     client::NewTopic topic{.name = base::TopicName(name),
                            .partitions = options.partitions,
@@ -98,6 +100,7 @@ rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
       const std::string key = pair.substr(0, equals);
       topic.configs.emplace_back(key, survey::plain_value(key, pair.substr(equals + 1)));
     }
+    settings.insert(topic.configs.begin(), topic.configs.end());
     topics.push_back(std::move(topic));
   }
   client::Admin admin(cluster);
@@ -106,6 +109,9 @@ rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
   if (!options.only_check) {
     co_await await_brokers(&admin, &*outcomes,
                            [](const auto& topic) { return !topic.partitions.empty(); });
+  }
+  for (const client::TopicOutcome& one : *outcomes) {
+    if (one.result) co_await warn_of_unchecked_schemas(&cluster, one.name.value(), settings);
   }
   co_return report(*outcomes, options, options.only_check ? "would create" : "created",
                    wire::ErrorCode::kTopicAlreadyExists);

@@ -2,12 +2,15 @@
 #include <memory>
 #include <set>
 
+#include "base/result.h"
 #include "cmd/moldau/check/address_facts.h"
 #include "cmd/moldau/check/check_replace.h"
 #include "cmd/moldau/check/file_findings.h"
 #include "cmd/moldau/check/findings_output.h"
+#include "cmd/moldau/check/schema_findings.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
 #include "survey/cluster_rules.h"
 
 namespace moldau::cmd {
@@ -31,8 +34,27 @@ int report_findings(const survey::Findings& findings, const CheckOptions& option
   return only_notes(findings) ? kExitDone : kExitFailed;
 }
 
+struct ClusterVerdict {
+  survey::Findings findings;
+  std::vector<std::string> not_seen;
+};
+
+rt::Task<client::ClientResult<ClusterVerdict>> judge_cluster(client::Cluster* cluster,
+                                                             survey::SilentAddresses silent) {
+  const survey::CheckFacts facts =
+      CO_TRY(co_await survey::check_facts(*cluster, std::move(silent)));
+  ClusterVerdict verdict{.findings = survey::check_cluster(facts), .not_seen = facts.not_seen};
+  const auto of_schemas = co_await schema_findings(cluster, &facts);
+  if (of_schemas) {
+    verdict.findings.insert(verdict.findings.end(), of_schemas->begin(), of_schemas->end());
+  } else {
+    verdict.not_seen.push_back("the schemas: " + printable(of_schemas.error().message));
+  }
+  co_return verdict;
+}
+
 // Leaves out the addresses that were silent when they were dialled, as bootstrap servers too.
-rt::Task<client::ClientResult<survey::CheckFacts>> ask_responding_brokers(
+rt::Task<client::ClientResult<ClusterVerdict>> ask_responding_brokers(
     client::Cluster* cluster, const std::vector<AddressFacts>* addresses) {
   survey::SilentAddresses silent;
   for (const AddressFacts& each : *addresses) {
@@ -43,12 +65,12 @@ rt::Task<client::ClientResult<survey::CheckFacts>> ask_responding_brokers(
     return silent.contains(endpoint.to_string());
   });
   if (dropped == 0 || options.bootstrap.empty()) {
-    co_return co_await survey::check_facts(*cluster, std::move(silent));
+    co_return co_await judge_cluster(cluster, std::move(silent));
   }
   client::Cluster responding(cluster->loop(), std::move(options));
-  auto facts = co_await survey::check_facts(responding, std::move(silent));
+  auto verdict = co_await judge_cluster(&responding, std::move(silent));
   co_await responding.close();
-  co_return facts;
+  co_return verdict;
 }
 
 // A reader needs one finding for a silent broker. JSON keeps both, for programs that look for
@@ -84,12 +106,11 @@ rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
     if (!asks_cluster) print_error("not checked: the cluster itself, until clients can use it");
   }
   if (asks_cluster) {
-    const auto facts = co_await ask_responding_brokers(&cluster, &addresses);
-    if (!facts) co_return failed(facts.error());
-    for (survey::Finding& finding : survey::check_cluster(*facts))
-      findings->push_back(std::move(finding));
-    for (const std::string& what : facts->not_seen) print_error("not checked: " + what);
-    all_seen = facts->not_seen.empty();
+    auto verdict = co_await ask_responding_brokers(&cluster, &addresses);
+    if (!verdict) co_return failed(verdict.error());
+    for (survey::Finding& finding : verdict->findings) findings->push_back(std::move(finding));
+    for (const std::string& what : verdict->not_seen) print_error("not checked: " + what);
+    all_seen = verdict->not_seen.empty();
   }
   if (!options.client.json) drop_repeated_silence(*findings);
   const int code = report_findings(survey::in_order(std::move(*findings)), options);

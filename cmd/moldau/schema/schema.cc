@@ -85,6 +85,11 @@ rt::Task<SchemaOutcome> get_schema(Registry* registry, const SchemaOptions* opti
   co_return kExitDone;
 }
 
+void print_registrys_warning(const boost::json::value& response) {
+  const boost::json::value warning = member_of(response, "warning");
+  if (warning.is_string()) print_error("warning: " + shown_value(warning));
+}
+
 rt::Task<SchemaOutcome> add_schema_version(Registry* registry, const SchemaOptions* options) {
   const auto schema = options->file.body();
   if (!schema) {
@@ -98,6 +103,7 @@ rt::Task<SchemaOutcome> add_schema_version(Registry* registry, const SchemaOptio
   const std::string query = options->file.normalize ? "?normalize=true" : "";
   const boost::json::value added =
       CO_TRY(co_await ask_registry(registry, "POST", path + "/versions" + query, std::move(body)));
+  print_registrys_warning(added);
   boost::json::value version = member_of(added, "version");
   if (version.is_null()) {
     // Older registries tell only the id. The schema is added, whatever this call says.
@@ -128,6 +134,7 @@ rt::Task<SchemaOutcome> check_schema(Registry* registry, const SchemaOptions* op
       "?verbose=true" + (options->file.normalize ? "&normalize=true" : "");
   const boost::json::value verdict =
       CO_TRY(co_await ask_registry(registry, "POST", target, std::move(*body)));
+  print_registrys_warning(verdict);
   const bool compatible = member_of(verdict, "is_compatible") == true;
   if (options->client.json) {
     print_json(verdict);

@@ -28,31 +28,43 @@ std::expected<std::string, std::string> read_schema_text(const std::string& path
   if (text->find_first_not_of(" \t\r\n") == std::string::npos) {
     return std::unexpected(name + " is empty");
   }
+  // The parsers end a comment only at a line feed.
+  for (std::size_t at = text->find('\r'); at != std::string::npos; at = text->find('\r', at + 1)) {
+    if ((*text)[at + 1] != '\n') (*text)[at] = '\n';
+  }
   return std::move(*text);
 }
 
 // Avro's schemas are saved as .json too. {"type":"string"} is one of either format.
-std::optional<serde::Format> format_of_schema(std::string_view path, std::string_view text) {
+std::expected<serde::Format, std::string> format_of_schema(std::string_view path,
+                                                           std::string_view text) {
+  const std::unexpected<std::string> unknown(
+      "cannot tell the schema's format; add --type avro, protobuf or json");
   if (path.ends_with(".avsc")) return serde::Format::kAvro;
   if (path.ends_with(".proto")) return serde::Format::kProtobuf;
   const char first = text[text.find_first_not_of(" \t\r\n")];
   if (first == '"' || first == '[') return serde::Format::kAvro;
-  if (first != '{') {
-    const bool is_proto = text.contains("syntax") || text.contains("message");
-    return is_proto ? std::optional(serde::Format::kProtobuf) : std::nullopt;
+  if (first != '{' && !path.ends_with(".json")) {
+    if (text.contains("syntax") || text.contains("message")) return serde::Format::kProtobuf;
+    return unknown;
   }
   boost::json::error_code malformed;
-  const boost::json::value document =
-      boost::json::parse(text, malformed, {}, {.max_depth = 4 * serde::kDepthMax});
+  const boost::json::value document = boost::json::parse(
+      text, malformed, {}, {.max_depth = 4 * serde::kDepthMax, .allow_comments = true});
+  if (malformed) {
+    // This parser tells the line.
+    const auto parsed = serde::parse(serde::Format::kJson, text);
+    if (!parsed) return std::unexpected(parsed.error().text());
+  }
   const auto* object = document.if_object();
-  if (object == nullptr) return std::nullopt;
+  if (object == nullptr) return unknown;
   const auto* type = object->if_contains("type");
   const auto is = [type](const char* name) { return type != nullptr && *type == name; };
   if (is("record") || is("enum") || is("fixed") || is("map")) return serde::Format::kAvro;
   if (is("object") || object->contains("$schema") || object->contains("properties")) {
     return serde::Format::kJson;
   }
-  return std::nullopt;
+  return unknown;
 }
 
 std::expected<boost::json::object, std::string> schema_reference_of(std::string_view text) {
@@ -89,12 +101,10 @@ std::expected<boost::json::object, std::string> SchemaFile::body() const {
   boost::json::array named;
   for (const std::string& each : references) named.push_back(TRY(schema_reference_of(each)));
   const std::string text = TRY(read_schema_text(path));
-  const auto format = type.empty() ? format_of_schema(path, text) : serde::format_named(type);
-  if (!format) {
-    return std::unexpected("cannot tell the schema's format; add --type avro, protobuf or json");
-  }
+  const std::optional<serde::Format> given = serde::format_named(type);
+  const serde::Format format = given ? *given : TRY(format_of_schema(path, text));
   return boost::json::object{
-      {"schema", text}, {"schemaType", serde::name_of(*format)}, {"references", std::move(named)}};
+      {"schema", text}, {"schemaType", serde::name_of(format)}, {"references", std::move(named)}};
 }
 
 }  // namespace moldau::cmd

@@ -94,7 +94,7 @@ rt::Task<schema_client::Result<boost::json::value>> import_lost_schema(
   auto version = co_await add_lost_schema(registry, std::move(subject), std::move(schema));
   auto reset =
       co_await ask_registry(registry, mode ? "PUT" : "DELETE", path, mode.value_or(nullptr));
-  // The deletion of a subject's last version has taken its mode along.
+  // In an older registry, the deletion of a subject's last version has taken its mode along.
   if (!reset && reset.error().kind != schema_client::ErrorKind::kUnknown) co_return reset;
   co_return version;
 }
