@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -50,6 +51,10 @@ enum class TextForm : std::uint8_t {
 // own and takes off what it has spent. Once it is negative, the last result does not count.
 using Steps = std::int64_t;
 
+struct Reading;  // reading.h
+// As Schema::to_json(). One thread at a time.
+using Reader = std::function<Result<void>(base::Bytes payload, std::string& out)>;
+
 // A payload is what follows the id in a key or value: for Protobuf it begins with message indexes.
 class Schema {
  public:
@@ -87,6 +92,11 @@ class Schema {
   }
   // Appends plain JSON on one line. After an error `out` is as it was.
   [[nodiscard]] virtual Result<void> to_json(base::Bytes payload, std::string& out) const = 0;
+  // Gives this schema's payloads with the names and defaults of `latest`, which has the same format
+  // and may be this one. Fields that it has dropped stay. All three outlive the result.
+  [[nodiscard]] virtual Reader reader(const Schema& /*latest*/, Reading& /*reading*/) const {
+    return [this](base::Bytes payload, std::string& out) { return to_json(payload, out); };
+  }
   // The payload of what to_json() writes. `type` names a Protobuf message; empty for the first.
   [[nodiscard]] virtual Result<std::string> from_json(std::string_view json,
                                                       std::string_view type) const = 0;

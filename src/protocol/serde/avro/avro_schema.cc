@@ -1,6 +1,7 @@
 #include "base/heap_bytes.h"
 #include "base/result.h"
 #include "serde/avro/model.h"
+#include "serde/avro/views.h"
 #include "serde/internal/formats.h"
 #include "serde/internal/reachable.h"
 #include "serde/internal/steps.h"
@@ -25,9 +26,7 @@ class AvroSchema final : public Schema {
 
   Format format() const override { return Format::kAvro; }
 
-  std::string text(TextForm form) const override {
-    return text_of(model_, form == TextForm::kNormalized);
-  }
+  std::string text(TextForm form) const override { return text_of(model_, form); }
 
   std::size_t heap_bytes() const override {
     constexpr std::size_t kEntry = base::map_entry_bytes<decltype(Type::positions)>();
@@ -46,6 +45,8 @@ class AvroSchema final : public Schema {
                             [&](Steps& steps) { return differences(*model_.root, other, steps); });
   }
 
+  std::vector<Error> unchecked() const override { return model_.flaws; }
+
   // In a union of several records, the payload tells which it is.
   Result<std::string_view> record_name(base::Bytes payload) const override {
     const Type* type = model_.root;
@@ -62,6 +63,17 @@ class AvroSchema final : public Schema {
     Result<void> done = decode(*model_.root, payload, out);
     if (!done) out.resize(start);
     return done;
+  }
+
+  Reader reader(const Schema& latest, Reading& reading) const override {
+    const Type& wanted = *static_cast<const AvroSchema&>(latest).model_.root;
+    const auto views = std::make_shared<Views>(*model_.root, wanted, reading);
+    return [views](base::Bytes payload, std::string& out) {
+      const std::size_t start = out.size();
+      Result<void> done = decode(*views, payload, out);
+      if (!done) out.resize(start);
+      return done;
+    };
   }
 
   Result<std::string> from_json(std::string_view text, std::string_view) const override {

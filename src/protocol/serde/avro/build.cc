@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "serde/avro/branches.h"
 #include "serde/avro/logical.h"
 #include "serde/avro/model.h"
 #include "serde/internal/decimal.h"
@@ -88,13 +89,49 @@ Result<void> read_size(Type& type) {
   return {};
 }
 
+// The full name of the type that `source` defines. Empty if it defines none.
+std::string name_defined_by(const json::Value& source, std::string_view space) {
+  const json::Value* type = source.find("type");
+  const json::Value* name = source.find("name");
+  const Kind kind = type != nullptr ? kind_named(type->text).value_or(Kind::kNull) : Kind::kNull;
+  if (name == nullptr || kind < Kind::kRecord || kind > Kind::kFixed) return {};
+  const json::Value* own_space = source.find("namespace");
+  if (own_space != nullptr && own_space->is(json::Kind::kString)) space = own_space->text;
+  return full_name(name->text, space);
+}
+
+// What two definitions of one name must agree in.
+std::string essence_of(const json::Value& source) {
+  std::string text;
+  for (std::size_t i = 0; i < source.items.size(); ++i) {
+    const json::Value& item = source.sorted(i);
+    if (item.key == "name" || item.key == "namespace" || item.key == "doc") continue;
+    json::append_string(text, item.key);
+    json::append(text, item, {.sorted = true});
+  }
+  return text;
+}
+
+// Readers ignore it there, and the amount would be taken for base64.
+bool has_misplaced_decimal(const Field& field) {
+  const json::Value* logical = field.source->find("logicalType");
+  const auto is_binary = [](const Type* type) {
+    return (type->kind == Kind::kBytes || type->kind == Kind::kFixed) &&
+           type->logical == Logical::kNone;
+  };
+  return logical != nullptr && logical->text == "decimal" &&
+         (is_binary(field.type) || std::ranges::any_of(field.type->inner, is_binary));
+}
+
 class Builder {
  public:
   Builder(Model& model, std::span<const Model* const> references)
-      : model_(model), references_(references) {}
+      : model_(model), references_(references) {
+    note_definitions(model.document.root(), "");
+  }
 
   Result<const Type*> read(const json::Value& source, std::string_view space, std::size_t depth) {
-    if (source.is(json::Kind::kString)) return find(source.text, space);
+    if (source.is(json::Kind::kString)) return find(source.text, space, depth);
     if (source.is(json::Kind::kArray)) return read_union(source, space, depth);
     if (!source.is(json::Kind::kObject)) {
       return refuse("A type is a name, an object or an array, and this is {}.",
@@ -102,7 +139,16 @@ class Builder {
     }
     const std::string_view name = TRY(member(source, "type", json::Kind::kString))->text;
     const std::optional<Kind> kind = kind_named(name);
-    if (!kind) return find(name, space);
+    if (!kind) return find(name, space, depth);
+    if (const auto known = model_.named.find(name_defined_by(source, space));
+        known != model_.named.end()) {
+      const json::Value& first = *known->second->source;
+      if (&first == &source || essence_of(first) == essence_of(source)) return known->second;
+      return refuse(
+          "The type {} is defined twice, and not alike. Rename one, or write only its name the "
+          "second time.",
+          known->first);
+    }
     Type& type = add(*kind, &source);
     const bool nests = *kind == Kind::kRecord || *kind == Kind::kArray || *kind == Kind::kMap;
     if (nests && depth == kDepthMax) return refuse("Types nest more than {} deep.", kDepthMax);
@@ -116,17 +162,45 @@ class Builder {
       if (inner == nullptr) return refuse("The key \"{}\" is missing.", key);
       type.inner.push_back(TRY(read(*inner, space, depth + 1)));
     }
-    read_logical(type);
+    if (auto read = read_logical(type); !read) note_flaw(std::move(read).error());
     return &type;
   }
 
  private:
+  struct Definition {
+    const json::Value* source;
+    std::string_view space;
+  };
+
+  void note_definitions(const json::Value& source, std::string_view space) {
+    if (source.is(json::Kind::kArray)) {
+      for (const json::Value& branch : source.items) note_definitions(branch, space);
+    }
+    for (const char* key : {"items", "values"}) {
+      if (const json::Value* inner = source.find(key)) note_definitions(*inner, space);
+    }
+    std::string name = name_defined_by(source, space);
+    if (name.empty() || name.size() > kNameBytesMax) return;
+    const std::string_view full =
+        definitions_.try_emplace(std::move(name), Definition{&source, space}).first->first;
+    const json::Value* fields = source.find("fields");
+    if (fields == nullptr) return;
+    for (const json::Value& field : fields->items) {
+      const json::Value* type = field.find("type");
+      if (type) note_definitions(*type, full.substr(0, full.contains('.') ? full.rfind('.') : 0));
+    }
+  }
+
+  void note_flaw(Error flaw) {
+    if (model_.flaws.size() < errors::kReportedMax) model_.flaws.push_back(std::move(flaw));
+  }
+
   Type& add(Kind kind, const json::Value* source) {
     return *model_.types.emplace_back(
         std::make_unique<Type>(Type{.kind = kind, .source = source, .owner = &model_}));
   }
 
-  Result<const Type*> find(std::string_view name, std::string_view space) {
+  Result<const Type*> find(std::string_view name, std::string_view space, std::size_t depth) {
     const std::optional<Kind> kind = kind_named(name);
     if (kind && *kind <= Kind::kString) {
       const Type*& primitive = primitives_[std::to_underlying(*kind)];
@@ -138,9 +212,12 @@ class Builder {
     const Type* type = find_exactly(full);
     if (type == nullptr) type = find_exactly(name);
     if (type != nullptr) return resolved_[std::move(full)] = type;
+    // A type that is used before its definition is read, and later printed, at that first use.
+    auto later = definitions_.find(full);
+    if (later == definitions_.end()) later = definitions_.find(std::string(name));
+    if (later != definitions_.end()) return read(*later->second.source, later->second.space, depth);
     if (kind) return refuse("The type {0} needs an object: {{\"type\": \"{0}\", ...}}.", name);
-    return refuse("The type {} is unknown. Define it before its first use, or add a reference.",
-                  cited(full));
+    return refuse("The type {} is unknown. Define it, or add a reference.", cited(full));
   }
 
   const Type* find_exactly(std::string_view name) {
@@ -153,10 +230,8 @@ class Builder {
   }
 
   Result<void> define(Type& type, std::string_view space) {
-    const std::string_view name = TRY(member(*type.source, "name", json::Kind::kString))->text;
-    const json::Value* own_space = type.source->find("namespace");
-    if (own_space != nullptr && own_space->is(json::Kind::kString)) space = own_space->text;
-    type.name = full_name(name, space);
+    TRY(member(*type.source, "name", json::Kind::kString));
+    type.name = name_defined_by(*type.source, space);
     TRY(check_name(type.short_name()));
     if (type.name.size() > kNameBytesMax) {
       return refuse("The name {} has more than {} bytes.", cited(type.name), kNameBytesMax);
@@ -168,10 +243,7 @@ class Builder {
     if (const auto kind = kind_named(type.short_name()); kind && *kind <= Kind::kString) {
       return refuse("{} is the name of a primitive type. Choose another.", type.short_name());
     }
-    if (!model_.named.emplace(type.name, &type).second) {
-      return refuse("The type {} is defined twice. Write only its name the second time.",
-                    type.name);
-    }
+    model_.named.emplace(type.name, &type);
     resolved_.erase(type.name);
     return check_aliases(*type.source);
   }
@@ -187,8 +259,14 @@ class Builder {
       if (!record.positions.emplace(name, index).second) {
         return refuse("The record {} has the field {} twice.", record.name, name);
       }
+      const std::size_t flaws = model_.flaws.size();
       const Type* type = TRY(in_field(read_field(source, record.space(), depth), name));
       record.fields.push_back({.type = type, .name = name, .source = &source});
+      if (has_misplaced_decimal(record.fields.back())) {
+        note_flaw({.message = "\"logicalType\" has no effect on a field. Move it into the field's "
+                              "type, with \"precision\" and \"scale\"."});
+      }
+      for (Error& flaw : std::span(model_.flaws).subspan(flaws)) in_field(flaw, name);
     }
     return {};
   }
@@ -222,12 +300,14 @@ class Builder {
   std::array<const Type*, 8> primitives_{};
   // So that the references are searched once for each name.
   std::map<std::string, const Type*> resolved_;
+  std::map<std::string, Definition> definitions_;
 };
 
 }  // namespace
 
 Result<void> build(Model& model, std::span<const Model* const> references) {
   model.root = TRY(Builder(model, references).read(model.document.root(), "", 0));
+  mark_contested(model);
   return {};
 }
 

@@ -1,14 +1,15 @@
 // Walks Avro's binary encoding. One walk serves validation and printing, so the two agree.
 #include <bit>
-#include <cmath>
-#include <concepts>
 #include <cstring>
 #include <utility>
 
 #include "base/endian.h"
 #include "base/text_file.h"
+#include "serde/avro/branches.h"
 #include "serde/avro/logical.h"
 #include "serde/avro/model.h"
+#include "serde/avro/reals.h"
+#include "serde/avro/views.h"
 #include "serde/internal/steps.h"
 
 namespace moldau::serde::avro {
@@ -30,18 +31,8 @@ namespace {
   return (bits & 0x8080'8080'8080'8080) == 0 || base::is_valid_utf8(text);
 }
 
-template <std::floating_point T>
-void append_real(std::string& out, T value) {
-  if (std::isnan(value)) {
-    out += "\"NaN\"";
-  } else if (std::isinf(value)) {
-    out += value < 0 ? "\"-Infinity\"" : "\"Infinity\"";
-  } else {
-    const std::string text = fmt::format("{}", value);
-    out += text;
-    // SQL divides whole numbers without a remainder.
-    if (text.find_first_of(".e") == std::string::npos) out += ".0";
-  }
+std::size_t steps_for(base::Bytes payload) {
+  return kStepsPerRecord + kStepsPerByte * payload.size();
 }
 
 // Its functions return false after they have set the error.
@@ -57,10 +48,18 @@ class Decoder {
 
   Result<void> run(const Type& type) {
     // Confluent's serializers write a schema of plain bytes without a length.
-    const bool ok = type.kind == Kind::kBytes ? binary(type, left()) : value(type);
-    if (!ok) return std::unexpected(std::move(error_));
-    if (left() > 0) return refuse("{} bytes are left after the schema's last value.", left());
-    return {};
+    return finish(type.kind == Kind::kBytes ? binary(type, left()) : value(type));
+  }
+
+  Result<void> run(Views& views) {
+    views_ = &views;
+    starts_.reserve(64);
+    View& root = views.root();
+    if (root.written->kind != Kind::kBytes) return finish(viewed(root));
+    if (root.wanted->kind != Kind::kBytes || root.wanted->logical != root.written->logical) {
+      views.warn_of_unread(root, "The whole record was bytes.");
+    }
+    return run(*root.written);
   }
 
   [[nodiscard]] Steps steps() const { return steps_; }
@@ -72,6 +71,14 @@ class Decoder {
   }
 
  private:
+  friend class Decoder<!kPrints>;
+
+  Result<void> finish(bool ok) {
+    if (!ok) return std::unexpected(std::move(error_));
+    if (left() > 0) return refuse("{} bytes are left after the schema's last value.", left());
+    return {};
+  }
+
   [[nodiscard]] std::size_t left() const { return static_cast<std::size_t>(end_ - at_); }
 
   template <class... Args>
@@ -152,7 +159,15 @@ class Decoder {
     if (declared.kind == Kind::kUnion && !read_index(declared.inner.size(), size, "branches")) {
       return false;
     }
-    const Type& type = declared.kind == Kind::kUnion ? *declared.inner[size] : declared;
+    if constexpr (kPrints) {
+      if (declared.kind == Kind::kUnion && declared.contested[size])
+        return contested(declared, size);
+    }
+    return bare(declared.kind == Kind::kUnion ? *declared.inner[size] : declared);
+  }
+
+  [[gnu::always_inline]] bool bare(const Type& type) {
+    std::size_t size = 0;
     std::int64_t number = 0;
     std::string_view text;
     switch (type.kind) {
@@ -219,7 +234,7 @@ class Decoder {
     return true;
   }
 
-  bool blocks(const Type& type) {
+  bool blocks(const Type& type, View* of_items = nullptr) {
     const bool is_map = type.kind == Kind::kMap;
     put(is_map ? "{" : "[");
     for (std::size_t index = 0;;) {
@@ -238,7 +253,7 @@ class Decoder {
         std::string_view key;
         if (is_map && !string(key)) return false;
         if (is_map) put(":");
-        if (value(*type.inner[0])) continue;
+        if (item(*type.inner[0], of_items)) continue;
         is_map ? in_field(error_, key) : in_item(error_, index);
         return false;
       }
@@ -249,18 +264,154 @@ class Decoder {
     return true;
   }
 
+  [[gnu::always_inline]] bool item(const Type& type, [[maybe_unused]] View* view) {
+    if constexpr (kPrints) {
+      if (view != nullptr) return viewed(*view);
+    }
+    return value(type);
+  }
+
+  // --- Branches that may look alike ---
+
+  bool contested(const Type& of_union, std::size_t branch) {
+    const std::size_t start = out_->size();
+    if (!bare(*of_union.inner[branch])) return false;
+    if (is_ambiguous(of_union, branch, start)) name_branch(*of_union.inner[branch], start);
+    return true;
+  }
+
+  // Of what was printed from `start` on.
+  bool is_ambiguous(const Type& of_union, std::size_t branch, std::size_t start) {
+    const std::string_view text = std::string_view(*out_).substr(start);
+    // Each union around a value parses it again.
+    if ((parsed_bytes_ += text.size()) > kJsonBytesMax) return true;
+    const auto document = json::Document::parse(text, json::Source::kRecord);
+    choice_steps_ += static_cast<Steps>(kStepsPerByte * text.size());
+    return !document ||
+           !Chooser(choice_steps_).choose(of_union, document->root()).is_bare(branch) ||
+           choice_steps_ < 0;
+  }
+
+  void name_branch(const Type& branch, std::size_t start) {
+    std::string head = "{";
+    json::append_string(head, branch_name(branch));
+    out_->insert(start, head + ':') += '}';
+  }
+
+  // --- As a query sees it ---
+
+  bool viewed(View& view) {
+    if (out_->size() > out_end_) return fail("The JSON has over {} bytes.", kJsonBytesMax);
+    if (view.shown == nullptr && !views_->open(view)) {
+      return fail("To read it by the latest schema takes more than {} steps.", kViewStepsMax);
+    }
+    if (std::size_t index = 0; view.written->kind == Kind::kUnion) {
+      return read_index(view.inner.size(), index, "branches") && viewed(*view.inner[index]);
+    }
+    const std::size_t start = out_->size();
+    if (!converted(view)) return false;
+    if (view.naming == Naming::kNever) return true;
+    if (view.naming == Naming::kAlways || is_ambiguous(*view.wanted, view.branch, start)) {
+      view.naming == Naming::kWarnIfAmbiguous ? views_->warn_of_branch(view)
+                                              : name_branch(*view.shown, start);
+    }
+    return true;
+  }
+
+  [[gnu::always_inline]] bool converted(const View& view) {
+    const Type& written = *view.written;
+    if (written.kind == Kind::kRecord || !view.inner.empty()) {
+      if (++depth_ > kDepthMax) return fail("Values nest more than {} deep.", kDepthMax);
+      if (!(view.inner.empty() ? members(view) : blocks(written, view.inner[0]))) return false;
+      --depth_;
+      return true;
+    }
+    if (std::size_t index = 0; written.kind == Kind::kEnum) {
+      if (!read_index(written.symbols.size(), index, "symbols")) return false;
+      json::append_string(*out_, views_->symbol(view, index));
+      return true;
+    }
+    return written.kind == view.shown->kind ? bare(*view.shown) : promoted(view);
+  }
+
+  // A number keeps its digits, which a float or a double may not hold.
+  bool promoted(const View& view) {
+    if (view.written->kind == Kind::kFloat) return real<float, std::uint32_t>();
+    if (view.shown->kind == Kind::kFloat || view.shown->kind == Kind::kDouble) {
+      std::int64_t number = 0;
+      if (!read_long(number)) return false;
+      put(fmt::format("{}.0", number));
+      return true;
+    }
+    const std::byte* const start = at_;
+    if (bare(*view.shown)) return true;
+    at_ = start;
+    if (!bare(*view.written)) return false;
+    views_->warn_of_unread(view, error_.message);
+    return true;
+  }
+
+  // The members have each field of the writer, in any order.
+  bool members(const View& view) {
+    if (!spend(view.written->fields.size())) return false;
+    const std::size_t first = starts_.size();
+    starts_.push_back(at_);
+    put("{");
+    for (const View::Member& member : view.members) {
+      put(&member == view.members.data() ? "\"" : ",\"");
+      put(member.name);
+      put("\":");
+      if (member.position && !seek(*view.written, first, *member.position)) return false;
+      if (!(member.position ? viewed(*member.view) : fallback(member))) {
+        in_field(error_, member.name);
+        return false;
+      }
+      if (member.position == starts_.size() - first - 1) starts_.push_back(at_);
+    }
+    put("}");
+    at_ = starts_.back();
+    starts_.resize(first);
+    return true;
+  }
+
+  bool seek(const Type& record, std::size_t first, std::size_t position) {
+    while (starts_.size() <= first + position) {
+      const Field& field = record.fields[starts_.size() - first - 1];
+      Decoder<false> skipper({starts_.back(), end_}, nullptr, steps_);
+      if (!skipper.value(*field.type)) {
+        error_ = std::move(skipper.error_);
+        in_field(error_, field.name);
+        return false;
+      }
+      starts_.push_back(skipper.at_);
+    }
+    at_ = starts_[first + position];
+    return true;
+  }
+
+  bool fallback(const View::Member& member) {
+    const base::Bytes bytes = base::as_bytes(member.fallback);
+    at_ = bytes.data();
+    const std::byte* const end = std::exchange(end_, at_ + bytes.size());
+    const Steps steps = std::exchange(steps_, static_cast<Steps>(steps_for(bytes)));
+    const bool ok = viewed(*member.view);
+    end_ = end;
+    steps_ = steps;
+    return ok;
+  }
+
   const std::byte* at_;
-  const std::byte* const end_;
+  const std::byte* end_;
   Steps steps_;
   std::size_t depth_ = 0;
   std::string* const out_;
   const std::size_t out_end_;
   Error error_;
+  std::size_t parsed_bytes_ = 0;
+  Steps choice_steps_ = kStepsPerText;
+  Views* views_ = nullptr;
+  std::vector<const std::byte*> starts_;  // of the fields found so far, for each open record
 };
-
-std::size_t steps_for(base::Bytes payload) {
-  return kStepsPerRecord + kStepsPerByte * payload.size();
-}
 
 }  // namespace
 
@@ -279,6 +430,10 @@ Result<const Type*> branch_of(const Type& of_union, base::Bytes payload) {
 
 Result<void> decode(const Type& type, base::Bytes payload, std::string& out) {
   return Decoder<true>(payload, &out, static_cast<Steps>(steps_for(payload))).run(type);
+}
+
+Result<void> decode(Views& views, base::Bytes payload, std::string& out) {
+  return Decoder<true>(payload, &out, static_cast<Steps>(steps_for(payload))).run(views);
 }
 
 }  // namespace moldau::serde::avro

@@ -2,95 +2,18 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
-#include <limits>
 #include <optional>
 #include <utility>
 
 #include "base/endian.h"
 #include "base/result.h"
+#include "serde/avro/branches.h"
 #include "serde/avro/logical.h"
 #include "serde/avro/model.h"
-#include "serde/internal/decimal.h"
+#include "serde/avro/reals.h"
 
 namespace moldau::serde::avro {
 namespace {
-
-// A default writes bytes as the characters U+0000 to U+00FF, and knows no logical types.
-enum class Notation : std::uint8_t { kPlain, kDefault };
-
-// How well a value of JSON suits a type, judged without looking inside. A union tries the best
-// first.
-enum class Fit : std::uint8_t { kExact, kGood, kPossible, kNone };
-
-template <class Real>
-std::optional<Real> real_in(const json::Value& value) {
-  using Limits = std::numeric_limits<Real>;
-  if (value.text == "NaN") return Limits::quiet_NaN();
-  if (value.text == "Infinity") return Limits::infinity();
-  if (value.text == "-Infinity") return -Limits::infinity();
-  Real number = 0;
-  const auto [end, code] = std::from_chars(value.text.begin(), value.text.end(), number);
-  if (code != std::errc() || end != value.text.end()) return std::nullopt;
-  return number;
-}
-
-template <class Real>
-Fit fit_of_real(const json::Value& value, Notation notation) {
-  if (value.is(json::Kind::kString)) {
-    const bool special = value.text == "NaN" || value.text.ends_with("Infinity");
-    return special || notation == Notation::kDefault ? Fit::kPossible : Fit::kNone;
-  }
-  if (!value.is(json::Kind::kNumber)) return Fit::kNone;
-  const std::optional<Real> number = real_in<Real>(value);
-  if (number &&
-      json::Decimal::parse(fmt::format("{}", *number)) == json::Decimal::parse(value.text)) {
-    return Fit::kGood;
-  }
-  return Fit::kPossible;
-}
-
-Fit fit_of(const Type& type, const json::Value& value, Notation notation) {
-  const Logical logical = notation == Notation::kPlain ? type.logical : Logical::kNone;
-  const auto when = [&value](json::Kind kind, Fit fit) {
-    return value.is(kind) ? fit : Fit::kNone;
-  };
-  switch (type.kind) {
-    case Kind::kNull:
-      return when(json::Kind::kNull, Fit::kExact);
-    case Kind::kBoolean:
-      return when(json::Kind::kBoolean, Fit::kExact);
-    case Kind::kInt:
-    case Kind::kLong:
-      if (logical == Logical::kNone) {
-        return when(json::Kind::kNumber, value.text.contains('.') ? Fit::kPossible : Fit::kExact);
-      }
-      return value.is(json::Kind::kString) ? Fit::kGood : when(json::Kind::kNumber, Fit::kPossible);
-    case Kind::kFloat:
-      return fit_of_real<float>(value, notation);
-    case Kind::kDouble:
-      return fit_of_real<double>(value, notation);
-    case Kind::kBytes:
-    case Kind::kFixed:
-      if (logical == Logical::kDuration) return when(json::Kind::kObject, Fit::kGood);
-      if (logical == Logical::kDecimal && value.is(json::Kind::kNumber)) return Fit::kGood;
-      return when(json::Kind::kString, Fit::kPossible);
-    case Kind::kString:
-      return when(json::Kind::kString, Fit::kGood);
-    case Kind::kEnum:
-      return when(json::Kind::kString, Fit::kExact);
-    case Kind::kRecord:
-      return when(json::Kind::kObject,
-                  type.fields.size() == value.items.size() ? Fit::kExact : Fit::kPossible);
-    case Kind::kMap:
-      return when(json::Kind::kObject, Fit::kGood);
-    case Kind::kArray:
-      return when(json::Kind::kArray, Fit::kExact);
-    case Kind::kUnion:
-      return Fit::kPossible;
-  }
-  std::unreachable();
-}
 
 Result<std::string> latin1_bytes(std::string_view text) {
   std::string bytes;
@@ -104,7 +27,7 @@ Result<std::string> latin1_bytes(std::string_view text) {
 
 class Encoder {
  public:
-  explicit Encoder(std::int64_t& steps) : steps_(steps) {}
+  explicit Encoder(std::int64_t& steps) : steps_(steps), chooser_(steps) {}
 
   std::string take() { return std::move(out_); }
 
@@ -173,15 +96,13 @@ class Encoder {
   }
 
   Result<void> put_integer(const Type& type, const json::Value& value) {
-    const bool is_time = value.is(json::Kind::kString);
-    const std::optional<std::int64_t> number =
-        is_time ? parse_time(type, value.text) : json::Decimal::parse(value.text).as_integer();
-    if (!number && is_time) {
+    const std::optional<std::int64_t> number = parse_integer(type, value);
+    if (!number && value.is(json::Kind::kString)) {
       std::string example;
       append_integer(example, type, 0);
       return refuse("{} does not fit the type. Write it like {}.", cited(value.text), example);
     }
-    if (!number || (type.kind == Kind::kInt && !std::in_range<std::int32_t>(*number))) {
+    if (!number) {
       return refuse("The number {} is no {}.", cited(value.text), described(type));
     }
     put_long(*number);
@@ -252,31 +173,60 @@ class Encoder {
     return done;
   }
 
+  std::unexpected<Error> ambiguous(const Type& one, const Type& other) {
+    is_ambiguous_ = true;
+    return refuse("The value fits both the {} and the {}. Name its branch: {{{}: ...}}.",
+                  described(one), described(other), cited(branch_name(one)));
+  }
+
   Result<void> put_union(const Type& type, const json::Value& value, Notation notation) {
+    const auto others =
+        std::ssize(type.inner) - std::ranges::count(type.inner, Kind::kNull, &Type::kind);
+    const Choice choice =
+        notation == Notation::kPlain && others > 1 ? chooser_.choose(type, value) : Choice();
+    switch (choice.form) {
+      case Choice::Form::kBare:
+        return put_branch(type, choice.branch, value, notation);
+      case Choice::Form::kNamed:
+        return put_branch(type, choice.branch, value.items[0], notation);
+      case Choice::Form::kAmbiguous:
+        return ambiguous(*type.inner[choice.branch], *type.inner[choice.rival]);
+      case Choice::Form::kNone:
+        return put_best_branch(type, value, notation);
+    }
+    std::unreachable();
+  }
+
+  // For what the decoder would spell otherwise: 5 for a double, or a record without its defaults.
+  Result<void> put_best_branch(const Type& type, const json::Value& value, Notation notation) {
     std::optional<Error> first;
     for (const Fit fit : {Fit::kExact, Fit::kGood, Fit::kPossible}) {
+      const Type* taken = nullptr;
       for (std::size_t i = 0; i < type.inner.size(); ++i) {
         if (--steps_ < 0) return put(type, value, notation);  // says that the steps are used up
-        if (fit_of(*type.inner[i], value, notation) != fit) continue;
+        const Type& branch = *type.inner[i];
+        const Fit own = fit_of(branch, value, notation);
+        // By the specification a default has the first branch that it fits.
+        if (notation == Notation::kDefault ? fit != Fit::kExact || own == Fit::kNone : own != fit)
+          continue;
+        if (taken && (notation == Notation::kDefault || !are_rivals(*taken, branch))) continue;
         Result<void> done = put_branch(type, i, value, notation);
-        if (done || steps_ < 0) return done;
-        if (!first) first = std::move(done.error());
+        if (!done && (steps_ < 0 || is_ambiguous_)) return done;
+        if (done && taken) return ambiguous(*taken, branch);
+        if (done) taken = &branch;
+        if (!done && !first) first = std::move(done.error());
       }
+      if (taken) return {};
     }
-    // Avro's own JSON names the branch: {"string": "a"}.
-    if (notation == Notation::kPlain && value.is(json::Kind::kObject) && value.items.size() == 1) {
-      const json::Value& inner = value.items[0];
-      auto named = std::ranges::find(type.inner, inner.key, &Type::label);
-      if (named == type.inner.end() && !inner.key.empty()) {
-        named = std::ranges::find(type.inner, inner.key, &Type::short_name);
-      }
-      const auto index = static_cast<std::size_t>(named - type.inner.begin());
-      if (named != type.inner.end()) return put_branch(type, index, inner, notation);
+    if (const auto named = branch_named_by(type, value); named && notation == Notation::kPlain) {
+      return put_branch(type, *named, value.items[0], notation);
     }
     return first ? std::unexpected(std::move(*first)) : unsuited(type, value);
   }
 
   std::int64_t& steps_;
+  Chooser chooser_;
+  bool is_ambiguous_ = false;  // then no outer union tries another branch
   std::size_t depth_ = 0;
   std::string out_;
 };
@@ -285,8 +235,7 @@ class Encoder {
 
 Result<std::string> encode(const Type& type, std::string_view text) {
   const json::Document document = TRY(json::Document::parse(text, json::Source::kRecord));
-  // More than for decoding: defaults fill in what the text leaves out, and unions are tried.
-  auto steps = static_cast<std::int64_t>(32 * kStepsPerRecord + kStepsPerByte * text.size());
+  auto steps = static_cast<std::int64_t>(kStepsPerText + kStepsPerByte * text.size());
   Encoder encoder(steps);
   TRY(encoder.put(type, document.root(), Notation::kPlain));
   // Confluent's serializers write a schema of plain bytes without a length.
@@ -298,8 +247,11 @@ Result<std::string> encode(const Type& type, std::string_view text) {
   return payload;
 }
 
-bool default_fits(const Type& type, const json::Value& value, std::int64_t& steps) {
-  return Encoder(steps).put(type, value, Notation::kDefault).has_value();
+std::optional<std::string> encode_default(const Type& type, const json::Value& value,
+                                          Steps& steps) {
+  Encoder encoder(steps);
+  if (!encoder.put(type, value, Notation::kDefault)) return std::nullopt;
+  return encoder.take();
 }
 
 }  // namespace moldau::serde::avro

@@ -9,6 +9,7 @@
 
 #include "base/base64.h"
 #include "base/endian.h"
+#include "base/result.h"
 #include "serde/framing.h"
 #include "serde/internal/decimal.h"
 
@@ -185,30 +186,64 @@ Result<std::string> parse_duration(const json::Value& value) {
   return std::string(base::as_text(bytes));
 }
 
-}  // namespace
-
-void read_logical(Type& type) {
-  const json::Value* name = type.source->find("logicalType");
-  if (name == nullptr) return;
-  for (const TimeType& time : kTimeTypes) {
-    if (time.name != name->text || time.kind != type.kind) continue;
-    type.logical = time.logical;
-    type.scale = time.scale;
+Result<void> read_decimal(Type& type) {
+  const json::Value* given_precision = type.source->find("precision");
+  const json::Value* given_scale = type.source->find("scale");
+  const std::int64_t precision = integer_in(given_precision, -1);
+  const std::int64_t scale = integer_in(given_scale, 0);
+  if (precision < 1 || precision > kPrecisionMax) {
+    return refuse("A decimal needs a \"precision\" from 1 to {}, without quotes.", kPrecisionMax);
   }
-  if (name->text == "uuid" && type.size == 16) type.logical = Logical::kUuid;
-  if (name->text == "duration" && type.size == 12) type.logical = Logical::kDuration;
-  if (name->text != "decimal" || (type.kind != Kind::kBytes && type.kind != Kind::kFixed)) return;
-  const std::int64_t precision = integer_in(type.source->find("precision"), -1);
-  const std::int64_t scale = integer_in(type.source->find("scale"), 0);
-  if (precision < 1 || precision > kPrecisionMax || scale < 0 || scale > precision) return;
+  if (scale < 0 || scale > precision) {
+    return refuse("The decimal's \"scale\" must be from 0 to {}, without quotes.", precision);
+  }
   const double digits_held = (8 * static_cast<double>(type.size) - 1) * 0.30102999566398;
   if (type.kind == Kind::kFixed &&
       (type.size > kDecimalBytesMax || static_cast<double>(precision) > digits_held)) {
-    return;
+    return refuse("The size of {} must hold a decimal of {} digits, and be at most {}.", type.name,
+                  precision, kDecimalBytesMax);
   }
   type.logical = Logical::kDecimal;
   type.precision = static_cast<int>(precision);
   type.scale = static_cast<int>(scale);
+  for (const json::Value* number : {given_precision, given_scale}) {
+    if (number == nullptr || number->text.find_first_of(".eE") == std::string_view::npos) continue;
+    return refuse("Java ignores a decimal whose \"{}\" has a point or an exponent.", number->key);
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> read_logical(Type& type) {
+  const json::Value* given = type.source->find("logicalType");
+  if (given == nullptr || given->is(json::Kind::kNull)) return {};
+  if (!given->is(json::Kind::kString)) return refuse("\"logicalType\" must be a string.");
+  std::string name(given->text);
+  for (char& c : name) c = c == '_' ? '-' : static_cast<char>(c | 0x20);
+  const auto demand = [&](bool fits, std::string_view base) -> Result<void> {
+    if (name != given->text)
+      return refuse("Write the logical type {} as {}.", cited(given->text), name);
+    if (fits) return {};
+    return refuse("The logical type {} needs the type {}, and has {}.", name, base,
+                  described(type));
+  };
+  if (const auto time = std::ranges::find(kTimeTypes, name, &TimeType::name);
+      time != kTimeTypes.end()) {
+    TRY(demand(time->kind == type.kind, keyword_of(time->kind)));
+    type.logical = time->logical;
+    type.scale = time->scale;
+  } else if (name == "uuid" && type.kind != Kind::kString) {
+    TRY(demand(type.size == 16, "string, or fixed of size 16"));
+    type.logical = Logical::kUuid;
+  } else if (name == "duration") {
+    TRY(demand(type.size == 12, "fixed of size 12"));
+    type.logical = Logical::kDuration;
+  } else if (name == "decimal") {
+    TRY(demand(type.kind == Kind::kBytes || type.kind == Kind::kFixed, "bytes or fixed"));
+    return read_decimal(type);
+  }
+  return {};
 }
 
 void append_integer(std::string& out, const Type& type, std::int64_t value) {
@@ -246,6 +281,15 @@ std::optional<std::int64_t> parse_time(const Type& type, std::string_view text) 
   if (type.logical == Logical::kTimestamp) value -= time.zone_seconds() * ticks_per_second(type);
   if (!time.ok || !time.rest.empty() || value < INT64_MIN || value > INT64_MAX) return std::nullopt;
   return static_cast<std::int64_t>(value);
+}
+
+std::optional<std::int64_t> parse_integer(const Type& type, const json::Value& value) {
+  const std::optional<std::int64_t> number = value.is(json::Kind::kString)
+                                                 ? parse_time(type, value.text)
+                                                 : json::Decimal::parse(value.text).as_integer();
+  if (number && type.kind == Kind::kInt && !std::in_range<std::int32_t>(*number))
+    return std::nullopt;
+  return number;
 }
 
 void append_binary(std::string& out, const Type& type, std::string_view bytes) {

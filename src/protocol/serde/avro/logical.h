@@ -15,13 +15,16 @@ namespace moldau::serde::avro {
 inline constexpr int kPrecisionMax = 1000;
 inline constexpr std::size_t kDecimalBytesMax = 416;
 
-// A logical type that is unknown or does not fit is ignored, as the specification demands.
-void read_logical(Type& type);
+// A logical type that is unknown or does not fit is ignored, as the specification demands. The
+// error tells of one that is known and broken.
+[[nodiscard]] Result<void> read_logical(Type& type);
 
 // An int or a long. A time that ISO 8601 cannot write with a year of four digits stays a number.
 void append_integer(std::string& out, const Type& type, std::int64_t value);
 // Nothing if the text is no such time, or is more precise than the type.
 [[nodiscard]] std::optional<std::int64_t> parse_time(const Type& type, std::string_view text);
+// Of a number, or of a time as text.
+[[nodiscard]] std::optional<std::int64_t> parse_integer(const Type& type, const json::Value& value);
 
 // A value of bytes or of a fixed; base64 without a logical type.
 void append_binary(std::string& out, const Type& type, std::string_view bytes);

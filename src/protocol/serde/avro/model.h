@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,6 +29,8 @@ inline constexpr std::size_t kAliasesMax = 1000;  // of one type or field
 // A step is a value. Nulls and empty records take no bytes, so a short array can claim any number.
 inline constexpr std::size_t kStepsPerRecord = 4096;
 inline constexpr std::size_t kStepsPerByte = 16;
+// In place of kStepsPerRecord for JSON: defaults fill in what it leaves out, and unions are tried.
+inline constexpr std::size_t kStepsPerText = 32 * kStepsPerRecord;
 inline constexpr std::size_t kComparisonStepsMax = 2'000'000;
 // Of the JSON for one record, in which each value repeats its field's name.
 inline constexpr std::size_t kJsonBytesMax = std::size_t{64} << 20;
@@ -82,6 +85,8 @@ struct Type {
   std::string name;                                   // with its namespace
   const json::Value* source = nullptr;
   const Model* owner = nullptr;
+  std::size_t fields_hash = 0;  // of their names, in any order
+  std::vector<bool> contested;  // for each branch: its JSON may look like that of another
 
   [[nodiscard]] bool is_named() const { return !name.empty(); }
   [[nodiscard]] std::string_view space() const;
@@ -97,6 +102,7 @@ struct Model {
   std::vector<std::unique_ptr<Type>> types;
   std::map<std::string_view, const Type*> named;  // those that it defines or uses
   const Type* root = nullptr;
+  std::vector<Error> flaws;  // for Schema::unchecked()
 };
 
 [[nodiscard]] std::string_view keyword_of(Kind kind);
@@ -108,7 +114,9 @@ struct Model {
 
 // Fills in the rest of a model that has its document.
 [[nodiscard]] Result<void> build(Model& model, std::span<const Model* const> references);
-[[nodiscard]] std::string text_of(const Model& model, bool normalized);
+[[nodiscard]] std::string text_of(const Model& model, TextForm form);
+// By their kinds and names alone. Neither is a union.
+[[nodiscard]] bool matches(const Type& reader, const Type& writer);
 [[nodiscard]] std::vector<Error> differences(const Type& reader, const Type& writer, Steps& steps);
 
 [[nodiscard]] Result<void> check(const Type& type, base::Bytes payload, Steps& left);
@@ -116,7 +124,8 @@ struct Model {
 // After an error `out` holds a part.
 [[nodiscard]] Result<void> decode(const Type& type, base::Bytes payload, std::string& out);
 [[nodiscard]] Result<std::string> encode(const Type& type, std::string_view text);
-// Takes what it spends off `steps`.
-[[nodiscard]] bool default_fits(const Type& type, const json::Value& value, std::int64_t& steps);
+// Nothing if it does not fit. Takes what it spends off `steps`.
+[[nodiscard]] std::optional<std::string> encode_default(const Type& type, const json::Value& value,
+                                                        Steps& steps);
 
 }  // namespace moldau::serde::avro

@@ -80,11 +80,9 @@ class Resolution {
   }
 
   bool matches(const Type& reader, const Type& writer) {
-    if (reader.kind != writer.kind) return promotes(writer.kind, reader.kind);
-    if (reader.short_name() == writer.short_name()) return true;
-    if (!verdicts_.spend(4 * aliases_in(*reader.source).size())) return false;
-    const std::vector<std::string> aliases = reader.aliases();
-    return std::ranges::find(aliases, writer.name) != aliases.end();
+    const bool renamed = reader.kind == writer.kind && reader.short_name() != writer.short_name();
+    if (renamed && !verdicts_.spend(4 * aliases_in(*reader.source).size())) return false;
+    return avro::matches(reader, writer);
   }
 
   Errors compare_branches(const Type& reader, const Type& writer) {
@@ -126,7 +124,7 @@ class Resolution {
     if (fallback == nullptr) {
       return {error("The writer lacks this field, and the reader has no default for it.")};
     }
-    if (default_fits(*field.type, *fallback, verdicts_.steps())) return {};
+    if (encode_default(*field.type, *fallback, verdicts_.steps())) return {};
     return {error("The writer lacks this field, and the reader's default is no {}.",
                   described(*field.type))};
   }
@@ -148,6 +146,13 @@ class Resolution {
 };
 
 }  // namespace
+
+bool matches(const Type& reader, const Type& writer) {
+  if (reader.kind != writer.kind) return promotes(writer.kind, reader.kind);
+  if (reader.short_name() == writer.short_name()) return true;
+  const std::vector<std::string> aliases = reader.aliases();
+  return std::ranges::find(aliases, writer.name) != aliases.end();
+}
 
 std::vector<Error> differences(const Type& reader, const Type& writer, Steps& steps) {
   return Resolution(steps).run(reader, writer);

@@ -1,23 +1,58 @@
 // A schema as Java's Avro prints it, which is what Confluent's registry stores. The normalized form
-// also sorts own properties and aliases.
+// also sorts own properties and aliases. The identity has names in the place of definitions, and
+// then each definition, so it does not matter which of them references hold.
 #include <algorithm>
 #include <initializer_list>
 #include <set>
+#include <utility>
 
 #include "serde/avro/model.h"
+#include "serde/avro/reals.h"
+#include "serde/internal/decimal.h"
 
 namespace moldau::serde::avro {
 namespace {
 
 using Keys = std::initializer_list<std::string_view>;
 
+void append_by_value(std::string& out, const json::Value& value) {
+  if (value.is(json::Kind::kNumber)) {
+    std::string stored;
+    json::append(stored, value, {.java_doubles = true});
+    const json::Decimal number = json::Decimal::parse(stored);
+    out += fmt::format("{}0{}e{}", number.negative ? "-" : "", number.digits, number.exponent);
+    return;
+  }
+  if (value.items.empty()) return json::append(out, value);
+  const bool is_object = value.is(json::Kind::kObject);
+  out += is_object ? '{' : '[';
+  for (std::size_t i = 0; i < value.items.size(); ++i) {
+    const json::Value& item = is_object ? value.sorted(i) : value.items[i];
+    json::append_string(out, item.key);
+    append_by_value(out, item);
+  }
+  out += ']';
+}
+
 class Printer {
  public:
-  Printer(const Model& model, bool normalized) : model_(model), normalized_(normalized) {}
+  Printer(const Model& model, TextForm form)
+      : model_(model),
+        identity_(form == TextForm::kIdentity),
+        normalized_(identity_ || form == TextForm::kNormalized) {}
 
   std::string print() && {
     put_type(*model_.root, "");
-    return std::move(out_);
+    std::string text = std::exchange(out_, {});
+    std::set<std::string> definitions;
+    while (!undefined_.empty()) {
+      const Type* type = undefined_.back();
+      undefined_.pop_back();
+      put_definition(*type, "");
+      definitions.insert(std::exchange(out_, {}));
+    }
+    for (const std::string& definition : definitions) text += definition;
+    return text;
   }
 
  private:
@@ -43,9 +78,16 @@ class Printer {
   }
 
   void put_named(const Type& type, std::string_view space) {
-    if (type.owner != &model_ || !defined_.insert(&type).second) {
-      return json::append_string(out_, relative(type.name, space));
-    }
+    const bool is_new = defined_.insert(&type).second;
+    if (is_new && identity_) undefined_.push_back(&type);
+    if (is_new && !identity_ && type.owner == &model_) return put_definition(type, space);
+    // A name that its namespace lacks is sought among those without one.
+    const bool found_anyway =
+        !identity_ && type.space().empty() && !model_.named.contains(full_name(type.name, space));
+    json::append_string(out_, found_anyway ? type.name : relative(type.name, space));
+  }
+
+  void put_definition(const Type& type, std::string_view space) {
     out_ += "{\"type\":";
     json::append(out_, *type.source->find("type"));
     put_key("name");
@@ -73,12 +115,10 @@ class Printer {
   }
 
   // The shortest text that means this full name within `space`.
-  std::string relative(const std::string& name, std::string_view space) const {
+  static std::string relative(const std::string& name, std::string_view space) {
     const std::size_t dot = name.rfind('.');
     if (dot != std::string::npos) return name.substr(0, dot) == space ? name.substr(dot + 1) : name;
-    const bool found_anyway =
-        model_.named.contains(name) && !model_.named.contains(full_name(name, space));
-    return space.empty() || found_anyway ? name : "." + name;
+    return space.empty() ? name : "." + name;
   }
 
   void put_field(const Field& field, std::string_view space) {
@@ -87,7 +127,8 @@ class Printer {
     put_key("type");
     put_type(*field.type, space);
     put_string_of(*field.source, "doc");
-    if (const json::Value* fallback = field.source->find("default")) put_member(*fallback);
+    if (const json::Value* fallback = field.source->find("default"))
+      put_default(*field.type, *fallback);
     if (const json::Value* order = field.source->find("order")) {
       const int initial = order->text[0] | 0x20;
       if (initial != 'a')
@@ -100,9 +141,19 @@ class Printer {
     out_ += '}';
   }
 
+  // Java reads "1.5" as the default 1.5, and prints it so.
+  void put_default(const Type& type, json::Value value) {
+    const bool is_real = type.kind == Kind::kFloat || type.kind == Kind::kDouble;
+    if (identity_ && is_real && std::isfinite(real_in<double>(value).value_or(NAN))) {
+      value.kind = json::Kind::kNumber;
+    }
+    put_member(value);
+  }
+
   void put_aliases(std::vector<std::string> aliases) {
     if (aliases.empty()) return;
     if (normalized_) std::ranges::sort(aliases);
+    if (identity_) aliases.erase(std::ranges::unique(aliases).begin(), aliases.end());
     put_key("aliases");
     put_list(aliases, [&](const std::string& alias) { json::append_string(out_, alias); });
   }
@@ -128,6 +179,7 @@ class Printer {
 
   void put_member(const json::Value& value) {
     put_key(value.key);
+    if (identity_) return append_by_value(out_, value);
     json::append(out_, value, {.sorted = normalized_, .java_doubles = true});
   }
 
@@ -148,15 +200,15 @@ class Printer {
   }
 
   const Model& model_;
+  bool identity_;
   bool normalized_;
   std::set<const Type*> defined_;
+  std::vector<const Type*> undefined_;
   std::string out_;
 };
 
 }  // namespace
 
-std::string text_of(const Model& model, bool normalized) {
-  return Printer(model, normalized).print();
-}
+std::string text_of(const Model& model, TextForm form) { return Printer(model, form).print(); }
 
 }  // namespace moldau::serde::avro

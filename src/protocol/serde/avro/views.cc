@@ -1,0 +1,171 @@
+#include "serde/avro/views.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace moldau::serde::avro {
+namespace {
+
+// For each field of the reader, the writer's. As in Java, an alias takes a field away from a new
+// one of the old name.
+std::vector<std::optional<std::size_t>> written_positions(const Type& reader, const Type& writer) {
+  std::vector<std::optional<std::size_t>> positions(reader.fields.size());
+  std::vector<bool> renamed(writer.fields.size());
+  for (std::size_t i = 0; i < positions.size(); ++i) {
+    if (writer.positions.contains(reader.fields[i].name)) continue;
+    for (const json::Value& alias : aliases_in(*reader.fields[i].source)) {
+      const auto found = writer.positions.find(alias.text);
+      if (found == writer.positions.end()) continue;
+      positions[i] = found->second;
+      renamed[found->second] = true;
+      break;
+    }
+  }
+  for (std::size_t i = 0; i < positions.size(); ++i) {
+    const auto found = writer.positions.find(reader.fields[i].name);
+    if (found == writer.positions.end()) continue;
+    const bool has_default = reader.fields[i].source->find("default") != nullptr;
+    if (!renamed[found->second] || !has_default) positions[i] = found->second;
+  }
+  return positions;
+}
+
+}  // namespace
+
+Views::Views(const Type& written, const Type& latest, Reading& reading)
+    : reading_(&reading), root_(view_of(written, latest, "", !reading.names.empty())) {}
+
+View* Views::view_of(const Type& written, const Type& wanted, std::string_view field,
+                     bool is_sought) {
+  --steps_;
+  const View view{.written = &written, .wanted = &wanted, .field = field, .is_sought = is_sought};
+  return &views_.try_emplace({&written, &wanted, field, is_sought}, view).first->second;
+}
+
+bool Views::open(View& view) {
+  if (steps_ < 0) return false;
+  const Type& written = *view.written;
+  const bool is_union = written.kind == Kind::kUnion;
+  view.shown = &written;
+  if (!is_union) choose_shown(view);
+  for (const Type* inner : written.inner) {
+    const Type& wanted = is_union ? *view.wanted : *view.shown->inner[0];
+    view.inner.push_back(view_of(*inner, wanted, view.field, view.is_sought));
+  }
+  if (written.kind == Kind::kRecord) add_members(view);
+  return true;
+}
+
+void Views::choose_shown(View& view) {
+  const Type& written = *view.written;
+  const bool in_union = view.wanted->kind == Kind::kUnion;
+  const std::span<const Type* const> branches =
+      in_union ? std::span(view.wanted->inner) : std::span<const Type* const>(&view.wanted, 1);
+  auto found = std::ranges::find_if(branches, [&](const Type* branch) {
+    return branch->kind == written.kind && branch->name == written.name;
+  });
+  if (found == branches.end()) {
+    found = std::ranges::find_if(branches, [&](const Type* one) { return matches(*one, written); });
+  }
+  if (found == branches.end()) {
+    return warn_of_unread(
+        view, fmt::format("It was {}, and is {}.", described(written), described(*view.wanted)));
+  }
+  // The others are judged by the values that they hold.
+  if (written.kind <= Kind::kString || written.kind == Kind::kFixed) {
+    const std::vector<Error> errors = differences(**found, written, steps_);
+    if (!errors.empty()) return warn_of_unread(view, errors[0].message);
+  }
+  view.shown = *found;
+  view.branch = static_cast<std::size_t>(found - branches.begin());
+  if (in_union && view.wanted->contested[view.branch]) view.naming = naming_of(view);
+}
+
+// A path such as $.event.cents leads through every branch, and $.event.Deposit.cents through one.
+Naming Views::naming_of(const View& view) const {
+  if (!view.is_sought) return Naming::kIfAmbiguous;
+  const auto is_named = [this](const Type* branch) {
+    return branch->is_named() && reading_->names.contains(branch->name);
+  };
+  if (std::ranges::any_of(view.wanted->inner, is_named)) return Naming::kAlways;
+  return view.shown->is_named() ? Naming::kWarnIfAmbiguous : Naming::kNever;
+}
+
+void Views::add_members(View& view) {
+  const Type& written = *view.written;
+  const auto positions = written_positions(*view.shown, written);
+  std::vector<bool> taken(written.fields.size());
+  for (std::size_t i = 0; i < positions.size(); ++i) {
+    const std::optional<std::size_t> position = positions[i];
+    add_member(view, view.shown->fields[i], position);
+    if (position) taken[*position] = true;
+  }
+  for (std::size_t i = 0; i < taken.size(); ++i) {
+    if (taken[i]) continue;
+    const Field& field = written.fields[i];
+    reading_->warn_if_named(field.name);
+    const bool is_sought = reading_->names.contains(field.name);
+    view.members.push_back({.name = field.name,
+                            .view = view_of(*field.type, *field.type, field.name, is_sought),
+                            .position = i});
+  }
+}
+
+void Views::add_member(View& view, const Field& field, std::optional<std::size_t> position) {
+  View::Member member{.position = position};
+  if (!position) {
+    const json::Value* fallback = field.source->find("default");
+    auto bytes = fallback ? encode_default(*field.type, *fallback, steps_) : std::nullopt;
+    if (!bytes) {
+      return reading_->warn(fmt::format(
+          "older records lack the field {}, and the latest schema has no default for it",
+          field.name));
+    }
+    member.fallback = std::move(*bytes);
+  }
+  const Type& written = position ? *view.written->fields[*position].type : *field.type;
+  const auto add = [&](std::string_view name) {
+    member.name = name;
+    member.view = view_of(written, *field.type, name, reading_->names.contains(name));
+    view.members.push_back(member);
+  };
+  add(field.name);
+  for (const json::Value& alias : aliases_in(*field.source)) {
+    --steps_;
+    if (alias.text == field.name || !reading_->names.contains(alias.text)) continue;
+    const auto old = view.written->positions.find(alias.text);
+    if (old != view.written->positions.end() && old->second != position) continue;
+    // An alias may be any text, and a member's name is printed without escapes.
+    const auto is_plain = [](unsigned char c) { return c >= ' ' && c != '"' && c != '\\'; };
+    const bool is_free =
+        !view.shown->positions.contains(alias.text) && std::ranges::all_of(alias.text, is_plain);
+    if (is_free) add(alias.text);
+    reading_->warn(fmt::format("the latest schema has renamed the field {} to {}{}", alias.text,
+                               field.name, is_free ? ", and decode() gives it by both names" : ""));
+  }
+}
+
+std::string_view Views::symbol(const View& view, std::size_t index) {
+  const std::string_view symbol = view.written->symbols[index].text;
+  if (view.shown == view.written || view.shown->positions.contains(symbol)) return symbol;
+  const json::Value* fallback = view.shown->source->find("default");
+  const std::string_view shown =
+      fallback != nullptr && fallback->is(json::Kind::kString) ? fallback->text : symbol;
+  reading_->warn(fmt::format("the latest schema's {} lacks the symbol {}, and decode() gives {}",
+                             described(*view.shown), symbol, shown));
+  return shown;
+}
+
+void Views::warn_of_branch(View& view) {
+  view.naming = Naming::kNever;
+  const auto first = std::ranges::find_if(view.wanted->inner, &Type::is_named);
+  reading_->warn(fmt::format(
+      "{} is a {}, and the query does not tell these apart; -> '{}' after it takes one branch",
+      view.field.empty() ? "the record" : view.field, described(*view.wanted), (*first)->name));
+}
+
+void Views::warn_of_unread(const View& view, std::string_view why) {
+  reading_->warn_of_unread(Error{std::string(view.field), std::string(why)}.text());
+}
+
+}  // namespace moldau::serde::avro
