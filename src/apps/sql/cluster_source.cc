@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "base/assert.h"
 #include "base/result.h"
 #include "client/admin.h"
 #include "client/consumer.h"
@@ -200,7 +201,7 @@ class ClusterSource::RangeReader final : public Reader {
 
 ClusterSource::ClusterSource(BlockingClient& client, Observer& observer,
                              schema_client::Registry& registry)
-    : client_(&client), observer_(&observer), decoder_(registry) {}
+    : client_(&client), observer_(&observer), registry_(&registry), decoder_(registry) {}
 
 ClusterSource::~ClusterSource() = default;
 
@@ -323,6 +324,31 @@ Result<std::optional<std::vector<Versions>>> ClusterSource::look_up(
   return client_->call(ask_index(std::move(query)));
 }
 
+void ClusterSource::plan_decoding(const schema_client::ReadingPlan& plan) {
+  ASSERT(versions_ == nullptr);
+  versions_ = std::make_unique<schema_client::LatestVersions>(*registry_, plan);
+  decoder_.read_by(*versions_);
+}
+
+void ClusterSource::warn_of_decoding(const schema_client::Encoded& encoded) {
+  constexpr std::size_t kDecodingWarningsMax = 20;
+  schema_client::ReadingPlan& plan = versions_->plan();
+  // A GUID is a hash of its schema, and means the same in every registry.
+  const auto name = asked_for_doubts_ ? std::nullopt : schema_client::schema_named_by(encoded);
+  if (name && std::holds_alternative<std::int32_t>(*name)) {
+    asked_for_doubts_ = true;
+    for (const base::TopicName& topic : plan.topics) {
+      const auto own = client_->wait_for(registry_->check_ids_of(topic.value()));
+      if (!own) plan.reading.warnings.insert(own.error().message);
+    }
+  }
+  for (const std::string& text : std::exchange(plan.reading.warnings, {})) {
+    if (warned_.size() < kDecodingWarningsMax && warned_.insert(text).second) {
+      observer_->notice("warning: " + text);
+    }
+  }
+}
+
 Result<bool> ClusterSource::decode(base::Bytes bytes, std::optional<base::Bytes> header,
                                    std::string& out) {
   using Why = schema_client::ErrorKind;
@@ -332,6 +358,9 @@ Result<bool> ClusterSource::decode(base::Bytes bytes, std::optional<base::Bytes>
       decoded.error().kind != Why::kDoesNotFit) {
     decoded = client_->wait_for(decoder_.decode(encoded, &out));
   }
+  const bool registry_responded =
+      decoded || decoded.error().kind == Why::kUnknown || decoded.error().kind == Why::kDoesNotFit;
+  if (registry_responded && versions_ != nullptr) warn_of_decoding(encoded);
   if (decoded) return true;
   switch (decoded.error().kind) {
     case Why::kNotFramed:

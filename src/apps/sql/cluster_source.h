@@ -4,9 +4,11 @@
 
 #include <map>
 #include <memory>
+#include <set>
 
 #include "client/key_lookup.h"
 #include "schema_client/decoder.h"
+#include "schema_client/latest_versions.h"
 #include "sql/blocking_client.h"
 #include "sql/source.h"
 
@@ -32,6 +34,7 @@ class ClusterSource final : public Source {
   Result<std::optional<std::vector<Versions>>> look_up(const base::TopicName& topic,
                                                        const std::vector<std::string>& keys,
                                                        const Offsets& below) override;
+  void plan_decoding(const schema_client::ReadingPlan& plan) override;
   Result<bool> decode(base::Bytes bytes, std::optional<base::Bytes> header,
                       std::string& out) override;
 
@@ -46,9 +49,14 @@ class ClusterSource final : public Source {
   rt::Task<bool> may_have_index(base::TopicName topic);
   rt::Task<client::ClientResult<std::optional<std::vector<Versions>>>> ask_index(
       client::KeyQuery query);
+  void warn_of_decoding(const schema_client::Encoded& encoded);
 
   BlockingClient* client_;
   Observer* observer_;
+  schema_client::Registry* registry_;
+  std::unique_ptr<schema_client::LatestVersions> versions_;
+  bool asked_for_doubts_ = false;
+  std::set<std::string> warned_;
   schema_client::Decoder decoder_;  // the loop uses it only while this thread waits
   std::map<base::TopicName, base::TopicId> ids_;
   std::map<base::TopicName, bool> indexed_;

@@ -8,8 +8,10 @@
 
 #include "base/nearest_word.h"
 #include "base/result.h"
+#include "schema_client/latest_versions.h"
 #include "sql/internal/doubts.h"
 #include "sql/internal/probes.h"
+#include "sql/internal/query_names.h"
 #include "sql/internal/stateless.h"
 #include "sql/internal/statistics.h"
 #include "sql/internal/tokens.h"
@@ -310,7 +312,13 @@ Result<void> Query::State::review(std::string_view body) {
     if (path == internal::kKeyField) tables.noting_keys = &fields;
     if (path == internal::kValueField) tables.noting_values = &fields;
   }
-  if (found.decodes) decoding.use();
+  if (found.decodes) {
+    decoding.use();
+    schema_client::ReadingPlan plan{.continuous = context.continuous,
+                                    .reading = internal::reading_for(body, found.paths)};
+    for (const std::unique_ptr<Table>& table : tables.tables) plan.topics.push_back(table->topic());
+    context.source->plan_decoding(plan);
+  }
   std::ranges::move(internal::doubts_about_names(database.get(), body), std::back_inserter(doubts));
   std::ranges::move(internal::doubts_about_selects(body, context.continuous),
                     std::back_inserter(doubts));

@@ -13,6 +13,10 @@
 #include "sql/error.h"
 #include "sql/row.h"
 
+namespace moldau::schema_client {
+struct ReadingPlan;
+}  // namespace moldau::schema_client
+
 namespace moldau::sql {
 
 // By partition.
@@ -70,6 +74,8 @@ class Source {
   // no index of its keys.
   [[nodiscard]] virtual Result<std::optional<std::vector<Versions>>> look_up(
       const base::TopicName& topic, const std::vector<std::string>& keys, const Offsets& below) = 0;
+  // Once, before decode(): older records are to be read by the latest version of their subject.
+  virtual void plan_decoding(const schema_client::ReadingPlan& /*plan*/) {}
   // Appends a key or a value as JSON, by the schema that it or this header names. False if neither
   // names one.
   [[nodiscard]] virtual Result<bool> decode(base::Bytes bytes, std::optional<base::Bytes> header,

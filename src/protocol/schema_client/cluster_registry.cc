@@ -58,6 +58,17 @@ rt::Task<Result<Response>> send_call(client::Cluster* cluster, const Call* call,
 
 }  // namespace
 
+rt::Task<Result<void>> ClusterRegistry::check_ids_of(std::string topic) {
+  Call call{.target = "/moldau/foreign-ids/" + escaped(topic + "-value")};
+  // A broker of 0.9.0 lacks the route.
+  if (co_await body_of(std::move(call)) != "true") co_return {};
+  co_return fail(
+      ErrorKind::kRefused,
+      "topic " + topic +
+          " has records of a cluster with which no link shares _schemas, so they may be decoded by "
+          "the wrong schema; name their registry with --registry URL");
+}
+
 rt::Task<Result<Response>> ClusterRegistry::call_once(const Call* call, base::Instant deadline) {
   if (changes(*call)) {
     co_return co_await send_call<wire::ChangeSchemasRequest, wire::ChangeSchemasResponse>(

@@ -18,6 +18,7 @@ class ClusterRegistry final : public Registry {
         cluster_(&cluster) {}
 
   [[nodiscard]] std::string name() const override { return "the registry"; }
+  rt::Task<Result<void>> check_ids_of(std::string topic) override;
 
  private:
   rt::Task<Result<Response>> call_once(const Call* call, base::Instant deadline) override;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/result.h"
+#include "schema_client/latest_versions.h"
 #include "schema_client/stored_schema.h"
 
 namespace moldau::schema_client {
@@ -72,16 +74,27 @@ rt::Task<Result<serde::SchemaPtr>> Decoder::fetch(serde::SchemaName name) {
   if (outage_ && registry_->loop().now() < outage_->until) {
     co_return std::unexpected(outage_->error);
   }
-  auto loaded = co_await load_schema(registry_, path_of(name));
+  auto loaded = co_await load(name);
   outage_.reset();
   if (!loaded) {
     Error error = explained(std::move(loaded).error(), name, *registry_);
     keep_failure(name, error);
     co_return std::unexpected(std::move(error));
   }
-  keep(name,
-       {.schema = loaded->schema, .bytes = loaded->heap_bytes + kCacheEntryBytes, .used = ++uses_});
+  keep(name, *loaded);
   co_return std::move(loaded->schema);
+}
+
+rt::Task<Result<Decoder::Known>> Decoder::load(serde::SchemaName name) {
+  const LoadedSchema loaded = CO_TRY(co_await load_schema(registry_, path_of(name)));
+  Known known{
+      .schema = loaded.schema, .bytes = loaded.heap_bytes + kCacheEntryBytes, .used = ++uses_};
+  if (versions_ == nullptr) co_return known;
+  const std::optional<LoadedSchema> latest = CO_TRY(co_await versions_->after(name, &loaded));
+  if (latest) known.bytes += latest->heap_bytes;
+  known.latest = latest ? latest->schema : loaded.schema;
+  known.reader = loaded.schema->reader(*known.latest, versions_->plan().reading);
+  co_return known;
 }
 
 void Decoder::keep(const serde::SchemaName& name, Known known) {
@@ -122,7 +135,9 @@ Result<Decoded> Decoder::decode_known(const Encoded& encoded, std::string& out) 
   if (const auto known = known_.find(framed->schema); known != known_.end()) {
     known->second.used = ++uses_;
     const serde::Schema& schema = *known->second.schema;
-    const auto written = schema.to_json(serde::payload_of(*framed, scratch_), out);
+    const serde::Reader& reader = known->second.reader;
+    const base::Bytes payload = serde::payload_of(*framed, scratch_);
+    const auto written = reader ? reader(payload, out) : schema.to_json(payload, out);
     if (written) return Decoded{.schema = framed->schema, .format = schema.format()};
     if (may_be_number(encoded)) return not_framed();
     return fail(ErrorKind::kDoesNotFit, "the bytes do not fit the schema with the " +

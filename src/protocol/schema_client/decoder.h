@@ -19,6 +19,8 @@
 
 namespace moldau::schema_client {
 
+class LatestVersions;
+
 // A key or a value.
 struct Encoded {
   base::Bytes bytes;
@@ -48,6 +50,9 @@ class Decoder {
   explicit Decoder(Registry& registry, DecoderLimits limits = {})
       : registry_(&registry), limits_(limits) {}
 
+  // Before the first record: read each by the latest version of its subject. It outlives this.
+  void read_by(LatestVersions& versions) { versions_ = &versions; }
+
   // Appends JSON on one line. After an error `out` is as it was.
   rt::Task<Result<Decoded>> decode(Encoded encoded, std::string* out);
 
@@ -66,6 +71,8 @@ class Decoder {
     serde::SchemaPtr schema;
     std::size_t bytes = 0;
     std::uint64_t used = 0;
+    serde::SchemaPtr latest;  // both only after read_by()
+    serde::Reader reader;
   };
   struct Failure {
     Error error;
@@ -79,11 +86,13 @@ class Decoder {
   };
 
   [[nodiscard]] bool taken_for_number(const Encoded& encoded, const serde::SchemaName& name) const;
+  rt::Task<Result<Known>> load(serde::SchemaName name);
   void keep(const serde::SchemaName& name, Known known);
   void keep_failure(const serde::SchemaName& name, const Error& error);
 
   Registry* registry_;
   DecoderLimits limits_;
+  LatestVersions* versions_ = nullptr;
   std::map<serde::SchemaName, Known> known_;
   std::size_t cache_bytes_ = 0;
   std::uint64_t uses_ = 0;

@@ -53,6 +53,8 @@ class Registry {
   rt::Task<Result<Response>> call(Call call);
   // The body of a response that tells of success. Any other is an error.
   rt::Task<Result<std::string>> body_of(Call call);
+  // Fails, with a warning, if the ids in a topic's records may be those of another registry.
+  virtual rt::Task<Result<void>> check_ids_of(std::string topic);
 
  protected:
   Registry(rt::Loop& loop, base::Duration timeout, rt::StopToken token)

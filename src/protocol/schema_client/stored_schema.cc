@@ -118,4 +118,22 @@ rt::Task<Result<LoadedSchema>> load_schema(Registry* registry, std::string targe
   co_return co_await loader.load(std::move(target));
 }
 
+rt::Task<Result<std::vector<StoredPlace>>> load_places(Registry* registry, std::string target) {
+  Call call{.target = std::move(target)};
+  const std::string body = CO_TRY(co_await registry->body_of(std::move(call)));
+  boost::json::error_code malformed;
+  boost::json::value list = boost::json::parse(body, malformed);
+  if (!list.is_array()) list.emplace_array();
+  std::vector<StoredPlace> places;
+  for (const boost::json::value& entry : list.get_array()) {
+    const auto* object = entry.if_object();
+    if (object == nullptr) continue;
+    places.push_back({.subject = text_at(*object, "subject"),
+                      .version = number_at(*object, "version"),
+                      .id = number_at(*object, "id")});
+  }
+  if (!places.empty()) co_return places;
+  co_return fail(ErrorKind::kUnknown, registry->name() + " names no subject of the schema");
+}
+
 }  // namespace moldau::schema_client

@@ -40,4 +40,13 @@ struct LoadedSchema {
 // `target` is that of a GET for one schema: path_of(), or a version of a subject.
 rt::Task<Result<LoadedSchema>> load_schema(Registry* registry, std::string target);
 
+// Each route fills in a part.
+struct StoredPlace {
+  std::string subject;
+  std::int32_t version = 0;
+  std::int32_t id = 0;
+};
+// `target` is that of a GET for a schema's versions, or for its ids. At least one.
+rt::Task<Result<std::vector<StoredPlace>>> load_places(Registry* registry, std::string target);
+
 }  // namespace moldau::schema_client
