@@ -6,9 +6,10 @@ import http.server
 import json
 import socket
 import threading
+import types
 
 from harness import Cluster, expect
-from registries import (consume, decoded, expect_equal, expect_in, framed, put, register,
+from registries import (call, consume, decoded, expect_equal, expect_in, framed, put, register,
                         registry_cluster, url_of)
 
 WHO = {"name": "who", "type": "string"}
@@ -62,6 +63,16 @@ def test_the_life_of_a_subject(folder):
                 ("NAME=SUBJECT:VERSION", '"int"', "add", "s", "-", "--reference", "a=b"),
                 ("empty", "", "compatibility", "", "--set", "none"), ("--id", "", "get")):
             expect_in(words, cluster.run("schema", *wrong, text=text, status=2).stderr)
+
+
+def test_a_name_beyond_kafkas_strings_is_the_callers_mistake(folder):
+    with registry_cluster(folder) as cluster:
+        name = "a" * 40_000
+        console = types.SimpleNamespace(registry=cluster[1].http)
+        expect_equal(call(console, "GET", "/v1/topics/" + name)[0], 400)
+        body = {"schema": '"int"', "references": [{"name": "n", "subject": name, "version": 1}]}
+        _, refusal = call(cluster[1], "POST", "/subjects/s/versions", body)
+        expect_in("16384 bytes", refusal["message"])
 
 
 def test_records_are_encoded_and_decoded(folder):

@@ -312,6 +312,11 @@ rt::Task<ClientResult<void>> Channel::call_untyped_at(CallMessages messages, std
   wire::begin_request(out, what.key, version, what.id, options_.client_id);
   messages.encode_request(version, out);
   auto frame = wire::end_frame(out);
+  if (!frame && frame.error() == wire::WireError::kStringTooLong) {
+    co_return std::unexpected(
+        ClientError{.kind = ClientErrorKind::kUsage,
+                    .message = "a name or value is too long: Kafka's protocol takes 32767 bytes"});
+  }
   if (!frame) co_return std::unexpected(malformed(what.key, frame.error()));
   const base::Instant began = loop_->now();
   const base::SharedBytes bytes = CO_TRY(co_await exchange(what, std::move(*frame)));
