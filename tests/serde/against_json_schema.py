@@ -4,6 +4,7 @@ import copy
 import json
 import pathlib
 import random
+import re
 
 import driver
 import jsonschema
@@ -77,6 +78,21 @@ def some_schema(pick, depth=0):
     return schema
 
 
+def some_pattern(pick, depth=0):
+    def term():
+        shape = pick.randrange(8 if depth < 2 else 5)
+        repeat = pick.choice(["", "", "", "*", "+", "?", "*?", "{2}", "{0,2}", "{1,}"])
+        if shape == 0:
+            return pick.choice(["^", "$", r"\b"])
+        if shape < 5:
+            return pick.choice(["a", "b", "é", ".", r"\d", r"[^a\d]", r"\W"]) + repeat
+        inner = some_pattern(pick, depth + 1)
+        return [f"({inner}){repeat}", f"(?={inner})", f"(?!{inner})"][shape - 5]
+
+    return "|".join("".join(term() for _ in range(pick.randint(1, 3)))
+                    for _ in range(pick.choice([1, 1, 2])))
+
+
 def subschemas(schema):
     if not isinstance(schema, dict) or "$ref" in schema:
         return
@@ -113,6 +129,14 @@ class AgainstJsonSchema(driver.DriverTest):
         errors = [one.get("error", "") for one in response["decoded"]]
         self.assertEqual([e for e in errors if "cannot check" in e or "limit" in e], [], schema)
         return [not error for error in errors]
+
+    def test_lookaheads_match_as_in_python(self):
+        for seed in range(driver.SEEDS):
+            pick = random.Random(seed)
+            pattern = pick.choice(["(?=)(%s)", "^(?=)(%s)$"]) % some_pattern(pick)
+            texts = ["".join(pick.choices("aab1é", k=pick.randrange(6))) for _ in range(30)]
+            wanted = [bool(re.search(pattern, text, re.ASCII)) for text in texts]
+            self.assertEqual(self.verdicts({"pattern": pattern}, texts), wanted, (pattern, texts))
 
     def test_the_official_suite(self):
         # The suite's names for these files. They are given as references, and nothing is fetched.
