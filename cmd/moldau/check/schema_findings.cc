@@ -14,6 +14,7 @@
 #include "metadata/schemas_topic.h"
 #include "schema_client/cluster_registry.h"
 #include "schema_client/stored_schema.h"
+#include "serde/numbering.h"
 
 namespace moldau::cmd {
 namespace {
@@ -59,9 +60,13 @@ struct SchemaSurvey {
   rt::Task<schema_client::Result<void>> read_subjects(std::string prefix);
   rt::Task<schema_client::Result<void>> read_version(const boost::json::value* version);
   rt::Task<schema_client::Result<serde::SchemaPtr>> parse(const boost::json::value* version);
+  void check_numbering(const serde::Schema& schema, const std::string& id,
+                       const std::string& subject);
 
   schema_client::ClusterRegistry registry;
   EnforcedSubjects enforced = {};
+  bool with_numbering = false;
+  std::set<std::string> protobuf_ids = {};
   survey::Findings findings = {};
 };
 
@@ -104,8 +109,11 @@ rt::Task<schema_client::Result<void>> SchemaSurvey::read_version(
   const std::string id = shown_value(member_of(*version, "id"));
   std::vector<std::string> topics;
   if (member_of(*version, "deleted") != true) topics = enforced.topics_of(subject);
-  if (topics.empty()) co_return {};
+  const bool is_new_protobuf = with_numbering && member_of(*version, "schemaType") == "PROTOBUF" &&
+                               protobuf_ids.insert(id).second;
+  if (topics.empty() && !is_new_protobuf) co_return {};
   const auto schema = co_await parse(version);
+  if (schema && is_new_protobuf) check_numbering(**schema, id, subject);
   std::string flaws;
   if (!schema) {
     if (schema.error().kind != schema_client::ErrorKind::kBadSchema) {
@@ -128,6 +136,19 @@ rt::Task<schema_client::Result<void>> SchemaSurvey::read_version(
   co_return {};
 }
 
+void SchemaSurvey::check_numbering(const serde::Schema& schema, const std::string& id,
+                                   const std::string& subject) {
+  const std::optional<serde::Error> unclear = serde::unclear_numbering(schema);
+  if (!unclear) return;
+  findings.push_back(
+      {.gravity = survey::Gravity::kWarning,
+       .rule = "schema-numbering",
+       .where = "subject " + subject,
+       .what = "clients may number the messages of the schema with id " + id + " differently",
+       .why = printable(unclear->text()),
+       .fix = "see \"Message indexes\" in docs/using/schemas.md"});
+}
+
 }  // namespace
 
 rt::Task<schema_client::Result<survey::Findings>> schema_findings(client::Cluster* cluster,
@@ -142,6 +163,7 @@ rt::Task<schema_client::Result<survey::Findings>> schema_findings(client::Cluste
   if (!facts->quorum_silence.empty()) {
     co_return schema_client::fail(schema_client::ErrorKind::kAway, "the quorum has no leader");
   }
+  schemas.with_numbering = true;
   CO_TRY(co_await schemas.read_subjects(""));
   co_return std::move(schemas.findings);
 }
