@@ -166,10 +166,10 @@ pb::FileDescriptorProto descriptors_file() {
   pb::FileDescriptorProto file;
   pb::FileDescriptorProto::descriptor()->file()->CopyTo(&file);
   if (pb::FieldOptions::descriptor()->FindFieldByName("debug_redact") != nullptr) return file;
-  const Result<pb::FileDescriptorProto> newer = read_source(kNewerOptions);
+  const Result<SourceFile> newer = read_source(kNewerOptions);
   ASSERT(newer.has_value());
   for (pb::DescriptorProto& type : *file.mutable_message_type()) {
-    for (const pb::DescriptorProto& more : newer->message_type()) {
+    for (const pb::DescriptorProto& more : newer->file.message_type()) {
       if (more.name() == type.name()) type.MergeFrom(more);
     }
   }
@@ -180,10 +180,10 @@ std::unique_ptr<pb::DescriptorPool> build_builtin_pool() {
   pb::SetLogHandler(nullptr);
   auto pool = std::make_unique<pb::DescriptorPool>();
   const auto add = [&pool](std::string_view name, const std::string& text) {
-    Result<pb::FileDescriptorProto> file = read_source(text);
-    ASSERT(file.has_value());
-    file->set_name(std::string(name));
-    const pb::FileDescriptor* built = pool->BuildFile(*file);
+    Result<SourceFile> read = read_source(text);
+    ASSERT(read.has_value());
+    read->file.set_name(std::string(name));
+    const pb::FileDescriptor* built = pool->BuildFile(read->file);
     ASSERT(built != nullptr);
   };
   pool->BuildFile(descriptors_file());

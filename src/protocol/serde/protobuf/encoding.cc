@@ -1,6 +1,7 @@
 #include "serde/protobuf/encoding.h"
 
 #include <array>
+#include <bit>
 #include <google/protobuf/wire_format_lite.h>
 #include <utility>
 
@@ -8,6 +9,8 @@
 
 namespace moldau::serde::protobuf {
 namespace {
+
+using Field = pb::FieldDescriptor;
 
 constexpr const char* kCutOff = "The value is cut off.";
 
@@ -61,6 +64,33 @@ const pb::FieldDescriptor* field_numbered(const pb::Descriptor& type, int number
   return pool.FindExtensionByNumber(&type, number);
 }
 
+WireField default_of(const Field& field) {
+  const auto of_signed = [&field](std::int64_t value) -> WireField {
+    const bool zigzag = field.type() == Field::TYPE_SINT32 || field.type() == Field::TYPE_SINT64;
+    return {.bits = zigzag ? base::zigzag(value) : static_cast<std::uint64_t>(value)};
+  };
+  switch (field.cpp_type()) {
+    case Field::CPPTYPE_INT32:
+      return of_signed(field.default_value_int32());
+    case Field::CPPTYPE_INT64:
+      return of_signed(field.default_value_int64());
+    case Field::CPPTYPE_ENUM:
+      return of_signed(field.default_value_enum()->number());
+    case Field::CPPTYPE_UINT32:
+      return {.bits = field.default_value_uint32()};
+    case Field::CPPTYPE_UINT64:
+      return {.bits = field.default_value_uint64()};
+    case Field::CPPTYPE_BOOL:
+      return {.bits = field.default_value_bool() ? 1U : 0U};
+    case Field::CPPTYPE_FLOAT:
+      return {.bits = std::bit_cast<std::uint32_t>(field.default_value_float())};
+    case Field::CPPTYPE_DOUBLE:
+      return {.bits = std::bit_cast<std::uint64_t>(field.default_value_double())};
+    default:
+      return {.bytes = field.default_value_string()};
+  }
+}
+
 bool take_number(std::string_view& rest, WireType type, std::uint64_t& bits) {
   if (type == WireType::kVarint) return take_varint(rest, bits);
   const std::size_t size = type == WireType::kFixed32 ? 4 : 8;
@@ -93,6 +123,15 @@ void put_number(std::string& out, WireType type, std::uint64_t bits) {
 void put_tag(std::string& out, int number, WireType type) {
   put_number(out, WireType::kVarint,
              static_cast<std::uint64_t>(number) << 3 | std::to_underlying(type));
+}
+
+void put_field(std::string& out, const WireField& field) {
+  put_tag(out, field.number, field.type);
+  const bool group = field.type == WireType::kGroup;
+  if (!group && field.type != WireType::kSized) return put_number(out, field.type, field.bits);
+  if (!group) put_number(out, WireType::kVarint, field.bytes.size());
+  out += field.bytes;
+  if (group) put_tag(out, field.number, WireType::kGroupEnd);
 }
 
 }  // namespace moldau::serde::protobuf

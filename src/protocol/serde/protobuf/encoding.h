@@ -35,6 +35,9 @@ struct WireField {
 [[nodiscard]] const pb::FieldDescriptor* field_numbered(const pb::Descriptor& type, int number,
                                                         const pb::DescriptorPool& pool);
 
+// Of a field that is neither repeated nor a message.
+[[nodiscard]] WireField default_of(const pb::FieldDescriptor& field);
+
 // Each takes something off the front of `rest`.
 [[nodiscard]] inline bool take_varint(std::string_view& rest, std::uint64_t& value) {
   value = 0;
@@ -56,5 +59,6 @@ struct WireField {
 
 void put_number(std::string& out, WireType type, std::uint64_t bits);
 void put_tag(std::string& out, int number, WireType type);
+void put_field(std::string& out, const WireField& field);
 
 }  // namespace moldau::serde::protobuf

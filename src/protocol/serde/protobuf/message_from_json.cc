@@ -102,9 +102,7 @@ Result<std::uint64_t> bits_of(const Field& field, const json::Value& value) {
 }
 
 void put_sized(std::string& out, int number, std::string_view bytes) {
-  put_tag(out, number, WireType::kSized);
-  put_number(out, WireType::kVarint, bytes.size());
-  out += bytes;
+  put_field(out, {.number = number, .type = WireType::kSized, .bytes = bytes});
 }
 
 void put_unless_zero(std::string& out, int number, std::int64_t value) {
@@ -114,16 +112,21 @@ void put_unless_zero(std::string& out, int number, std::int64_t value) {
 }
 
 Result<void> put_timestamp(std::string_view text, std::string& out) {
-  for (const auto& [scale, per_second] : {std::pair(6, 1'000'000), std::pair(9, 1'000'000'000)}) {
-    const auto ticks =
-        avro::parse_time({.logical = avro::Logical::kTimestamp, .scale = scale}, text);
-    if (!ticks) continue;
-    const std::int64_t rest = *ticks % per_second;
-    put_unless_zero(out, 1, *ticks / per_second - (rest < 0 ? 1 : 0));
-    put_unless_zero(out, 2, (rest < 0 ? rest + per_second : rest) * (1'000'000'000 / per_second));
-    return {};
+  // 64 bits hold the nanoseconds of only 584 years, so the last three digits are read apart.
+  std::string coarse(text);
+  std::int64_t nanos = 0;
+  if (const std::size_t point = text.find('.'); point != std::string_view::npos) {
+    const std::size_t end = std::min(text.find_first_not_of("0123456789", point + 1), text.size());
+    for (std::size_t i = point + 7; i < point + 10; ++i) {
+      nanos = 10 * nanos + (i < end ? std::exchange(coarse[i], '0') - '0' : 0);
+    }
   }
-  return refuse("{} is no time such as \"2026-01-31T12:00:00Z\".", cited(text));
+  const auto micros = avro::parse_time({.logical = avro::Logical::kTimestamp, .scale = 6}, coarse);
+  if (!micros) return refuse("{} is no time such as \"2026-01-31T12:00:00Z\".", cited(text));
+  const std::int64_t rest = *micros % 1'000'000;
+  put_unless_zero(out, 1, *micros / 1'000'000 - (rest < 0 ? 1 : 0));
+  put_unless_zero(out, 2, (rest < 0 ? rest + 1'000'000 : rest) * 1000 + nanos);
+  return {};
 }
 
 Result<void> put_duration(std::string_view text, std::string& out) {
@@ -161,6 +164,31 @@ Result<void> put_decimal(const json::Value& value, std::string& out) {
   return {};
 }
 
+// Of all that one record's @exact members are decoded to.
+constexpr std::size_t kExactJsonBytesMax = 16 * kJsonBytesBase;
+
+struct GivenField {
+  const Field* field = nullptr;
+  const json::Value* value = nullptr;
+  std::optional<std::string> bytes = {};  // stand for the value
+};
+using GivenFields = std::map<int, GivenField>;
+
+std::string sorted_text(const json::Value& value) {
+  std::string text;
+  json::append(text, value, {.sorted = true});
+  return text;
+}
+
+// `bytes` have passed check_message().
+std::map<int, std::string> split_by_number(std::string_view bytes) {
+  std::map<int, std::string> fields;
+  for (WireField one; !bytes.empty() && take_field(bytes, one, kDepthMax) == nullptr;) {
+    put_field(fields[one.number], one);
+  }
+  return fields;
+}
+
 class MessageWriter {
  public:
   explicit MessageWriter(const Types& types) : types_(types) {}
@@ -178,24 +206,15 @@ class MessageWriter {
   }
 
  private:
-  [[nodiscard]] const Field* field_named(const pb::Descriptor& type, std::string_view name) const {
-    if (const Field* field = type.FindFieldByName(std::string(name))) return field;
-    if (name.starts_with('[') && name.ends_with(']')) {
-      const Field* field =
-          types_.pool->FindExtensionByName(std::string(name.substr(1, name.size() - 2)));
-      return field != nullptr && field->containing_type() == &type ? field : nullptr;
-    }
-    for (int i = 0; i < type.field_count(); ++i) {
-      if (type.field(i)->json_name() == name) return type.field(i);
-    }
-    return nullptr;
-  }
-
   Result<void> object(const pb::Descriptor& type, const json::Value& value, std::string& out) {
-    std::map<int, std::pair<const Field*, const json::Value*>> by_number;
-    std::set<const pb::OneofDescriptor*> oneofs;
+    GivenFields by_number;
+    std::vector<const json::Value*> notes;
     for (const json::Value& member : value.items) {
-      const Field* field = field_named(type, member.key);
+      const Field* field = field_named(types_, type, member.key);
+      if (field == nullptr && member.key.starts_with('@')) {
+        notes.push_back(&member);
+        continue;
+      }
       const auto wrong = [&member](std::unexpected<Error> why) {
         return errors::in_field(Result<void>(std::move(why)), member.key);
       };
@@ -203,16 +222,91 @@ class MessageWriter {
       const bool takes_null = field->message_type() != nullptr && !field->is_repeated() &&
                               shape_of(*field->message_type()) == Shape::kValue;
       if (member.is(JsonKind::kNull) && !takes_null) continue;
-      if (!by_number.try_emplace(field->number(), field, &member).second) {
+      if (!by_number.try_emplace(field->number(), GivenField{field, &member}).second) {
         return wrong(refuse("The record has the field {} under both its names.", field->name()));
       }
-      const pb::OneofDescriptor* oneof = field->real_containing_oneof();
-      if (oneof != nullptr && !oneofs.insert(oneof).second) {
-        return wrong(refuse("Another field of the oneof {} is set already.", oneof->name()));
-      }
     }
-    for (const auto& [number, member] : by_number) {
-      TRY(errors::in_field(whole_field(*member.first, *member.second, out), member.second->key));
+    std::string unknown;
+    for (const json::Value* note : notes) {
+      TRY(errors::in_field(take_note(type, *note, by_number, unknown), note->key));
+    }
+    std::set<const pb::OneofDescriptor*> oneofs;
+    for (const auto& [number, given] : by_number) {
+      TRY(errors::in_field(given_field(given, oneofs, out), given.value->key));
+    }
+    out += unknown;
+    return {};
+  }
+
+  Result<void> given_field(const GivenField& given, std::set<const pb::OneofDescriptor*>& oneofs,
+                           std::string& out) {
+    const pb::OneofDescriptor* oneof = given.field->real_containing_oneof();
+    if (oneof != nullptr && !oneofs.insert(oneof).second) {
+      return refuse("Another field of the oneof {} is set already.", oneof->name());
+    }
+    if (!given.bytes) return whole_field(*given.field, *given.value, out);
+    out += *given.bytes;
+    return {};
+  }
+
+  // Where somebody has changed a field's value since the decoding, that value counts.
+  Result<void> take_note(const pb::Descriptor& type, const json::Value& note, GivenFields& fields,
+                         std::string& unknown) {
+    if (note.key == kTypeMember) {
+      if (note.text == type.full_name()) return {};
+      return refuse("The message has the type {}, not {}.", type.full_name(), cited(note.text));
+    }
+    if (note.key == kUnsetMember) return drop_unset(type, note, fields);
+    if (note.key != kExactMember && note.key != kUnknownMember) {
+      return refuse("The message {} has no such field.", type.name());
+    }
+    const std::optional<std::string> bytes = base::from_base64(note.text);
+    if (!note.is(JsonKind::kString) || !bytes) return refuse("The value is not base64.");
+    TRY(check_message({.pool = types_.pool}, type, *bytes));
+    if (note.key == kExactMember) return keep_exact(type, *bytes, fields);
+    for (const auto& [number, part] : split_by_number(*bytes)) {
+      if (fields.contains(number)) return refuse("The record has field {} by name too.", number);
+    }
+    unknown = *bytes;
+    return {};
+  }
+
+  Result<void> drop_unset(const pb::Descriptor& type, const json::Value& names,
+                          GivenFields& fields) {
+    if (!names.is(JsonKind::kArray)) return wrong_kind("an array", names);
+    std::set<const Field*> seen;
+    for (const json::Value& name : names.items) {
+      const Field* field = field_named(types_, type, name.text);
+      if (field == nullptr || !field->has_default_value() || !seen.insert(field).second) continue;
+      const auto given = fields.find(field->number());
+      if (given == fields.end()) continue;
+      std::string written;
+      TRY(single(*field, *given->second.value, true, written));
+      WireField usual = default_of(*field);
+      usual.number = field->number();
+      usual.type = wire_type_of(*field);
+      std::string by_default;
+      put_field(by_default, usual);
+      if (written == by_default) fields.erase(given);
+    }
+    return {};
+  }
+
+  Result<void> keep_exact(const pb::Descriptor& type, std::string_view bytes, GivenFields& fields) {
+    std::string text;
+    TRY(append_json(types_, type, bytes, text));
+    exact_json_bytes_ += text.size() + static_cast<std::size_t>(type.field_count());
+    if (exact_json_bytes_ > kExactJsonBytesMax) {
+      return refuse("These members stand for more than {} bytes of JSON.", kExactJsonBytesMax);
+    }
+    const json::Document shown = TRY(json::Document::parse(text, json::Source::kRecord));
+    for (auto& [number, part] : split_by_number(bytes)) {
+      const auto given = fields.find(number);
+      if (given == fields.end()) continue;
+      const json::Value* before = shown.root().find(given->second.value->key);
+      if (before != nullptr && sorted_text(*before) == sorted_text(*given->second.value)) {
+        given->second.bytes = std::move(part);
+      }
     }
     return {};
   }
@@ -270,13 +364,7 @@ class MessageWriter {
     if (field.message_type() != nullptr) {
       std::string inner;
       TRY(message(*field.message_type(), value, inner));
-      if (field.type() == Field::TYPE_MESSAGE) {
-        put_sized(out, field.number(), inner);
-      } else {
-        put_tag(out, field.number(), WireType::kGroup);
-        out += inner;
-        put_tag(out, field.number(), WireType::kGroupEnd);
-      }
+      put_field(out, {.number = field.number(), .type = wire_type_of(field), .bytes = inner});
     } else if (field.cpp_type() == Field::CPPTYPE_STRING) {
       if (!value.is(JsonKind::kString)) return wrong_kind("a string", value);
       std::optional<std::string> bytes(value.text);
@@ -292,9 +380,23 @@ class MessageWriter {
   }
 
   const Types& types_;
+  std::size_t exact_json_bytes_ = 0;
 };
 
 }  // namespace
+
+const Field* field_named(const Types& types, const pb::Descriptor& type, std::string_view name) {
+  if (const Field* field = type.FindFieldByName(std::string(name))) return field;
+  if (name.starts_with('[') && name.ends_with(']')) {
+    const Field* field =
+        types.pool->FindExtensionByName(std::string(name.substr(1, name.size() - 2)));
+    return field != nullptr && field->containing_type() == &type ? field : nullptr;
+  }
+  for (int i = 0; i < type.field_count(); ++i) {
+    if (type.field(i)->json_name() == name) return type.field(i);
+  }
+  return nullptr;
+}
 
 Result<void> append_message(const Types& types, const pb::Descriptor& type,
                             const json::Value& value, std::string& out) {

@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/base64.h"
+#include "base/text_file.h"
 #include "base/varint.h"
 #include "serde/avro/logical.h"
 #include "serde/internal/errors.h"
@@ -28,22 +29,27 @@ constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
 class Gathered {
  public:
   Gathered(const Types& types, const pb::Descriptor& type, Occurrences parts) {
-    std::map<const pb::OneofDescriptor*, int> chosen;
+    // Of each oneof, the value with which its last member began.
+    std::map<const pb::OneofDescriptor*, WireField> chosen;
     WireField value;
     for (const WireField& part : parts) {
       for (std::string_view rest = part.bytes; !rest.empty();) {
         if (take_field(rest, value, kDepthMax) != nullptr) break;
         const Field* field = field_numbered(type, value.number, *types.pool);
-        if (field == nullptr) continue;
-        if (const auto* oneof = field->real_containing_oneof()) chosen[oneof] = value.number;
+        if (field == nullptr) {
+          put_field(unknown_, value);
+          continue;
+        }
         value.place = values_.size();
+        const auto* oneof = field->real_containing_oneof();
+        if (oneof != nullptr && chosen[oneof].number != value.number) chosen[oneof] = value;
         values_.push_back(value);
       }
     }
     if (!chosen.empty()) {
       std::erase_if(values_, [&](const WireField& one) {
         const auto* oneof = field_numbered(type, one.number, *types.pool)->real_containing_oneof();
-        return oneof != nullptr && chosen[oneof] != one.number;
+        return oneof != nullptr && one.place < chosen[oneof].place;
       });
     }
     if (!std::ranges::is_sorted(values_, {}, &WireField::number)) {
@@ -52,6 +58,7 @@ class Gathered {
     }
   }
 
+  [[nodiscard]] const std::string& unknown() const { return unknown_; }
   [[nodiscard]] Occurrences all() const { return values_; }
   [[nodiscard]] Occurrences of(int number) const {
     return std::ranges::equal_range(values_, number, {}, &WireField::number);
@@ -64,7 +71,18 @@ class Gathered {
 
  private:
   std::vector<WireField> values_;
+  std::string unknown_;
 };
+
+bool is_shown(const Field& field, Occurrences values) {
+  return !values.empty() || !field.has_presence() || field.has_default_value();
+}
+
+// As from_json() writes a decimal's digits: no byte only repeats the sign.
+bool is_shortest(std::string_view number) {
+  if (number.size() < 2) return number.size() == 1;
+  return number[0] != (static_cast<signed char>(number[1]) < 0 ? '\xff' : '\0');
+}
 
 class JsonWriter {
  public:
@@ -72,21 +90,31 @@ class JsonWriter {
       : types_(types), out_(out), end_max_(out.size() + bytes_max) {}
 
   [[nodiscard]] bool overflows() const { return out_.size() + skipped_ > end_max_; }
+  [[nodiscard]] bool is_inexact() const { return inexact_; }
 
   void message(const pb::Descriptor& type, Occurrences parts) {
     if (overflows()) return;
     const Gathered values(types_, type, parts);
-    if (special(type, values)) return;
+    if (special(type, values)) {
+      if (!values.unknown().empty()) inexact_ = true;
+      return;
+    }
+    const bool outer = std::exchange(inexact_, false);
+    std::string exact;
+    std::string unset;
     out_ += '{';
     for (int i = 0; i < type.field_count(); ++i) {
       const Field& field = *type.field(i);
       const Occurrences own = values.of(field.number());
-      if (own.empty() && field.has_presence() && !field.has_default_value()) {
+      if (!is_shown(field, own)) {
         ++skipped_;
         continue;
       }
+      if (own.empty() && field.has_presence()) {
+        unset.append(unset.empty() ? "[\"" : ",\"").append(field.name()) += '"';
+      }
       member(field.name());
-      whole_field(field, own);
+      member_value(field, own, exact);
     }
     for (Occurrences rest = values.all(); type.extension_range_count() > 0 && !rest.empty();) {
       const Occurrences own = values.of(rest.front().number);
@@ -94,9 +122,16 @@ class JsonWriter {
       const Field& field = *field_numbered(type, own.front().number, *types_.pool);
       if (!field.is_extension()) continue;
       member("[" + field.full_name() + "]");
-      whole_field(field, own);
+      member_value(field, own, exact);
     }
+    if (!unset.empty()) {
+      member(kUnsetMember);
+      out_.append(unset) += ']';
+    }
+    bytes_member(kExactMember, exact);
+    bytes_member(kUnknownMember, values.unknown());
     out_ += '}';
+    inexact_ = outer;
   }
 
  private:
@@ -106,6 +141,18 @@ class JsonWriter {
   void member(std::string_view name) {
     comma();
     out_.append("\"").append(name).append("\":");
+  }
+
+  void bytes_member(std::string_view name, std::string_view bytes) {
+    if (bytes.empty() || overflows()) return;
+    member(name);
+    json::append_string(out_, base::to_base64(bytes));
+  }
+
+  void member_value(const Field& field, Occurrences values, std::string& exact) {
+    whole_field(field, values);
+    if (!std::exchange(inexact_, false)) return;
+    for (const WireField& value : values) put_field(exact, value);
   }
 
   void whole_field(const Field& field, Occurrences values) {
@@ -155,33 +202,6 @@ class JsonWriter {
     out_ += '}';
   }
 
-  static WireField default_of(const Field& field) {
-    const auto of_signed = [&field](std::int64_t value) -> WireField {
-      const bool zigzag = field.type() == Field::TYPE_SINT32 || field.type() == Field::TYPE_SINT64;
-      return {.bits = zigzag ? base::zigzag(value) : static_cast<std::uint64_t>(value)};
-    };
-    switch (field.cpp_type()) {
-      case Field::CPPTYPE_INT32:
-        return of_signed(field.default_value_int32());
-      case Field::CPPTYPE_INT64:
-        return of_signed(field.default_value_int64());
-      case Field::CPPTYPE_ENUM:
-        return of_signed(field.default_value_enum()->number());
-      case Field::CPPTYPE_UINT32:
-        return {.bits = field.default_value_uint32()};
-      case Field::CPPTYPE_UINT64:
-        return {.bits = field.default_value_uint64()};
-      case Field::CPPTYPE_BOOL:
-        return {.bits = field.default_value_bool() ? 1U : 0U};
-      case Field::CPPTYPE_FLOAT:
-        return {.bits = std::bit_cast<std::uint32_t>(field.default_value_float())};
-      case Field::CPPTYPE_DOUBLE:
-        return {.bits = std::bit_cast<std::uint64_t>(field.default_value_double())};
-      default:
-        return {.bytes = field.default_value_string()};
-    }
-  }
-
   template <class Number>
   void number(Number value) {
     fmt::format_to(std::back_inserter(out_), "{}", value);
@@ -189,6 +209,7 @@ class JsonWriter {
   template <class Real>
   void real(const Field& field, Real value) {
     if (!std::isfinite(value)) {
+      if (shape_of(*field.containing_type()) == Shape::kValue) inexact_ = true;
       out_ += std::isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
       return;
     }
@@ -224,6 +245,10 @@ class JsonWriter {
       case Field::TYPE_DOUBLE:
         return real(field, std::bit_cast<double>(value.bits));
       case Field::TYPE_STRING:
+        if (field.file()->syntax() != pb::FileDescriptor::SYNTAX_PROTO3 &&
+            !base::is_valid_utf8(value.bytes)) {
+          inexact_ = true;
+        }
         return json::append_string(out_, value.bytes);
       case Field::TYPE_BYTES:
         return json::append_string(out_, base::to_base64(value.bytes));
@@ -247,12 +272,17 @@ class JsonWriter {
     }
     if (shape == Shape::kValue) {
       const int kind = values.all().empty() ? 1 : values.all().front().number;
+      if (values.all().empty() || values.last(1).bits != 0) inexact_ = true;
       if (kind == 1) out_ += "null";
       if (kind != 1) whole_field(*type.FindFieldByNumber(kind), values.all());
       return true;
     }
     if (shape == Shape::kDecimal) {
-      return decimal(values.last(1).bytes, static_cast<std::int32_t>(values.last(3).bits));
+      const std::string_view unscaled = values.last(1).bytes;
+      if (!decimal(unscaled, static_cast<std::int32_t>(values.last(3).bits))) return false;
+      const bool has_precision = values.last(2).bits != 0;
+      if (has_precision || !is_shortest(unscaled)) inexact_ = true;
+      return true;
     }
     const auto seconds = static_cast<std::int64_t>(values.last(1).bits);
     const auto nanos = static_cast<std::int32_t>(values.last(2).bits);
@@ -264,14 +294,11 @@ class JsonWriter {
   bool timestamp(std::int64_t seconds, std::int32_t nanos) {
     constexpr std::int64_t kFirstSecond = -62'135'596'800;  // of the year 1
     constexpr std::int64_t kLastSecond = 253'402'300'799;   // of the year 9999
-    const bool fine = nanos % 1000 != 0;
-    if (nanos < 0 || seconds < kFirstSecond || seconds > kLastSecond ||
-        (fine && std::abs(seconds) >= INT64_MAX / kNanosPerSecond)) {
-      return false;
-    }
-    avro::append_integer(
-        out_, {.logical = avro::Logical::kTimestamp, .scale = fine ? 9 : 6},
-        fine ? seconds * kNanosPerSecond + nanos : seconds * 1'000'000 + nanos / 1000);
+    if (nanos < 0 || seconds < kFirstSecond || seconds > kLastSecond) return false;
+    // 64 bits hold the nanoseconds of only 584 years.
+    avro::append_integer(out_, {.logical = avro::Logical::kTimestamp, .scale = 6},
+                         seconds * 1'000'000 + nanos / 1000);
+    if (nanos % 1000 != 0) out_.insert(out_.rfind('Z'), fmt::format("{:03}", nanos % 1000));
     return true;
   }
 
@@ -299,9 +326,22 @@ class JsonWriter {
   std::string& out_;
   std::size_t end_max_;
   std::size_t skipped_ = 0;  // fields that were not set; they take time too
+  bool inexact_ = false;     // the JSON of the current field would be encoded as another value
 };
 
 }  // namespace
+
+bool has_names_of(const Types& types, const pb::Descriptor& other, const pb::Descriptor& type,
+                  std::string_view bytes) {
+  const WireField whole{.bytes = bytes};
+  const Gathered values(types, type, {&whole, 1});
+  for (int i = 0; i < type.field_count(); ++i) {
+    const Field& field = *type.field(i);
+    if (!is_shown(field, values.of(field.number()))) continue;
+    if (field_named(types, other, field.name()) == nullptr) return false;
+  }
+  return true;
+}
 
 Result<void> append_json(const Types& types, const pb::Descriptor& type, std::string_view bytes,
                          std::string& out) {
@@ -310,8 +350,10 @@ Result<void> append_json(const Types& types, const pb::Descriptor& type, std::st
   JsonWriter writer(types, out, bytes_max);
   const WireField whole{.bytes = bytes};
   writer.message(type, {&whole, 1});
-  if (!writer.overflows()) return {};
+  if (!writer.overflows() && !writer.is_inexact()) return {};
+  const bool overflows = writer.overflows();
   out.resize(begin);
+  if (!overflows) return errors::refuse("JSON cannot hold all of this {}.", type.full_name());
   return errors::refuse("With the fields at their defaults, the record's JSON has over {} bytes.",
                         bytes_max);
 }

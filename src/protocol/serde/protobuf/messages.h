@@ -19,6 +19,12 @@ namespace pb = google::protobuf;
 inline constexpr std::size_t kJsonBytesBase = std::size_t{4} << 20;
 inline constexpr std::size_t kJsonBytesPerByte = 32;
 
+// Members that say what the plain values cannot. No field can have such a name.
+inline constexpr std::string_view kTypeMember = "@type";
+inline constexpr std::string_view kUnsetMember = "@unset";  // names of fields that show a default
+inline constexpr std::string_view kExactMember = "@exact";  // fields that JSON holds only in part
+inline constexpr std::string_view kUnknownMember = "@unknown";  // fields that the schema lacks
+
 // The types of one schema.
 struct Types {
   const pb::DescriptorPool* pool = nullptr;
@@ -34,6 +40,12 @@ struct Types {
 // `bytes` have passed check_message().
 [[nodiscard]] Result<void> append_json(const Types& types, const pb::Descriptor& type,
                                        std::string_view bytes, std::string& out);
+// Whether `other` has a field for each one that append_json() writes.
+[[nodiscard]] bool has_names_of(const Types& types, const pb::Descriptor& other,
+                                const pb::Descriptor& type, std::string_view bytes);
+// By its name, its JSON name, or an extension's name in brackets; or null.
+[[nodiscard]] const pb::FieldDescriptor* field_named(const Types& types, const pb::Descriptor& type,
+                                                     std::string_view name);
 // The bytes may lack a required field, or nest too deep: check_message() tells.
 [[nodiscard]] Result<void> append_message(const Types& types, const pb::Descriptor& type,
                                           const json::Value& value, std::string& out);

@@ -16,12 +16,14 @@
 #include <fmt/core.h>
 
 #include "base/text_file.h"
+#include "serde/numbering.h"
 #include "serde/protobuf/source.h"
 
 namespace moldau::serde::protobuf {
 namespace {
 
 using Field = pb::FieldDescriptor;
+using File = pb::FileDescriptor;
 
 // A type's name that begins with one of these needs its leading dot.
 constexpr std::string_view kKeywords =
@@ -50,6 +52,16 @@ std::string joined(const std::vector<std::string>& parts) {
 std::string range_text(int first, int last, int most) {
   if (first == last) return std::to_string(first);
   return fmt::format("{} to {}", first, last == most ? "max" : std::to_string(last));
+}
+
+std::vector<std::pair<int, int>> merged(std::vector<std::pair<int, int>> ranges) {
+  std::ranges::sort(ranges);
+  std::vector<std::pair<int, int>> all;
+  for (const auto& [first, last] : ranges) {
+    if (all.empty() || std::int64_t{all.back().second} + 1 != first) all.emplace_back(first, last);
+    all.back().second = last;
+  }
+  return all;
 }
 
 // The parser makes a message for such a field, in the field's place among the messages.
@@ -81,10 +93,12 @@ struct Declared {
 
 class TextWriter {
  public:
-  TextWriter(const pb::FileDescriptor& file, bool normalized)
-      : file_(file), normalized_(normalized) {
+  TextWriter(const pb::FileDescriptor& file, TextForm form, Layout layout)
+      : file_(file),
+        normalized_(form != TextForm::kCanonical),
+        identity_(form == TextForm::kIdentity),
+        layout_(layout) {
     values_.SetSingleLineMode(true);
-    values_.SetUseUtf8StringEscaping(false);
   }
 
   std::string write() && {
@@ -95,19 +109,33 @@ class TextWriter {
     write_imports();
     gap();
     write_options(file_.options(), file_.package());
-    std::vector<const Field*> extensions;
-    for (int i = 0; i < file_.extension_count(); ++i) extensions.push_back(file_.extension(i));
+    const auto extensions = listed(file_, &File::extension, file_.extension_count());
     std::vector<const pb::Descriptor*> messages;
     for (int i = 0; i < file_.message_type_count(); ++i) messages.push_back(file_.message_type(i));
-    Declared declared = declared_among(std::move(messages), extensions);
+    Declared declared = declared_among(std::move(messages), extensions, Layout::kInOrder);
     write_extensions(extensions, file_.package(), declared);
     write_messages(declared, true);
-    for (int i = 0; i < file_.enum_type_count(); ++i) write_enum(*file_.enum_type(i));
-    for (int i = 0; i < file_.service_count(); ++i) write_service(*file_.service(i));
-    return std::move(out_);
+    for (const auto* type : listed(file_, &File::enum_type, file_.enum_type_count())) {
+      write_enum(*type);
+    }
+    for (const auto* service : listed(file_, &File::service, file_.service_count())) {
+      write_service(*service);
+    }
+    return respelled(out_);
   }
 
  private:
+  // For elements whose order means nothing.
+  template <class Owner, class Element>
+  [[nodiscard]] std::vector<const Element*> listed(const Owner& owner,
+                                                   const Element* (Owner::*at)(int) const,
+                                                   int count) const {
+    std::vector<const Element*> all;
+    for (int i = 0; i < count; ++i) all.push_back((owner.*at)(i));
+    if (identity_) std::ranges::sort(all, {}, &Element::name);
+    return all;
+  }
+
   void line(std::string_view text) {
     if (std::exchange(gap_, false) && !out_.ends_with("{\n")) out_ += '\n';
     out_.append(2 * depth_, ' ').append(text) += '\n';
@@ -194,16 +222,41 @@ class TextWriter {
     }
   }
 
-  static Declared declared_among(std::vector<const pb::Descriptor*> types,
-                                 const std::vector<const Field*>& fields) {
+  Declared declared_among(std::vector<const pb::Descriptor*> types,
+                          const std::vector<const Field*>& fields, Layout layout) {
     std::set<const pb::Descriptor*> of_fields;
     for (const Field* field : fields) {
       if (declares_type(*field)) of_fields.insert(field->message_type());
     }
+    while (!types.empty() && of_fields.contains(types.back())) types.pop_back();
     for (const pb::Descriptor*& type : types) {
-      if (of_fields.contains(type)) type = nullptr;
+      if (!of_fields.contains(type)) continue;
+      if (layout == Layout::kInOrder || layout == Layout::kLast) {
+        type = nullptr;
+      } else {
+        const bool entry = layout == Layout::kDeclared && type->options().map_entry();
+        (entry ? declared_entries_ : places_).insert(type);
+      }
     }
+    if (layout == Layout::kLast) std::erase(types, nullptr);
     return {.types = std::move(types)};
+  }
+
+  void write_message(const pb::Descriptor& type) {
+    if (places_.contains(&type)) {
+      line("// Gives the next messages the same indexes in every client.");
+      return line(fmt::format("message {}{} {{}}", type.name(), kPlaceSuffix));
+    }
+    if (declared_entries_.contains(&type)) {
+      return line(fmt::format("message {0}{1}{2}{3} key = 1; {2}{4} value = 2; }}", type.name(),
+                              kEntryOpening,
+                              file_.syntax() == File::SYNTAX_PROTO3 ? "" : "optional ",
+                              type_text(*type.field(0), type.full_name()),
+                              type_text(*type.field(1), type.full_name())));
+    }
+    open("message " + type.name());
+    write_body(type);
+    close();
   }
 
   // Up to and including the next place of a field's own type, or all.
@@ -213,15 +266,17 @@ class TextWriter {
       if (type == nullptr && !all) return;
       if (type == nullptr) continue;
       gap();
-      open("message " + type->name());
-      write_body(*type);
-      close();
+      write_message(*type);
       gap();
     }
   }
 
+  [[nodiscard]] bool shows_as_map(const Field& field) const {
+    return field.is_map() && !declared_entries_.contains(field.message_type());
+  }
+
   [[nodiscard]] std::string type_text(const Field& field, std::string_view scope) const {
-    if (field.is_map()) {
+    if (shows_as_map(field)) {
       return fmt::format("map<{}, {}>", type_text(*field.message_type()->field(0), scope),
                          type_text(*field.message_type()->field(1), scope));
     }
@@ -247,7 +302,7 @@ class TextWriter {
     }
     std::string_view label = field.has_optional_keyword() ? "optional " : "";
     if (field.is_required()) label = "required ";
-    if (field.is_repeated() && !field.is_map()) label = "repeated ";
+    if (field.is_repeated() && !shows_as_map(field)) label = "repeated ";
     const bool group = field.type() == Field::TYPE_GROUP;
     const std::string head =
         fmt::format("{}{} {} = {}{}", label, type_text(field, scope),
@@ -294,6 +349,7 @@ class TextWriter {
       ranges.emplace_back(type.reserved_range(i)->start, type.reserved_range(i)->end - past_last);
     }
     std::ranges::sort(ranges);
+    if (identity_) ranges = merged(ranges);
     std::vector<std::string> parts;
     for (const auto& [first, last] : ranges) parts.push_back(range_text(first, last, most));
     if (!parts.empty()) line("reserved " + joined(parts) + ";");
@@ -309,21 +365,23 @@ class TextWriter {
     const std::string& scope = type.full_name();
     write_options(type.options(), scope);
     write_reserved(type, 1, Field::kMaxNumber);
+    std::vector<std::pair<int, int>> ranges;
     for (int i = 0; i < type.extension_range_count(); ++i) {
-      const auto* range = type.extension_range(i);
-      line("extensions " + range_text(range->start, range->end - 1, Field::kMaxNumber) + ";");
+      ranges.emplace_back(type.extension_range(i)->start, type.extension_range(i)->end - 1);
+    }
+    for (const auto& [first, last] : identity_ ? merged(ranges) : ranges) {
+      line("extensions " + range_text(first, last, Field::kMaxNumber) + ";");
     }
     std::vector<const Field*> fields;
     for (int i = 0; i < type.field_count(); ++i) fields.push_back(type.field(i));
     if (normalized_) std::ranges::sort(fields, {}, &Field::number);
     move_oneofs_behind(fields);
-    std::vector<const Field*> extensions;
-    for (int i = 0; i < type.extension_count(); ++i) extensions.push_back(type.extension(i));
+    const auto extensions = listed(type, &pb::Descriptor::extension, type.extension_count());
     std::vector<const pb::Descriptor*> nested;
     for (int i = 0; i < type.nested_type_count(); ++i) nested.push_back(type.nested_type(i));
     std::vector<const Field*> all = fields;
     all.insert(all.end(), extensions.begin(), extensions.end());
-    Declared declared = declared_among(std::move(nested), all);
+    Declared declared = declared_among(std::move(nested), all, layout_);
     std::set<const pb::OneofDescriptor*> written;
     for (const Field* field : fields) {
       if (const pb::OneofDescriptor* oneof = field->real_containing_oneof(); oneof != nullptr) {
@@ -335,7 +393,9 @@ class TextWriter {
     }
     write_extensions(extensions, scope, declared);
     write_messages(declared, true);
-    for (int i = 0; i < type.enum_type_count(); ++i) write_enum(*type.enum_type(i));
+    for (const auto* one : listed(type, &pb::Descriptor::enum_type, type.enum_type_count())) {
+      write_enum(*one);
+    }
   }
 
   void write_enum(const pb::EnumDescriptor& type) {
@@ -364,8 +424,9 @@ class TextWriter {
     gap();
     open("service " + service.name());
     write_options(service.options(), scope);
-    for (int i = 0; i < service.method_count(); ++i) {
-      const pb::MethodDescriptor& method = *service.method(i);
+    for (const auto* one :
+         listed(service, &pb::ServiceDescriptor::method, service.method_count())) {
+      const pb::MethodDescriptor& method = *one;
       const std::string head = fmt::format("rpc {}({}{}) returns ({}{})", method.name(),
                                            method.client_streaming() ? "stream " : "",
                                            name_in(scope, method.input_type()->full_name()),
@@ -386,6 +447,10 @@ class TextWriter {
 
   const pb::FileDescriptor& file_;
   bool normalized_;
+  bool identity_;
+  Layout layout_;
+  std::set<const pb::Descriptor*> declared_entries_;
+  std::set<const pb::Descriptor*> places_;
   pb::DynamicMessageFactory factory_;
   pb::TextFormat::Printer values_;
   std::set<const pb::Descriptor*> groups_;
@@ -396,8 +461,8 @@ class TextWriter {
 
 }  // namespace
 
-std::string proto_text(const pb::FileDescriptor& file, bool normalized) {
-  return TextWriter(file, normalized).write();
+std::string proto_text(const pb::FileDescriptor& file, TextForm form, Layout layout) {
+  return TextWriter(file, form, layout).write();
 }
 
 }  // namespace moldau::serde::protobuf

@@ -3,14 +3,29 @@
 // had, which libprotobuf's own printer does not ensure beside maps.
 #pragma once
 
+#include <cstdint>
 #include <google/protobuf/descriptor.h>
 #include <string>
+#include <string_view>
+
+#include "serde/schema.h"
 
 namespace moldau::serde::protobuf {
 
 namespace pb = google::protobuf;
 
-// `normalized` also sorts imports, fields and the values of enums.
-[[nodiscard]] std::string proto_text(const pb::FileDescriptor& file, bool normalized);
+// How a text shows the entry of a map, or a group, whose index is below a declared message's.
+enum class Layout : std::uint8_t {
+  kInOrder,   // by the position of its field, which only protoc counts
+  kDeclared,  // an entry as a message, and a group by a place
+  kPlaces,    // both by a place
+  kLast,      // not at all, so the declared messages move up
+};
+
+// Follows the name of a declared entry. Other registries break the line there.
+inline constexpr std::string_view kEntryOpening = " { option map_entry = true; ";
+
+// kNormalized sorts imports, fields and the values of enums; kIdentity all but messages.
+[[nodiscard]] std::string proto_text(const pb::FileDescriptor& file, TextForm form, Layout layout);
 
 }  // namespace moldau::serde::protobuf

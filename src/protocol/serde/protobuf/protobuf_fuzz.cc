@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/base64.h"
 #include "serde/internal/json.h"
+#include "serde/numbering.h"
 #include "serde/schema.h"
 
 namespace {
@@ -40,7 +41,7 @@ void try_record(const Schema& schema, std::string_view payload) {
 void try_schema(std::string_view source, const Schema& other) {
   const auto schema = parse(Format::kProtobuf, source);
   if (!schema) return;
-  const std::string stored = (*schema)->text(TextForm::kCanonical);
+  const std::string stored = text_for_new_id({schema->get()}, TextForm::kCanonical);
   for (const std::string& form : {stored, (*schema)->text(TextForm::kSerialized)}) {
     const auto again = parse(Format::kProtobuf, form);
     ASSERT(again.has_value());
@@ -48,6 +49,7 @@ void try_schema(std::string_view source, const Schema& other) {
     ASSERT((*again)->cannot_read(**schema).empty());
   }
   ASSERT(parse(Format::kProtobuf, (*schema)->text(TextForm::kNormalized)).has_value());
+  static_cast<void>(respelled(source));
   static_cast<void>(other.cannot_read(**schema));
   try_record(**schema, std::string(1, '\0'));
 }

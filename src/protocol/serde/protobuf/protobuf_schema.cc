@@ -8,13 +8,13 @@
 
 #include "base/base64.h"
 #include "base/result.h"
-#include "base/varint.h"
 #include "serde/internal/errors.h"
 #include "serde/internal/formats.h"
 #include "serde/internal/reachable.h"
+#include "serde/numbering.h"
 #include "serde/protobuf/builtin.h"
-#include "serde/protobuf/encoding.h"
 #include "serde/protobuf/evolution.h"
+#include "serde/protobuf/indexes.h"
 #include "serde/protobuf/messages.h"
 #include "serde/protobuf/proto_text.h"
 #include "serde/protobuf/source.h"
@@ -68,19 +68,10 @@ bool rename_lookalikes(pb::DescriptorProto& message) {
   return renamed;
 }
 
-// Java's serializer counts without the entries of maps when it normalizes. Its index can be told
-// from that of a descriptor only if the latter is such an entry, which no record is.
-const pb::Descriptor* nested_at(const pb::Descriptor& outer, int index) {
-  if (outer.nested_type(index)->map_key() == nullptr) return outer.nested_type(index);
-  for (int i = 0; i < outer.nested_type_count(); ++i) {
-    if (outer.nested_type(i)->map_key() == nullptr && index-- == 0) return outer.nested_type(i);
-  }
-  return nullptr;
-}
-
 struct Indexed {
   const pb::Descriptor* type = nullptr;
   std::string_view bytes;
+  const pb::Descriptor* rival = nullptr;  // another writer may have meant it, and the bytes fit it
 };
 
 class ProtobufSchema final : public Schema {
@@ -107,21 +98,39 @@ class ProtobufSchema final : public Schema {
 
   Result<void> build(std::string_view source) {
     for (const Reference* one : TRY(internal::reachable_from<ProtobufSchema>(references_))) {
-      sources_.try_emplace(one->name, static_cast<const ProtobufSchema&>(*one->schema).file_);
+      sources_.try_emplace(one->name, static_cast<const ProtobufSchema*>(one->schema.get()));
     }
-    pb::FileDescriptorProto file = TRY(read_source(source));
-    file.set_name(kOwnFileName);
-    file_ = TRY(add_file(file, 0));
+    SourceFile read = TRY(read_source(source));
+    read.file.set_name(kOwnFileName);
+    file_ = TRY(add_file(read.file, 0));
+    origin_ = read.origin;
+    if (passes_on() && imports_.contains(messages_file().name())) {
+      origin_.unclear = sources_.at(messages_file().name())->origin_.unclear;
+    }
     sources_.clear();
-    text_ = proto_text(*file_, false);
+    indexes_ = MessageIndexes(messages_file());
+    text_ = text_as(TextForm::kCanonical, own_layout());
     return {};
+  }
+
+  void take_origin_of(const ProtobufSchema& sent) { origin_ = sent.origin_; }
+  [[nodiscard]] const Origin& origin() const { return origin_; }
+  [[nodiscard]] const MessageIndexes& indexes() const { return indexes_; }
+  [[nodiscard]] bool passes_on() const { return &messages_file() != file_; }
+  [[nodiscard]] std::string text_as(TextForm form, Layout layout) const {
+    return proto_text(*file_, form, layout);
   }
 
   [[nodiscard]] Format format() const override { return Format::kProtobuf; }
 
   [[nodiscard]] std::string text(TextForm form) const override {
     if (form == TextForm::kCanonical) return text_;
-    if (form == TextForm::kNormalized) return proto_text(*file_, true);
+    if (form == TextForm::kNormalized) return text_as(form, own_layout());
+    if (form == TextForm::kIdentity) {
+      std::string all = text_as(form, Layout::kLast);
+      for (const auto& [name, file] : imports_) all += proto_text(*file, form, Layout::kLast);
+      return all;
+    }
     pb::FileDescriptorProto file;
     file_->CopyTo(&file);
     file_->CopyJsonNameTo(&file);
@@ -149,22 +158,44 @@ class ProtobufSchema final : public Schema {
 
   [[nodiscard]] Result<void> to_json(base::Bytes payload, std::string& out) const override {
     const Indexed message = TRY(indexed(payload));
-    TRY(check_message(types_, *message.type, message.bytes));
-    return append_json(types_, *message.type, message.bytes, out);
+    TRY(check_one_meaning(message));
+    const std::size_t begin = out.size();
+    TRY(append_json(types_, *message.type, message.bytes, out));
+    // from_json() would take such JSON for the first message.
+    const pb::Descriptor& first = *messages_file().message_type(0);
+    if (message.type != &first && shape_of(*message.type) == Shape::kObject &&
+        has_names_of(types_, first, *message.type, message.bytes)) {
+      out.insert(begin + 1, fmt::format(R"("{}":"{}"{})", kTypeMember, message.type->full_name(),
+                                        out[begin + 1] == '}' ? "" : ","));
+    }
+    return {};
   }
 
   [[nodiscard]] Result<std::string> from_json(std::string_view text,
                                               std::string_view name) const override {
     const pb::Descriptor* type = TRY(message_named(name));
     const json::Document document = TRY(json::Document::parse(text, json::Source::kRecord));
+    const json::Value* named = document.root().find(kTypeMember);
+    if (named != nullptr && name.empty() && shape_of(*type) == Shape::kObject) {
+      type = TRY(message_named(named->text));
+    }
     std::string payload = indexes_of(*type);
     const std::size_t begin = payload.size();
     TRY(append_message(types_, *type, document.root(), payload));
     TRY(check_message(types_, *type, std::string_view(payload).substr(begin)));
+    if (origin_.unclear) {
+      const Indexed written = TRY(indexed(base::as_bytes(payload)));
+      TRY(check_one_meaning(written));
+    }
     return payload;
   }
 
  private:
+  // An unclear text stays one, since it may be that of an id with records.
+  [[nodiscard]] Layout own_layout() const {
+    return origin_.unclear ? Layout::kInOrder : Layout::kDeclared;
+  }
+
   // A schema that only passes on another one stands for that.
   [[nodiscard]] const pb::FileDescriptor& messages_file() const {
     const pb::FileDescriptor* file = file_;
@@ -195,9 +226,10 @@ class ProtobufSchema final : public Schema {
                       kDepthMax, cited(name));
       }
       pb::FileDescriptorProto imported;
-      source->second->CopyTo(&imported);
+      source->second->file_->CopyTo(&imported);
       imported.set_name(name);
-      TRY(add_file(imported, depth + 1));
+      const pb::FileDescriptor* added = TRY(add_file(imported, depth + 1));
+      imports_.emplace(name, added);
     }
     for (pb::DescriptorProto& message : *file.mutable_message_type()) {
       if (!validated_ && file.syntax() == "proto3" && rename_lookalikes(message)) renamed_ = true;
@@ -211,59 +243,49 @@ class ProtobufSchema final : public Schema {
     return built;
   }
 
-  // A count and as many indexes, each in zigzag. A count of 0 stands for the first message.
+  // No record is a map's entry, so a writer whose indexes name one has counted by the text.
   [[nodiscard]] Result<Indexed> indexed(base::Bytes payload) const {
-    Indexed found{.bytes = base::as_text(payload)};
-    const pb::FileDescriptor& file = messages_file();
-    std::uint64_t count = 0;
-    if (!take_varint(found.bytes, count) || count % 2 != 0) return refuse_indexes();
-    for (std::uint64_t i = 0; i < std::max<std::uint64_t>(count / 2, 1); ++i) {
-      std::uint64_t index = 0;
-      if (count > 0 && (!take_varint(found.bytes, index) || index % 2 != 0)) {
-        return refuse_indexes();
-      }
-      const pb::Descriptor* outer = found.type;
-      const int known = outer != nullptr ? outer->nested_type_count() : file.message_type_count();
-      if (std::cmp_greater_equal(index / 2, known)) return refuse_indexes();
-      const auto place = static_cast<int>(index / 2);
-      found.type = outer != nullptr ? nested_at(*outer, place) : file.message_type(place);
-      if (found.type == nullptr) return refuse_indexes();
+    std::string_view bytes = base::as_text(payload);
+    const auto [counted, declared] = indexes_.take(bytes);
+    if (counted == nullptr && declared == nullptr) {
+      return refuse("The message indexes after the schema's id name no message of the schema.");
     }
-    return found;
+    if (counted == nullptr) return Indexed{.type = declared, .bytes = bytes};
+    if (!origin_.unclear || declared == nullptr || declared == counted ||
+        !check_message(types_, *declared, bytes)) {
+      return Indexed{.type = counted, .bytes = bytes};
+    }
+    if (!check_message(types_, *counted, bytes)) return Indexed{.type = declared, .bytes = bytes};
+    return Indexed{.type = counted, .bytes = bytes, .rival = declared};
   }
 
-  static std::unexpected<Error> refuse_indexes() {
-    return refuse("The message indexes after the schema's id name no message of the schema.");
-  }
-
-  static std::string indexes_of(const pb::Descriptor& type) {
-    std::vector<std::int32_t> indexes;
-    for (const pb::Descriptor* at = &type; at != nullptr; at = at->containing_type()) {
-      indexes.insert(indexes.begin(), at->index());
-    }
-    if (indexes == std::vector{0}) indexes.clear();
-    indexes.insert(indexes.begin(), static_cast<std::int32_t>(indexes.size()));
-    std::string bytes;
-    for (const std::int32_t one : indexes) put_number(bytes, WireType::kVarint, base::zigzag(one));
-    return bytes;
+  [[nodiscard]] Result<void> check_one_meaning(const Indexed& message) const {
+    if (message.rival == nullptr) return check_message(types_, *message.type, message.bytes);
+    return refuse(
+        "The record's indexes name {} for a client that counts the entries of maps, and {} for "
+        "one that does not. See 'Message indexes' in docs/using/schemas.md.",
+        message.type->full_name(), message.rival->full_name());
   }
 
   [[nodiscard]] Result<const pb::Descriptor*> message_named(std::string_view name) const {
     const pb::FileDescriptor& file = messages_file();
     if (file.message_type_count() == 0) return refuse("The schema has no message.");
     if (name.empty()) return file.message_type(0);
-    for (const std::string& full : {file.package() + "." + std::string(name), std::string(name)}) {
+    for (const std::string& full : {std::string(name), file.package() + "." + std::string(name)}) {
       const pb::Descriptor* type = pool_.FindMessageTypeByName(full);
-      if (type != nullptr && type->file() == &file) return type;
+      if (type != nullptr && type->file() == &file && !type->options().map_entry()) return type;
     }
     return refuse("The schema has no message {}. Its first is {}.", cited(name),
                   file.message_type(0)->full_name());
   }
 
   std::vector<Reference> references_;
-  std::map<std::string, const pb::FileDescriptor*> sources_;  // of imports, during build()
+  std::map<std::string, const ProtobufSchema*> sources_;  // of imports, during build()
   pb::DescriptorPool pool_;
   const pb::FileDescriptor* file_ = nullptr;
+  std::map<std::string, const pb::FileDescriptor*> imports_;  // all but the built-in ones
+  Origin origin_;
+  MessageIndexes indexes_;
   Types types_;
   std::string text_;
   std::size_t descriptor_bytes_ = 0;
@@ -271,8 +293,73 @@ class ProtobufSchema final : public Schema {
   bool validated_ = false;
 };
 
+// Null for another format.
+const ProtobufSchema* as_protobuf(const Schema& schema) {
+  return schema.format() == Format::kProtobuf ? static_cast<const ProtobufSchema*>(&schema)
+                                              : nullptr;
+}
+
+// Clients that send a descriptor count by it even when they normalize, and Java counts places.
+bool skips_entries(const ProtobufSchema& sent, bool normalizes) {
+  return normalizes && sent.origin().is_text && !sent.origin().has_places && !sent.passes_on();
+}
+
+bool may_mean_declared_order(const ProtobufSchema& schema) {
+  return schema.origin().unclear || schema.indexes().first_shifted() == nullptr;
+}
+
 }  // namespace
 }  // namespace moldau::serde::protobuf
+
+namespace moldau::serde {
+
+std::optional<Error> unclear_numbering(const Schema& stored) {
+  const auto* schema = protobuf::as_protobuf(stored);
+  if (schema == nullptr || !schema->origin().unclear) return std::nullopt;
+  const auto* shifted = schema->indexes().first_shifted();
+  if (shifted == nullptr) return std::nullopt;
+  return Error{.path = shifted->full_name(),
+               .message =
+                   "A map or a group stands before this nested message, so clients give it "
+                   "different indexes. A record of this type may be read as another."};
+}
+
+std::string text_for_new_id(Sent sent, TextForm form) {
+  const auto* schema = protobuf::as_protobuf(*sent.schema);
+  if (schema == nullptr) return sent.schema->text(form);
+  const bool skips = protobuf::skips_entries(*schema, sent.normalizes);
+  return schema->text_as(form, skips ? protobuf::Layout::kLast : protobuf::Layout::kDeclared);
+}
+
+NumberingFit numbering_fit(Sent sent, const Schema& stored) {
+  const auto* asked = protobuf::as_protobuf(*sent.schema);
+  const auto* known = protobuf::as_protobuf(stored);
+  if (asked == nullptr || known == nullptr) return NumberingFit::kWriter;
+  const bool by_text = protobuf::may_mean_declared_order(*known);
+  if (protobuf::skips_entries(*asked, sent.normalizes)) {
+    if (by_text) return NumberingFit::kWriter;
+    // A text with `map<>` is a file, or comes from Go. Java declares its entries.
+    if (!asked->origin().unclear) return NumberingFit::kNone;
+  }
+  if (asked->indexes().counts_like(known->indexes())) return NumberingFit::kWriter;
+  return by_text && protobuf::may_mean_declared_order(*asked) ? NumberingFit::kReader
+                                                              : NumberingFit::kNone;
+}
+
+bool declares_entries(std::string_view stored) { return stored.contains(protobuf::kEntryOpening); }
+
+std::string text_with_places(const Schema& stored) {
+  const auto* schema = protobuf::as_protobuf(stored);
+  if (schema == nullptr || schema->origin().unclear) return stored.text(TextForm::kCanonical);
+  return schema->text_as(TextForm::kCanonical, protobuf::Layout::kPlaces);
+}
+
+bool may_count_by_text(const Schema& sent) {
+  const auto* schema = protobuf::as_protobuf(sent);
+  return schema != nullptr && schema->origin().is_text && schema->origin().unclear;
+}
+
+}  // namespace moldau::serde
 
 namespace moldau::serde::internal {
 
@@ -292,6 +379,7 @@ Result<SchemaPtr> parse_protobuf(std::string_view text, std::span<const Referenc
     return errors::refuse("The schema cannot be written as a .proto file. {}",
                           stored.error().text());
   }
+  (*stored)->take_origin_of(*sent);
   return *stored;
 }
 

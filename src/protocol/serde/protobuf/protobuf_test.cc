@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "base/base64.h"
+#include "serde/numbering.h"
 #include "serde/protobuf/source.h"
 #include "serde/schema.h"
 
@@ -28,6 +29,10 @@ std::string refusal(const std::string& text, const std::vector<Reference>& refer
 }
 
 std::string canonical(const std::string& text) { return proto(text)->text(TextForm::kCanonical); }
+
+std::string for_new_id(const std::string& text) {
+  return text_for_new_id({proto(text).get()}, TextForm::kCanonical);
+}
 
 std::string decoded(const Schema& schema, const std::string& payload) {
   std::string out;
@@ -92,7 +97,7 @@ TEST(ProtobufText, AndTheDescriptorAreOneSchemaWhateverItsCompilerAdds) {
   EXPECT_EQ(file.message_type(0).field(0).json_name(), "betId");
   file.set_name("some/folder/bet.proto");
   file.mutable_source_code_info()->add_location()->set_leading_comments("a comment");
-  EXPECT_EQ(canonical(base::to_base64(file.SerializeAsString())), kBet);
+  EXPECT_EQ(canonical(base::to_base64(file.SerializeAsString())), for_new_id(std::string(kBet)));
 }
 
 TEST(ProtobufText, HasOneSpelling) {
@@ -165,7 +170,9 @@ TEST(ProtobufText, OfProto2KeepsGroupsDefaultsExtensionsAndServices) {
   const SchemaPtr schema = proto(text);
   const std::string payload = encoded(*schema, R"({"b":"","item":[{}],"[tag]":"x"})");
   EXPECT_EQ(payload, "\x00\x0a\x00\x1b\x1c\xa2\x06\x01x"s);
-  EXPECT_EQ(decoded(*schema, payload), R"({"b":"","f":"-Infinity","item":[{"n":-2}],"[tag]":"x"})");
+  EXPECT_EQ(decoded(*schema, payload),
+            R"({"b":"","f":"-Infinity","item":[{"n":-2,"@unset":["n"]}],)"
+            R"("[tag]":"x","@unset":["f"]})");
   EXPECT_EQ(decoded(*schema, "\0"s), "b: The field is required.");
   EXPECT_TRUE(text.contains(R"("\001\377")") && text.contains("rpc Call(stream A) returns (A) {"));
 }
@@ -244,7 +251,7 @@ TEST(ProtobufRecords, AreReadAsAParserMergesThem) {
   EXPECT_EQ(decoded(*schema,
                     "\x00\x08\x01\x12\x02\x08\x05\x20\x01\x18\x01\x08\x02\x12\x02\x28\x07"
                     "\x28\x01\x2a\x02\x02\x03\x78\x01"s),
-            R"({"n":2,"a":{"n":5,"r":[7]},"r":[1,2,3],"x":true})");
+            R"({"n":2,"a":{"n":5,"r":[7]},"r":[1,2,3],"x":true,"@unknown":"eAE="})");
 }
 
 TEST(ProtobufRecords, ShowWellKnownTypesAsValues) {
@@ -400,6 +407,70 @@ TEST(ProtobufRecords, MayCountMessagesWithoutTheEntriesOfMaps) {
       proto(proto3("message A { map<bool, bool> m = 1; message B { int32 n = 1; } }"));
   EXPECT_EQ(decoded(*schema, "\x04\x00\x02\x08\x07"s), R"({"n":7})");
   EXPECT_EQ(decoded(*schema, "\x04\x00\x00\x08\x07"s), R"({"n":7})");
+}
+
+TEST(ProtobufRecords, OfAnUnclearTextAreDecodedOnlyIfOneMessageFits) {
+  const std::string text = proto3(
+      "message E { map<bool, bool> m = 1; message Paid { int32 paid = 1; } "
+      "message Back { int32 back = 1; } message Note { string note = 1; } }");
+  const SchemaPtr old = proto(text);
+  EXPECT_EQ(unclear_numbering(*old).value_or(Error{}).path, "E.Paid");
+  const std::string either = "\x04\x00\x02\x08\x07"s;
+  EXPECT_TRUE(old->validate(base::as_bytes(either)));
+  EXPECT_TRUE(decoded(*old, either).contains("name E.Paid for a client"));
+  EXPECT_TRUE(encoded(*old, R"({"paid":7})", "E.Paid").contains("and E.Back for one"));
+  EXPECT_EQ(decoded(*old, "\x04\x00\x04\x08\x07"s), R"({"back":7})");
+  EXPECT_EQ(decoded(*old, "\x04\x00\x04\x0a\x01x"s), R"({"note":"x"})");
+  EXPECT_TRUE(unclear_numbering(*proto("import public 'e';", {{"e", old}})));
+  const SchemaPtr clear = proto(for_new_id(text));
+  EXPECT_FALSE(unclear_numbering(*clear));
+  EXPECT_EQ(decoded(*clear, either), R"({"paid":7})");
+}
+
+TEST(ProtobufRecords, KeepWhatJsonCannotHoldUnlessTheValueIsChanged) {
+  const SchemaPtr schema = proto(
+      "message A { optional string s = 1; optional int32 n = 2 [default = 5]; } "
+      "message B { optional string s = 1; }");
+  const std::string latin = "\x00\x0a\x01\xdf"s;
+  EXPECT_TRUE(decoded(*schema, latin).ends_with(R"("n":5,"@unset":["n"],"@exact":"CgHf"})"));
+  EXPECT_EQ(encoded(*schema, decoded(*schema, latin)), latin);
+  EXPECT_EQ(encoded(*schema, R"({"s":"x","n":6,"@unset":["n"],"@exact":"CgHf"})"),
+            "\x00\x0a\x01x\x10\x06"s);
+  EXPECT_EQ(encoded(*schema, R"({"@exact":"CgHf"})"), "\0"s);
+  EXPECT_TRUE(encoded(*schema, R"({"s":"x","@unknown":"CgHf"})").contains("by name too"));
+  EXPECT_EQ(decoded(*schema, "\x02\x02"s), R"({"@type":"B"})");
+  EXPECT_TRUE(encoded(*schema, R"({"@type":"B"})", "A").contains("has the type A, not"));
+}
+
+TEST(ProtobufRecords, ShowFarTimesWithTheirNanoseconds) {
+  const SchemaPtr schema = proto(std::string(kBet));
+  const std::string placed = R"("placed":"0001-01-01T00:00:00.000000001Z")";
+  EXPECT_TRUE(decoded(*schema, encoded(*schema, "{" + placed + "}")).contains(placed));
+  EXPECT_TRUE(
+      encoded(*schema, R"({"placed":"2026-01-01T00:00:00.0000000001Z"})").contains("no time"));
+}
+
+TEST(ProtobufText, MayEndItsLinesWithCarriageReturns) {
+  EXPECT_EQ(canonical("package p;\r// it's a bet\rmessage A {}\r"),
+            canonical("package p; message A {}"));
+}
+
+TEST(ProtobufText, IsRespelledOnlyWhereJavaWouldMisreadIt) {
+  EXPECT_EQ(respelled(R"({ a: 1e+06 b: "\303\237 \\303 1e+06" c: "\377" } // 1e+06)"),
+            R"({ a: 1e06 b: "ß \\303 1e+06" c: "\377" } // 1e+06)");
+}
+
+TEST(ProtobufIdentity, HasTheOrderOfMessagesAndTheContentOfImports) {
+  const auto identity = [](const std::string& body, const std::string& imported = "message I {}") {
+    return proto(proto3("import 'i';" + body), {{"i", proto(imported)}})->text(TextForm::kIdentity);
+  };
+  EXPECT_EQ(
+      identity(
+          "message A { bool a = 1; I b = 2; reserved 3, 4; } enum E { X = 0; } enum F { Y = 0; }"),
+      identity("enum F { Y = 0; } enum E { X = 0; } message A { I b = 2; bool a = 1; reserved 3 to "
+               "4; }"));
+  EXPECT_NE(identity("message A {} message B {}"), identity("message B {} message A {}"));
+  EXPECT_NE(identity(""), identity("", "message J {}"));
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "base/text_file.h"
 #include "serde/internal/errors.h"
+#include "serde/protobuf/spelling.h"
 
 namespace moldau::serde::protobuf {
 namespace {
@@ -250,18 +251,20 @@ std::string printable(std::string_view message) {
   return message.size() > text.size() ? text + "..." : text;
 }
 
-Result<pb::FileDescriptorProto> read_source(std::string_view source) {
+Result<SourceFile> read_source(std::string_view source) {
   const base::ByteOrderMark mark = base::byte_order_mark(source);
   if (mark.encoding == base::TextEncoding::kUtf8) source.remove_prefix(mark.bytes);
   if (source.find_first_not_of(" \t\r\n") == std::string_view::npos) {
     return refuse("The schema is empty.");
   }
   const std::optional<std::string> bytes = descriptor_bytes(source);
-  pb::FileDescriptorProto file = TRY(bytes ? read_descriptor(*bytes) : read_text(source));
+  pb::FileDescriptorProto file =
+      TRY(bytes ? read_descriptor(*bytes) : read_text(with_line_feeds(source)));
   file.clear_name();
   file.clear_source_code_info();
   TRY(FileLimits().check(file));
-  return file;
+  const Origin origin = TRY(fill_places(file, !bytes));
+  return SourceFile{.file = std::move(file), .origin = origin};
 }
 
 }  // namespace moldau::serde::protobuf

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "serde/protobuf/indexes.h"
 #include "serde/schema.h"
 
 namespace moldau::serde::protobuf {
@@ -24,8 +25,12 @@ inline constexpr std::size_t kOptionsMax = 1000;
 // An error of libprotobuf, which may quote any bytes of a schema: as ASCII, and cut if it is long.
 [[nodiscard]] std::string printable(std::string_view message);
 
-// The result has no name, and no json_name that only repeats the default.
-[[nodiscard]] Result<pb::FileDescriptorProto> read_source(std::string_view source);
+struct SourceFile {
+  pb::FileDescriptorProto file;  // with no name, and no json_name that only repeats the default
+  Origin origin;
+};
+
+[[nodiscard]] Result<SourceFile> read_source(std::string_view source);
 
 // Such as confluent.field_meta. The name counts as a full one in any package.
 [[nodiscard]] bool is_meta_option(std::string_view name);

@@ -1,0 +1,60 @@
+// The indexes that name a record's message, and the two ways to count them (serde/numbering.h).
+#pragma once
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/descriptor.pb.h>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "serde/schema.h"
+
+namespace moldau::serde::protobuf {
+
+namespace pb = google::protobuf;
+
+// A place is an empty message that holds the index of an entry or a group, and has its name with
+// this end. Only texts have places.
+inline constexpr std::string_view kPlaceSuffix = "_Place";
+
+// What a source says about the way in which its sender counts.
+struct Origin {
+  bool is_text = false;
+  bool has_places = false;
+  bool unclear = false;  // a `map<>` or a group stands before a declared message
+};
+
+// Moves entries and groups into their places.
+[[nodiscard]] Result<Origin> fill_places(pb::FileDescriptorProto& file, bool is_text);
+
+[[nodiscard]] std::string indexes_of(const pb::Descriptor& type);
+
+class MessageIndexes {
+ public:
+  MessageIndexes() = default;
+  explicit MessageIndexes(const pb::FileDescriptor& file);
+
+  // Each is null where the indexes name no message.
+  struct Named {
+    const pb::Descriptor* by_descriptor = nullptr;
+    const pb::Descriptor* by_text = nullptr;
+  };
+  // Takes the indexes off the front.
+  [[nodiscard]] Named take(std::string_view& payload) const;
+
+  // The first message for which the two ways differ, or null.
+  [[nodiscard]] const pb::Descriptor* first_shifted() const { return first_shifted_; }
+  // Both files declare the same messages.
+  [[nodiscard]] bool counts_like(const MessageIndexes& other) const { return all_ == other.all_; }
+
+ private:
+  void note(const pb::Descriptor& type);
+
+  const pb::FileDescriptor* file_ = nullptr;
+  std::map<const pb::Descriptor*, std::vector<const pb::Descriptor*>> declared_;
+  std::vector<int> all_;  // the index of each declared message in its parent
+  const pb::Descriptor* first_shifted_ = nullptr;
+};
+
+}  // namespace moldau::serde::protobuf
