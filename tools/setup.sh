@@ -18,7 +18,7 @@
 #   service   systemd and what watches the packaged service
 #   lint      clang-tidy, ruff, mypy and shellcheck
 #   duckdb    DuckDB for Python, to compare `moldau sql` with
-#   serde     json-schema-test-suite, and the Avro and JSON Schema libraries of Python
+#   serde     json-schema-test-suite, and the Avro, Protobuf and JSON Schema libraries of Python
 #   schemas   the schemas of compose and Kubernetes files
 #   minio, seaweedfs, helm                   these programs, if micromamba is there
 #   debootstrap                              what makes a bare Debian
@@ -89,7 +89,10 @@ SCHEMA_PACKAGES=(
   check-jsonschema==0.40.0 kubernetes-validate==1.37.0 jsonschema==4.26.0 PyYAML==6.0.5
 )
 DUCKDB_PACKAGE=duckdb==2.0.1
-SERDE_PACKAGES=(avro==1.12.2 fastavro==1.14.0 jsonschema==4.26.0)
+SERDE_PACKAGES=(
+  avro==1.12.2 fastavro==1.14.0 jsonschema==4.26.0
+  grpcio==1.86.1 grpcio-tools==1.86.1 protobuf==7.37.1
+)
 BROWSER_PACKAGES=(playwright==1.66.1 jsonschema==4.26.0)
 AXE_PACKAGE=axe-core@4.14.1
 

@@ -20,13 +20,14 @@ class DriverTest(unittest.TestCase):
         cls.process = cls.enterClassContext(process)
 
     def ask(self, schema, writer=None, payloads=(), values=(), references=None):
+        text_of = str if self.format == "PROTOBUF" else json.dumps
         request = {
             "format": self.format,
-            "schema": json.dumps(schema),
-            "writer": "" if writer is None else json.dumps(writer),
+            "schema": text_of(schema),
+            "writer": "" if writer is None else text_of(writer),
             "payloads": [base64.b64encode(payload).decode() for payload in payloads],
             "values": list(values),
-            "references": {name: json.dumps(one) for name, one in (references or {}).items()},
+            "references": {name: text_of(one) for name, one in (references or {}).items()},
         }
         self.process.stdin.write(json.dumps(request).encode() + b"\n")
         self.process.stdin.flush()

@@ -1,9 +1,9 @@
 // Puts src/protocol/serde behind lines of JSON, for tests in Python. A request has:
-//   format, schema    "AVRO" or "JSON", and the schema's text
+//   format, schema    "AVRO", "PROTOBUF" or "JSON", and the schema's text
 //   references        an object from names to texts; each may use those before it
 //   writer            a schema's text, or ""
-//   payloads, values  payloads in base64, and texts of JSON
-// The response has `error`, or `text`, `differences`, `decoded` and `encoded`.
+//   payloads, values  payloads in base64, and texts of JSON, each alone or with a message's name
+// The response has `error`, or the schema's texts, `differences`, `decoded` and `encoded`.
 #include <cstdio>
 #include <string>
 #include <vector>
@@ -12,6 +12,7 @@
 
 #include "base/base64.h"
 #include "base/result.h"
+#include "serde/numbering.h"
 #include "serde/schema.h"
 
 namespace moldau::serde {
@@ -21,16 +22,18 @@ namespace json = boost::json;
 
 json::object failure(const Error& error) { return {{"error", error.text()}}; }
 
-json::object decoded(const Schema& schema, std::string_view in_base64) {
-  const std::string payload = base::from_base64(in_base64).value_or("");
+json::object decoded(const Schema& schema, const json::value& in_base64) {
+  const std::string payload = base::from_base64(in_base64.as_string()).value_or("");
   std::string text;
   Result<void> done = schema.validate(base::as_bytes(payload));
   if (done) done = schema.to_json(base::as_bytes(payload), text);
   return done ? json::object{{"json", text}} : failure(done.error());
 }
 
-json::object encoded(const Schema& schema, std::string_view text) {
-  const Result<std::string> payload = schema.from_json(text, "");
+json::object encoded(const Schema& schema, const json::value& value) {
+  const Result<std::string> payload =
+      value.is_array() ? schema.from_json(value.at(0).as_string(), value.at(1).as_string())
+                       : schema.from_json(value.as_string(), "");
   return payload ? json::object{{"payload", base::to_base64(*payload)}} : failure(payload.error());
 }
 
@@ -44,18 +47,25 @@ Result<json::object> respond(const json::value& request) {
   const SchemaPtr schema = TRY(parse(format, request.at("schema").as_string(), references));
   if (!schema->missing().empty()) return failure({.message = "A $ref leads to no reference."});
   json::array differences;
+  bool finds_writer = false;
   if (const json::string& text = request.at("writer").as_string(); !text.empty()) {
     const SchemaPtr writer = TRY(parse(format, text, references));
+    finds_writer = numbering_fit({schema.get()}, *writer) != NumberingFit::kNone;
     for (const Error& error : schema->cannot_read(*writer)) differences.push_back(failure(error));
   }
   const auto each = [&](std::string_view key, auto convert) {
     json::array results;
     for (const json::value& item : request.at(key).as_array()) {
-      results.push_back(convert(*schema, item.as_string()));
+      results.push_back(convert(*schema, item));
     }
     return results;
   };
   return json::object{{"text", schema->text(TextForm::kCanonical)},
+                      {"stored", text_for_new_id({schema.get()}, TextForm::kCanonical)},
+                      {"served", text_with_places(*schema)},
+                      {"serialized", schema->text(TextForm::kSerialized)},
+                      {"identity", schema->text(TextForm::kIdentity)},
+                      {"finds_writer", finds_writer},
                       {"differences", differences},
                       {"decoded", each("payloads", decoded)},
                       {"encoded", each("values", encoded)}};

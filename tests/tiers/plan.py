@@ -267,9 +267,11 @@ def manual():
 
 @tier
 def serde():
-    """Avro and JSON Schema against other libraries on generated schemas, and a public suite"""
-    needs = [tool("serde"), helper("serde_driver")]
-    for name in "avro", "json_schema":
+    """the formats of schemas against other libraries on generated schemas, and a public suite"""
+    parsers = Job("setup", "serde-java", ["tests/serde/java.sh"], needs=tools("java"),
+                  step=Step.FETCHES, holds=["maven"])
+    needs = [tool("serde"), helper("serde_driver"), parsers]
+    for name in "avro", "json_schema", "protobuf":
         command = ["${MOLDAU_SERDE_PYTHON}", "-B", f"tests/serde/against_{name}.py",
                    "build/release/serde_driver"]
         yield (few := Job("serde", name, command, needs=needs, load=Load.BUSY, shows=True))

@@ -1,0 +1,13 @@
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>x</groupId><artifactId>x</artifactId><version>1</version><packaging>pom</packaging>
+  <dependencies>
+    <dependency>
+      <groupId>com.squareup.wire</groupId><artifactId>wire-schema-jvm</artifactId>
+      <version>6.4.5</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.1</version>
+    </dependency>
+  </dependencies>
+</project>
