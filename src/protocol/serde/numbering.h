@@ -23,6 +23,8 @@ struct Sent {
 
 // As Schema::text(), with a numbering that is clear.
 [[nodiscard]] std::string text_for_new_id(Sent sent, TextForm form);
+// As releases before 0.10.0 stored it.
+[[nodiscard]] std::string text_of_old_id(const Schema& sent, TextForm form);
 
 enum class NumberingFit : std::uint8_t {
   kNone,

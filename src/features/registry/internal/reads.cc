@@ -9,6 +9,7 @@
 #include "metadata/schemas_topic.h"
 #include "registry/bundle.h"
 #include "registry/internal/calls.h"
+#include "serde/numbering.h"
 
 namespace moldau::registry {
 namespace {
@@ -72,13 +73,14 @@ auto subjects_with_prefix(const Turn& turn) {
   return std::pair(first, last);
 }
 
-json::object object_of_version(const Place& place) {
+json::object object_of_version(const Place& place, std::string_view text) {
   const Stored& stored = *place.version->schema;
   json::object out{{"subject", place.subject},
                    {"version", place.number},
                    {"id", stored.id},
                    {"guid", serde::guid_text(stored.guid)}};
   write_definition(stored.definition, out);
+  out["schema"] = text;
   if (place.version->deleted) out["deleted"] = true;
   return out;
 }
@@ -90,7 +92,7 @@ Body text_in_format(Turn& turn, const Stored& stored) {
     return refuse(Code::kNotPermitted,
                   "This registry has no format=resolved. Leave it out, and read the references.");
   }
-  if (format != "serialized" || definition.type != "PROTOBUF") return definition.text;
+  if (format != "serialized" || definition.type != "PROTOBUF") return served_text(turn, definition);
   return TRY(turn.parsed.of(stored))->text(serde::TextForm::kSerialized);
 }
 
@@ -157,10 +159,17 @@ Result<Place> find_version(const Turn& turn, bool with_deleted) {
   return Place{call.subject, call.version, version};
 }
 
+std::string served_text(Turn& turn, const Definition& definition) {
+  if (definition.type != "PROTOBUF") return definition.text;
+  if (!serde::declares_entries(definition.text)) return serde::respelled(definition.text);
+  // A long list may pass the limit of parsing. The stored text has the same numbering.
+  const auto schema = turn.parsed.of(definition);
+  return schema ? serde::text_with_places(**schema) : definition.text;
+}
+
 Body describe_version(Turn& turn, const Place& place) {
-  json::object out = object_of_version(place);
-  out["schema"] = TRY(text_in_format(turn, *place.version->schema));
-  return json::serialize(out);
+  const std::string text = TRY(text_in_format(turn, *place.version->schema));
+  return json::serialize(object_of_version(place, text));
 }
 
 Body list_schemas(Turn& turn) {
@@ -177,7 +186,9 @@ Body list_schemas(Turn& turn) {
       if ((version.deleted && !with_deleted) || (latest_only && &version != only)) continue;
       if (!rule_type.empty() && !has_rule_of_type(version.schema->definition, rule_type)) continue;
       const Place place{subject, number, &version};
-      page.add([&place] { return object_of_version(place); });
+      page.add([&] {
+        return object_of_version(place, served_text(turn, place.version->schema->definition));
+      });
     }
   }
   return page.text();

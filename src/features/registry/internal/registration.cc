@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/result.h"
 #include "registry/internal/calls.h"
+#include "serde/numbering.h"
 
 namespace moldau::registry {
 namespace {
@@ -25,6 +26,7 @@ struct Candidate {
   // With the metadata and rules that a new version would inherit, and those of the configuration.
   Definition completed;
   serde::SchemaPtr schema;
+  serde::Sent sent;
   serde::TextForm form = serde::TextForm::kCanonical;
   std::int32_t id = 0;       // that the request asks for, or 0
   std::int32_t version = 0;  // the same
@@ -84,6 +86,7 @@ Result<Candidate> candidate_of(Turn& turn) {
   TRY(resolve_references(turn, given));
   const Version* latest = latest_of(turn.state, turn.call.subject, false).version;
   const Definition* before = latest == nullptr ? nullptr : &latest->schema->definition;
+  candidate.sent.normalizes = turn.call.flag("normalize") && !given.text.empty();
   if (given.text.empty()) {
     // Such a request changes only the metadata or the rules.
     if (before == nullptr || (given.metadata.empty() && given.rule_set.empty())) {
@@ -106,8 +109,11 @@ Result<Candidate> candidate_of(Turn& turn) {
                                                    schema.error().message));
   }
   candidate.schema = std::move(*schema);
-  given.text = candidate.schema->text(candidate.form);
+  candidate.sent.schema = candidate.schema.get();
   candidate.id = std::max(number_at(body, "id").value_or(0), 0);
+  // An imported id has records already, so its numbering must stay as clear or unclear as it is.
+  given.text = candidate.id > 0 ? candidate.schema->text(candidate.form)
+                                : serde::text_for_new_id(candidate.sent, candidate.form);
   candidate.version = std::max(number_at(body, "version").value_or(0), 0);
   candidate.completed = given;
   if (mode_in_force(turn) == "IMPORT") return candidate;
@@ -128,10 +134,10 @@ std::uint64_t text_hash(std::string_view text) {
 // A candidate in the form in which stored schemas are compared with it.
 struct Sought {
   Sought(const Candidate& candidate, serde::TextForm in)
-      : given(&candidate.given),
-        form(in),
-        text(in == candidate.form ? given->text : candidate.schema->text(in)),
-        hash(text_hash(text)) {}
+      : Sought(candidate, in,
+               in == candidate.form ? candidate.given.text : candidate.schema->text(in)) {}
+  Sought(const Candidate& candidate, serde::TextForm in, std::string spelled)
+      : given(&candidate.given), form(in), text(std::move(spelled)), hash(text_hash(text)) {}
 
   const Definition* given;
   serde::TextForm form;
@@ -199,12 +205,41 @@ const Place* same_version(const std::vector<Place>& places, const Candidate& can
   return place == nullptr && bare && inherits && !places.empty() ? &places.front() : place;
 }
 
-// A version with the candidate's text wins over one that only means the same.
+// Those of `places`, which have the candidate's identity, whose messages are numbered to fit it.
+Result<std::vector<Place>> numbered_for(Turn& turn, const Candidate& candidate,
+                                        std::vector<Place> places, serde::NumberingFit least) {
+  if (candidate.schema->format() != serde::Format::kProtobuf) return places;
+  std::vector<Place> fitting;
+  for (const Place& place : places) {
+    const Definition& stored = place.version->schema->definition;
+    const serde::SchemaPtr schema = TRY(turn.parsed.of(stored));
+    serde::Sent sent = candidate.sent;
+    // Another registry has declared the entries, and its producers keep their id.
+    if (stored.text.contains("map_entry") && !serde::declares_entries(stored.text)) {
+      sent.normalizes = false;
+    }
+    if (serde::numbering_fit(sent, *schema) >= least) fitting.push_back(place);
+  }
+  return fitting;
+}
+
+// A version with the candidate's text wins over one that only means the same. A producer keeps
+// even an id with an unclear numbering, since another id would change the bytes of its keys.
 template <class Counts>
 Result<std::optional<Place>> find_same(Turn& turn, const Candidate& candidate, Counts counts) {
-  for (const serde::TextForm form : {candidate.form, serde::TextForm::kIdentity}) {
-    const std::vector<Place> places = TRY(versions_like(turn, Sought(candidate, form), counts));
+  std::vector<std::string> texts{serde::text_of_old_id(*candidate.schema, candidate.form)};
+  if (texts.front() != candidate.given.text) texts.push_back(candidate.given.text);
+  for (std::string& text : texts) {
+    const Sought sought(candidate, candidate.form, std::move(text));
+    const std::vector<Place> places = TRY(versions_like(turn, sought, counts));
     if (const Place* place = same_version(places, candidate)) return *place;
+  }
+  const std::vector<Place> alike =
+      TRY(versions_like(turn, Sought(candidate, serde::TextForm::kIdentity), counts));
+  for (const auto fit : {serde::NumberingFit::kWriter, serde::NumberingFit::kReader}) {
+    const std::vector<Place> places = TRY(numbered_for(turn, candidate, alike, fit));
+    if (const Place* place = same_version(places, candidate)) return *place;
+    if (turn.call.route != Route::kLookUp) break;
   }
   return std::nullopt;
 }
@@ -418,13 +453,17 @@ Result<SchemaValue> value_for(Turn& turn, const Candidate& candidate, const Plac
   return value;
 }
 
-// Clients keep their own text unless they get one, which only the rules make necessary.
-std::string registered(std::int32_t id, const base::Uuid& guid, std::int32_t version,
-                       const Definition& definition, const std::string& warning) {
+// Clients keep their own text unless they get one, which rules and places make necessary.
+std::string registered(Turn& turn, const Candidate& candidate, std::int32_t id,
+                       const base::Uuid& guid, std::int32_t version, const Definition& definition,
+                       const std::string& warning) {
   json::object out{{"id", id}, {"version", version}, {"guid", serde::guid_text(guid)}};
   if (!warning.empty()) out["warning"] = warning;
-  if (!definition.metadata.empty() || !definition.rule_set.empty()) {
+  const bool renumbers =
+      serde::may_count_by_text(*candidate.schema) && serde::declares_entries(definition.text);
+  if (renumbers || !definition.metadata.empty() || !definition.rule_set.empty()) {
     write_definition(definition, out);
+    out["schema"] = served_text(turn, definition);
   }
   return json::serialize(out);
 }
@@ -468,7 +507,8 @@ Body register_schema(Turn& turn) {
   // Also when nothing may be written, so that producers go on.
   if (const std::optional<Place> place = TRY(find_same(turn, candidate, counts))) {
     const Stored& stored = *place->version->schema;
-    return registered(stored.id, stored.guid, place->number, stored.definition, warning);
+    return registered(turn, candidate, stored.id, stored.guid, place->number, stored.definition,
+                      warning);
   }
   TRY(check_writable(turn));
   const bool imports = mode_in_force(turn) == "IMPORT";
@@ -493,7 +533,7 @@ Body register_schema(Turn& turn) {
       fmt::format("{} version {} of subject {} with id {}", imports ? "imported" : "registered",
                   number, key.subject, value.id);
   turn.outcome.warning = warning;
-  return registered(value.id, value.guid, number, value.definition, warning);
+  return registered(turn, candidate, value.id, value.guid, number, value.definition, warning);
 }
 
 }  // namespace moldau::registry

@@ -331,6 +331,12 @@ std::string text_for_new_id(Sent sent, TextForm form) {
   return schema->text_as(form, skips ? protobuf::Layout::kLast : protobuf::Layout::kDeclared);
 }
 
+std::string text_of_old_id(const Schema& sent, TextForm form) {
+  const auto* schema = protobuf::as_protobuf(sent);
+  if (schema == nullptr || schema->origin().has_places) return sent.text(form);
+  return schema->text_as(form, protobuf::Layout::kInOrder);
+}
+
 NumberingFit numbering_fit(Sent sent, const Schema& stored) {
   const auto* asked = protobuf::as_protobuf(*sent.schema);
   const auto* known = protobuf::as_protobuf(stored);
