@@ -12,8 +12,8 @@
 namespace moldau::cmd {
 
 // Fields may be separated by commas, semicolons or tabs, and may have quotes and spaces around
-// them. Empty rows and a row of column names are skipped. The error is a clause that follows the
-// file's name.
+// them. Empty rows are skipped. With a header the columns may have any order, and there may be
+// more. The error is a clause that follows the file's name.
 [[nodiscard]] std::expected<std::map<base::TopicPartition, base::Offset>, std::string>
 parse_offsets_file(std::string_view bytes);
 
