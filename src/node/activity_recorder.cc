@@ -10,6 +10,7 @@
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
+#include "tiering/tiered_log.h"
 
 namespace moldau::broker {
 namespace {
@@ -53,6 +54,16 @@ rt::Task<ActivityRecorder::Totals> totals_of_shard(Shard* shard) {
   co_return totals;
 }
 
+TieredSize tiered_size_of(const Partition& partition) {
+  TieredSize size{.topic = partition.topic(), .partition = partition.id().partition.value()};
+  if (!partition.is_leader()) return size;
+  const tiering::Status status = partition.tier()->status();
+  if (status.copied_upto == base::kNoOffset) return size;
+  size.stored_bytes = static_cast<std::int64_t>(status.stored_bytes);
+  size.uncopied_bytes = static_cast<std::int64_t>(status.uncopied_bytes);
+  return size;
+}
+
 rt::Task<ActivityRecorder::TopicTotals> topic_totals_of_shard(Shard* shard) {
   ActivityRecorder::TopicTotals totals;
   std::size_t seen = 0;
@@ -62,6 +73,7 @@ rt::Task<ActivityRecorder::TopicTotals> topic_totals_of_shard(Shard* shard) {
     if (partition == nullptr || partition->opening()) continue;
     const Flow flow = flow_of_traffic(partition->traffic());
     if (flow != Flow{}) add_to_flow(totals.flows[partition->topic()], flow);
+    if (partition->tier() != nullptr) totals.tiered.push_back(tiered_size_of(*partition));
     if (partition->is_leader() && partition->log() != nullptr &&
         partition->stable_offset_holder()) {
       totals.unstable.push_back(partition->topic());
@@ -157,6 +169,7 @@ rt::Task<> ActivityRecorder::add_topics(Activity* activity) {
   for (const TopicTotals& part : co_await calls) {
     for (const auto& [topic, flow] : part.flows) add_to_flow(totals[topic], flow);
     unstable.insert(part.unstable.begin(), part.unstable.end());
+    activity->tiered.insert(activity->tiered.end(), part.tiered.begin(), part.tiered.end());
   }
   activity->unstable.assign(unstable.begin(), unstable.end());
   const base::Instant now = broker_->loop0().now();

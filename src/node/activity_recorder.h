@@ -43,6 +43,7 @@ class ActivityRecorder final : public ActivitySource {
   struct TopicTotals {
     std::map<base::TopicName, Flow> flows;
     std::vector<base::TopicName> unstable;
+    std::vector<TieredSize> tiered;
   };
 
  private:

@@ -105,6 +105,9 @@ wire::UnknownTag Activity::to_tag() const {
     add_activity_line(text, "flow", {topic.view()},
                       {flow.millis, flow.bytes_in, flow.bytes_out, flow.records_in});
   }
+  for (const auto& [topic, partition, stored, uncopied] : tiered) {
+    add_activity_line(text, "tiered", {topic.view()}, {partition, stored, uncopied});
+  }
   for (const base::TopicName& topic : unstable) add_activity_line(text, "unstable", {topic.view()});
   for (const ActivityLag& lag : lags) {
     add_activity_line(text, "lag", {lag.group.view(), lag.topic.view()},
@@ -128,6 +131,9 @@ Activity Activity::in(const wire::UnknownTags& tags) {
       activity.has_flows = true;
     } else if (kind == "flow") {
       activity.flows.push_back({base::TopicName(line.name(0)), line.flow()});
+    } else if (kind == "tiered") {
+      activity.tiered.push_back(
+          {base::TopicName(line.name(0)), line.number(0), line.number(1), line.number(2)});
     } else if (kind == "unstable") {
       activity.unstable.emplace_back(line.name(0));
     } else if (kind == "lag") {

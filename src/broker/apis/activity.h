@@ -1,7 +1,7 @@
 // Activity is what a broker tells the web console of any node beyond Kafka's protocol: its load in
-// the last hour, the rates of topics, and how far its groups are behind. A request with the tagged
-// field gets it in the same field of the response: DescribeLogDirs the load and the rates,
-// ListGroups the lags. Kafka ignores the field. Plain values; any loop.
+// the last hour, the rates of topics, what the tier's store has of them, and how far its groups are
+// behind. A request with the tagged field gets it in the same field of the response: ListGroups the
+// lags, DescribeLogDirs the rest. Kafka ignores the field. Plain values; any loop.
 #pragma once
 
 #include <chrono>
@@ -57,6 +57,15 @@ struct TopicFlow {
   friend bool operator==(const TopicFlow&, const TopicFlow&) = default;
 };
 
+// Of a replica of a tiered topic. Both sizes are -1 unless it leads and has read its manifest.
+struct TieredSize {
+  base::TopicName topic;
+  std::int64_t partition = 0;
+  std::int64_t stored_bytes = -1;
+  std::int64_t uncopied_bytes = -1;
+  friend bool operator==(const TieredSize&, const TieredSize&) = default;
+};
+
 // Of one partition when the wish names the group, else the sum over a topic.
 struct ActivityLag {
   base::GroupId group;
@@ -85,6 +94,7 @@ struct Activity {
   // Rates need two looks. With them, a topic that is not listed had no traffic.
   bool has_flows = false;
   std::vector<TopicFlow> flows;
+  std::vector<TieredSize> tiered;
   std::vector<base::TopicName> unstable;  // topics with an open transaction
   std::vector<ActivityLag> lags;          // by group and topic
   std::vector<LagSample> lag_history;
