@@ -6,8 +6,9 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 
-from harness import WAIT_SECONDS_MAX, expect
+from harness import MOLDAU, WAIT_SECONDS_MAX, expect
 from playwright import sync_api
 
 see = sync_api.expect
@@ -74,6 +75,15 @@ class Tab:
                                      full_page=not self.page.locator("dialog").count())
         if everywhere:
             self.page.set_viewport_size(WIDE)
+
+
+def run_shown_command(tab, within):
+    """As a user would, who has copied it."""
+    for line in tab.page.locator(f"{within} .command code").all_text_contents():
+        path = f"{pathlib.Path(MOLDAU).parent}:{os.environ['PATH']}"
+        done = subprocess.run(["bash", "-c", line], env=os.environ | {"PATH": path}, text=True,
+                              stdin=subprocess.DEVNULL, capture_output=True, check=False)
+        expect(done.returncode == 0, f"{line}: {done.stderr}")
 
 
 @contextlib.contextmanager

@@ -6,7 +6,7 @@ import re
 import ports
 import scene
 from api import Api
-from browser import see, tab_of
+from browser import WIDE, run_shown_command, see, tab_of
 from harness import expect, thorough
 
 TRACE = ("java.lang.IllegalStateException: no card\n"
@@ -86,12 +86,76 @@ def walk_logs(tab, cluster, pictures):
     see(page.locator("mark")).to_have_text("Müller")
 
 
+def walk_filters(tab, pictures):
+    tab.open("/topics/bets/records", "Müller")
+    for text, result in [("stake>598 AND player='Smith' or stake<2", "Done: 3 matches"),
+                         ("stake in (1, 2)", "Cannot read the filter"),
+                         ("player=Smith or Novák", "was read as one text"),
+                         ("stak>1", "No value that was searched has the field stak")]:
+        tab.fill(field=text)
+        tab.button("Show").click()
+        tab.shows(result)
+    tab.shows("Check the filter")
+    tab.inspect("filter", pictures)
+    for width in (1000, 1200, WIDE["width"]):
+        tab.page.set_viewport_size(WIDE | {"width": width})
+        cut = tab.page.locator(".filters input").evaluate_all("""(all) => all.filter((input) => {
+            input.value = input.placeholder;
+            return input.scrollWidth > input.clientWidth;
+        }).map((input) => input.name)""")
+        expect(not cut, f"at {width} pixels these cut their labels: {cut}")
+
+
+def walk_produce(tab, cluster, pictures):
+    bet = '{"player":"Li","stake":9007199254740993,"note":""}'
+    tab.open("/topics/bets/records", "Value schema")
+    tab.button("Produce").click()
+    tab.fill(key="7", value=bet)
+    tab.shows("version 1 of bets-key", "version 2 of bets-value")
+    tab.inspect("produce-encoded", pictures)
+    run_shown_command(tab, "dialog")
+    tab.button("Produce", "dialog").click()
+    see(tab.rows("Records").filter(has_text=bet)).to_have_count(2)
+    first, second = Api(cluster[1].http).all_records("bets", key="7")
+    expect(all(first[part] == second[part] and "decoded" in first[part]
+               for part in ("key", "value")), (first, second))
+    tab.button("Produce").click()
+    tab.fill(value=bet)
+    tab.page.get_by_label("Encode the value").uncheck()
+    tab.button("Produce", "dialog").click()
+    tab.shows("But the value names no schema")
+    tab.inspect("produce-plain", pictures)
+    cluster.create_topic("nanos", 1, "--config", f"message.timestamp.after.max.ms={2**63 - 1}")
+    scene.produce(cluster, "nanos", [{"value": bet, "timestamp": 2**60 + 1}])
+    tab.open("/topics/nanos/records", str(2**60 + 1))
+    saved = json.loads(downloaded(tab))
+    expect((saved["timestamp"], saved["value"]) == (2**60 + 1, bet), saved)
+
+
+def walk_messages(tab, cluster):
+    cluster.run("schema", "add", "cash-value", "-", "--type", "protobuf", text="""syntax = "proto3";
+        message Deposit { int64 cents = 1; } message Withdrawal { int64 cents = 1; }""")
+    cluster.create_topic("cash", 1)
+    tab.open("/topics/cash/records", "No records yet")
+    tab.button("Produce").click()
+    tab.fill(value='{"cents":9007199254740993}', value_message="Withdrawal")
+    run_shown_command(tab, "dialog")
+    tab.button("Produce", "dialog").click()
+    see(tab.rows("Records")).to_have_count(2)
+    cluster.run("produce", "cash", "--json-lines", "--schema", "cash-value", text=downloaded(tab))
+    values = [one["value"] for one in Api(cluster[1].http).all_records("cash")]
+    expect(values == values[:1] * 4 and values[0]["schema"]["message"] == "Withdrawal", values)
+
+
 def walk_data(folder, pictures):
     registry = f"127.0.0.1:{ports.free_ports(1)[0]}"
     with scene.cluster_of(folder, moldau_registry_listener=registry) as cluster:
         scene.add_bets(cluster)
         with tab_of(Api(cluster[1].http).origin, folder) as tab:
             walk_decoded(tab, cluster, pictures)
+            walk_filters(tab, pictures)
+            walk_produce(tab, cluster, pictures)
+            walk_messages(tab, cluster)
             walk_subjects(tab, pictures)
             walk_logs(tab, cluster, pictures)
 

@@ -1,28 +1,16 @@
 """Every page in Chromium: on an empty node, on three under load, and with one of them killed."""
 
-import os
-import pathlib
 import re
-import subprocess
 
 import scene
 from api import Api, segment
-from browser import see, tab_of
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, thorough
+from browser import run_shown_command, see, tab_of
+from harness import WAIT_SECONDS_MAX, expect, thorough
 from polling import wait_for
 
 RACKS = ("eu/a", "eu/b", "us/a")
 # These depend on the disk and the folder of the checkout.
 HOST_RULES = {"disk-filling", "data-in-tmp"}
-
-
-def run_shown_command(tab, within):
-    """As a user would, who has copied it."""
-    for line in tab.page.locator(f"{within} .command code").all_text_contents():
-        path = f"{pathlib.Path(MOLDAU).parent}:{os.environ['PATH']}"
-        done = subprocess.run(["bash", "-c", line], env=os.environ | {"PATH": path}, text=True,
-                              stdin=subprocess.DEVNULL, capture_output=True, check=False)
-        expect(done.returncode == 0, f"{line}: {done.stderr}")
 
 
 def walk_empty(tab, pictures):

@@ -49,6 +49,11 @@ def test_lines_of_other_loggers_and_wrong_clocks(folder):
         entry = json.loads(cluster.run("logs", "logs", "--json", "-g", "pino").stdout)
         expect((entry["severity"], entry["message"], entry["attributes"]) ==
                ("error", "pino", lines[1]), entry)
+        amount = '"sum":12345678901234567890.10'
+        cluster.run("produce", "logs", text=f'{{"message": "a", {amount}}}\n'
+                                            f'{{"level": 30, "msg": "b", {amount}}}')
+        exact = cluster.run("logs", "logs", "--json", "--field", "sum>12345678901234567890.09")
+        expect(exact.stdout.count(amount) == 2, exact)
         refused = cluster.run("logs", "logs", "--field", "a>b", status=2)
         expect("needs a number" in refused.stderr, refused.stderr)
 
@@ -63,6 +68,9 @@ def test_a_search_says_what_it_could_not_judge(folder):
                 (["-s", "error"], 1, "left out 1 line in which"),
                 (["-s", "error", "-g", "docker"], 1, ""),
                 (["--field", "User=7"], 0, "has the field User"),
+                (["--field", "msg='docker' OR message=calm"], 2, ""),
+                (["--field", "message=calm or docker"], 0, "was read as one text"),
+                (["--field", "level>=50"], 1, "that is not a number"),
                 (["--field", "user=7", "--field", "tags=a"], 0, "")]:
             done = cluster.run("logs", "logs", "-q", *options)
             expect(len(done.stdout.splitlines()) == count and warning in done.stderr

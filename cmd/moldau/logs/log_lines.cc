@@ -14,26 +14,48 @@
 namespace moldau::cmd {
 namespace {
 
+// Valid JSON on one line. Its numbers keep their text, which a parsed document would round.
+std::string compact_log_json(std::string_view json) {
+  std::string line;
+  for (std::size_t at = 0; at < json.size(); ++at) {
+    if (json[at] != '"') {
+      if (json[at] > ' ') line += json[at];
+      continue;
+    }
+    const std::size_t from = at++;
+    while (at < json.size() && json[at] != '"') at += json[at] == '\\' ? 2U : 1U;
+    logformat::visit_json(json.substr(from, at + 1 - from),
+                          [&line](const auto& string) { append_json_string(string.text, line); });
+  }
+  return line;
+}
+
 // A line with a member "message" stays as it is. Another gets our form, with its members as the
 // attributes.
 std::string log_json(const logformat::LogLine& line, logformat::LogEntry entry) {
-  boost::json::error_code error;
-  const std::string_view object = logformat::json_object_in(line.source);
-  boost::json::value document = boost::json::parse(object, error);
-  if (error) {
-    const std::size_t depth_max = boost::json::parse_options().max_depth;
-    document =
-        boost::json::parse(logformat::mended_json(with_valid_utf8(object), depth_max), error);
+  const auto is_strict = [](std::string_view text) {
+    boost::json::error_code error;
+    return boost::json::parse(text, error).is_object();
+  };
+  std::string object(logformat::json_object_in(line.source));
+  if (!is_strict(object)) {
+    object =
+        logformat::mended_json(with_valid_utf8(object), boost::json::parse_options().max_depth);
+    if (!is_strict(object)) object.clear();
   }
-  if (document.is_object() && line.has_message_member) return json_text(document);
-  const bool has_members = document.is_object() && line.message;
+  if (!object.empty() && line.has_message_member) return compact_log_json(object);
+  const bool has_members = !object.empty() && line.message;
   if (!has_members) entry.message = line.source;
   std::string json;
   logformat::EntryWriter writer(json, entry);
   if (has_members) {
-    for (const auto& member : document.get_object()) {
-      writer.add_json(member.key(), json_text(member.value()));
-    }
+    logformat::visit_json(compact_log_json(object), [&writer](const logformat::JsonField& member) {
+      if (member.path.size() != 1) return;
+      std::string quoted;
+      if (member.kind == logformat::JsonField::Kind::kString)
+        append_json_string(member.text, quoted);
+      writer.add_json(member.path[0].name, quoted.empty() ? member.text : quoted);
+    });
   }
   writer.finish();
   return json;
@@ -59,8 +81,7 @@ std::expected<std::shared_ptr<const re2::RE2>, std::string> compile_grep(const s
 
 LogMatcher::LogMatcher(LogQuery query)
     : query_(std::move(query)),
-      screen_(query_.grep != nullptr ? GrepScreen(*query_.grep) : GrepScreen()),
-      unmet_(query_.fields) {}
+      screen_(query_.grep != nullptr ? GrepScreen(*query_.grep) : GrepScreen()) {}
 
 bool LogMatcher::passes(const logformat::LogLine& line, logformat::Microseconds written) {
   const auto is_within = [this](logformat::Microseconds time) {
@@ -70,12 +91,11 @@ bool LogMatcher::passes(const logformat::LogLine& line, logformat::Microseconds 
       (query_.clock != LogClock::kRecord && is_within(line.time.value_or(written))) ||
       (query_.clock != LogClock::kSender && is_within(written));
   if (!in_time) return false;
-  ++in_span_;
-  std::erase_if(unmet_, [&](const auto& test) { return test.applies_to(line.source); });
-  return (!query_.severity || !line.severity || line.is_at_least(*query_.severity)) &&
-         fits_any_pattern(query_.hosts, line.host) && fits_any_pattern(query_.apps, line.app) &&
-         std::ranges::all_of(query_.fields,
-                             [&](const auto& test) { return test.passes(line.source); });
+  const bool wanted = (!query_.severity || !line.severity || line.is_at_least(*query_.severity)) &&
+                      fits_any_pattern(query_.hosts, line.host) &&
+                      fits_any_pattern(query_.apps, line.app);
+  if (!wanted && query_.fields.is_understood()) return false;
+  return query_.fields.passes(line.source) && wanted;
 }
 
 std::string LogMatcher::shown(const logformat::LogEntry& entry,
@@ -101,7 +121,7 @@ std::string LogMatcher::shown(const logformat::LogEntry& entry,
 
 std::vector<FoundLine> LogMatcher::match(std::string_view value, base::Timestamp written) {
   // A line that does not match may still have a field that a warning would call missing.
-  if (unmet_.empty() && screen_.rules_out(value)) return {};
+  if (query_.fields.is_understood() && screen_.rules_out(value)) return {};
   constexpr std::int64_t kLatest = std::numeric_limits<std::int64_t>::max() / 1000 - 1;
   const logformat::Microseconds at = std::clamp<std::int64_t>(written.value(), 0, kLatest) * 1000;
   const auto greps = [this](std::string_view text) {
@@ -138,10 +158,8 @@ std::vector<std::string> LogMatcher::take_warnings() {
                        " in which no severity was found, as in plain text; search those with "
                        "--grep or --field instead");
   }
-  if (in_span_ == 0) return warnings;
-  for (const logformat::FieldTest& test : std::exchange(unmet_, {})) {
-    warnings.push_back("no line that was searched has the field " + test.name() +
-                       "; names count case");
+  for (const auto& [evidence, warning] : query_.fields.findings("line")) {
+    if (!warning.empty() && field_warnings_.insert(warning).second) warnings.push_back(warning);
   }
   return warnings;
 }

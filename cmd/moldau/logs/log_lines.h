@@ -7,12 +7,14 @@
 #include <limits>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/time.h"
 #include "cmd/moldau/logs/grep_screen.h"
+#include "logformat/field_filter.h"
 #include "logformat/log_line.h"
 #include "logformat/search.h"
 
@@ -30,7 +32,7 @@ struct LogQuery {
   // Any of them will do; a star stands for anything.
   std::vector<std::string> hosts = {};
   std::vector<std::string> apps = {};
-  std::vector<logformat::FieldTest> fields = {};  // all of them
+  logformat::FieldFilter fields = {};
   bool json = false;
   bool colour = false;
 };
@@ -60,8 +62,7 @@ class LogMatcher {
 
   LogQuery query_;
   GrepScreen screen_;
-  std::vector<logformat::FieldTest> unmet_;  // whose field no line of the time span has had
-  std::uint64_t in_span_ = 0;
+  std::set<std::string> field_warnings_;  // that were given
   std::uint64_t unrated_ = 0;  // lines that were left out only because they have no severity
   bool told_of_unrated_ = false;
 };

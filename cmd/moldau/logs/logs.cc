@@ -65,9 +65,8 @@ std::expected<LogSearchPlan, std::string> log_plan(const LogsOptions& options,
   if (options.clock == "sender") plan.query.clock = LogClock::kSender;
   if (options.clock == "record") plan.query.clock = LogClock::kRecord;
   for (const std::string& field : options.fields) {
-    auto test = logformat::FieldTest::parse(field);
-    if (!test) return std::unexpected("--field " + field + ": " + test.error());
-    plan.query.fields.push_back(std::move(*test));
+    const auto added = plan.query.fields.add(field);
+    if (!added) return std::unexpected("--field " + field + ": " + added.error());
   }
   if (!options.grep.empty()) plan.query.grep = TRY(compile_grep(options.grep, options.ignore_case));
   plan.query.severity = logformat::severity_named(options.severity);

@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include "base/assert.h"
+#include "logformat/field_filter.h"
 #include "logformat/log_line.h"
 #include "logformat/search.h"
 
@@ -17,12 +18,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto holds = [&wanted](std::string_view text) { return text.contains(wanted); };
   ASSERT(TextSearch(wanted).is_in(value) || !holds(value));
   ASSERT(WholeMatch(wanted, WholeMatch::Stars::kAreStars).matches(value) || wanted != value);
-  const auto test = FieldTest::parse(wanted);
+  FieldFilter filter;
+  const bool filters = filter.add(wanted).has_value();
   visit_log_lines(value, [&](const LogLine& line) {
     ASSERT(find_in_line(line, holds, true) || !holds(line.source));
     std::string time;
     append_time(time, line.time.value_or(0));
-    if (test) static_cast<void>(test->passes(line.source));
+    ASSERT(filter.passes(line.source) || filters);
   });
   boost::json::error_code error;
   const boost::json::value document = boost::json::parse(value, error);

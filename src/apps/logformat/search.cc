@@ -1,9 +1,7 @@
-// Plain readings of JSON, patterns, and tests of fields.
+// Plain readings of JSON, and patterns.
 #include "logformat/search.h"
 
 #include <algorithm>
-#include <charconv>
-#include <compare>
 #include <cstring>
 #include <optional>
 #include <utility>
@@ -72,12 +70,6 @@ bool any_reading_from(std::string_view text, const ReadingTest& test, std::size_
   }) || test(reading.plain);
 }
 
-// JSON Schema's serializers write a zero byte and an id before the JSON.
-std::string_view without_schema_id(std::string_view text) {
-  constexpr std::size_t kFrameBytes = 5;
-  return text.size() > kFrameBytes && text[0] == '\0' ? text.substr(kFrameBytes) : text;
-}
-
 // A piece of JSON may begin within a string or between strings.
 std::vector<std::string> spellings_of(std::string wanted) {
   std::vector<std::string> spellings{std::move(wanted)};
@@ -106,27 +98,6 @@ std::optional<pattern::Search> in_any_case(std::string_view text) {
   }
   auto compiled = pattern::Search::compile(literal);
   return compiled ? std::optional(*std::move(compiled)) : std::nullopt;
-}
-
-template <class Number>
-std::optional<Number> whole_number(std::string_view text) {
-  Number number = 0;
-  const char* end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, number);
-  return read.ec == std::errc() && read.ptr == end ? std::optional(number) : std::nullopt;
-}
-
-// Integers are compared by their digits: a double cannot tell large ids apart.
-std::partial_ordering compare_numbers(std::string_view a, std::string_view b) {
-  const auto x = whole_number<double>(a);
-  const auto y = whole_number<double>(b);
-  if (!x || !y) return std::partial_ordering::unordered;
-  const auto is_large_integer = [](std::string_view text) {
-    return text.size() > 15 && text.find_first_not_of("-0123456789") == std::string_view::npos;
-  };
-  if (*x != *y || !is_large_integer(a) || !is_large_integer(b)) return *x <=> *y;
-  if (*x < 0) std::swap(a, b);
-  return std::pair(a.size(), a) <=> std::pair(b.size(), b);
 }
 
 }  // namespace
@@ -205,79 +176,9 @@ bool TextSearch::is_in(std::string_view text) {
                            [this](std::string_view one) { return holds(one, spellings_.size()); });
 }
 
-std::expected<FieldTest, std::string> FieldTest::parse(std::string_view text) {
-  const auto trimmed = [](std::string_view part) {
-    part.remove_prefix(std::min(part.size(), part.find_first_not_of(' ')));
-    return part.substr(0, part.find_last_not_of(' ') + 1);
-  };
-  if (text.starts_with("$.")) text.remove_prefix(2);
-  const std::size_t at = std::min({text.find_first_of("=<>"), text.find("!="), text.size()});
-  FieldTest test;
-  test.name_ = trimmed(text.substr(0, at));
-  text.remove_prefix(at);
-  test.comparison_ = text.substr(0, text.size() > 1 && text[1] == '=' ? 2 : 1);
-  std::string_view wanted = trimmed(text.substr(test.comparison_.size()));
-  if (test.comparison_ == "==") test.comparison_ = "=";
-  test.wanted_ = wanted;
-  if (wanted.starts_with('"') && is_json(wanted)) {
-    visit_json(wanted, [&test](const JsonField& string) { test.wanted_ = string.text; });
-  }
-  if (test.name_.empty()) return std::unexpected("write NAME, NAME=PATTERN or NAME>NUMBER");
-  if (test.comparison_.find_first_of("<>") == 0 && !whole_number<double>(test.wanted_)) {
-    return std::unexpected(test.comparison_ + " needs a number");
-  }
-  return test;
-}
-
-bool FieldTest::fits(const JsonField& field) const {
-  if (comparison_.empty()) return field.kind != JsonField::Kind::kAtom || field.text != "null";
-  if (comparison_[0] == '<' || comparison_[0] == '>') {
-    // Also of strings: Protobuf's JSON has large integers so, and journald all.
-    const std::partial_ordering order = compare_numbers(field.text, wanted_);
-    return (comparison_[0] == '<' ? order < 0 : order > 0) ||
-           (comparison_.size() == 2 && order == 0);
-  }
-  if (!field.is_scalar()) {
-    return (wanted_.starts_with('{') || wanted_.starts_with('[') || wanted_ == "*") &&
-           WholeMatch(wanted_, WholeMatch::Stars::kStandForAnything).matches(field.text);
-  }
-  return matches_pattern(wanted_, field.text) ||
-         (field.kind == JsonField::Kind::kAtom && compare_numbers(field.text, wanted_) == 0);
-}
-
-bool FieldTest::finds(std::string_view json, std::size_t depth) const {
-  bool found = false;
-  const auto look = [&](const JsonField& field) {
-    if (found || field.path.empty()) return;
-    JsonField attribute = field;
-    if (field.path[0].name == "attributes") attribute.path = field.path.subspan(1);
-    found = (field.is_named(name_) || attribute.is_named(name_)) && fits(field);
-    if (found || field.kind != JsonField::Kind::kString || depth + 1 == kJsonInStringsMax) return;
-    const std::string_view inner = json_object_in(field.text);
-    if (inner.empty()) return;
-    found = finds(inner, depth + 1);
-    // The name may also lead through the string, as "message.user" does.
-    for (std::size_t dot = name_.find('.'); !found && dot != std::string::npos;
-         dot = name_.find('.', dot + 1)) {
-      if (!field.is_named(std::string_view(name_).substr(0, dot))) continue;
-      FieldTest rest = *this;
-      rest.name_.erase(0, dot + 1);
-      found = rest.finds(inner, depth + 1);
-    }
-  };
-  return visit_json(json, look) && found;
-}
-
-bool FieldTest::passes(std::string_view json) const {
-  return finds(without_schema_id(json), 0) != (comparison_ == "!=");
-}
-
-bool FieldTest::applies_to(std::string_view json) const {
-  FieldTest any;
-  any.name_ = name_;
-  any.comparison_ = "=";
-  any.wanted_ = "*";
-  return any.passes(json);
+std::string_view without_schema_id(std::string_view text) {
+  constexpr std::size_t kFrameBytes = 5;
+  return text.size() > kFrameBytes && text[0] == '\0' ? text.substr(kFrameBytes) : text;
 }
 
 std::string_view json_object_in(std::string_view text) {

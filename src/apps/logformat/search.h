@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <optional>
 #include <string>
@@ -59,27 +58,8 @@ class TextSearch {
   std::string lowered_;
 };
 
-// NAME, which must be there and not be null; NAME=PATTERN; NAME!=PATTERN; or NAME with <, <=, >
-// or >= and a number. See JsonField::is_named(). In an array any element will do.
-class FieldTest {
- public:
-  // The error is a clause.
-  [[nodiscard]] static std::expected<FieldTest, std::string> parse(std::string_view text);
-
-  // It also looks among the attributes of a log line, and into JSON that strings hold.
-  [[nodiscard]] bool passes(std::string_view json) const;
-  // Whether the field is there, whatever it holds.
-  [[nodiscard]] bool applies_to(std::string_view json) const;
-  [[nodiscard]] const std::string& name() const { return name_; }
-
- private:
-  [[nodiscard]] bool finds(std::string_view json, std::size_t depth) const;
-  [[nodiscard]] bool fits(const JsonField& field) const;
-
-  std::string name_;
-  std::string comparison_;
-  std::string wanted_;
-};
+// JSON Schema's serializers write a zero byte and an id before the JSON.
+[[nodiscard]] std::string_view without_schema_id(std::string_view text);
 
 // The object that the text is, or that follows CEE's cookie. Else it is empty. It is not checked.
 [[nodiscard]] std::string_view json_object_in(std::string_view text);

@@ -1,4 +1,4 @@
-// Searches and tests of fields, on the spellings that writers of JSON choose.
+// Searches, on the spellings that writers of JSON choose.
 #include "logformat/search.h"
 
 #include <gtest/gtest.h>
@@ -53,27 +53,6 @@ TEST(WholeMatchTest, OnlyJsonHasOtherSpellings) {
   EXPECT_FALSE(WholeMatch("*ü*", kAreStars).matches(R"("\u00fc")"));
   EXPECT_FALSE(WholeMatch("ü", kAreStars).matches(R"(\u00fc)"));
   EXPECT_FALSE(WholeMatch(R"({"id":1})", kAreStars).matches(R"({"id":10})"));
-}
-
-TEST(FieldTestTest, NamesValuesAndNumbers) {
-  const std::string json = R"({"user":{"n\u0061me":"M\u00fcller","id":9007199254740993},
-    "a.b":1.0,"legs":[{"odds":2},{"odds":"7.5"}],"none":null,"ok":true,"x":NaN,"cut":"\ud83d",
-    "attributes":{"http.status":503},"message":"@cee: {\"order\":{\"id\":7}}"})";
-  for (const char* text :
-       {"user.name=Müller", "$.user.name == \"M*\"", "user.id=9007199254740993", "a.b=1", "user",
-        "user.id>9007199254740992", "legs.odds=2", "legs[1].odds>7", "legs.0.odds<=2", "ok=true",
-        "http.status>=500", "attributes.http.status=5*", "order.id=7", "message.order.id=7",
-        "none=null", "user.name!=Meier", "missing!=1"}) {
-    EXPECT_TRUE(FieldTest::parse(text)->passes(json)) << text;
-  }
-  for (const char* text :
-       {"name", "user.name=müller", "user.id=9007199254740992", "none", "a=1", "legs[0].odds>2",
-        "legs.odds!=2", "user=*Müller*", "x<1", "x>=1", "us"}) {
-    EXPECT_FALSE(FieldTest::parse(text)->passes(json)) << text;
-  }
-  EXPECT_FALSE(FieldTest::parse("a=1")->passes(R"({"a":1,)"));
-  EXPECT_FALSE(FieldTest::parse("=1"));
-  EXPECT_FALSE(FieldTest::parse("a>b"));
 }
 
 }  // namespace

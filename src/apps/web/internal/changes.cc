@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "client/admin.h"
 #include "client/group_admin.h"
-#include "client/producer.h"
 #include "client/settings_admin.h"
 #include "survey/units.h"
 #include "web/internal/ask.h"
@@ -146,44 +146,6 @@ rt::Task<Reply> change_topic_settings(Call* call) {
   CO_TRY(refusable(co_await client::SettingsAdmin(*call->cluster)
                        .change(client::ConfigResource::kTopic, call->name, std::move(changes))));
   co_return json::object{{"name", call->name}};
-}
-
-rt::Task<Reply> produce_record(Call* call) {
-  CO_TRY(call->only_members({"key", "value", "headers", "partition"}));
-  const auto key = CO_TRY(call->member_text("key"));
-  const auto value = CO_TRY(call->member_text("value"));
-  const Call::Pairs pairs = CO_TRY(call->member_pairs("headers"));
-  const TopicMetadata topic = CO_TRY(co_await ask_topic(call, call->name));
-  const auto index = CO_TRY(call->member_number("partition", 0, std::ssize(topic.partitions) - 1));
-  // Compaction removes a key without a value, so a forgotten value must not pass for null.
-  if (!call->body.contains("value")) {
-    co_return refusal(400, "A record needs a value; null makes a tombstone.");
-  }
-  const auto bytes_of = [](const std::optional<std::string>& text) {
-    return text ? std::optional(base::as_bytes(*text)) : std::nullopt;
-  };
-  std::vector<record::NewHeader> headers;
-  for (const auto& [name, text] : pairs) headers.push_back({.key = name, .value = bytes_of(text)});
-  const record::NewRecord record{.timestamp = call->admin->stamp_time(call->loop()),
-                                 .key = bytes_of(key),
-                                 .value = bytes_of(value),
-                                 .headers = headers};
-  std::optional<base::PartitionIndex> partition;
-  if (index) partition = base::PartitionIndex(static_cast<std::int32_t>(*index));
-  base::PartitionIndex chosen{-1};
-  const base::Duration patience = call->cluster->options().call_timeout;
-  client::Producer producer(
-      *call->cluster,
-      {.linger = {},
-       .delivery_timeout = patience,
-       .request_timeout = patience,
-       .restamp_by = std::bind_front(&broker::Admin::stamp_time, call->admin)},
-      [&chosen](const client::Delivery& delivery) { chosen = delivery.partition; });
-  const auto offset =
-      co_await producer.send_and_wait(base::TopicName(call->name), record, partition);
-  co_await producer.close();
-  if (!offset) co_return refusal(offset.error());
-  co_return json::object{{"partition", chosen.value()}, {"offset", if_known(offset->value())}};
 }
 
 rt::Task<Reply> reset_group(Call* call) {

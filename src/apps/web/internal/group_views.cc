@@ -2,10 +2,13 @@
 #include <algorithm>
 
 #include "client/group_admin.h"
+#include "client/settings_admin.h"
 #include "client/txn_admin.h"
 #include "rt/work.h"
 #include "web/internal/ask.h"
 #include "web/internal/views.h"
+#include "wire/share_group_describe_request.h"
+#include "wire/share_group_describe_response.h"
 
 namespace moldau::web {
 namespace {
@@ -157,6 +160,38 @@ json::object lag_document(const broker::Activity& activity) {
           {"history", std::move(history)}};
 }
 
+// Only the coordinator, which is one of the brokers, tells the caller's rights.
+rt::Task<Rights> share_group_rights(Call* call, std::vector<base::BrokerId> brokers) {
+  wire::ShareGroupDescribeRequest request;
+  request.group_ids.emplace_back(call->name);
+  request.include_authorized_operations = true;
+  for (const base::BrokerId broker : brokers) {
+    const auto response =
+        co_await call->cluster->call_broker<wire::ShareGroupDescribeResponse>(broker, request);
+    if (!response || response->groups.empty()) continue;
+    const auto& group = response->groups[0];
+    if (group.error_code == wire::ErrorCode::kNone) co_return Rights{group.authorized_operations};
+  }
+  co_return Rights();
+}
+
+rt::Task<json::value> share_settings_document(Call* call, Rights rights, NotSeen* not_seen) {
+  if (!rights.allow(metadata::AclOperation::kDescribeConfigs)) co_return json::value();
+  const auto settings = co_await client::SettingsAdmin(*call->cluster)
+                            .describe_one(client::ConfigResource::kGroup, call->name);
+  if (!settings) {
+    not_seen->push_back("the group's settings: " + settings.error().message);
+    co_return json::value();
+  }
+  json::object document;
+  for (const auto& setting : settings->configs) {
+    if (setting.name.starts_with("share.") || setting.name.starts_with("errors.")) {
+      document[setting.name] = setting.value.value_or("");
+    }
+  }
+  co_return json::value(std::move(document));
+}
+
 }  // namespace
 
 rt::Task<Reply> view_groups(Call* call) {
@@ -187,7 +222,9 @@ rt::Task<Reply> view_group(Call* call) {
       CO_TRY(refusable(co_await admin.committed(id, client::offset_kind_of(group->type))));
   NotSeen not_seen;
   broker::Activity activity;
+  std::vector<base::BrokerId> responding;
   for (const auto& [broker, response] : co_await ask_groups(call, {.group = id}, &not_seen)) {
+    responding.push_back(broker);
     if (activity.lags.empty()) activity = broker::Activity::in(response.unknown_tags);
   }
   const std::vector<PlaceInGroup> places = places_of(*group, committed, activity);
@@ -201,6 +238,12 @@ rt::Task<Reply> view_group(Call* call) {
   if (const auto& last = group->last_rebalance) {
     document["last_rebalance"] = json::object{{"time", last->at.value()}, {"reason", last->reason}};
   }
+  json::value share_settings;
+  if (group->type == "share") {
+    const Rights rights = co_await share_group_rights(call, std::move(responding));
+    share_settings = co_await share_settings_document(call, rights, &not_seen);
+  }
+  document["share_settings"] = std::move(share_settings);
   document["member_count"] = group->members.size();
   document["members"] = members_document(*group);
   document["partition_page"] = page.of(places, place_document);

@@ -59,11 +59,10 @@ Refusable<void> read_line_filters(const Call& call, ScanOptions& scan) {
   }
   for (const auto& [name, text] : call.query) {
     if (name != "field" || text.empty()) continue;
-    auto test = logformat::FieldTest::parse(text);
-    if (!test) return refusal(400, fmt::format("The field {}: {}.", text, test.error()));
-    scan.fields.push_back(std::move(*test));
+    const auto added = scan.fields.add(text);
+    if (!added) return refusal(400, fmt::format("Cannot read the filter: {}.", added.error()));
   }
-  if (scan.fields.size() <= kFieldTestsMax) return {};
+  if (scan.fields.test_count() <= kFieldTestsMax) return {};
   return refusal(400, fmt::format("A search may test at most {} fields.", kFieldTestsMax));
 }
 
@@ -307,6 +306,7 @@ void add_decoding(json::object& document, const Decoding& decoding, std::size_t 
   }
   if (decoding.state == Decoding::State::kDone) {
     schema["format"] = decoding.format;
+    if (!decoding.message.empty()) schema["message"] = decoding.message;
     document["decoded"] = json::object{
         {"bytes", size}, {"cut", decoding.text.size() < size}, {"text", decoding.text}};
   } else {
@@ -356,6 +356,16 @@ json::array records_document(const std::vector<ShownRecord>& records) {
                                  {"log", log_document(record.log)}});
   }
   return items;
+}
+
+json::array field_tests_document(const logformat::FieldFilter& filter) {
+  json::array tests;
+  for (const auto& [evidence, warning] : filter.findings("value")) {
+    tests.push_back(
+        json::object{{"evidence", static_cast<int>(evidence)},
+                     {"warning", warning.empty() ? json::value() : json::value(warning)}});
+  }
+  return tests;
 }
 
 // The cursor, and the counts of offsets from which a page tells progress.
@@ -424,6 +434,7 @@ rt::Task<Reply> read_records(Call* call, const RecordsWish* wish) {
       co_await rt::run_work(call->loop(), [&records] { return records_document(records); });
   document["partitions"] = partitions;
   document["undecoded"] = scan.undecoded().empty() ? json::value() : json::value(scan.undecoded());
+  document["field_tests"] = field_tests_document(scan.fields());
   document["continued"] = continued;
   call->pause = kFollowPause + std::chrono::milliseconds(5 * topic.partitions.size());
   co_return document;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 #include <utility>
 
 #include "base/utf8.h"
@@ -48,7 +49,8 @@ std::optional<ShownBytes> RecordChoice::Part::shown(std::size_t bytes_max) const
   shown->decoding = {.state = decoding->state,
                      .schema = decoding->schema,
                      .format = decoding->format,
-                     .text = first_text(decoding->text, done ? bytes_max : kShownKeyBytesMax)};
+                     .text = first_text(decoding->text, done ? bytes_max : kShownKeyBytesMax),
+                     .message = decoding->message};
   shown->decoded_size = decoding->text.size();
   return shown;
 }
@@ -110,9 +112,8 @@ bool RecordChoice::read_lines(std::string_view value, std::optional<ShownLog>& l
   std::size_t passing = 0;
   bool has_match = false;
   logformat::visit_log_lines(value, [&](const logformat::LogLine& line) {
-    const auto passes = [&line](const auto& test) { return test.passes(line.source); };
+    if (!options_.fields.passes(line.source)) return;
     if (options_.severity && line.severity && !line.is_at_least(*options_.severity)) return;
-    if (!std::ranges::all_of(options_.fields, passes)) return;
     if (options_.severity && !line.severity) {
       met_unrated_ = true;
       return;
@@ -149,6 +150,7 @@ std::optional<ShownRecord> RecordChoice::take(base::PartitionIndex partition,
   const Part value = part_of(record, false);
   if (awaited_) return std::nullopt;
   if (!has_text(record, key, value)) {
+    if (!options_.fields.is_understood()) std::ignore = options_.fields.passes(value.text());
     return passed_over(value.is(Decoding::State::kFailed) ? value : key);
   }
   std::optional<ShownLog> log;

@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "logformat/field_filter.h"
 #include "logformat/log_line.h"
 #include "logformat/search.h"
 #include "record/reader.h"
@@ -29,7 +30,8 @@ struct Decoding {
   State state = State::kWaits;
   serde::SchemaName schema;
   std::string format;
-  std::string text;  // the JSON, or why there is none
+  std::string text;          // the JSON, or why there is none
+  std::string message = {};  // of Protobuf; empty for the first of its schema
 };
 // Gets the bytes, and the header that may name their schema.
 using Decode = std::function<std::optional<Decoding>(base::Bytes, std::optional<base::Bytes>)>;
@@ -74,11 +76,11 @@ struct ScanOptions {
   std::string text;              // in the key, the value or a header
   std::optional<std::string> key;
   std::optional<logformat::Severity> severity;  // this or a higher one
-  std::vector<logformat::FieldTest> fields;     // of the value
+  logformat::FieldFilter fields;                // of the value
   Decode decode;                                // may be empty
 
   [[nodiscard]] bool filters() const { return !text.empty() || key || tests_lines(); }
-  [[nodiscard]] bool tests_lines() const { return severity || !fields.empty(); }
+  [[nodiscard]] bool tests_lines() const { return severity || fields.test_count() > 0; }
 };
 
 class RecordChoice {

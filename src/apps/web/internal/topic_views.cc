@@ -4,6 +4,7 @@
 
 #include "client/settings_admin.h"
 #include "config/layers.h"
+#include "config/table.h"
 #include "rt/work.h"
 #include "survey/check_facts.h"
 #include "survey/units.h"
@@ -16,13 +17,41 @@ namespace {
 
 using LogDirs = ByBroker<wire::DescribeLogDirsResponse>;
 
+// -1 is unknown.
+struct StoreSize {
+  std::int64_t stored = -1;
+  std::int64_t uncopied = -1;
+};
+
+json::value tier_document(StoreSize size) {
+  return json::object{{"stored_bytes", if_known(size.stored)},
+                      {"uncopied_bytes", if_known(size.uncopied)}};
+}
+
 struct TopicRow {
   const TopicMetadata* topic = nullptr;
   std::string_view name;
   std::int64_t bytes = 0;  // of all replicas
   Rates rates;
   double rank = 0;
+  std::vector<StoreSize> tier = {};  // by partition; empty unless the topic is tiered
 
+  void add(const broker::TieredSize& size) {
+    tier.resize(topic->partitions.size());
+    const auto index = static_cast<std::size_t>(size.partition);
+    if (index < tier.size() && size.stored_bytes > tier[index].stored) {
+      tier[index] = {size.stored_bytes, size.uncopied_bytes};
+    }
+  }
+  // The sum over some partitions would pass for the topic's size.
+  [[nodiscard]] StoreSize tier_sum() const {
+    StoreSize sum{0, 0};
+    for (const StoreSize& one : tier) {
+      if (one.stored < 0) return {};
+      sum = {sum.stored + one.stored, sum.uncopied + one.uncopied};
+    }
+    return sum;
+  }
   [[nodiscard]] std::size_t replicas() const {
     return topic->partitions.empty() ? 0 : topic->partitions[0].replica_nodes.size();
   }
@@ -52,6 +81,9 @@ bool add_sizes_and_rates(const LogDirs& dirs, std::vector<TopicRow>& rows) {
     for (const broker::TopicFlow& flow : activity.flows) {
       if (TopicRow* row = row_of(flow.topic)) row->rates.add(flow.flow);
     }
+    for (const broker::TieredSize& size : activity.tiered) {
+      if (TopicRow* row = row_of(size.topic)) row->add(size);
+    }
   }
   return has_rates;
 }
@@ -73,6 +105,7 @@ json::object topic_row_document(const TopicRow& row, bool has_sizes, bool has_ra
                         {"leaderless", leaderless},
                         {"under_replicated", under_replicated},
                         {"bytes", if_known(has_sizes ? row.bytes : -1)}};
+  document["tier"] = row.tier.empty() ? json::value() : tier_document(row.tier_sum());
   row.rates.write_to(document, has_rates);
   return document;
 }
@@ -81,6 +114,7 @@ double sort_value(const TopicRow& row, std::string_view sort) {
   if (sort == "partitions") return static_cast<double>(row.topic->partitions.size());
   if (sort == "replicas") return static_cast<double>(row.replicas());
   if (sort == "bytes") return static_cast<double>(row.bytes);
+  if (sort == "stored_bytes") return static_cast<double>(row.tier_sum().stored);
   if (sort == "bytes_in") return row.rates.bytes_in;
   return sort == "bytes_out" ? row.rates.bytes_out : row.rates.records_in;
 }
@@ -133,6 +167,17 @@ json::value setting_value(const std::string& key, const std::optional<std::strin
   return json::object{{"text", *value}, {"spoken", survey::spoken_value(key, *value)}};
 }
 
+// The controller stores min.insync.replicas for all brokers, also when it has its default.
+bool differs_from_default(const survey::DescribedSetting& setting) {
+  const auto source = static_cast<config::Source>(setting.config_source);
+  if (source == config::Source::kDefault) return false;
+  const config::Key* key = config::find_key(config::Scope::kTopic, setting.name);
+  if (key == nullptr || key->default_text() != setting.value) return true;
+  // An override back to the default differs from what other topics get.
+  return source == config::Source::kTopic && setting.synonyms.size() > 1 &&
+         setting.synonyms[1].value != setting.value;
+}
+
 // Rates need two looks, so the second one comes soon.
 void pace_for_rates(Call& call, std::size_t partitions) {
   call.pace_by(call.keep<int>()++ == 0 ? 0 : partitions);
@@ -141,8 +186,9 @@ void pace_for_rates(Call& call, std::size_t partitions) {
 }  // namespace
 
 rt::Task<Reply> view_topics(Call* call) {
-  const Listing listing = CO_TRY(call->listing(
-      {"name", "partitions", "replicas", "bytes", "bytes_in", "bytes_out", "records_in"}));
+  const Listing listing =
+      CO_TRY(call->listing({"name", "partitions", "replicas", "bytes", "stored_bytes", "bytes_in",
+                            "bytes_out", "records_in"}));
   const bool with_internal = CO_TRY(call->flag("internal"));
   NotSeen not_seen;
   LogDirs dirs = CO_TRY(co_await ask_sizes(call, {.all = true}, &not_seen));
@@ -187,13 +233,15 @@ rt::Task<Reply> view_topic(Call* call) {
   document["partition_page"] = page.of(topic.partitions, [&](const auto& partition) {
     const auto index = static_cast<std::size_t>(partition.partition_index.value());
     const auto size = sizes.find(partition.partition_index);
+    const std::vector<StoreSize>& tier = rows[0].tier;
     return json::object{{"partition", index},
                         {"leader", if_known(partition.leader_id.value())},
                         {"replicas", ids_document(partition.replica_nodes)},
                         {"in_sync", ids_document(partition.isr_nodes)},
                         {"start", if_known(starts[index].value_or(base::kNoOffset).value())},
                         {"end", if_known(ends[index].value_or(base::kNoOffset).value())},
-                        {"bytes", if_known(size == sizes.end() ? -1 : size->second)}};
+                        {"bytes", if_known(size == sizes.end() ? -1 : size->second)},
+                        {"tier", index < tier.size() ? tier_document(tier[index]) : json::value()}};
   });
   document["not_seen"] = texts_document(not_seen);
   // A broker looks at all its logs to tell the sizes of some.
@@ -221,6 +269,7 @@ rt::Task<Reply> view_topic_settings(Call* call) {
         {"source", own ? "topic" : (source == config::Source::kDefault ? "default" : "broker")},
         {"otherwise", has_other ? setting_value(setting.synonyms[1].name, setting.synonyms[1].value)
                                 : json::value()},
+        {"differs", differs_from_default(setting)},
         {"meaning", setting.documentation.value_or("")}});
   }
   call->pause = 2 * kShortestPause;

@@ -50,8 +50,10 @@ rt::Task<Reply> view_subject(Call* call);
 rt::Task<Reply> create_topic(Call* call);
 rt::Task<Reply> delete_topic(Call* call);
 rt::Task<Reply> change_topic_settings(Call* call);
-rt::Task<Reply> produce_record(Call* call);
 rt::Task<Reply> reset_group(Call* call);
 rt::Task<Reply> delete_group(Call* call);
+
+// produce.cc
+rt::Task<Reply> produce_record(Call* call);
 
 }  // namespace moldau::web

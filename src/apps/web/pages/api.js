@@ -41,7 +41,6 @@ export function withQuery(path, parameters) {
   const url = new URL(path, location.origin);
   for (const [key, value] of Object.entries(parameters)) {
     if (value == null || value === "" || value === false) url.searchParams.delete(key);
-    else if (Array.isArray(value)) value.forEach((one) => url.searchParams.append(key, one));
     else url.searchParams.set(key, value);
   }
   return url.pathname + url.search;
@@ -70,13 +69,17 @@ async function errorOf(response) {
   return error;
 }
 
+// A record's timestamp may have more digits than a Number holds, as when it is in nanoseconds. It
+// then stays text. Keys and values are text anyway.
+const parse = (text) => JSON.parse(text.replace(/(,"time":)(\d{16,})/g, '$1"$2"'));
+
 // Yields the document, or throws {status, message}.
 export async function request(url, { method = "GET", body, headers = {}, signal } = {}) {
   if (body) headers = { ...headers, "Content-Type": "application/json" };
   const response = await fetch(url, { method, headers, signal, body: body && JSON.stringify(body) })
     .catch(() => Promise.reject(NO_RESPONSE));
   if (!response.ok) throw await errorOf(response);
-  return response.json().catch(() => Promise.reject(NO_RESPONSE));
+  return response.text().then(parse).catch(() => Promise.reject(NO_RESPONSE));
 }
 
 // A browser has six connections to a host, so all views of a page share one stream, and a tab
@@ -122,7 +125,7 @@ async function open() {
       [heard, failures] = [Date.now(), 0];
       if (lostSince.value) lostSince.set(null);
       if (!event.startsWith("data: ") || stream !== own) return;
-      const { view, status, body } = JSON.parse(event.slice(6));
+      const { view, status, body } = parse(event.slice(6));
       if (status === 200) views[view].take(body);
       else views[view].fail({ status, message: body.error });
     });
@@ -175,6 +178,9 @@ export function useOnce(url) {
   }, [url]);
   return state.url === url ? state : {};
 }
+
+// The subjects that a topic's name gives: {key, value}, each as of useOnce().
+export const useSubjects = (topic) => ({ key: useOnce(`/v1${subjectPath(`${topic}-key`)}`), value: useOnce(`/v1${subjectPath(`${topic}-value`)}`) });
 
 // How many changes this page has made. After each, all views are asked at once.
 export const changes = shared(0);

@@ -6,8 +6,9 @@ import * as format from "./format.js";
 import { Command, Name, Notice, Prose, Table, html } from "./ui.js";
 
 // `fields(values, bind)` makes the form, and `plan(values)` says what it would do:
-// {command, confirm: the name to ask for, blocked: whether it is not ready, run()}.
-function Dialog({ title, verb, danger, initial = {}, fields, plan, onClose }) {
+// {command, confirm: the name to ask for, blocked: whether it is not ready, run()}. run() yields a
+// sentence, or {warning}, which stays until the dialog is closed.
+export function Dialog({ title, verb, danger, initial = {}, fields, plan, onClose }) {
   const dialog = useRef();
   const [values, setValues] = useState(initial);
   const [state, setState] = useState({});
@@ -21,8 +22,12 @@ function Dialog({ title, verb, danger, initial = {}, fields, plan, onClose }) {
     event.preventDefault();
     setState({ busy: true });
     try {
-      toast.set({ text: await run() });
-      dialog.current?.close();
+      const done = await run();
+      if (done.warning && dialog.current) setState(done);
+      else {
+        toast.set({ text: done.warning ?? done });
+        dialog.current?.close();
+      }
       refresh();
     } catch (error) {
       setState({ error });
@@ -38,9 +43,10 @@ function Dialog({ title, verb, danger, initial = {}, fields, plan, onClose }) {
         <div class="equivalent"><p class="muted">The same in a terminal</p><${Command} text=${command} /></div>
         ${state.error && html`<${Notice} tone="danger"><${Prose} text=${state.error.message} />
           ${state.error.status === 0 && " The change may have been made all the same."}<//>`}
+        ${state.warning && html`<${Notice}><${Prose} text=${state.warning} /><//>`}
         <div class="actions">
-          <button type="button" onClick=${() => dialog.current.close()}>Cancel</button>
-          <button class=${danger || confirm != null ? "destroy" : "primary"} disabled=${state.busy || blocked || unconfirmed}>${state.busy ? "Working…" : verb}</button>
+          <button type="button" onClick=${() => dialog.current.close()}>${state.warning ? "Close" : "Cancel"}</button>
+          <button class=${danger || confirm != null ? "destroy" : "primary"} disabled=${state.busy || Boolean(state.warning) || blocked || unconfirmed}>${state.busy ? "Working…" : verb}</button>
         </div>
       </form>
     </dialog>`;
@@ -54,12 +60,12 @@ export function Change({ label, name, kind = "", ...dialog }) {
 }
 
 // Lines of KEY=VALUE.
-const linesOf = (text = "") => text.split("\n").map((line) => line.trim()).filter(Boolean);
-const isPair = (line) => line.indexOf("=") > 0;
-const pairsOf = (text) => linesOf(text).filter(isPair).map((line) => [line.slice(0, line.indexOf("=")).trim(), line.slice(line.indexOf("=") + 1).trim()]);
-const option = (flag, value) => (value ? [flag, value] : []);
-const number = (text) => (text ? Number(text) : undefined);
-const Pairs = ({ label, example, field }) => html`
+export const linesOf = (text = "") => text.split("\n").map((line) => line.trim()).filter(Boolean);
+export const isPair = (line) => line.indexOf("=") > 0;
+export const pairsOf = (text) => linesOf(text).filter(isPair).map((line) => [line.slice(0, line.indexOf("=")).trim(), line.slice(line.indexOf("=") + 1).trim()]);
+export const option = (flag, value) => (value ? [flag, value] : []);
+export const number = (text) => (text ? Number(text) : undefined);
+export const Pairs = ({ label, example, field }) => html`
   <label><span>${label} <span class="muted">one <code>name=value</code> a line</span></span>
     <textarea rows="2" placeholder=${example} spellcheck=${false} aria-invalid=${!linesOf(field.value).every(isPair)} ...${field} /></label>`;
 
@@ -123,38 +129,6 @@ export function ChangeSetting({ topic, setting }) {
         },
       })} />`;
 }
-
-function produceCommand(topic, { key, value = "", headers, partition, tombstone }) {
-  const options = [...option("--key", key), ...option("--partition", partition), ...pairsOf(headers).flatMap((pair) => ["--header", pair.join("=")])];
-  if (tombstone) return `echo | ${format.command("produce", [topic], [...options, "--null"])}`;
-  if (value.includes("\n")) {
-    const line = JSON.stringify({ key: key || null, value, partition: number(partition), headers: Object.fromEntries(pairsOf(headers)) });
-    return `printf '%s\\n' ${format.word(line)} | ${format.command("produce", [topic], ["--json-lines"])}`;
-  }
-  return `printf '%s\\n' ${format.word(value)} | ${format.command("produce", [topic], options)}`;
-}
-
-export const Produce = ({ topic }) => html`
-  <${Change} label="Produce" title="Produce a record" kind="primary"
-    fields=${(values, bind, check) => html`
-      <div class="row">
-        <label>Key<input placeholder="none" required=${values.tombstone} autocomplete="off" spellcheck=${false} ...${bind("key")} /></label>
-        <label>Partition<input type="number" min="0" placeholder="by the key" ...${bind("partition")} /></label>
-      </div>
-      <label>Value<textarea rows="4" spellcheck=${false} disabled=${values.tombstone} ...${bind("value")} /></label>
-      <label class="toggle"><input ...${check("tombstone")} />A tombstone, which deletes the key from a compacted topic</label>
-      <${Pairs} label="Headers" field=${bind("headers")} />`}
-    plan=${(values) => ({
-      confirm: values.tombstone ? topic : null,
-      blocked: !linesOf(values.headers).every(isPair),
-      command: produceCommand(topic, values),
-      async run() {
-        const body = { key: values.key || null, value: values.tombstone ? null : values.value ?? "",
-          partition: number(values.partition), headers: Object.fromEntries(pairsOf(values.headers)) };
-        const { partition, offset } = await request(`/v1${topicPath(topic, "/produce")}`, { method: "POST", body });
-        return `Produced to partition ${partition}, at offset ${format.count(offset)}.`;
-      },
-    })} />`;
 
 export const Fork = ({ topic }) => html`
   <${Change} label="Fork" title="Fork the topic"

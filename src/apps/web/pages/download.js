@@ -12,7 +12,8 @@ const BYTES_MAX = 256e6;
 // Decoded JSON goes in as it is: parsing would round large numbers.
 function member(name, field) {
   if (field?.decoded && !field.decoded.cut) {
-    return `"${name}":${field.decoded.text.replace(/[\r\n]/g, " ")},"${name}_schema":${JSON.stringify(field.schema.id ?? field.schema.guid)}`;
+    const message = field.schema.message ? `,"${name}_message":${JSON.stringify(field.schema.message)}` : "";
+    return `"${name}":${field.decoded.text.replace(/[\r\n]/g, " ")},"${name}_schema":${JSON.stringify(field.schema.id ?? field.schema.guid)}${message}`;
   }
   return field && field.text == null ? `"${name}_base64":"${field.base64}"` : `"${name}":${JSON.stringify(field?.text ?? null)}`;
 }
@@ -22,8 +23,8 @@ const isCut = ({ key, value, headers, header_count: count }) => headers.length <
 
 function lineOf(topic, record) {
   const headers = record.headers.map((header) => `{"key":${JSON.stringify(header.key)},${member("value", header.value)}}`);
-  const place = JSON.stringify({ topic, partition: record.partition, offset: record.offset, timestamp: record.time ?? -1 }).slice(1, -1);
-  return `{${place},${member("key", record.key)},${member("value", record.value)},"headers":[${headers}]${isCut(record) ? ',"cut":true' : ""}}\n`;
+  const place = JSON.stringify({ topic, partition: record.partition, offset: record.offset }).slice(1, -1);
+  return `{${place},"timestamp":${record.time ?? -1},${member("key", record.key)},${member("value", record.value)},"headers":[${headers}]${isCut(record) ? ',"cut":true' : ""}}\n`;
 }
 
 function save(name, lines) {

@@ -105,6 +105,17 @@ const Members = ({ group }) => html`
         ${" "}<${Name} text=${group.last_rebalance.reason} /></p>`}
   <//>`;
 
+function ShareSettings({ settings }) {
+  const letters = settings["errors.deadletterqueue.topic.name"];
+  const number = (name) => (settings[name] ? Number(settings[name]) : null);
+  return html`<${Stats} items=${[
+    ["Lock duration", format.duration(number("share.record.lock.duration.ms")), "for each delivery"],
+    ["Lock limit", format.count(number("share.partition.max.record.locks")), "records of a partition"],
+    ["Delivery limit", format.count(number("share.delivery.count.limit")), "for each record"],
+    ["Dead-letter topic", letters ? html`<${TopicLink} name=${letters} />` : "none"],
+  ]} />`;
+}
+
 export function Group({ name }) {
   const view = useLive(withQuery(`/v1${groupPath(name)}`, usePage()), withLooks);
   return html`
@@ -122,6 +133,7 @@ export function Group({ name }) {
           ["Members", format.count(group.member_count), html`${group.protocol} protocol${group.assignor && html`, <${Name} text=${group.assignor} />`}`],
           ["Partitions", format.count(group.partition_page.total)],
         ]} />
+        ${group.share_settings && html`<${ShareSettings} settings=${group.share_settings} />`}
         <div class="pair">
           <${Card}><${Chart} ...${chart} title="Lag in records" text=${format.brief} least=${10} series=${[{ key: "lag", label: "Lag", tone: 1 }]} /><//>
           <${Card}><${Chart} ...${chart} title="Lag in time" text=${format.duration} steps=${TIME_STEPS} least=${1000} series=${[{ key: "lag_ms", label: "Behind by", tone: 3 }]} /><//>

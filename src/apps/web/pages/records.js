@@ -16,14 +16,16 @@ const idOf = (record) => `${record.partition}:${record.offset}`;
 // The API's parameters for those of the address.
 function parametersOf({ partition, from, offset, time, key, search, field, severity, uncommitted, decode }) {
   return {
-    partition, key, search, severity, uncommitted, decode,
-    // "a=1 and b>2" is two tests, and "a=salt and pepper" is one.
-    field: field?.split(/\s+and\s+(?=[^\s=<>!"]+\s*(?:[=<>]|!=))/),
+    partition, key, search, field, severity, uncommitted, decode,
     order: from && "oldest",
     offset: from === "offset" && offset,
     time: from === "time" && time,
   };
 }
+
+// What each test of the filter has met on any page.
+const fieldTests = (old, page) => page.field_tests.map((test, index) => (old.field_tests?.[index]?.evidence >= test.evidence ? old.field_tests[index] : test));
+const sentence = (clause) => html`<${Prose} text=${`${clause[0].toUpperCase()}${clause.slice(1)}.`} />`;
 
 // Pages, one after another. A search goes on by itself until it has a page of records: each request
 // is one short step, so that it has progress, and ends when it is cancelled.
@@ -39,7 +41,7 @@ function useScan(url, searches) {
       do {
         const page = await request(withQuery(url, { cursor: scan.next, limit: wanted - scan.items.length }), { signal: own.signal });
         scan = { ...scan, ...page, begun: true, items: [...scan.items, ...page.items], scanned: scan.scanned + page.scanned,
-          undecoded: scan.undecoded ?? page.undecoded, not_seen: [...new Set([...(scan.not_seen ?? []), ...page.not_seen])] };
+          field_tests: fieldTests(scan, page), undecoded: scan.undecoded ?? page.undecoded, not_seen: [...new Set([...(scan.not_seen ?? []), ...page.not_seen])] };
         if (running.current === own) setState(scan);
       } while (scan.next && searches && scan.items.length < wanted);
     } catch (error) {
@@ -62,7 +64,7 @@ function useScan(url, searches) {
 function withNewRecords(old, page) {
   if (!old || !page.continued) return { ...page, skipped: 0 };
   return { ...page, items: [...page.items, ...old.items].slice(0, TAIL_RECORDS_MAX), skipped: old.skipped + page.remaining,
-    undecoded: page.undecoded ?? old.undecoded };
+    field_tests: fieldTests(old, page), undecoded: page.undecoded ?? old.undecoded };
 }
 
 function Field({ label, field: stored, absent, above }) {
@@ -218,7 +220,7 @@ function Filters({ partitions, simple, hasLogs, onSame }) {
       <label class="search"><${Icon} name="search" />
         <input type="search" name="search" aria-label="Search for text" placeholder="Search for text" /><kbd aria-hidden="true">/</kbd></label>
       <input name="field" class="medium" aria-label="Field" placeholder="Field, as in total>100" spellcheck=${false}
-        title="user.id=42, path=/api/*, status>=500, error; join several with and" />
+        title="user.id=42, path=/api/*, status>=500, at>=2026-01-31T12:00Z (UTC without a zone), error; join several with and, or" />
       ${(hasLogs || query.severity) && html`
         <select name="severity" aria-label="Severity" value=${query.severity ?? ""} onChange=${() => apply()}>
           <option value="">Any severity</option>
@@ -269,9 +271,9 @@ function Current({ topic, name, found }) {
     </div>`;
 }
 
-function Nothing({ topic, query, searches }) {
+function Nothing({ topic, query, searches, doubted }) {
   if (query.live) return html`<${Empty} icon="overview" title="Waiting for records" />`;
-  if (searches) return html`<${Empty} icon="search" title="No record matches" />`;
+  if (searches) return html`<${Empty} icon="search" title=${doubted ? "Check the filter" : "No record matches"} />`;
   if (query.from === "time" || query.from === "offset") return html`<${Empty} icon="topics" title="No records from there on" />`;
   return html`
     <${Empty} icon="topics" title="No records yet">
@@ -300,6 +302,7 @@ export function Records({ topic, style: fixedStyle, missing }) {
   known.hasSchemas ||= query.decode === "false" || records.some((record) => record.key?.schema || record.value?.schema);
   const style = fixedStyle ?? (known.isLog && query.as !== "records" ? "log" : "records");
   if (shown.error?.status === 404 && missing) return html`<${Card}>${missing}<//>`;
+  const warnings = [...new Set(shown.field_tests?.map((test) => test.warning))].filter(Boolean);
   const flip = (parameter, value, label) => html`<label class="toggle"><input type="checkbox" checked=${query[parameter] === value}
     onChange=${({ target }) => go(here({ [parameter]: target.checked && value }), { replace: true })} />${label}</label>`;
   return html`
@@ -309,12 +312,13 @@ export function Records({ topic, style: fixedStyle, missing }) {
       ${query.key && html`<${Current} key=${query.key} topic=${topic} name=${query.key} found=${records.length > 0} />`}
       ${searches && !live && !shown.error && html`<${Progress} scan=${scan} />`}
       <${NotSeen} reasons=${shown.not_seen} />
+      ${warnings.map((warning) => html`<${Notice}>${sentence(warning)}<//>`)}
       ${shown.undecoded && html`<${Notice}>Some records were searched only as bytes, because <${Prose} text=${shown.undecoded.replace(/\.?$/, ".")} /><//>`}
       ${shown.error?.status > 0 && records.length > 0 && html`<${Notice}>${format.visible(shown.error.message)}<//>`}
       ${records.length > 0 ? html`<${RecordTable} key=${scan.url} topic=${topic} records=${records} style=${style} />`
       : shown.error ? html`<${Failure} error=${shown.error} />`
       : shown.busy || (!live && (scan.next || !scan.begun)) ? !searches && html`<${Loading} />`
-      : html`<${Nothing} topic=${topic} query=${query} searches=${searches} />`}
+      : html`<${Nothing} topic=${topic} query=${query} searches=${searches} doubted=${warnings.length > 0} />`}
       ${downloaded && downloaded.url === scan.url && html`<${Notice} tone=${downloaded.tone}>${format.visible(downloaded.text)}<//>`}
       <div class="pager">
         <span>${format.counted(records.length, "record")}

@@ -9,7 +9,7 @@ const TOKENS = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 
 // What a schema makes of it, if any does.
 export const readable = (field) => field?.decoded ?? field;
-export const schemaName = ({ id, guid }) => `schema ${id ?? guid}`;
+export const schemaName = ({ id, guid, message }) => `schema ${id ?? guid}${message ? ` (${format.name(message)})` : ""}`;
 
 // Letters that a writer has escaped are shown as letters; what would hide or end a string is not.
 const withLetters = (text) => text.replace(/\\\\|\\\/|(\\u[0-9a-f]{4})+/gi, (escapes) => (escapes === "\\\\" ? escapes : JSON.stringify(JSON.parse(`"${escapes}"`)).slice(1, -1)));

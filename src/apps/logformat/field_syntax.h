@@ -1,0 +1,32 @@
+// The text of a filter: tests of fields, joined by `and` and `or`.
+#pragma once
+
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "logformat/field_values.h"
+
+namespace moldau::logformat {
+
+struct FieldTest {
+  std::string name;        // see JsonField::is_named()
+  std::string comparison;  // =, !=, <, <=, > or >=; empty if the field only has to be there
+  std::string wanted;      // without its quotes
+  std::optional<ExactNumber> number;
+  std::optional<ExactTime> time;
+  bool quoted = false;
+  // `wanted` is taken as one value, but may have been meant as more, like "won or void".
+  bool ambiguous = false;
+  bool follows_or = false;  // `and` binds more tightly
+
+  [[nodiscard]] bool orders() const { return comparison.find_first_of("<>") == 0; }
+};
+
+// At least one. The error is a clause.
+[[nodiscard]] std::expected<std::vector<FieldTest>, std::string> parse_field_tests(
+    std::string_view text);
+
+}  // namespace moldau::logformat
