@@ -299,7 +299,7 @@ class Builder {
     Resource& resource = *TRY(enter(schema, outer));
     built_[&schema] = {&node, &resource};
     if (schema.is(Kind::kBoolean) && !schema.is_true()) node.types = 0;
-    node.has_default = schema.find("default") != nullptr;
+    node.fallback = schema.find("default");
     const Draft draft = resource.scope->draft;
     if (draft == Draft::k3) {
       mark_opaque(node, "$schema for draft 3");

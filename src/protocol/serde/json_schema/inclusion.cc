@@ -199,7 +199,7 @@ class Inclusion {
     for (const std::string_view name : reader.required) {
       if (!goes_on(found) || !verdicts_.spend(writer.nodes.size())) break;
       const auto declared = reader.properties.find(name);
-      if (declared != reader.properties.end() && declared->second->has_default) continue;
+      if (declared != reader.properties.end() && declared->second->fallback) continue;
       if (writer.require(name)) continue;
       found.push_back(
           error("The reader requires this property and has no default for it, and the "

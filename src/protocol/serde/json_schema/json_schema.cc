@@ -5,6 +5,7 @@
 #include "serde/internal/formats.h"
 #include "serde/internal/reachable.h"
 #include "serde/internal/steps.h"
+#include "serde/json_schema/defaults.h"
 #include "serde/json_schema/model.h"
 #include "serde/json_schema/validator.h"
 
@@ -93,12 +94,20 @@ class JsonSchema final : public Schema {
   }
 
   Result<void> to_json(base::Bytes payload, std::string& out) const override {
-    const auto document = TRY(json::Document::parse(base::as_text(payload), json::Source::kRecord));
-    Steps left = INT64_MAX;
-    // The record's writer may have understood such a schema otherwise.
-    if (model_.unchecked.empty()) TRY(check(document, payload.size(), left));
+    const json::Document document = TRY(read_stored(payload));
     json::append(out, document.root());
     return {};
+  }
+
+  Reader reader(const Schema& latest, Reading& reading) const override {
+    if (&latest == this) return Schema::reader(latest, reading);
+    const Node& wanted = *static_cast<const JsonSchema&>(latest).model_.nodes[0];
+    const auto defaults = std::make_shared<Defaults>(*model_.nodes[0], wanted, reading);
+    return [this, defaults](base::Bytes payload, std::string& out) -> Result<void> {
+      const json::Document document = TRY(read_stored(payload));
+      defaults->append(out, document.root());
+      return {};
+    };
   }
 
   Result<std::string> from_json(std::string_view text, std::string_view) const override {
@@ -112,6 +121,14 @@ class JsonSchema final : public Schema {
 
  private:
   using Unchecked = std::optional<std::string_view>;
+
+  Result<json::Document> read_stored(base::Bytes payload) const {
+    auto document = TRY(json::Document::parse(base::as_text(payload), json::Source::kRecord));
+    Steps left = INT64_MAX;
+    // The record's writer may have understood such a schema otherwise.
+    if (model_.unchecked.empty()) TRY(check(document, payload.size(), left));
+    return document;
+  }
 
   static Result<json::Document> read_unambiguous(std::string_view text) {
     json::Document document = TRY(json::Document::parse(text, json::Source::kRecord));

@@ -102,13 +102,13 @@ struct Regex {
 struct Node {
   std::uint32_t number = 0;  // within its model
   Types types = kAnyType;
-  bool has_default = false;
   bool is_shared = false;  // a $ref leads here
   bool unique_items = false;
   bool exactly_one = false;  // of `choices`
   std::string_view opaque;   // a keyword whose meaning the graph lacks
   std::string_view missing;  // the URI of a $ref whose document is not there
 
+  const json::Value* fallback = nullptr;                            // its default
   std::optional<std::map<std::string, const json::Value*>> values;  // by their identities
   std::vector<NumberRule> number_rules;
   Range length;
