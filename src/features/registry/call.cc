@@ -32,6 +32,7 @@ constexpr Pattern kPatterns[] = {
     {"GET", "schemas/ids/I/versions", Route::kSchemaVersions},
     {"GET", "moldau/bundles/ids/I", Route::kBundle},
     {"GET", "moldau/bundles/guids/G", Route::kBundle},
+    {"GET", "moldau/foreign-ids/S", Route::kForeignIds},
     {"POST", "moldau/skip-ids", Route::kSkipIds},
     {"GET", "subjects", Route::kSubjects},
     {"POST", "subjects/S", Route::kLookUp},

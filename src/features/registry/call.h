@@ -83,7 +83,8 @@ enum class Route : std::uint8_t {
   kSchemaText,
   kSchemaSubjects,
   kSchemaVersions,
-  kBundle,  // what a broker needs to check records: bundle.h
+  kBundle,      // what a broker needs to check records: bundle.h
+  kForeignIds,  // of the subject's topic; the broker that gets the call responds
   kSubjects,
   kVersions,
   kVersion,

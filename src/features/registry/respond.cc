@@ -30,6 +30,8 @@ Body decide(Turn& turn) {
     case kSchemaSubjects:
     case kSchemaVersions:
       return list_places(turn);
+    case kForeignIds:
+      return refuse(Code::kNoRoute, "This call is not for the leader.");
     case kSubjects:
       return list_subjects(turn);
     case kVersions:

@@ -9,6 +9,7 @@
 #include "controller_server/admin_changes.h"
 #include "metadata/moldau_version.h"
 #include "metadata/schemas_topic.h"
+#include "registry_host/foreign_ids.h"
 #include "registry_host/known_schemas.h"
 #include "registry_host/produce_checks.h"
 #include "registry_host/registry_leader.h"
@@ -190,8 +191,12 @@ rt::Task<RegistryReply> SchemaRegistry::serve_client(ApiContext* shard, RequestC
   if (auto denied = lacks_right(*shard, context, call.right(), call.subject)) co_return *denied;
   question.caller = context;
   RegistryReply reply;
-  if (call.route == registry::Route::kSchema && !call.is_heavy() &&
-      call.option("format") != "resolved" && !call.flag("fetchMaxId")) {
+  if (call.route == registry::Route::kForeignIds) {
+    const bool foreign = may_have_foreign_ids(*broker_->image(), broker_->cluster_id(),
+                                              registry::topic_of(call.subject));
+    reply.response.body = foreign ? "true" : "false";
+  } else if (call.route == registry::Route::kSchema && !call.is_heavy() &&
+             call.option("format") != "resolved" && !call.flag("fetchMaxId")) {
     reply = co_await known_.read_by_id(shard, &question);
   } else {
     reply = co_await routers_.of(*shard).ask(&question, shard->loop().now() + kRegistryPatience);
