@@ -40,7 +40,7 @@ add_test_binary(moldau_test TIER unit
     sql/result_text_test.cc sql/result_text.cc
     logs/grep_screen_test.cc logs/grep_screen.cc
     group/offsets_file_test.cc group/offsets_file.cc
-  DEPS client survey logformat sim_runtime)
+  DEPS client serde survey logformat sim_runtime)
 target_link_libraries(moldau_test PRIVATE dep::re2)
 
 # What turns text into values.

@@ -39,6 +39,17 @@ def lines_as_editors_save_them(client):
     wide = client.run("produce", "saved-raw", text="a\n".encode("utf-32"), status=2)
     expect(b"UTF-32" in wide.stderr, f"{wide}")
 
+    for words in text, "Привет\nмир\n", "一丁七万丈三上下不与\n日本語の文字列\n", "one line":
+        for encoding in "utf-16-le", "utf-16-be":
+            done = client.run("produce", "saved-empty", text=words.encode(encoding), status=2)
+            expect(b"UTF-16 without" in done.stderr, f"{done}")
+    for command, content in (("produce", "saved-empty"), b"a\rb\r"), (("sql",), b"-- a\rSELECT 1"):
+        done = client.run(*command, text=content, status=2)
+        expect(b"CR alone" in done.stderr, f"{done}")
+    for n, binary in enumerate(("\0\0\0\0\1\ra", "abcd\0\nefgh\0\n", "\x08\1\x10\0\n")):
+        got = sent(client, f"binary-{n}", binary.encode())
+        expect(got == ([(None, line) for line in binary.split("\n") if line], b""), f"{got}")
+
     # More than one piece of input, of characters that grow in UTF-8.
     lines = [f"{i}" + "€" * 999 for i in range(1200)]
     got, _ = sent(client, "saved-long", "\n".join(lines).encode("utf-16"))
@@ -50,6 +61,8 @@ def key_separators(client):
     expect(got == [("k", "v"), (None, "none"), (None, "none")], f"{got}")
     expect(warnings.count(b"\n") == 1 and b"line 2 has no key separator" in warnings, f"{warnings}")
     expect(sent(client, "backslash", b"k\\v\n", "-K", "\\")[0] == [("k", "v")], "a backslash")
+    _, warnings = sent(client, "quoted", b'"Ann","5,1"\n"Smith, Ann",5\n"a,b",6\n', "-K", ",")
+    expect(warnings.count(b"\n") == 1 and b"line 2: the line is split" in warnings, f"{warnings}")
 
 
 def json_lines_as_people_write_them(client):

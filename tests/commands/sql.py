@@ -295,6 +295,18 @@ def sql_begins_where_it_is_told(client):
     expect([record["value"] for record in committed(client, "later")] == ["xx"], "--from again")
 
 
+def sql_sets_aside_what_the_broker_refuses(client):
+    client.run("topic", "create", "timed", "timely", "untimely", "-p", "3",
+               "-c", "message.timestamp.after.max.ms=3600000")
+    put(client, "timed", ({"partition": n % 3, "value": str(n)} for n in range(90)))
+    client.run("sql", "--into", "timely", "--group", "timer", "--dead-letter", "untimely",
+               "SELECT value, timestamp + iif(value IN ('7', '50'), 86400000, 0) AS timestamp "
+               "FROM timed")
+    for topic, wanted in ("untimely", {7, 50}), ("timely", set(range(90)) - {7, 50}):
+        found = sorted(int(record["value"]) for record in committed(client, topic))
+        expect(found == sorted(wanted), f"{topic}: {found}")
+
+
 def sql_gets_past_a_dead_letter_that_is_too_large(client):
     client.run("topic", "create", "mixed", "sound", "-p", "1")
     client.run("topic", "create", "narrow", "-p", "1", "-c", "max.message.bytes=2000")
@@ -447,7 +459,8 @@ def sql_decodes(client):
     node.stop()
 
 
-KAFKA_TOO = (sql_queries, sql_reads_only_what_is_committed, sql_follows, sql_enriches)
+KAFKA_TOO = (sql_queries, sql_reads_only_what_is_committed, sql_follows, sql_enriches,
+             sql_sets_aside_what_the_broker_refuses)
 CHECKS = (*KAFKA_TOO, sql_fetches_no_more_than_it_must, sql_mistakes, sql_prompt,
           sql_follows_partitions_that_are_added, sql_enriches_by_the_index,
           sql_begins_where_it_is_told, sql_gets_past_a_dead_letter_that_is_too_large,

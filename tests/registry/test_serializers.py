@@ -50,7 +50,7 @@ def test_python_and_the_commands_read_each_other(folder):
                           for each in records], [(KEY, BET)] * 2)
             expect_equal([type(each["value_schema"]) for each in records], [int, str])
             expect_equal(decoded(cluster, topic, "--registry", urls), records)
-            # What was framed by headers is framed anew, and loses those.
+            # What was framed by headers is framed so again.
             line = json.dumps(records[1] | {"value": ours})
             cluster.run("produce", topic, "-J", "--schema", f"{topic}-value", "--key-schema",
                         f"{topic}-key", *(["--message", "shop.Bet"] if topic == "protobuf" else []),

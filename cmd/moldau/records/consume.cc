@@ -27,7 +27,7 @@ struct ConsumeOptions {
   std::string share_group;
   std::string from = "end";
   std::string until;
-  std::string isolation = "read_uncommitted";
+  std::string isolation;  // empty: read_uncommitted, which the user has not chosen
   std::optional<std::uint64_t> count;
   std::vector<std::string> keys;
   std::vector<std::string> headers;
@@ -61,7 +61,7 @@ std::expected<void, std::string> check_share_options(const ConsumeOptions& optio
                            "share.auto.offset.reset=earliest` lets a new one begin with the oldest "
                            "record, and `moldau group reset` moves one");
   }
-  if (options.isolation != "read_uncommitted") {
+  if (options.isolation == "read_committed") {
     return std::unexpected("a share group does not take --isolation: run " + set +
                            "share.isolation.level=read_committed`");
   }
@@ -78,6 +78,9 @@ std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options,
   if (!options.share_group.empty()) TRY(check_share_options(options));
   plan.count = options.count;
   plan.read_committed = options.isolation == "read_committed";
+  const bool saves = options.client.json && !is_terminal(STDOUT_FILENO);
+  plan.warn_of_aborted = saves && options.isolation.empty();
+  plan.warn_of_open = saves && plan.read_committed && (options.exit || options.until == "end");
   plan.progress = !options.quiet && !is_terminal(STDOUT_FILENO);
   plan.say_waiting = !options.quiet && is_terminal(STDERR_FILENO);
   plan.filter = TRY(RecordFilter::parse(options.keys, options.headers));
@@ -152,7 +155,7 @@ void add_range(CLI::App& command, ConsumeOptions& options) {
       .add_option("--isolation,--isolation-level", options.isolation,
                   "With read_committed, records of aborted transactions are left out, and a "
                   "partition ends where its first open transaction begins")
-      ->capture_default_str()
+      ->default_str("read_uncommitted")
       ->check(CLI::IsMember({"read_uncommitted", "read_committed"}));
   command.add_option("--count,--max-messages,-n", options.count, "Stop after so many records");
   command
@@ -215,8 +218,9 @@ void add_consume(CLI::App& app, Action& action) {
       "  moldau consume orders --from beginning --exit --isolation read_committed\n"
       "  moldau consume orders --group billing --from beginning >>orders.txt\n"
       "  moldau consume jobs --share-group workers --count 1\n"
-      "  moldau consume orders --from beginning --exit --json >orders.json  # a copy of the topic\n"
-      "  moldau produce copy orders.json --json-lines                       # and back");
+      "  moldau consume orders --from beginning --exit --isolation read_committed --json "
+      ">saved.json\n"
+      "  moldau produce copy saved.json --json-lines");
   command->callback(
       [options, &action] { action = [options] { return with_cluster(*options, &consume); }; });
 }

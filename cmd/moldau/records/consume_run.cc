@@ -66,16 +66,33 @@ rt::Task<ClientResult<void>> ConsumeRun::check_plan() {
 rt::Task<ClientResult<void>> ConsumeRun::read_topics() {
   client::Consumer consumer(
       *cluster_, {.read_committed = plan_.read_committed, .on_failover = tell_of_failover});
+  client::Consumer at_ends(*cluster_, {});  // never polled
   Result result;
   for (const base::TopicName& topic : plan_.topics) {
+    if (result && plan_.warn_of_open) {
+      result = co_await at_ends.assign(topic, plan_.partitions, {.kind = Start::kLatest});
+    }
     if (result) result = co_await consumer.assign(topic, plan_.partitions, plan_.from);
   }
   if (result) result = co_await set_end(consumer);
   while (result && !over(consumer)) result = co_await step(consumer);
+  if (result && !enough()) warn_if_cut_short(consumer, at_ends);
   // Ends the fetch that waits for more.
   co_await cluster_->close();
   co_await consumer.close();
+  co_await at_ends.close();
   co_return result;
+}
+
+void ConsumeRun::warn_if_cut_short(const client::Consumer& consumer,
+                                   const client::Consumer& at_ends) {
+  for (const base::TopicPartition& partition : at_ends.assignment()) {
+    if (consumer.position(partition) >= at_ends.position(partition)) continue;
+    progress_.clear();
+    return print_error("warning: " + partition.to_string() +
+                       " was read only up to an open transaction, and committed records may "
+                       "follow it; `moldau txn describe` shows such transactions");
+  }
 }
 
 // --- In a group ---------------------------------------------------------------------------------
@@ -226,6 +243,12 @@ rt::Task<ClientResult<void>> ConsumeRun::print(client::ConsumedBatch* batch) {
   const base::TopicPartition& partition = batch->partition();
   record::RecordView record;
   base::Offset next = batch->next_offset();
+  if (batch->header().attributes.transactional() && std::exchange(plan_.warn_of_aborted, false)) {
+    progress_.clear();
+    print_error("warning: " + partition.to_string() +
+                " has transactions, and aborted records are printed too; a copy would commit "
+                "them, so save a topic with --isolation read_committed");
+  }
   while (CO_TRY(batch->next(record))) {
     count_read(record);
     if (!try_decode(partition, RecordPart::kKey, record)) {

@@ -29,6 +29,9 @@ struct ConsumePlan {
   std::optional<client::StartAt> until;
   std::optional<std::uint64_t> count;
   bool read_committed = false;
+  // For lines that may be a topic's copy: of transactions that add to it, or cut it short.
+  bool warn_of_aborted = false;
+  bool warn_of_open = false;
   RecordFilter filter;
   std::optional<RecordFormat> format;  // nothing: JSON
   RecordDecoding* decoding = nullptr;  // null: bytes are printed as they are
@@ -55,6 +58,7 @@ class ConsumeRun {
 
   rt::Task<Result> check_plan();
   rt::Task<Result> read_topics();
+  void warn_if_cut_short(const client::Consumer& consumer, const client::Consumer& at_ends);
   rt::Task<Result> read_as_member();
   rt::Task<Result> read_assigned(client::GroupMember& member);
   rt::Task<Result> assign_committed(client::GroupMember& member, client::Consumer& consumer);

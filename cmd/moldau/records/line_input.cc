@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "cmd/moldau/records/misread_text.h"
 #include "rt/work.h"
 
 namespace moldau::cmd {
@@ -81,6 +82,11 @@ std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
         mark.encoding == base::TextEncoding::kUtf16Big) {
       utf16_.emplace(mark.encoding);
     }
+    if (mark.bytes == 0 && !options_.has_zeros && looks_like_utf16(start)) {
+      return std::unexpected(
+          path_ +
+          " is UTF-16 without a byte order mark; save it as UTF-8, or send its bytes with --raw");
+    }
     at_ = scanned_ = fresh = mark.bytes;
   }
   if (!utf16_) return {};
@@ -92,6 +98,15 @@ std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
   return std::unexpected(path_ + " begins as UTF-16 and ends inside a character");
 }
 
+std::expected<void, std::string> LineInput::check_line_ends() const {
+  const std::string_view all(buffer_.get() + at_, end_ - at_);
+  if (options_.keep_cr || options_.raw || lines_ > 0) return {};
+  if (all.contains('\n') || !has_cr_line_ends(all)) return {};
+  return std::unexpected(path_ +
+                         " ends its lines with CR alone; convert it with tr '\\r' '\\n', or send "
+                         "it as one record with --keep-cr");
+}
+
 rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) {
   if (ended_) co_return false;
   if (end_ - at_ > kLineBytesMax) {
@@ -99,6 +114,7 @@ rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) 
                               " bytes; use --file to send a whole file as one record");
   }
   CO_TRY(co_await read_piece(&loop));
+  if (ended_ || end_ - at_ > kLineBytesMax) CO_TRY(check_line_ends());
   co_return !ended_ || at_ < end_;
 }
 

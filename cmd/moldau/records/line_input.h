@@ -1,6 +1,7 @@
 // LineInput reads a file or standard input in large pieces off the loop, so that what was read is
 // sent while a terminal or a pipe is slow, and cuts it into lines. Input that begins with a byte
-// order mark loses it, and is converted to UTF-8 if the mark says UTF-16.
+// order mark loses it, and is converted to UTF-8 if the mark says UTF-16. Text in UTF-16 without a
+// mark, or with CR alone as its line end, is refused before its first line.
 #pragma once
 
 #include <cstddef>
@@ -21,8 +22,9 @@ inline constexpr std::size_t kInputPieceBytes = std::size_t{1} << 20;
 inline constexpr std::size_t kLineBytesMax = std::size_t{64} << 20;
 
 struct LineOptions {
-  bool keep_cr = false;  // of a CRLF
-  bool raw = false;      // and a byte order mark means nothing
+  bool keep_cr = false;    // of a CRLF
+  bool raw = false;        // and a byte order mark means nothing
+  bool has_zeros = false;  // by design, so they are no sign of UTF-16
 };
 
 class LineInput {
@@ -44,11 +46,13 @@ class LineInput {
 
   // "orders.txt, line 17": of the line that next_line() gave last.
   [[nodiscard]] std::string place() const;
+  [[nodiscard]] std::uint64_t lines() const { return lines_; }
 
  private:
   LineInput(int descriptor, std::string path, LineOptions options)
       : descriptor_(descriptor), path_(std::move(path)), options_(options), sniffed_(options.raw) {}
   void make_room();
+  [[nodiscard]] std::expected<void, std::string> check_line_ends() const;
   rt::Task<std::expected<void, std::string>> read_piece(rt::Loop* loop);
   // Converts the bytes from `fresh` on, which were just read.
   std::expected<void, std::string> decode(std::size_t fresh);

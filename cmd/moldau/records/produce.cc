@@ -73,6 +73,7 @@ std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options,
   }
   ProducePlan plan = options.plan;
   plan.key_separator = separator_of(plan.key_separator);
+  plan.lines.has_zeros = plan.key_separator.contains('\0');
   plan.topic = base::TopicName(options.topic);
   plan.producer = producer_options(options);
   plan.progress = !options.quiet;
@@ -144,6 +145,7 @@ rt::Task<int> produce(client::Cluster& cluster, const ProduceOptions& options) {
   if (!values) co_return failed(values.error());
   plan->key_encoding = std::move(*keys);
   plan->value_encoding = std::move(*values);
+  plan->registry = registry->get();
   ProduceRun run(cluster, std::move(*plan));
   const auto done = co_await run.run();
   report(run.result(), options);
@@ -257,7 +259,8 @@ void add_produce(CLI::App& app, Action& action) {
       "  moldau produce orders monday.txt --transactional-id import-monday\n"
       "  moldau produce orders orders.jsonl --schema orders-value\n"
       "  moldau produce images --file photo.jpg --file map.png --file-names --header type=image\n"
-      "  moldau consume orders --from beginning --exit --json | moldau produce copy --json-lines\n"
+      "  moldau consume orders --from beginning --exit --isolation read_committed --json |\n"
+      "    moldau produce copy --json-lines\n"
       "  echo '{\"key\":\"a\",\"value\":\"1\",\"headers\":{\"type\":\"new\"}}' | "
       "moldau produce orders -J");
   command->callback(

@@ -9,6 +9,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
+#include "cmd/moldau/records/misread_text.h"
 #include "rt/sleep.h"
 
 namespace moldau::cmd {
@@ -36,6 +37,13 @@ ProduceRun::ProduceRun(client::Cluster& cluster, ProducePlan plan)
       json_({.keys = plan_.key_encoding.has_value(), .values = plan_.value_encoding.has_value()}),
       progress_(*loop_, plan_.progress),
       began_(loop_->now()) {
+  for (const bool is_key : {true, false}) {
+    std::optional<SchemaEncoding>& encoding = is_key ? plan_.key_encoding : plan_.value_encoding;
+    if (!encoding) continue;
+    encoded_.push_back({.is_key = is_key,
+                        .encoding = &*encoding,
+                        .lines = {*plan_.registry, *encoding, is_key ? "--key-" : "--"}});
+  }
   if (plan_.transaction) {
     transactional_ = std::make_unique<client::TransactionalProducer>(cluster, *plan_.transaction,
                                                                      plan_.producer);
@@ -102,6 +110,9 @@ rt::Task<ClientResult<void>> ProduceRun::send_all() {
   CO_TRY(all_readable(plan_.inputs));
   CO_TRY(all_readable(plan_.files));
   CO_TRY(co_await find_or_create_topic(cluster_, plan_.topic));
+  // A registry that has given a schema is known to respond.
+  target_ = CO_TRY(co_await schema_client::ask_target(cluster_, plan_.topic,
+                                                      encoded_.empty() ? nullptr : plan_.registry));
   if (transactional_ != nullptr) CO_TRY(co_await transactional_->init());
   for (const std::string& path : plan_.inputs) CO_TRY(co_await send_lines(path));
   for (const std::string& path : plan_.files) CO_TRY(co_await send_file(path));
@@ -115,12 +126,17 @@ rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
   for (;;) {
     while (const auto line = input->next_line()) {
       if (of_json && line->find_first_not_of(" \t\r") == std::string_view::npos) continue;
-      check_separator(*input, *line);
+      check_line(*input, *line);
       if (plan_.rate > 0) co_await keep_rate();
-      const auto record = record_of(*line);
+      auto record = record_of(*line);
       if (!record) {
         co_return client::fail(ClientErrorKind::kUsage, input->place() + ": " + record.error());
       }
+      if (record->key_from || record->value_from) CO_TRY(co_await fetch_schemas(&*record));
+      if (const auto encoded = encode(*record); !encoded) {
+        co_return client::fail(ClientErrorKind::kUsage, input->place() + ": " + encoded.error());
+      }
+      for (const std::string& text : target_warnings(*record)) warn(input->place(), text);
       count(*record);
       // Most records need no coroutine of their own.
       if (try_send(*record)) continue;
@@ -149,15 +165,16 @@ rt::Task<ClientResult<void>> ProduceRun::send_file(std::string path) {
     content = std::string_view(*json);
   }
   const std::string name = std::filesystem::path(path).filename();
-  InputRecord record{.record = {.timestamp = now_, .value = base::as_bytes(*content)},
+  InputRecord record{.record = {.timestamp = stamp_, .value = base::as_bytes(*content)},
                      .partition = plan_.partition};
   if (plan_.key) record.record.key = base::as_bytes(*plan_.key);
   if (plan_.names_are_keys) record.record.key = base::as_bytes(name);
   record.record.headers = plan_.headers;
   if (plan_.empty_is_null && content->empty()) record.record.value.reset();
-  if (const auto encoded = encode(record.record); !encoded) {
+  if (const auto encoded = encode(record); !encoded) {
     co_return client::fail(ClientErrorKind::kUsage, path + ": " + encoded.error());
   }
+  for (const std::string& text : target_warnings(record)) warn(path, text);
   count(record);
   CO_TRY(co_await send(record));
   show_progress();
@@ -168,11 +185,10 @@ std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view l
   if (plan_.json_lines) {
     InputRecord read = TRY(json_.parse(line));
     if (plan_.partition || plan_.partitions_anew) read.partition = plan_.partition;
-    if (read.record.timestamp == base::kNoTimestamp) read.record.timestamp = now_;
-    TRY(encode(read.record));
+    if (read.record.timestamp == base::kNoTimestamp) read.record.timestamp = stamp_;
     return read;
   }
-  InputRecord result{.record = {.timestamp = now_, .value = base::as_bytes(line)},
+  InputRecord result{.record = {.timestamp = stamp_, .value = base::as_bytes(line)},
                      .partition = plan_.partition};
   record::NewRecord& record = result.record;
   record.headers = plan_.headers;
@@ -185,30 +201,82 @@ std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view l
     }
   }
   if (plan_.empty_is_null && record.value->empty()) record.value.reset();
-  TRY(encode(record));
   return result;
 }
 
-std::expected<void, std::string> ProduceRun::encode(record::NewRecord& record) {
-  if (!plan_.key_encoding && !plan_.value_encoding) return {};
-  headers_.assign(record.headers.begin(), record.headers.end());
-  for (const bool is_key : {true, false}) {
-    std::optional<SchemaEncoding>& encoding = is_key ? plan_.key_encoding : plan_.value_encoding;
-    std::optional<base::Bytes>& bytes = is_key ? record.key : record.value;
-    if (!encoding || !bytes) continue;
-    const auto encoded = encoding->encode(base::as_text(*bytes));
-    if (!encoded) return std::unexpected((is_key ? "the key " : "the value ") + encoded.error());
-    bytes = *encoded;
-    // Readers would believe the header of the record that this one was decoded from.
-    const std::string_view name = is_key ? serde::kKeySchemaHeader : serde::kValueSchemaHeader;
-    std::erase_if(headers_, [name](const record::NewHeader& each) { return each.key == name; });
+rt::Task<ClientResult<void>> ProduceRun::fetch_schemas(const InputRecord* record) {
+  for (EncodedPart& part : encoded_) {
+    const std::optional<DecodedFrom>& from = part.from(*record);
+    if (!from || !part.lines.misses(from->schema)) continue;
+    const auto fetched = co_await part.lines.fetch(from->schema);
+    if (!fetched) co_return client::fail(ClientErrorKind::kConnection, fetched.error().message);
   }
-  record.headers = headers_;
+  co_return {};
+}
+
+std::expected<void, std::string> ProduceRun::encode(InputRecord& input) {
+  if (encoded_.empty()) return {};
+  headers_.assign(input.record.headers.begin(), input.record.headers.end());
+  for (EncodedPart& part : encoded_) {
+    const auto done = encode(part, input);
+    if (!done) return std::unexpected((part.is_key ? "the key " : "the value ") + done.error());
+  }
+  input.record.headers = headers_;
   return {};
 }
 
-void ProduceRun::check_separator(const LineInput& input, std::string_view line) {
-  if (warned_of_separator_ || plan_.key || line.contains(plan_.key_separator)) return;
+std::expected<void, std::string> ProduceRun::encode(EncodedPart& part, InputRecord& input) {
+  std::optional<base::Bytes>& bytes = part.is_key ? input.record.key : input.record.value;
+  if (!bytes) return {};
+  const std::string_view json = base::as_text(*bytes);
+  const std::string_view name = part.is_key ? serde::kKeySchemaHeader : serde::kValueSchemaHeader;
+  const std::optional<base::Bytes> header = schema_client::last_header(input.record, name);
+  const std::optional<DecodedFrom>& from = part.from(input);
+  if (input.saved && !from && json.starts_with(R"("\u0000\u0000)")) {
+    return std::unexpected("is encoded already; write this file without a subject");
+  }
+  if (input.saved && !part.encoding->options().version &&
+      std::exchange(part.was_decoded, from.has_value()) == !from.has_value()) {
+    return std::unexpected(
+        "had a schema in some lines and none in others; copy such a topic without --decode");
+  }
+  if (from) {
+    DecodedLines::Encoded encoded = TRY(part.lines.encode(json, *from, header));
+    part.bytes = std::move(encoded.bytes);
+    bytes = base::as_bytes(part.bytes);
+    if (encoded.keeps_header) return {};
+  } else {
+    bytes = TRY(part.encoding->encode(json));
+  }
+  // Readers would believe the header of the record that this one was decoded from.
+  std::erase_if(headers_, [name](const record::NewHeader& each) { return each.key == name; });
+  return {};
+}
+
+std::vector<std::string> ProduceRun::target_warnings(const InputRecord& input) {
+  using schema_client::Expectation;
+  const Expectation of_time =
+      input.record.timestamp == now_ ? Expectation::kContent : Expectation::kTimestamp;
+  return warnings_.of(target_, input.record, now_, input.saved ? Expectation::kWholeCopy : of_time);
+}
+
+void ProduceRun::warn(const std::string& place, const std::string& text) {
+  progress_.clear();
+  print_error("warning: " + place + ": " + text);
+}
+
+void ProduceRun::check_line(const LineInput& input, std::string_view line) {
+  if (input.lines() == 1 && !plan_.lines.keep_cr && !plan_.lines.raw && has_cr_line_ends(line)) {
+    warn(input.place(), "a CR alone does not end a line, and stays in the record");
+  }
+  if (plan_.key_separator.empty()) return;
+  if (const std::size_t at = line.find(plan_.key_separator); at != std::string_view::npos) {
+    if (!is_inside_quotes(line, at) || std::exchange(warned_of_quotes_, true)) return;
+    return warn(input.place(),
+                "the line is split inside quotes, since -K does not read CSV; use a separator "
+                "that no key holds, or --json-lines");
+  }
+  if (warned_of_separator_ || plan_.key) return;
   warned_of_separator_ = true;
   progress_.clear();
   print_error(input.place() + " has no key separator \"" + printable(plan_.key_separator) +
@@ -222,7 +290,8 @@ void ProduceRun::count(const InputRecord& record) {
 }
 
 void ProduceRun::look_at_clock() {
-  now_ = plan_.timestamp == base::kNoTimestamp ? loop_->wall_now() : plan_.timestamp;
+  now_ = loop_->wall_now();
+  stamp_ = plan_.timestamp == base::kNoTimestamp ? now_ : plan_.timestamp;
 }
 
 // The n-th record leaves n / rate seconds after the start.

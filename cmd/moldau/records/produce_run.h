@@ -11,9 +11,11 @@
 
 #include "client/transactional_producer.h"
 #include "cmd/moldau/common/progress_line.h"
+#include "cmd/moldau/records/decoded_lines.h"
 #include "cmd/moldau/records/line_input.h"
 #include "cmd/moldau/records/record_json.h"
 #include "cmd/moldau/records/schema_encoding.h"
+#include "schema_client/target.h"
 
 namespace moldau::cmd {
 
@@ -31,6 +33,7 @@ struct ProducePlan {
   std::vector<record::NewHeader> headers;
   std::optional<SchemaEncoding> key_encoding;
   std::optional<SchemaEncoding> value_encoding;
+  schema_client::Registry* registry = nullptr;  // of those two
   std::optional<base::PartitionIndex> partition;
   base::Timestamp timestamp = base::kNoTimestamp;  // that of sending
   double rate = 0;                                 // records a second; 0: no limit
@@ -59,6 +62,19 @@ class ProduceRun {
  private:
   using Result = client::ClientResult<void>;
 
+  // The keys or the values, if they are encoded.
+  struct EncodedPart {
+    bool is_key = false;
+    SchemaEncoding* encoding = nullptr;
+    DecodedLines lines;
+    std::string bytes;                // of the last record
+    std::optional<bool> was_decoded;  // in the saved lines so far
+
+    [[nodiscard]] const std::optional<DecodedFrom>& from(const InputRecord& record) const {
+      return is_key ? record.key_from : record.value_from;
+    }
+  };
+
   rt::Task<Result> send_all();
   rt::Task<Result> send_lines(std::string path);
   rt::Task<Result> send_file(std::string path);
@@ -67,8 +83,12 @@ class ProduceRun {
   rt::Task<Result> commit();
   rt::Task<Result> end_transactions(Result sent);
   [[nodiscard]] std::expected<InputRecord, std::string> record_of(std::string_view line);
-  [[nodiscard]] std::expected<void, std::string> encode(record::NewRecord& record);
-  void check_separator(const LineInput& input, std::string_view line);
+  rt::Task<Result> fetch_schemas(const InputRecord* record);
+  [[nodiscard]] std::expected<void, std::string> encode(InputRecord& input);
+  [[nodiscard]] std::expected<void, std::string> encode(EncodedPart& part, InputRecord& input);
+  void check_line(const LineInput& input, std::string_view line);
+  [[nodiscard]] std::vector<std::string> target_warnings(const InputRecord& input);
+  void warn(const std::string& place, const std::string& text);
   void count(const InputRecord& record);
   void look_at_clock();
   rt::Task<> keep_rate();
@@ -78,15 +98,20 @@ class ProduceRun {
   rt::Loop* loop_;
   ProducePlan plan_;
   JsonRecordReader json_;
+  std::vector<EncodedPart> encoded_;
+  schema_client::Target target_;
+  schema_client::TargetWarnings warnings_;
   std::vector<record::NewHeader> headers_;  // of the record that was encoded last
   // One of the two.
   std::unique_ptr<client::Producer> producer_;
   std::unique_ptr<client::TransactionalProducer> transactional_;
   ProgressLine progress_;
   base::Instant began_;
-  base::Timestamp now_;  // asked once for many records: the clock costs more than all else
+  base::Timestamp now_;    // asked once for many records: the clock costs more than all else
+  base::Timestamp stamp_;  // of records without their own
   ProduceResult result_;
   bool warned_of_separator_ = false;
+  bool warned_of_quotes_ = false;
 };
 
 }  // namespace moldau::cmd

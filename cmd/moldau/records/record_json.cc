@@ -46,11 +46,14 @@ void append_decoded(std::string_view text, std::string& out) {
 }
 
 void append_part(std::string_view name, const std::optional<base::Bytes>& bytes,
-                 std::string_view schema, std::string& out) {
+                 std::string_view schema, std::string_view message, std::string& out) {
   if (!bytes || schema.empty()) return append_member(name, bytes, out);
   out.append("\"").append(name).append("\":");
   append_decoded(base::as_text(*bytes), out);
   out.append(",\"").append(name).append("_schema\":").append(schema);
+  if (message.empty()) return;
+  out.append(",\"").append(name).append("_message\":");
+  append_json_string(message, out);
 }
 
 void append_number(std::string_view member, std::int64_t number, std::string& out) {
@@ -121,9 +124,9 @@ void append_record_json(const base::TopicPartition& partition, const record::Rec
   append_number(",\"offset\":", record.offset.value(), out);
   append_number(",\"timestamp\":", record.timestamp.value(), out);
   out += ',';
-  append_part("key", record.key, schemas.key, out);
+  append_part("key", record.key, schemas.key, schemas.key_message, out);
   out += ',';
-  append_part("value", record.value, schemas.value, out);
+  append_part("value", record.value, schemas.value, schemas.value_message, out);
   out += ",\"headers\":[";
   const char* before = "{";
   if (record.header_count > 0) {
@@ -179,11 +182,11 @@ std::expected<InputRecord, std::string> JsonRecordReader::parse(std::string_view
 
 JsonRecordReader::Failure JsonRecordReader::take(std::string_view name, const json::value& value,
                                                  InputRecord& into) {
+  if (name == "offset") into.saved = true;
   if (name == "topic" || name == "offset") return std::nullopt;
-  if (const bool of_key = name == "key_schema"; of_key || name == "value_schema") {
-    if (of_key ? encoded_.keys : encoded_.values) return std::nullopt;
-    return of_key ? "the key was decoded; name its subject with --key-schema"
-                  : "the value was decoded; name its subject with --schema";
+  if (name == "key_schema" || name == "value_schema" || name == "key_message" ||
+      name == "value_message") {
+    return take_schema(name, value, into);
   }
   if (name.starts_with("key")) return take_bytes(name, value, into.record.key);
   if (name.starts_with("value")) return take_bytes(name, value, into.record.value);
@@ -203,6 +206,31 @@ JsonRecordReader::Failure JsonRecordReader::take(std::string_view name, const js
   }
   return "\"" + std::string(name) +
          "\" is not known; there are key, value, headers, timestamp and partition";
+}
+
+JsonRecordReader::Failure JsonRecordReader::take_schema(std::string_view name,
+                                                        const json::value& value,
+                                                        InputRecord& into) const {
+  const bool of_key = name.starts_with("key");
+  if (!(of_key ? encoded_.keys : encoded_.values)) {
+    return of_key ? "the key was decoded; name its subject with --key-schema"
+                  : "the value was decoded; name its subject with --schema";
+  }
+  if (value.is_null()) return std::nullopt;
+  std::optional<DecodedFrom>& known = of_key ? into.key_from : into.value_from;
+  DecodedFrom& from = known ? *known : known.emplace();
+  const json::string* text = value.if_string();
+  if (name.ends_with("_message")) {
+    if (text == nullptr) return wrong(name, "the name of a Protobuf message");
+    from.message.assign(text->data(), text->size());
+  } else if (const auto id = whole_number<std::int32_t>(value)) {
+    from.schema = *id;
+  } else if (const auto guid = text != nullptr ? serde::parse_guid(*text) : std::nullopt) {
+    from.schema = *guid;
+  } else {
+    return wrong(name, "the id or the GUID of a schema");
+  }
+  return std::nullopt;
 }
 
 JsonRecordReader::Failure JsonRecordReader::take_bytes(std::string_view name,

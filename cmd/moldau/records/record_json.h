@@ -16,6 +16,7 @@
 #include "base/ids.h"
 #include "record/builder.h"
 #include "record/reader.h"
+#include "serde/framing.h"
 
 namespace moldau::cmd {
 
@@ -23,6 +24,9 @@ namespace moldau::cmd {
 struct DecodedSchemas {
   std::string key;
   std::string value;
+  // The full name of a Protobuf message that is not the first of its schema.
+  std::string key_message;
+  std::string value_message;
 };
 
 // Without a line end. What is decoded is written as the JSON that it is, with key_schema or
@@ -30,9 +34,17 @@ struct DecodedSchemas {
 void append_record_json(const base::TopicPartition& partition, const record::RecordView& record,
                         std::string& out, const DecodedSchemas& schemas = {});
 
+struct DecodedFrom {
+  serde::SchemaName schema;
+  std::string message;
+};
+
 struct InputRecord {
   record::NewRecord record;
   std::optional<base::PartitionIndex> partition;
+  bool saved = false;  // the line has an offset, so `consume` has printed it
+  std::optional<DecodedFrom> key_from;
+  std::optional<DecodedFrom> value_from;
 };
 
 class JsonRecordReader {
@@ -55,6 +67,8 @@ class JsonRecordReader {
   using MaybeBytes = std::optional<base::Bytes>;
 
   Failure take(std::string_view name, const boost::json::value& value, InputRecord& into);
+  Failure take_schema(std::string_view name, const boost::json::value& value,
+                      InputRecord& into) const;
   Failure take_bytes(std::string_view name, const boost::json::value& value, MaybeBytes& into);
   Failure take_headers(const boost::json::value& value);
   Failure take_header(const boost::json::object& header);

@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include "base/result.h"
+#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/usage/value_checks.h"
 
 namespace moldau::cmd {
@@ -43,20 +45,26 @@ rt::Task<schema_client::Result<std::optional<SchemaEncoding>>> SchemaEncoding::o
     co_return schema_client::fail(
         ErrorKind::kRefused, "subject " + subject + " is not Protobuf, and so has no messages");
   }
+  for (const serde::Error& part : loaded->schema->unchecked()) {
+    print_error("warning: subject " + subject + ": " + part.text());
+  }
   SchemaEncoding encoding;
   encoding.loaded_ = std::move(*loaded);
-  encoding.subject_ = subject;
-  encoding.message_ = options->message;
+  encoding.options_ = *options;
   co_return encoding;
 }
 
+std::expected<std::string, std::string> SchemaEncoding::payload_of(std::string_view json,
+                                                                   std::string_view message) const {
+  auto payload = loaded_.schema->from_json(json, message);
+  if (payload) return std::move(*payload);
+  return std::unexpected(fmt::format("does not fit version {} of subject {}: {}", loaded_.version,
+                                     subject(), payload.error().text()));
+}
+
 std::expected<base::Bytes, std::string> SchemaEncoding::encode(std::string_view json) {
-  const auto payload = loaded_.schema->from_json(json, message_);
-  if (!payload) {
-    return std::unexpected(fmt::format("does not fit version {} of subject {}: {}", loaded_.version,
-                                       subject_, payload.error().text()));
-  }
-  encoded_ = serde::frame(loaded_.id, *payload);
+  const std::string payload = TRY(payload_of(json, options_.message));
+  encoded_ = serde::frame(loaded_.id, payload);
   return base::as_bytes(encoded_);
 }
 

@@ -31,11 +31,17 @@ class SchemaEncoding {
 
   // Valid until the next call. The error is a clause that follows "the value" or "the key".
   [[nodiscard]] std::expected<base::Bytes, std::string> encode(std::string_view json);
+  // The same without the id. `message` is empty for Protobuf's first.
+  [[nodiscard]] std::expected<std::string, std::string> payload_of(std::string_view json,
+                                                                   std::string_view message) const;
+
+  [[nodiscard]] const EncodingOptions& options() const { return options_; }
+  [[nodiscard]] std::string subject() const { return options_.subject.value_or(""); }
+  [[nodiscard]] const schema_client::LoadedSchema& loaded() const { return loaded_; }
 
  private:
   schema_client::LoadedSchema loaded_;
-  std::string subject_;
-  std::string message_;
+  EncodingOptions options_;
   std::string encoded_;
 };
 

@@ -174,7 +174,9 @@ sql::Result<void> execute_sql(sql::BlockingClient& client, SqlScreen& screen, co
     return sql::fail(sql::ErrorKind::kQuery, "--follow and --into need a query");
   }
   if (plan.enrichment) {
-    return write_into_topic(client, source, screen, *query, *plan.enrichment, plan.quiet);
+    sql::EnrichmentOptions options = *plan.enrichment;
+    if (plan.registry->is_another()) options.other_registry = registry->get();
+    return write_into_topic(client, source, screen, *query, options, plan.quiet);
   }
   if (plan.follow) {
     return sql::follow(source, screen, *query, plan.from, [&] { screen.add_row(*query); });
@@ -225,6 +227,16 @@ std::string_view without_space(std::string_view text) {
   constexpr std::string_view kSpace = " \t\r\n";
   text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
   return text.substr(0, text.find_last_not_of(kSpace) + 1);
+}
+
+// SQLite ends a comment only at an LF. Elsewhere a CR is a space, and does no harm.
+bool has_comment_ended_by_cr(std::string_view text) {
+  for (std::size_t at = 0; (at = text.find("--")) != std::string_view::npos;) {
+    const std::string_view comment = text.substr(at, text.find('\n', at) - at);
+    if (without_space(comment).contains('\r')) return true;
+    text.remove_prefix(at + comment.size());
+  }
+  return false;
 }
 
 void list_sql_tables(rt::Loop& loop, const SqlPlan& plan) {
@@ -279,6 +291,12 @@ int run_sql(rt::Loop& client_loop, const SqlPlan& plan, std::string text) {
   if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
   if (text.contains('\0')) {
     print_error("the query has zero bytes, as a file in UTF-16 does; save it as UTF-8");
+    return kExitUsage;
+  }
+  if (has_comment_ended_by_cr(text)) {
+    print_error(
+        "the query ends its lines with CR alone, so a comment would hide all that follows it; "
+        "convert it with tr '\\r' '\\n'");
     return kExitUsage;
   }
   if (!plan.follow && !plan.enrichment) {

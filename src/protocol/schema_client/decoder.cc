@@ -138,7 +138,9 @@ Result<Decoded> Decoder::decode_known(const Encoded& encoded, std::string& out) 
     const serde::Reader& reader = known->second.reader;
     const base::Bytes payload = serde::payload_of(*framed, scratch_);
     const auto written = reader ? reader(payload, out) : schema.to_json(payload, out);
-    if (written) return Decoded{.schema = framed->schema, .format = schema.format()};
+    if (written) {
+      return Decoded{.schema = framed->schema, .format = schema.format(), .writer = &schema};
+    }
     if (may_be_number(encoded)) return not_framed();
     return fail(ErrorKind::kDoesNotFit, "the bytes do not fit the schema with the " +
                                             serde::describe(framed->schema) + ": " +

@@ -43,6 +43,7 @@ struct DecoderLimits {
 struct Decoded {
   serde::SchemaName schema;
   serde::Format format = serde::Format::kAvro;
+  const serde::Schema* writer = nullptr;  // valid until the next fetch
 };
 
 class Decoder {
