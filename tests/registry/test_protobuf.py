@@ -1,0 +1,126 @@
+"""One Protobuf id means the same messages to every client, and so does a copy of its records."""
+
+import json
+import re
+
+from harness import Cluster, expect, guards
+from registries import (
+    call, consume, decoded, expect_equal, expect_in, framed, ok, put, register, registry_cluster,
+    with_registry,
+)
+
+# In the spelling that 0.9.0 stores.
+FILE = """syntax = "proto3";
+
+message Event {
+  map<string, string> labels = 1;
+
+  message Paid {
+    int64 paid = 1;
+  }
+
+  message Refunded {
+    int64 refunded = 1;
+  }
+}
+"""
+BY_JAVA = FILE.replace("map<string, string> labels = 1;", """repeated .Event.LabelsEntry labels = 1;
+  message LabelsEntry { option map_entry = true; string key = 1; string value = 2; }""")
+ESCAPED = r"""import "confluent/meta.proto"; message A {
+  optional float f = 1 [default = 1e+06, (confluent.field_meta) = { doc: "Stra\303\237e" }]; }"""
+SECOND_NESTED = b"\4\0\2\x08\x07"
+
+
+def post(node, target, text, **more):
+    return call(node, "POST", f"/subjects/{target}",
+                {"schema": text, "schemaType": "PROTOBUF", **more})[1]
+
+
+def served(node, schema_id, query=""):
+    return ok(node, "GET", f"/schemas/ids/{schema_id}{query}")["schema"]
+
+
+def second_for_java(text):
+    return re.findall(r"  message (\w+)", text)[1]
+
+
+@guards
+def test_a_new_id_numbers_messages_as_its_writer_does(folder):
+    with registry_cluster(folder) as cluster:
+        [node] = cluster
+        usual = register(node, "t-value", BY_JAVA, "PROTOBUF")
+        expect_equal(second_for_java(served(node, usual)), "Paid")
+        descriptor = served(node, usual, "?format=serialized")
+        for text in FILE, descriptor, served(node, usual):
+            for target in "t-value/versions", "t-value?normalize=true":
+                expect_equal(post(node, target, text).get("id"), usual)
+        expect_equal(post(node, "t-value/versions", FILE)["schema"], served(node, usual))
+
+        expect_equal(post(node, "t-value?normalize=true", BY_JAVA).get("error_code"), 40403)
+        normal = post(node, "t-value/versions?normalize=true", BY_JAVA)["id"]
+        expect_equal(second_for_java(served(node, normal)), "Refunded")
+        put(cluster, "t", framed(usual, SECOND_NESTED), framed(normal, SECOND_NESTED))
+        expect_equal([one["value"] for one in decoded(cluster, "t")],
+                     [{"paid": 7}, {"refunded": 7}])
+
+        # Java prints the fields of a text that it has read before its messages.
+        register(node, "u-value", served(node, normal), "PROTOBUF")
+        expect_equal(post(node, "u-value", FILE).get("id"), normal)
+        expect_equal(post(node, "u-value", descriptor).get("error_code"), 40403)
+        expect("Event.Paid" not in cluster.run("check", status=None).stdout, "a clear id is named")
+
+
+@guards
+def test_an_old_id_stays_and_is_not_guessed_at(folder):
+    def line(number, subject, text):
+        place = {"subject": subject, "version": 1}
+        value = place | {"id": number, "schemaType": "PROTOBUF", "schema": text}
+        return f"{json.dumps(place | {'magic': 1, 'keytype': 'SCHEMA'})}|{json.dumps(value)}\n"
+
+    with Cluster(folder, 1) as cluster:
+        [node] = cluster
+        cluster.create_topic("_schemas", 1, "--config", "cleanup.policy=compact")
+        cluster.run("produce", "_schemas", "-K", "|",
+                    text=line(1, "t-value", FILE) + line(2, "a", ESCAPED))
+        node.stop()
+        with_registry(cluster).start(node)
+        expect_in('1e06, (confluent.field_meta) = { doc: "Straße" }', served(node, 2))
+        expect_equal(post(node, "a", served(node, 2)).get("id"), 2)
+
+        expect_equal(served(node, 1), FILE)
+        descriptor = served(node, 1, "?format=serialized")
+        for text in FILE, BY_JAVA, descriptor:
+            for query in "", "?normalize=true":
+                expect_equal(post(node, f"t-value/versions{query}", text).get("id"), 1)
+        expect_in("Event.Paid", cluster.run("check", status=None).stdout)
+        put(cluster, "t", framed(1, SECOND_NESTED))
+        expect_in("Event.Refunded", consume(cluster, "t", "--decode", status=1).stderr)
+
+        # The manual's two ways out.
+        ok(node, "DELETE", "/subjects/t-value/versions/1")
+        expect_equal(second_for_java(served(node, register(node, "t-value", FILE, "PROTOBUF"))),
+                     "Paid")
+        ok(node, "DELETE", "/subjects/t-value/versions/1?permanent=true")
+        ok(node, "PUT", "/mode/t-value?force=true", {"mode": "IMPORT"})
+        expect_equal(post(node, "t-value/versions", descriptor, id=1, version=1).get("id"), 1)
+        expect_equal(decoded(cluster, "t")[0]["value"], {"paid": 7})
+
+
+@guards
+def test_a_decoded_copy_has_the_same_messages(folder):
+    text = "\r".join(["package p;", "// the events", "message In { optional uint64 n = 1; }",
+                      "message Out { optional uint64 n = 1 [default = 5]; }",
+                      "message Note { optional string s = 1; }"])
+    payloads = [b"\0\x08" + b"\xff" * 9 + b"\1", b"\2\2\x08\x07\x78\1", b"\2\2", b"\2\4\x0a\1\xdf"]
+    with registry_cluster(folder) as cluster:
+        [node] = cluster
+        schema_id = register(node, "t-value", text, "PROTOBUF")
+        put(cluster, "t", *(framed(schema_id, payload) for payload in payloads))
+        cluster.run("produce", "copy", "--json-lines", "--schema", "t-value",
+                    text=consume(cluster, "t", "--decode", "--json").stdout)
+
+        def values(topic):
+            records = map(json.loads, consume(cluster, topic, "--json").stdout.splitlines())
+            return [one.get("value_base64") or one["value"] for one in records]
+
+        expect_equal(values("copy"), values("t"))
