@@ -44,7 +44,7 @@ def second_for_java(text):
     return re.findall(r"  message (\w+)", text)[1]
 
 
-@guards
+@guards("schema-ids")
 def test_a_new_id_numbers_messages_as_its_writer_does(folder):
     with registry_cluster(folder) as cluster:
         [node] = cluster
@@ -70,7 +70,7 @@ def test_a_new_id_numbers_messages_as_its_writer_does(folder):
         expect("Event.Paid" not in cluster.run("check", status=None).stdout, "a clear id is named")
 
 
-@guards
+@guards("schema-ids")
 def test_an_old_id_stays_and_is_not_guessed_at(folder):
     def line(number, subject, text):
         place = {"subject": subject, "version": 1}
@@ -106,7 +106,7 @@ def test_an_old_id_stays_and_is_not_guessed_at(folder):
         expect_equal(decoded(cluster, "t")[0]["value"], {"paid": 7})
 
 
-@guards
+@guards("schema-ids")
 def test_a_decoded_copy_has_the_same_messages(folder):
     text = "\r".join(["package p;", "// the events", "message In { optional uint64 n = 1; }",
                       "message Out { optional uint64 n = 1 [default = 5]; }",
