@@ -2,6 +2,7 @@
 #include <bit>
 #include <cmath>
 #include <iterator>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -14,6 +15,7 @@
 #include "serde/internal/errors.h"
 #include "serde/protobuf/builtin.h"
 #include "serde/protobuf/encoding.h"
+#include "serde/protobuf/later_names.h"
 #include "serde/protobuf/messages.h"
 
 namespace moldau::serde::protobuf {
@@ -86,8 +88,8 @@ bool is_shortest(std::string_view number) {
 
 class JsonWriter {
  public:
-  JsonWriter(const Types& types, std::string& out, std::size_t bytes_max)
-      : types_(types), out_(out), end_max_(out.size() + bytes_max) {}
+  JsonWriter(const Types& types, std::string& out, std::size_t bytes_max, LaterNames* later)
+      : types_(types), later_(later), out_(out), end_max_(out.size() + bytes_max) {}
 
   [[nodiscard]] bool overflows() const { return out_.size() + skipped_ > end_max_; }
   [[nodiscard]] bool is_inexact() const { return inexact_; }
@@ -103,18 +105,21 @@ class JsonWriter {
     std::string exact;
     std::string unset;
     out_ += '{';
-    for (int i = 0; i < type.field_count(); ++i) {
-      const Field& field = *type.field(i);
-      const Occurrences own = values.of(field.number());
+    const auto put = [&](std::string_view name, const Field& field, Occurrences own) {
       if (!is_shown(field, own)) {
         ++skipped_;
-        continue;
+        return;
       }
       if (own.empty() && field.has_presence()) {
-        unset.append(unset.empty() ? "[\"" : ",\"").append(field.name()) += '"';
+        unset.append(unset.empty() ? "[\"" : ",\"").append(name) += '"';
       }
-      member(field.name());
+      member(name);
       member_value(field, own, exact);
+    };
+    if (later_ != nullptr) later_members(type, values, put);
+    for (int i = 0; later_ == nullptr && i < type.field_count(); ++i) {
+      const Field& field = *type.field(i);
+      put(field.name(), field, values.of(field.number()));
     }
     for (Occurrences rest = values.all(); type.extension_range_count() > 0 && !rest.empty();) {
       const Occurrences own = values.of(rest.front().number);
@@ -141,6 +146,24 @@ class JsonWriter {
   void member(std::string_view name) {
     comma();
     out_.append("\"").append(name).append("\":");
+  }
+
+  template <class Put>
+  void later_members(const pb::Descriptor& type, const Gathered& values, Put put) {
+    std::set<int> unknown;
+    WireField value;
+    for (std::string_view rest = values.unknown(); !rest.empty();) {
+      if (take_field(rest, value, kDepthMax) != nullptr) break;
+      unknown.insert(value.number);
+    }
+    for (const LaterNames::Member& one : later_->members_of(type)) {
+      if (one.written == nullptr && unknown.contains(one.unset->number())) {
+        later_->warn_of_unknown(one);
+        continue;
+      }
+      const Occurrences own = one.written ? values.of(one.written->number()) : Occurrences();
+      put(one.name, own.empty() ? *one.unset : *one.written, own);
+    }
   }
 
   void bytes_member(std::string_view name, std::string_view bytes) {
@@ -255,7 +278,8 @@ class JsonWriter {
       case Field::TYPE_ENUM: {
         const auto* known = field.enum_type()->FindValueByNumber(static_cast<std::int32_t>(low));
         if (known == nullptr) return number(static_cast<std::int32_t>(low));
-        return json::append_string(out_, known->name());
+        return json::append_string(
+            out_, later_ ? later_->name_of(*known) : std::string_view(known->name()));
       }
       default:
         return number(value.bits);
@@ -323,6 +347,7 @@ class JsonWriter {
   }
 
   const Types& types_;
+  LaterNames* later_;  // may be null
   std::string& out_;
   std::size_t end_max_;
   std::size_t skipped_ = 0;  // fields that were not set; they take time too
@@ -344,10 +369,10 @@ bool has_names_of(const Types& types, const pb::Descriptor& other, const pb::Des
 }
 
 Result<void> append_json(const Types& types, const pb::Descriptor& type, std::string_view bytes,
-                         std::string& out) {
+                         std::string& out, LaterNames* later) {
   const std::size_t begin = out.size();
   const std::size_t bytes_max = kJsonBytesBase + kJsonBytesPerByte * bytes.size();
-  JsonWriter writer(types, out, bytes_max);
+  JsonWriter writer(types, out, bytes_max, later);
   const WireField whole{.bytes = bytes};
   writer.message(type, {&whole, 1});
   if (!writer.overflows() && !writer.is_inexact()) return {};

@@ -25,6 +25,8 @@ inline constexpr std::string_view kUnsetMember = "@unset";  // names of fields t
 inline constexpr std::string_view kExactMember = "@exact";  // fields that JSON holds only in part
 inline constexpr std::string_view kUnknownMember = "@unknown";  // fields that the schema lacks
 
+class LaterNames;
+
 // The types of one schema.
 struct Types {
   const pb::DescriptorPool* pool = nullptr;
@@ -39,7 +41,8 @@ struct Types {
                                          std::string_view bytes);
 // `bytes` have passed check_message().
 [[nodiscard]] Result<void> append_json(const Types& types, const pb::Descriptor& type,
-                                       std::string_view bytes, std::string& out);
+                                       std::string_view bytes, std::string& out,
+                                       LaterNames* later = nullptr);
 // Whether `other` has a field for each one that append_json() writes.
 [[nodiscard]] bool has_names_of(const Types& types, const pb::Descriptor& other,
                                 const pb::Descriptor& type, std::string_view bytes);

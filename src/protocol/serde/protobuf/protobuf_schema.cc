@@ -15,6 +15,7 @@
 #include "serde/protobuf/builtin.h"
 #include "serde/protobuf/evolution.h"
 #include "serde/protobuf/indexes.h"
+#include "serde/protobuf/later_names.h"
 #include "serde/protobuf/messages.h"
 #include "serde/protobuf/proto_text.h"
 #include "serde/protobuf/source.h"
@@ -157,10 +158,22 @@ class ProtobufSchema final : public Schema {
   }
 
   [[nodiscard]] Result<void> to_json(base::Bytes payload, std::string& out) const override {
+    return print(payload, out, nullptr);
+  }
+
+  [[nodiscard]] Reader reader(const Schema& latest, Reading& reading) const override {
+    const auto& pool = static_cast<const ProtobufSchema&>(latest).pool_;
+    const auto later = &latest == this ? nullptr : std::make_shared<LaterNames>(pool, reading);
+    return [this, later](base::Bytes payload, std::string& out) {
+      return print(payload, out, later.get());
+    };
+  }
+
+  [[nodiscard]] Result<void> print(base::Bytes payload, std::string& out, LaterNames* later) const {
     const Indexed message = TRY(indexed(payload));
     TRY(check_one_meaning(message));
     const std::size_t begin = out.size();
-    TRY(append_json(types_, *message.type, message.bytes, out));
+    TRY(append_json(types_, *message.type, message.bytes, out, later));
     // from_json() would take such JSON for the first message.
     const pb::Descriptor& first = *messages_file().message_type(0);
     if (message.type != &first && shape_of(*message.type) == Shape::kObject &&
