@@ -192,7 +192,7 @@ rt::Task<RegistryReply> SchemaRegistry::serve_client(ApiContext* shard, RequestC
   question.caller = context;
   RegistryReply reply;
   if (call.route == registry::Route::kForeignIds) {
-    const bool foreign = may_have_foreign_ids(*broker_->image(), broker_->cluster_id(),
+    const bool foreign = may_have_foreign_ids(*shard->image(), broker_->cluster_id(),
                                               registry::topic_of(call.subject));
     reply.response.body = foreign ? "true" : "false";
   } else if (call.route == registry::Route::kSchema && !call.is_heavy() &&

@@ -1,7 +1,6 @@
 // Words what the decoder could not do.
 #include "web/internal/view_decoder.h"
 
-#include <tuple>
 #include <utility>
 
 namespace moldau::web {
@@ -51,7 +50,16 @@ std::optional<Decoding> ViewDecoder::decode(base::Bytes bytes, std::optional<bas
 
 rt::Task<> ViewDecoder::fetch(serde::SchemaName name) {
   ++fetches_;
-  std::ignore = co_await decoder_.fetch(name);  // decode() tells of its error
+  const auto found = co_await decoder_.fetch(name);  // decode() tells of its error
+  if (found && std::holds_alternative<std::int32_t>(name)) found_an_id_ = true;
+}
+
+rt::Task<std::string> ViewDecoder::doubt_about(std::string topic) {
+  if (found_an_id_ && !doubt_) {
+    const auto own = co_await registry_.check_ids_of(std::move(topic));
+    doubt_ = own ? "" : own.error().message;
+  }
+  co_return doubt_.value_or("");
 }
 
 }  // namespace moldau::web

@@ -27,12 +27,16 @@ class ViewDecoder {
   [[nodiscard]] std::optional<Decoding> decode(base::Bytes bytes,
                                                std::optional<base::Bytes> header);
   rt::Task<> fetch(serde::SchemaName name);
+  // Why its records so far may have met the wrong schema; else empty.
+  rt::Task<std::string> doubt_about(std::string topic);
 
  private:
   schema_client::ClusterRegistry registry_;
   schema_client::Decoder decoder_;
   base::Instant made_;
   std::size_t fetches_ = 0;
+  bool found_an_id_ = false;
+  std::optional<std::string> doubt_;
 };
 
 }  // namespace moldau::web

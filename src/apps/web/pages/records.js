@@ -41,6 +41,7 @@ function useScan(url, searches) {
       do {
         const page = await request(withQuery(url, { cursor: scan.next, limit: wanted - scan.items.length }), { signal: own.signal });
         scan = { ...scan, ...page, begun: true, items: [...scan.items, ...page.items], scanned: scan.scanned + page.scanned,
+          schema_warning: scan.schema_warning ?? page.schema_warning,
           field_tests: fieldTests(scan, page), undecoded: scan.undecoded ?? page.undecoded, not_seen: [...new Set([...(scan.not_seen ?? []), ...page.not_seen])] };
         if (running.current === own) setState(scan);
       } while (scan.next && searches && scan.items.length < wanted);
@@ -64,7 +65,7 @@ function useScan(url, searches) {
 function withNewRecords(old, page) {
   if (!old || !page.continued) return { ...page, skipped: 0 };
   return { ...page, items: [...page.items, ...old.items].slice(0, TAIL_RECORDS_MAX), skipped: old.skipped + page.remaining,
-    field_tests: fieldTests(old, page), undecoded: page.undecoded ?? old.undecoded };
+    field_tests: fieldTests(old, page), undecoded: page.undecoded ?? old.undecoded, schema_warning: page.schema_warning ?? old.schema_warning };
 }
 
 function Field({ label, field: stored, absent, above }) {
@@ -313,6 +314,7 @@ export function Records({ topic, style: fixedStyle, missing }) {
       ${searches && !live && !shown.error && html`<${Progress} scan=${scan} />`}
       <${NotSeen} reasons=${shown.not_seen} />
       ${warnings.map((warning) => html`<${Notice}>${sentence(warning)}<//>`)}
+      ${shown.schema_warning && html`<${Notice}>${sentence(shown.schema_warning)}<//>`}
       ${shown.undecoded && html`<${Notice}>Some records were searched only as bytes, because <${Prose} text=${shown.undecoded.replace(/\.?$/, ".")} /><//>`}
       ${shown.error?.status > 0 && records.length > 0 && html`<${Notice}>${format.visible(shown.error.message)}<//>`}
       ${records.length > 0 ? html`<${RecordTable} key=${scan.url} topic=${topic} records=${records} style=${style} />`
