@@ -7,6 +7,7 @@ import decimal
 import io
 import itertools
 import json
+import math
 import random
 import struct
 import uuid
@@ -15,6 +16,7 @@ import avro.compatibility
 import avro.schema
 import driver
 import fastavro
+import java
 
 PRIMITIVES = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"]
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
@@ -148,6 +150,94 @@ class Generator:
             renamed["name"] += "x"
 
 
+class Lookalikes(Generator):
+    """Few names and values, so that the branches of unions look alike."""
+
+    def field(self, depth):
+        name = self.random.choice(["x", "x", "x", "long", "bytes", "map"])
+        return {"name": name, "type": self.schema(depth + 1)}
+
+    def schema(self, depth=0):
+        pick = self.random
+        name = f"T{next(self.numbers)}"
+        choice = pick.randrange(10) if depth < 4 else 9
+        if depth == 0 or choice < 2:
+            branches = [self.schema(depth + 1) for _ in range(pick.randint(2, 6))]
+            return list({one.get("name", one["type"]): one for one in branches
+                         if kind(one) != "union"}.values()) or ["null"]
+        if choice < 4:
+            fields = [self.field(depth) for _ in range(pick.choice([0, 1, 1, 1, 2]))]
+            return {"type": "record", "name": name,
+                    "fields": list({field["name"]: field for field in fields}.values())}
+        if choice == 4:
+            holder, key = pick.choice([("map", "values")] * 3 + [("array", "items")])
+            return {"type": holder, key: self.schema(depth + 1)}
+        exact = {"logicalType": "decimal", "precision": 28, "scale": pick.choice([0, 1, 18])}
+        fixed = {"type": "fixed", "name": name, "size": 12}
+        return pick.choice([
+            *({"type": one} for one in PRIMITIVES * 2), {"type": "bytes", **exact}, fixed | exact,
+            fixed | {"size": 3}, fixed | {"logicalType": "duration"},
+            fixed | {"size": 16, "logicalType": "uuid"},
+            {"type": "enum", "name": name, "symbols": ["AAAA", "NaN"]},
+            {"type": "int", "logicalType": pick.choice(["date", "time-millis"])},
+            {"type": "long", "logicalType": pick.choice(
+                ["time-micros", "timestamp-millis", "timestamp-nanos", "local-timestamp-micros"])}])
+
+    def value(self, schema, depth=0):
+        """Only as fastavro takes it, and without logical types."""
+        pick = self.random
+        if kind(schema) == "map":
+            keys = pick.sample(["x", "long", "bytes", "map", "double"], pick.choice([0, 1, 1, 2]))
+            return {key: self.value(schema["values"])[0] for key in keys}, None
+        if kind(schema) not in ("bytes", "fixed"):
+            return super().value(schema)
+        if "precision" not in schema:
+            return pick.choice([bytes, pick.randbytes])(schema.get("size", 3)), None
+        number = pick.choice([0, 15, -15, 10**28 - 1, pick.randrange(10**28)])
+        size = schema.get("size", number.bit_length() // 8 + 1)
+        return number.to_bytes(size, "big", signed=True), None
+
+    def scalar(self, schema):
+        reals = [0.0, -0.0, 1.5, 0.1, 1e16, 1e-45, 5e-324, math.nan, math.inf, -math.inf]
+        edges = {"int": [0, 15, -(2**31)], "long": [0, 15, 2**53 + 1, 2**63 - 1, -(2**63)],
+                 "float": reals, "double": reals, "string": ["AAAA", "NaN", "1970-01-01", "15"]}
+        usual = super().scalar(schema if kind(schema) == "enum" else kind(schema))
+        return self.random.choice([usual, *edges.get(kind(schema), [])])
+
+
+def odd_schemas():
+    """Spellings that the generators do not make."""
+    def record(*types, **field):
+        fields = [{"name": f"f{i}", "type": one, **field} for i, one in enumerate(types)]
+        return {"type": "record", "name": "a.R", "fields": fields}
+
+    enum = {"type": "enum", "name": "E", "symbols": ["A"], "default": "A", "doc": 'ß😀\u2028"\0'}
+    bare = enum | {"namespace": ""}
+    yield from (record(enum, enum), record("E", enum), record(["null", "a.E"], enum),
+                record(bare, "E"), record(bare, "E", enum, "E"), record({"type": "a.R"}),
+                record(bare) | {"aliases": [".E", "b.S", "S", "S"]},
+                record(enum | {"name": "map"}, "a.map"), record() | {"type": "error"},
+                record("int", order="DESCENDING", aliases=["b", "a"], own={"b": [1.0], "a": None}),
+                record({"type": "string", "avro.java.string": "String", "doc": "d", "size": 1}),
+                record("bytes", default="\xff\0"), record("long", default=2**63 - 1))
+    for default in 1, 1e6, 1e-7, 1e22, 2e23, -0.0, 0.1, "1.5", "NaN":
+        yield record("double", "float", default=default)
+
+
+def holds(ours, theirs, bare=False):
+    """Whether our JSON has their value. It may name branches, and unless `bare` has more fields."""
+    if isinstance(ours, dict) and len(ours) == 1:
+        ((name, inner),) = ours.items()
+        if name in (*PRIMITIVES, "map") or "." in name:
+            return holds(inner, theirs, bare)
+    if isinstance(theirs, dict):
+        return (ours.keys() == theirs.keys() or not bare) and all(
+            holds(ours[key], value, bare) for key, value in theirs.items())
+    if isinstance(theirs, list):
+        return all(holds(*pair, bare) for pair in zip(ours, theirs, strict=True))
+    return ours == (base64.b64encode(theirs).decode() if isinstance(theirs, bytes) else theirs)
+
+
 def places(holder, key):
     yield holder, key
     schema = holder[key]
@@ -204,17 +294,61 @@ class AgainstAvro(driver.DriverTest):
             schema = generator.schema()
             datum, plain = generator.value(schema)
             payload = written(schema, datum)
-            ours = self.ask(schema, payloads=[payload, payload + b"\0"], values=[json.dumps(plain)])
-            self.assertEqual(json.loads(ours["decoded"][0]["json"]), plain, (seed, schema))
-            self.assertIn("error", ours["decoded"][1], seed)
-            encoded = base64.b64decode(ours["encoded"][0]["payload"])
-            # Plain JSON does not say which branch of a union it came from.
-            if not any(isinstance(holder[key], list) for holder, key in places([schema], 0)):
-                self.assertEqual(encoded, payload, (seed, schema))
             cuts = [payload[:size] for size in range(len(payload))][-20:]
-            again, *short = self.ask(schema, payloads=[encoded, *cuts])["decoded"]
-            self.assertEqual(json.loads(again["json"]), plain, (seed, schema))
-            self.assertTrue(all("error" in one for one in short), seed)
+            whole, *wrong = self.ask(schema, payloads=[payload, payload + b"\0", *cuts])["decoded"]
+            self.assertTrue(holds(json.loads(whole["json"]), plain, bare=True), (seed, schema))
+            self.assertTrue(all("error" in one for one in wrong), seed)
+            (encoded,) = self.ask(schema, values=[whole["json"]])["encoded"]
+            self.assertEqual(base64.b64decode(encoded["payload"]), payload, (seed, schema))
+
+    def test_a_decoded_record_is_encoded_as_fastavro_wrote_it(self):
+        for seed in range(2 * driver.SEEDS):
+            generator = Lookalikes(seed)
+            schema = generator.schema()
+            raw = fastavro.parse_schema(json.loads(json.dumps(schema).replace("logicalType", "x")))
+            payloads = [written(raw, generator.value(schema)[0]) for _ in range(20)]
+            texts = [one["json"] for one in self.ask(schema, payloads=payloads)["decoded"]]
+            encoded = self.ask(schema, values=texts)["encoded"]
+            for payload, text, ours in zip(payloads, texts, encoded, strict=True):
+                self.assertEqual(ours, {"payload": base64.b64encode(payload).decode()},
+                                 (seed, schema, text))
+
+    def test_older_records_are_read_as_fastavro_reads_them(self):
+        compared = 0
+        for seed in range(driver.SEEDS):
+            generator = Generator(seed)
+            old = generator.schema()
+            new = copy.deepcopy(old)
+            for holder, key in list(places([new], 0)):
+                if kind(holder[key]) == "record":
+                    generator.change_record(holder[key])
+                    generator.random.shuffle(holder[key]["fields"])
+            payload = written(old, generator.value(old)[0])
+            ours = self.ask(new, writer=old, payloads=[payload])
+            if ours.get("differences") == []:
+                # Our text defines each type before its use, as fastavro demands.
+                theirs = fastavro.schemaless_reader(io.BytesIO(payload), old,
+                                                    json.loads(ours["text"]))
+                self.assertTrue(holds(json.loads(ours["read"][0]), theirs), (seed, ours, theirs))
+                compared += new != old
+        self.assertGreater(compared, driver.SEEDS / 20)
+
+    def test_java_reads_each_text_as_the_schema_that_was_given(self):
+        judge = self.enterContext(java.Judge())
+        generated = [make(seed).schema() for seed in range(driver.SEEDS // 2)
+                     for make in (Generator, Lookalikes)]
+        money = {"a.M": {"type": "fixed", "name": "a.M", "size": 1}}
+        for schema in [*odd_schemas(), ["null", "a.M"], *generated]:
+            with self.subTest(schema):
+                ours = self.ask(schema, references=money)
+                given, stored, normalized = (
+                    judge.avro(text, map(json.dumps, money.values()))
+                    for text in (json.dumps(schema), ours["text"], ours["normalized"]))
+                self.assertNotIn("error", stored)
+                self.assertEqual(stored, given)
+                for theirs in stored, normalized:
+                    found = self.ask(json.loads(theirs["text"]))
+                    self.assertEqual(found["identity"], ours["identity"])
 
     def test_logical_types_are_those_of_fastavro(self):
         decimal.getcontext().prec = 80

@@ -13,6 +13,7 @@
 #include "base/base64.h"
 #include "base/result.h"
 #include "serde/numbering.h"
+#include "serde/reading.h"
 #include "serde/schema.h"
 
 namespace moldau::serde {
@@ -47,9 +48,17 @@ Result<json::object> respond(const json::value& request) {
   const SchemaPtr schema = TRY(parse(format, request.at("schema").as_string(), references));
   if (!schema->missing().empty()) return failure({.message = "A $ref leads to no reference."});
   json::array differences;
+  json::array read;  // the payloads as those of the writer
   bool finds_writer = false;
   if (const json::string& text = request.at("writer").as_string(); !text.empty()) {
     const SchemaPtr writer = TRY(parse(format, text, references));
+    Reading reading;
+    const Reader reader = writer->reader(*schema, reading);
+    for (const json::value& item : request.at("payloads").as_array()) {
+      const std::string payload = base::from_base64(item.as_string()).value_or("");
+      std::string out;
+      if (reader(base::as_bytes(payload), out)) read.emplace_back(out);
+    }
     finds_writer = numbering_fit({schema.get()}, *writer) != NumberingFit::kNone;
     for (const Error& error : schema->cannot_read(*writer)) differences.push_back(failure(error));
   }
@@ -67,6 +76,8 @@ Result<json::object> respond(const json::value& request) {
                       {"identity", schema->text(TextForm::kIdentity)},
                       {"finds_writer", finds_writer},
                       {"differences", differences},
+                      {"read", read},
+                      {"normalized", schema->text(TextForm::kNormalized)},
                       {"decoded", each("payloads", decoded)},
                       {"encoded", each("values", encoded)}};
 }

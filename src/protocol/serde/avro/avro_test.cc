@@ -211,6 +211,64 @@ TEST(Avro, ReadsJsonExactlyOrRefusesIt) {
   }
 }
 
+TEST(Avro, NamesABranchOnlyWhereItsValueDoesNotTell) {
+  const auto two = [](std::string_view type) {
+    return "[" + with_field(R"("long","default":0)") + "," +
+           record(fmt::format(R"({{"name":"a","type":"{}","default":0}})", type), "S") + "]";
+  };
+  const std::string with_map = R"(["string","bytes",{"type":"map","values":"string"}])";
+  const std::pair<std::string, std::string_view> kept[] = {
+      {two("long"), R"({"R":{"a":1}})"},   {two("long"), R"({"S":{"a":1}})"},
+      {two("double"), R"({"a":1})"},       {two("double"), R"({"a":1.0})"},
+      {R"(["int","long"])", "1"},          {R"(["int","long"])", R"({"long":1})"},
+      {R"(["int","long"])", "5000000000"}, {with_map, R"("YWJj")"},
+      {with_map, R"({"bytes":"YWJj"})"},   {with_map, R"({"map":{"bytes":"YWJj"}})"},
+  };
+  for (const auto& [type, text] : kept) EXPECT_EQ(round_trip(type, text), text);
+  for (const char* text : {R"({"a":1})", "{}"}) {
+    EXPECT_TRUE(says(round_trip(two("long"), text), "fits both the record R and the record S"));
+  }
+}
+
+TEST(Avro, HasOneIdentityWhereverATypeIsDefined) {
+  const std::string kind = R"({"type":"enum","name":"E","symbols":["A"]})";
+  const auto identity = [](std::string_view a, std::string_view b,
+                           std::vector<Reference> references = {}) {
+    const std::string fields =
+        fmt::format(R"({{"name":"a","type":{}}},{{"name":"b","type":{}}})", a, b);
+    return schema(record(fields), std::move(references))->text(TextForm::kIdentity);
+  };
+  const std::string_view name = R"("E")";
+  const std::string plain = identity(kind, name);
+  EXPECT_EQ(identity(name, kind), plain);
+  EXPECT_EQ(identity(kind, kind), plain);
+  EXPECT_EQ(identity(name, name, {{"E", schema(kind)}}), plain);
+  EXPECT_NE(identity(name, name, {{"E", schema(R"({"type":"enum","name":"E","symbols":["B"]})")}}),
+            plain);
+  EXPECT_NE(identity(kind, R"("E","doc":"d")"), plain);
+  const std::string hundred = identity(kind, R"("double","default":100)");
+  EXPECT_EQ(identity(kind, R"("double","default":1e2)"), hundred);
+  EXPECT_NE(identity(kind, R"("double","default":10)"), hundred);
+}
+
+TEST(Avro, ParsesABrokenLogicalTypeAndNamesIt) {
+  const std::pair<std::string_view, std::string_view> cases[] = {
+      {R"({"type":"bytes","logicalType":"decimal","precision":"10"})", "a: A decimal needs"},
+      {R"({"type":"bytes","logicalType":"decimal","precision":2,"scale":3})", "from 0 to 2"},
+      {R"({"type":"fixed","name":"F","size":1,"logicalType":"decimal","precision":3})",
+       "must hold"},
+      {R"({"type":"int","logicalType":"timestamp-millis"})", "needs the type long"},
+      {R"({"type":"long","logicalType":"timestamp_millis"})", "as timestamp-millis"},
+      {R"("bytes","logicalType":"decimal","precision":4)", "no effect on a field"},
+      {R"({"type":"string","logicalType":"varchar"})", ""},
+      {R"({"type":"string","logicalType":"uuid"})", ""},
+  };
+  for (const auto& [type, part] : cases) {
+    const std::vector<Error> flaws = schema(with_field(type))->unchecked();
+    EXPECT_TRUE(says(flaws.empty() ? "" : flaws[0].text(), part));
+  }
+}
+
 TEST(Avro, StopsTryingTheBranchesOfUnions) {
   const std::string inner = record(R"({"name":"a","type":["R","S"]})", "S");
   const std::string text = times(80, R"({"a":)") + "1" + times(80, "}");
