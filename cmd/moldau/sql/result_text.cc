@@ -31,6 +31,10 @@ std::string with_point(std::string digits) {
   return digits;
 }
 
+bool is_spelled(const sql::Value& value) {
+  return value.type == CellType::kText || value.type == CellType::kJson;
+}
+
 std::string blob_literal(std::string_view bytes) {
   return "x'" + base::to_hex(base::as_bytes(bytes)) + "'";
 }
@@ -42,7 +46,9 @@ std::string table_cell(const sql::Value& value) {
     case CellType::kInteger:
       return std::to_string(value.integer);
     case CellType::kReal:
-      return with_point(fmt::format("{:.15g}", value.real));
+      return with_point(fmt::format("{}", value.real));
+    case CellType::kDecimal:
+    case CellType::kJson:
     case CellType::kText:
       return printable(value.bytes);
     case CellType::kBlob:
@@ -114,7 +120,7 @@ void ResultText::add(std::span<const sql::Value> row, std::string& out) {
   if (head_written_) return add_table_line(cells, out);
   for (std::size_t i = 0; i < cells.size(); ++i) {
     widths_[i] = std::max(widths_[i], std::min(characters_in(cells[i]), kPaddedWidthMax));
-    if (row[i].type == CellType::kText || row[i].type == CellType::kBlob) has_text_[i] = true;
+    if (is_spelled(row[i]) || row[i].type == CellType::kBlob) has_text_[i] = true;
     held_bytes_ += cells[i].size();
   }
   held_.push_back(std::move(cells));
@@ -163,7 +169,8 @@ void ResultText::add_csv(std::span<const sql::Value> row, std::string& out) cons
     if (&value != row.data()) out += ',';
     if (value.type == CellType::kInteger) out += std::to_string(value.integer);
     if (value.type == CellType::kReal) out += with_point(fmt::format("{}", value.real));
-    if (value.type == CellType::kText) append_csv_text(value.bytes, for_terminal_, out);
+    if (value.type == CellType::kDecimal) out += value.bytes;
+    if (is_spelled(value)) append_csv_text(value.bytes, for_terminal_, out);
     if (value.type == CellType::kBlob) out += blob_literal(value.bytes);
   }
   out += '\n';
@@ -174,13 +181,15 @@ void ResultText::add_json(std::span<const sql::Value> row, std::string& out) con
     const sql::Value& value = row[i];
     out += i == 0 ? '{' : ',';
     out += columns_[i];
-    const bool text = value.type == CellType::kText && is_utf8(base::as_bytes(value.bytes));
-    if (!text && (value.type == CellType::kText || value.type == CellType::kBlob)) {
+    const bool text = is_spelled(value) && is_utf8(base::as_bytes(value.bytes));
+    if (!text && (is_spelled(value) || value.type == CellType::kBlob)) {
       out += "_base64\":\"" + base::to_base64(value.bytes) + '"';
       continue;
     }
     out += "\":";
-    if (text) {
+    if (value.type == CellType::kDecimal || value.type == CellType::kJson) {
+      out += value.bytes;
+    } else if (text) {
       append_json_string(value.bytes, out);
     } else if (value.type == CellType::kInteger) {
       out += std::to_string(value.integer);

@@ -9,9 +9,11 @@
 #include "base/nearest_word.h"
 #include "base/result.h"
 #include "schema_client/latest_versions.h"
+#include "sql/internal/arithmetic.h"
 #include "sql/internal/doubts.h"
 #include "sql/internal/probes.h"
 #include "sql/internal/query_names.h"
+#include "sql/internal/rewrite.h"
 #include "sql/internal/stateless.h"
 #include "sql/internal/statistics.h"
 #include "sql/internal/tokens.h"
@@ -35,6 +37,8 @@ constexpr std::size_t kKeysWorthRehearsal = 16;
 constexpr std::uint64_t kRecordsToMissField = 1000;
 // SQLITE_QueryFlattener, which sqlite3.h does not name.
 constexpr unsigned kFlattener = 1;
+// SQLITE_BloomFilter. That of SQLite 3.40 goes by the length of a text, whatever its collation.
+constexpr unsigned kBloomFilter = 0x80000;
 
 bool same_but_for_case(const std::string& a, const std::string& b) {
   return sqlite3_stricmp(a.c_str(), b.c_str()) == 0;
@@ -95,6 +99,8 @@ struct Query::State {
   Result<void> open();
   Result<void> check_one_query(std::string_view sql);
   Result<void> review(std::string_view body);
+  Result<internal::Rewritten> rewritten(std::string_view body) const;
+  std::string made_exact(std::string_view body);
   Result<std::string> with_indexes(std::string_view body);
   void raise_doubts(bool at_end);
   Result<void> compile(std::string_view sql);
@@ -109,6 +115,7 @@ struct Query::State {
 
   internal::Context context;
   internal::Functions functions;
+  internal::Arithmetic arithmetic{functions};
   internal::JsonFields fields;
   internal::Decoding decoding;
   internal::CopiedHeaders copied_headers;
@@ -120,6 +127,8 @@ struct Query::State {
   std::vector<internal::Doubt> doubts;  // that have not been raised
   bool stepped = false;
   std::vector<std::string> columns;
+  std::vector<bool> loose;          // as in Rewritten; empty if the query runs as it is written
+  std::vector<std::string> digits;  // by column, for bytes()
   std::vector<base::TopicName> topics;
   bool listed = false;
   std::set<std::string> added;  // "schema.topic"
@@ -275,6 +284,8 @@ Result<void> Query::State::open() {
   database = TRY(internal::open_database());
   TRY(functions.open(database.get()));
   TRY(tables.install(database.get()));
+  sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), kBloomFilter);
+  TRY(arithmetic.install());
   TRY(fields.install());
   TRY(decoding.install());
   TRY(probes.install());
@@ -327,27 +338,48 @@ Result<void> Query::State::review(std::string_view body) {
   return {};
 }
 
+Result<internal::Rewritten> Query::State::rewritten(std::string_view body) const {
+  internal::Rewritten found = TRY(internal::rewrite_query(body, topics));
+  TRY(internal::prepare(database.get(), "EXPLAIN QUERY PLAN " + found.sql));
+  return found;
+}
+
+std::string Query::State::made_exact(std::string_view body) {
+  Result<internal::Rewritten> found = rewritten(body);
+  probes.exact = found.has_value();
+  if (found) {
+    if (sqlite3_stmt_isexplain(statement.get()) == 0) loose = std::move(found->loose);
+    return std::move(found->sql);
+  }
+  doubts.insert(
+      doubts.begin(),
+      {.warning = "this query runs with decimals as doubles, times as text and true as 1, "
+                  "since it cannot be made exact (" +
+                  found.error().message + "); write that part more simply"});
+  return std::string(body);
+}
+
 // A query that would read a topic again and again gets probes. If that is not enough, SQLite is
 // kept from dissolving subqueries, whose rows it can index by itself.
 Result<std::string> Query::State::with_indexes(std::string_view body) {
   const auto repeats = [this](const internal::PlanSummary& plan) {
     return context.continuous ? plan.whole_passes : plan.repeated_passes;
   };
-  std::string best(body);
+  std::string best = made_exact(body);
   internal::PlanSummary plan = TRY(internal::plan_of(database.get(), best));
   if (repeats(plan) == 0) return best;
-  const std::string probed = probes.added_to(body);
+  std::string probed = probes.added_to(body);
+  if (probes.exact) probed = rewritten(probed).value_or(internal::Rewritten{.sql = best}).sql;
   if (const auto other = internal::plan_of(database.get(), probed);
       other && repeats(*other) < repeats(plan)) {
     best = probed;
     plan = *other;
   }
-  // The automatic indexes of SQLite 3.40 lose rows under COLLATE RTRIM.
-  if (repeats(plan) == 0 || context.continuous || tables.narrowing.collates) return best;
-  sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), kFlattener);
+  if (repeats(plan) == 0 || context.continuous) return best;
+  sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), kBloomFilter | kFlattener);
   const auto other = internal::plan_of(database.get(), best);
   if (!other || other->automatic_indexes <= plan.automatic_indexes) {
-    sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), 0U);
+    sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), kBloomFilter);
   }
   return best;
 }
@@ -501,24 +533,40 @@ Result<bool> Query::step() {
 }
 
 Value Query::value(std::size_t column) const {
-  sqlite3_stmt* statement = state_->statement.get();
-  const auto index = static_cast<int>(column);
-  switch (sqlite3_column_type(statement, index)) {
-    case SQLITE_INTEGER:
-      return {.type = Value::Type::kInteger, .integer = sqlite3_column_int64(statement, index)};
-    case SQLITE_FLOAT:
-      return {.type = Value::Type::kReal, .real = sqlite3_column_double(statement, index)};
-    case SQLITE_TEXT:
-      return {.type = Value::Type::kText, .bytes = internal::column_text(statement, index)};
-    case SQLITE_BLOB:
-      return {.type = Value::Type::kBlob, .bytes = internal::column_text(statement, index)};
-    default:
+  using internal::Kind;
+  using internal::Typed;
+  sqlite3_value* cell = sqlite3_column_value(state_->statement.get(), static_cast<int>(column));
+  const bool loose = !state_->loose.empty() && state_->loose[column];
+  const Typed found = loose ? Typed::unboxed(cell) : Typed::plain(cell);
+  switch (found.kind) {
+    case Kind::kNull:
       return {};
+    case Kind::kInteger:
+      return {.type = Value::Type::kInteger, .integer = found.integer};
+    case Kind::kReal:
+      return {.type = Value::Type::kReal, .real = found.real};
+    case Kind::kDecimal:
+    case Kind::kFraction:
+      return {.type = Value::Type::kDecimal, .bytes = found.text};
+    case Kind::kBoolean:
+    case Kind::kContainer:
+      return {.type = Value::Type::kJson, .bytes = found.text};
+    case Kind::kBlob:
+      return {.type = Value::Type::kBlob, .bytes = found.text};
+    default:
+      return {.type = Value::Type::kText, .bytes = found.text};
   }
 }
 
 std::optional<base::Bytes> Query::bytes(std::size_t column) const {
-  return internal::column_bytes(state_->statement.get(), static_cast<int>(column));
+  const Value found = value(column);
+  if (found.type == Value::Type::kNull) return std::nullopt;
+  const bool real = found.type == Value::Type::kReal;
+  if (!real && found.type != Value::Type::kInteger) return base::as_bytes(found.bytes);
+  state_->digits.resize(state_->columns.size());
+  state_->digits[column] =
+      real ? internal::text_of_real(found.real) : std::to_string(found.integer);
+  return base::as_bytes(state_->digits[column]);
 }
 
 void Query::warn(std::string_view subject, const std::string& text) {

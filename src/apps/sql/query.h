@@ -19,11 +19,19 @@ class CopiedHeaders;
 }  // namespace internal
 
 struct Value {
-  enum class Type : std::uint8_t { kNull, kInteger, kReal, kText, kBlob };
+  enum class Type : std::uint8_t {
+    kNull,
+    kInteger,
+    kReal,
+    kText,
+    kBlob,
+    kDecimal,  // a number of JSON that is no integer of 64 bits
+    kJson,     // a field that is true, false, an array or an object
+  };
   Type type = Type::kNull;
   std::int64_t integer = 0;
   double real = 0;
-  std::string_view bytes;  // of text, which need not be UTF-8, or of a blob
+  std::string_view bytes;  // of the last four; text need not be UTF-8
 };
 
 // Takes the first statement, with its semicolon, from the text; nothing while it is incomplete.
@@ -48,7 +56,7 @@ class Query {
   [[nodiscard]] std::vector<base::TopicName> topics() const;
   // False after the last row. The error names the records that the query was at.
   [[nodiscard]] Result<bool> step();
-  // Both are valid until the next step(). bytes() gives a number as its digits.
+  // Both are valid until the next step(). bytes() gives a number with all its digits.
   [[nodiscard]] Value value(std::size_t column) const;
   [[nodiscard]] std::optional<base::Bytes> bytes(std::size_t column) const;
   // Tells the Observer, once for each subject.

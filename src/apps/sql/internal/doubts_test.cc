@@ -31,7 +31,6 @@ TEST(Doubts, AreRaisedForWhatMisleads) {
       {R"(SELECT sum("amount") FROM t)", R"("amount" is no column)"},
       {"SELECT value ->> 'nmae' FROM t", "has the field 'nmae'"},
       {"SELECT value ->> 'twice' FROM t", "more than once"},
-      {"SELECT value ->> 'big' FROM t", "more than 64 bits"},
       {"SELECT 1 FROM t WHERE timestamp > unixepoch() - 3600", "looks like seconds"},
       {"SELECT 1 FROM t WHERE timestamp BETWEEN 1769860000 AND 1769869999", "looks like seconds"},
       {"SELECT 1 FROM t WHERE timestamp > strftime('%s', 'now') - 60", "looks like seconds"},

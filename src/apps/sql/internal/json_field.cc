@@ -67,7 +67,8 @@ bool append_as_json(std::string& out, const Call& call, std::size_t argument) {
   }
   if (sqlite3_value_subtype(value) == kJsonSubtype) {
     // Whether a later path leads into it depends on SQLite's version.
-    if (argument + 1 < call.arguments.size() || text.contains('\\')) return false;
+    const bool has_parts = text.starts_with('{') || text.starts_with('[');
+    if ((has_parts && argument + 1 < call.arguments.size()) || text.contains('\\')) return false;
     out += text;
     return walk_json(text);
   }
@@ -211,11 +212,6 @@ Result<void> JsonFields::give_number(sqlite3_context* result, std::string_view j
     sqlite3_result_int64(result, number);
     return {};
   }
-  if (next == end && !functions_->has_warned("rounded")) {
-    functions_->warn("rounded", "the number " + excerpt_of(json) +
-                                    " has more than 64 bits and is rounded; -> in place of ->> "
-                                    "gives its digits as text");
-  }
   // SQLite rounds in a way of its own, and the field has to equal the same digits in the query.
   sqlite3_stmt* convert = TRY(functions_->builtin("CAST(? AS REAL)"));
   sqlite3_bind_text64(convert, 1, json.data(), json.size(), SQLITE_STATIC, SQLITE_UTF8);
@@ -223,16 +219,30 @@ Result<void> JsonFields::give_number(sqlite3_context* result, std::string_view j
   return {};
 }
 
+std::string_view JsonFields::text_of_string(std::string_view json) {
+  const std::string_view text = json.substr(1, json.size() - 2);
+  if (!text.contains('\\')) return text;
+  scratch_.clear();
+  base::append_json_unescaped(scratch_, text);
+  return scratch_;
+}
+
+void JsonFields::give_in(sqlite3_context* result, Form form, std::string_view json) {
+  if (json.empty() || json[0] == 'n') return;
+  if (json[0] == '"') return forms_.give(result, form, {Kind::kText, text_of_string(json)});
+  if (json[0] <= '9') return forms_.give(result, form, Typed::number(json));
+  if (json[0] == 't' || json[0] == 'f') {
+    return forms_.give(result, form, {Kind::kBoolean, json, json[0] == 't' ? 1 : 0});
+  }
+  scratch_.clear();
+  append_plain_json(scratch_, json, Respell::kAll);
+  forms_.give(result, form, {Kind::kContainer, scratch_});
+}
+
 Result<void> JsonFields::give(sqlite3_context* result, std::string_view json, bool typed) {
   if (json.empty() || json[0] == 'n') return {};
   if (json[0] == '"') {
-    std::string_view text = json.substr(1, json.size() - 2);
-    if (text.contains('\\')) {
-      scratch_.clear();
-      base::append_json_unescaped(scratch_, text);
-      text = scratch_;
-    }
-    give_text(result, text);
+    give_text(result, text_of_string(json));
   } else if (json[0] == '{' || json[0] == '[') {
     give_json(result, json);
     if (typed) sqlite3_result_subtype(result, kJsonSubtype);
@@ -360,6 +370,10 @@ Result<void> JsonFields::install_readers() {
   TRY(functions_->define("json_extract", -1, [this](const Call& call) { return extract(call); }));
   TRY(functions_->define("->>", 2, [this](const Call& call) -> Result<void> {
     return give(call.result, TRY(find(call)), false);
+  }));
+  TRY(functions_->define("moldau_field", 3, [this](const Call& call) -> Result<void> {
+    give_in(call.result, form_in(call), TRY(find({.arguments = call.arguments.subspan(1)})));
+    return {};
   }));
   return functions_->define("->", 2, [this](const Call& call) -> Result<void> {
     const std::string_view json = TRY(find(call));

@@ -10,6 +10,7 @@
 
 #include "sql/internal/functions.h"
 #include "sql/internal/json_walk.h"
+#include "sql/internal/typed.h"
 
 namespace moldau::sql::internal {
 
@@ -56,7 +57,7 @@ class JsonFields {
 
   // A field counts as sought in so many documents.
   JsonFields(Functions& functions, std::uint64_t sought_after)
-      : functions_(&functions), sought_after_(sought_after) {}
+      : functions_(&functions), forms_(functions), sought_after_(sought_after) {}
 
   [[nodiscard]] Result<void> install();
 
@@ -66,6 +67,8 @@ class JsonFields {
   [[nodiscard]] Result<std::string_view> find(const Document& document, std::string_view path);
   // A string as its text, a number as such, an object or an array as JSON.
   [[nodiscard]] Result<void> give(sqlite3_context* result, std::string_view json, bool typed);
+  // With all its digits and its type, for a rewritten query.
+  void give_in(sqlite3_context* result, Form form, std::string_view json);
   void note_decoded(std::string_view json);
   void note_text(std::string_view name, std::string_view text);
 
@@ -87,6 +90,8 @@ class JsonFields {
   [[nodiscard]] const Document* walked(std::string_view bytes);
   void note(Field& field, unsigned held, std::size_t size);
   [[nodiscard]] Result<std::string_view> find(const Call& call);
+  // Valid until the next call.
+  [[nodiscard]] std::string_view text_of_string(std::string_view json);
   void give_json(sqlite3_context* result, std::string_view json);
   [[nodiscard]] Result<void> give_number(sqlite3_context* result, std::string_view json);
   [[nodiscard]] Result<void> extract(const Call& call);
@@ -96,6 +101,7 @@ class JsonFields {
   [[nodiscard]] Result<void> install_readers();
 
   Functions* functions_;
+  Forms forms_;
   std::uint64_t sought_after_;
   // A row mostly takes several fields from each of a few documents.
   std::array<Document, 4> documents_;

@@ -20,9 +20,13 @@ enum class Part : std::uint8_t {
   kPath,
   kDocument,
   kRoot,
+  // For a rewritten query, in Form::kLoose.
+  kLooseValue,
+  kLooseAtom,
 };
 constexpr const char* kJsonTableSchema =
-    "CREATE TABLE x(key, value, type, atom, id, parent, fullkey, path, json HIDDEN, root HIDDEN)";
+    "CREATE TABLE x(key, value, type, atom, id, parent, fullkey, path, json HIDDEN, root HIDDEN, "
+    "moldau_value HIDDEN, moldau_atom HIDDEN)";
 
 struct JsonTable : sqlite3_vtab {
   Functions* functions = nullptr;
@@ -84,6 +88,9 @@ class JsonPass : public sqlite3_vtab_cursor {
   Result<void> give(sqlite3_context* result, Part part) {
     if (part == Part::kValue || (part == Part::kAtom && !is_container(current_))) {
       return table().fields->give(result, current_, true);
+    }
+    if (part == Part::kLooseValue || (part == Part::kLooseAtom && !is_container(current_))) {
+      table().fields->give_in(result, Form::kLoose, current_);
     }
     if (part == Part::kName && has_name()) give_name(result, levels_.back());
     if (part == Part::kType) give_text(result, json_type_of(current_));
@@ -192,7 +199,7 @@ int plan_json_pass(sqlite3_vtab*, sqlite3_index_info* info) {
   for (int i = 0; i < info->nConstraint; ++i) {
     const auto& condition = info->aConstraint[i];
     const int argument = condition.iColumn - static_cast<int>(Part::kDocument);
-    if (argument < 0 || condition.op != SQLITE_INDEX_CONSTRAINT_EQ) continue;
+    if (argument < 0 || argument > 1 || condition.op != SQLITE_INDEX_CONSTRAINT_EQ) continue;
     const auto at = static_cast<std::size_t>(argument);
     if (condition.usable != 0) given[at] = i;
     pending[at] = given[at] < 0;

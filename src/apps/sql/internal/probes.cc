@@ -8,7 +8,11 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "sql/internal/digits.h"
+#include "sql/internal/instant.h"
+#include "sql/internal/rewrite.h"
 #include "sql/internal/tokens.h"
+#include "sql/internal/typed.h"
 
 namespace moldau::sql::internal {
 namespace {
@@ -110,19 +114,30 @@ std::vector<Equality> equalities_in(const std::vector<Token>& tokens) {
   return found;
 }
 
+std::string spelling_for_mark(double real) {
+  const bool whole = real == std::floor(real) && real >= -0x1p63 && real < 0x1p63;
+  // So many digits has a real that is compared as text.
+  return whole ? std::to_string(static_cast<std::int64_t>(real)) : fmt::format("{:.15g}", real);
+}
+
+// Empty for a value that has only one spelling.
+std::string spelling_for_mark(const Typed& value) {
+  if (value.kind == Kind::kInteger) return std::to_string(value.integer);
+  if (value.kind == Kind::kReal) return spelling_for_mark(value.real);
+  std::string key;
+  if (const auto instant = Instant::of(value.text)) instant->append_sort_key(key);
+  const Digits digits = Digits::of(value.text);
+  if (!digits.complete) return key;
+  const auto integer = digits.is_whole() ? digits.truncated() : std::nullopt;
+  return integer ? std::to_string(*integer) : spelling_for_mark(digits.beside_integers());
+}
+
 }  // namespace
 
 Mark with_value(Mark mark, sqlite3_value* value) {
-  const int type = sqlite3_value_numeric_type(value);
-  std::string digits;
-  if (type == SQLITE_INTEGER) digits = std::to_string(sqlite3_value_int64(value));
-  if (type == SQLITE_FLOAT) {
-    const double real = sqlite3_value_double(value);
-    const bool whole = real == std::floor(real) && real >= -0x1p63 && real < 0x1p63;
-    // So many digits has a real that is compared as text.
-    digits = whole ? std::to_string(static_cast<std::int64_t>(real)) : fmt::format("{:.15g}", real);
-  }
-  const std::string_view bytes = digits.empty() ? Call{.arguments = {&value, 1}}.text(0) : digits;
+  const Typed given = Typed::plain(value);
+  const std::string spelling = spelling_for_mark(given);
+  const std::string_view bytes = spelling.empty() ? given.text : spelling;
   const std::uint64_t mixed =
       static_cast<std::uint64_t>(mark) * 31 + std::hash<std::string_view>()(bytes);
   return static_cast<Mark>(mixed | 1);
@@ -139,7 +154,8 @@ Result<std::size_t> Probes::number_of(const std::string& expression) {
   if (expressions_.size() == kProbedExpressionsMax) return fail(ErrorKind::kQuery, "too many");
   // WHERE refuses an aggregate.
   TRY(prepare(functions_->database(), "SELECT 1 WHERE " + expression));
-  Statement statement = TRY(prepare(functions_->database(), "SELECT " + expression));
+  const std::string computed = exact ? TRY(rewrite_expression(expression)) : expression;
+  Statement statement = TRY(prepare(functions_->database(), "SELECT " + computed));
   const std::string name = fmt::format("{}{}", kProbeFunction, expressions_.size());
   TRY(functions_->define(name.c_str(), 2, [](const Call& call) -> Result<void> {
     sqlite3_result_int(call.result, 1);

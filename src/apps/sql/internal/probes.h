@@ -38,6 +38,9 @@ class Probes {
   [[nodiscard]] Result<std::optional<Mark>> mark_of(const base::TopicName& topic, const Row& row,
                                                     const Probe& probe);
 
+  // Whether the query will be rewritten (rewrite.h): a mark has to be computed as the query does.
+  bool exact = true;
+
  private:
   // The expression has ?1 for its column.
   [[nodiscard]] Result<std::size_t> number_of(const std::string& expression);

@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "sql/internal/arithmetic.h"
 
 namespace moldau::sql::internal {
 namespace {
@@ -19,6 +20,10 @@ struct ValueBudget {
 
 struct Statistic {
   const char* name = "";
+  Form form = Form::kPlain;  // of its result
+  // Of a sum: what divides it by the count, and whether it is 0.0 for no rows.
+  char division = 0;
+  bool total = false;
   // Of a percentile: the argument that means the greatest value. The median has none.
   double whole = 0;
   bool discrete = false;
@@ -28,16 +33,90 @@ struct Statistic {
 
   Functions* functions = nullptr;
   std::shared_ptr<ValueBudget> budget;
+  std::shared_ptr<Arithmetic> arithmetic;
 };
 
+Result<void> check_is_number(const Statistic& what, const Typed& value) {
+  if (value.is_number() || (value.kind != Kind::kBlob && Digits::of(value.text).complete))
+    return {};
+  return fail(ErrorKind::kRecord,
+              fmt::format("{}() takes numbers, not {}", what.name, excerpt_of(value.text)));
+}
+
+double double_of(const Typed& value) {
+  if (value.is_integer()) return static_cast<double>(value.integer);
+  return value.kind == Kind::kReal ? value.real : Digits::of(value.text).nearest();
+}
+
+class Sum {
+ public:
+  explicit Sum(const Statistic& what) : what_(&what) {}
+
+  Result<void> add(const Typed& value, const Call&) {
+    change(value, 1);
+    return {};
+  }
+
+  void remove(const Typed& value) { change(value, -1); }
+
+  void give(sqlite3_context* result) const {
+    if (count_ == 0 && !what_->total) return;
+    Arithmetic& arithmetic = *what_->arithmetic;
+    const bool whole = fractions_ == 0 && !what_->total && what_->division == 0;
+    if (whole && exact_.sign() == 0) return sqlite3_result_int64(result, integers_);
+    std::optional sum = Number{decimals_ > 0 ? Number::Type::kDecimal
+                               : whole       ? Number::Type::kInteger
+                                             : Number::Type::kFraction,
+                               Decimal(integers_) += exact_};
+    if (reals_ > 0) {
+      sum = arithmetic.computed(*sum, '+',
+                                {.type = Number::Type::kReal, .real = static_cast<double>(real_)});
+    }
+    if (sum && what_->division != 0)
+      sum = arithmetic.computed(*sum, what_->division, {.exact = Decimal(count_)});
+    if (sum) arithmetic.give(result, what_->form, *sum);
+  }
+
+ private:
+  void change(const Typed& value, int sign) {
+    count_ += sign;
+    std::int64_t next = 0;
+    if (value.is_integer() &&
+        !(sign > 0 ? __builtin_add_overflow(integers_, value.integer, &next)
+                   : __builtin_sub_overflow(integers_, value.integer, &next))) {
+      integers_ = next;
+      return;
+    }
+    const Number number = what_->arithmetic->number_of(value);
+    if (number.type != Number::Type::kInteger) fractions_ += sign;
+    if (number.type == Number::Type::kDecimal) decimals_ += sign;
+    if (number.is_real()) reals_ += sign;
+    real_ = reals_ > 0 ? real_ + sign * number.real : 0;
+    exact_ += sign > 0 ? number.exact : -number.exact;
+  }
+
+  const Statistic* what_;
+  // The sum is that of these three.
+  std::int64_t integers_ = 0;
+  Decimal exact_;
+  long double real_ = 0;
+  std::int64_t count_ = 0;
+  std::int64_t fractions_ = 0;  // all that are no integers, with the next two
+  std::int64_t decimals_ = 0;
+  std::int64_t reals_ = 0;
+};
+
+// Doubles are ordered as the numbers that they are nearest to, and most spell theirs. So they find
+// a rank, and the longer numbers matter only among equal doubles.
 class Percentile {
  public:
   explicit Percentile(const Statistic& what) : what_(&what) {}
   Percentile(const Percentile&) = delete;
   Percentile& operator=(const Percentile&) = delete;
-  ~Percentile() { what_->budget->held -= values_.size(); }
+  ~Percentile() { what_->budget->held -= values_.size() + long_.size() * kLongNumberCost; }
 
-  Result<void> add(double number, const Call& call) {
+  Result<void> add(const Typed& value, const Call& call) {
+    TRY(check_is_number(*what_, value));
     if (call.arguments.size() > 1) TRY(take_share(call.arguments[1]));
     if (what_->budget->held >= what_->budget->most) {
       return fail(ErrorKind::kFailed,
@@ -46,48 +125,103 @@ class Percentile {
                               what_->budget->most));
     }
     ++what_->budget->held;
-    values_.push_back(number);
-    whole_ = whole_ && sqlite3_value_type(call.arguments[0]) == SQLITE_INTEGER &&
-             std::abs(number) < 0x1p53;
+    values_.push_back(double_of(value));
+    if (std::optional<Decimal> exact = unless_spelled(value)) {
+      long_.push_back({values_.back(), *std::move(exact)});
+      what_->budget->held += kLongNumberCost;
+    }
+    if (!value.is_integer() && type_ < Number::Type::kDecimal) {
+      type_ = std::max(type_, what_->arithmetic->number_of(value).type);
+    }
     return {};
   }
 
-  void remove(double number) {
-    const auto found = std::ranges::find(values_, number);
-    if (found == values_.end()) return;
-    *found = values_.back();
-    values_.pop_back();
-    --what_->budget->held;
+  void remove(const Typed& value) {
+    const auto drop = [this](auto& all, auto found, std::size_t cost) {
+      if (found == all.end()) return;
+      std::swap(*found, all.back());
+      all.pop_back();
+      what_->budget->held -= cost;
+    };
+    drop(values_, std::ranges::find(values_, double_of(value)), 1);
+    if (const std::optional<Decimal> exact = unless_spelled(value)) {
+      const auto same = [&sought = *exact](const LongNumber& one) {
+        return (one.exact - sought).sign() == 0;
+      };
+      drop(long_, std::ranges::find_if(long_, same), kLongNumberCost);
+    }
   }
 
   void give(sqlite3_context* result) {
     if (values_.empty()) return;
-    const auto count = static_cast<double>(values_.size());
-    const double share = share_.value_or(0.5);
-    // 0.07 * 100 is a little over 7.
-    const double place = what_->discrete ? std::max(std::ceil(share * count * (1 - 1e-15)), 1.0) - 1
-                                         : share * (count - 1);
-    const auto below = values_.begin() + static_cast<std::ptrdiff_t>(place);
-    std::ranges::nth_element(values_, below);
-    const double part = place - std::floor(place);
-    if (what_->discrete && whole_) {
-      return sqlite3_result_int64(result, static_cast<std::int64_t>(*below));
+    const Decimal share =
+        spelled(share_.value_or(0.5)).exact * spelled(what_->whole > 1 ? 0.01 : 1).exact;
+    const Decimal place = share * Decimal(std::ssize(values_) - (what_->discrete ? 0 : 1));
+    const Decimal below = place.rounded(0, Rounding::kDown);
+    // The double of 5.0 / 6, times 6, is a little over 5.
+    const double rank = what_->discrete
+                            ? std::max(std::ceil(place.nearest() * (1 - 1e-15)), 1.0) - 1
+                            : below.nearest();
+    Number found = at_rank(static_cast<std::ptrdiff_t>(rank));
+    if (!what_->discrete && below < place && !found.is_real()) {
+      const Number above = at_rank(static_cast<std::ptrdiff_t>(rank) + 1);
+      found.exact += (above.exact - found.exact) * (place - below);
+      if (above.is_real()) found = above;
     }
-    const double above = part > 0 ? *std::min_element(below + 1, values_.end()) : *below;
-    sqlite3_result_double(result, above == *below ? above : std::lerp(*below, above, part));
+    found.real = found.nearest();
+    if (!found.is_real()) found.type = what_->discrete ? type_ : std::max(type_, found.type);
+    what_->arithmetic->give(result, what_->form, found);
   }
 
  private:
+  struct LongNumber {
+    double nearest = 0;
+    Decimal exact;
+  };
+  static constexpr std::size_t kLongNumberCost = 8;
+
+  static Number spelled(double real) {
+    return Number{.type = Number::Type::kReal, .real = real}.made_exact();
+  }
+
+  [[nodiscard]] std::optional<Decimal> unless_spelled(const Typed& value) const {
+    if (value.is_integer() ? std::abs(double_of(value)) < 0x1p53
+                           : value.kind == Kind::kReal || Digits::of(value.text).fits_double()) {
+      return std::nullopt;
+    }
+    const Number number = what_->arithmetic->number_of(value);
+    if (number.is_real() || (number.exact - spelled(double_of(value)).exact).sign() == 0)
+      return std::nullopt;
+    return number.exact;
+  }
+
+  Number at_rank(std::ptrdiff_t rank) {
+    std::ranges::nth_element(values_, values_.begin() + rank);
+    const double real = values_.begin()[rank];
+    const Number usual = spelled(real);
+    std::vector<Decimal> alike;
+    for (const LongNumber& one : long_) {
+      if (one.nearest == real) alike.push_back(one.exact);
+    }
+    if (alike.empty()) return usual;
+    std::sort(alike.begin(), alike.end());
+    rank -= std::ranges::count_if(values_, [&](double one) { return one < real; });
+    const auto before = std::lower_bound(alike.begin(), alike.end(), usual.exact) - alike.begin();
+    const auto usuals = std::ranges::count(values_, real) - std::ssize(alike);
+    if (rank >= before && rank < before + usuals) return usual;
+    return {Number::Type::kFraction, alike.begin()[rank < before ? rank : rank - usuals]};
+  }
+
   Result<void> take_share(sqlite3_value* value) {
     const int type = sqlite3_value_numeric_type(value);
-    const double share = sqlite3_value_double(value) / what_->whole;
-    if ((type != SQLITE_INTEGER && type != SQLITE_FLOAT) || share < 0 || share > 1 ||
+    const double share = sqlite3_value_double(value);
+    if ((type != SQLITE_INTEGER && type != SQLITE_FLOAT) || share < 0 || share > what_->whole ||
         share != share_.value_or(share)) {
       return fail(ErrorKind::kQuery,
                   fmt::format("the second argument of {}() is one number from 0 to {}", what_->name,
                               what_->whole));
     }
-    if (!share_ && what_->whole > 1 && share > 0 && share < 0.01) {
+    if (!share_ && what_->whole > 1 && share > 0 && share < 1) {
       what_->functions->warn("percent",
                              "percentile() counts from 0 to 100, and "
                              "percentile_cont() from 0 to 1");
@@ -98,8 +232,9 @@ class Percentile {
 
   const Statistic* what_;
   std::vector<double> values_;
-  std::optional<double> share_;
-  bool whole_ = true;
+  std::vector<LongNumber> long_;
+  std::optional<double> share_;  // of Statistic::whole
+  Number::Type type_ = Number::Type::kInteger;
 };
 
 // Welford's method: a sum of squares loses all digits of numbers that lie close together.
@@ -107,7 +242,9 @@ class Spread {
  public:
   explicit Spread(const Statistic& what) : what_(&what) {}
 
-  Result<void> add(double given, const Call&) {
+  Result<void> add(const Typed& value, const Call&) {
+    TRY(check_is_number(*what_, value));
+    const double given = double_of(value);
     if (count_ == 0) first_ = given;
     const long double number = given - first_;
     const long double before = number - mean_;
@@ -116,8 +253,8 @@ class Spread {
     return {};
   }
 
-  void remove(double given) {
-    const long double number = given - first_;
+  void remove(const Typed& value) {
+    const long double number = double_of(value) - first_;
     const long double before = number - mean_;
     mean_ = --count_ > 0 ? mean_ - before / count_ : 0;
     squares_ = count_ > 1 ? std::max(squares_ - before * (number - mean_), 0.0L) : 0;
@@ -149,28 +286,24 @@ struct Aggregate {
   static void step(sqlite3_context* context, int count, sqlite3_value** arguments) {
     const auto& what = *static_cast<Statistic*>(sqlite3_user_data(context));
     const Call call{context, {arguments, static_cast<std::size_t>(count)}};
-    const int type = sqlite3_value_numeric_type(arguments[0]);
-    if (type == SQLITE_NULL) return;
-    if (type != SQLITE_INTEGER && type != SQLITE_FLOAT) {
-      const std::string why =
-          fmt::format("{}() takes numbers, not {}", what.name, excerpt_of(call.text(0)));
-      return what.functions->report(context, {.kind = ErrorKind::kRecord, .message = why});
-    }
+    const Typed given = Typed::unboxed(arguments[0]);
+    if (given.kind == Kind::kNull) return;
     auto* slot = static_cast<State**>(sqlite3_aggregate_context(context, sizeof(void*)));
     if (slot == nullptr) return sqlite3_result_error_nomem(context);
     if (*slot == nullptr) *slot = std::make_unique<State>(what).release();
-    const Result<void> added = (*slot)->add(sqlite3_value_double(arguments[0]), call);
+    const Result<void> added = (*slot)->add(given, call);
     if (!added) what.functions->report(context, added.error());
   }
 
   static void inverse(sqlite3_context* context, int, sqlite3_value** arguments) {
     State* state = state_of(context);
-    if (state == nullptr || sqlite3_value_numeric_type(arguments[0]) == SQLITE_NULL) return;
-    state->remove(sqlite3_value_double(arguments[0]));
+    if (state == nullptr || sqlite3_value_type(arguments[0]) == SQLITE_NULL) return;
+    state->remove(Typed::unboxed(arguments[0]));
   }
 
   static void value(sqlite3_context* context) {
-    if (State* state = state_of(context)) state->give(context);
+    if (State* state = state_of(context)) return state->give(context);
+    State(*static_cast<Statistic*>(sqlite3_user_data(context))).give(context);
   }
 
   static void finish(sqlite3_context* context) {
@@ -183,8 +316,9 @@ struct Aggregate {
     const auto destroy = [](void* owned) {
       const std::unique_ptr<Statistic> owner(static_cast<Statistic*>(owned));
     };
+    const std::string name = (what.form == Form::kLoose ? "moldau_" : "") + std::string(what.name);
     const int code = sqlite3_create_window_function(
-        database, what.name, what.whole > 0 ? 2 : 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
+        database, name.c_str(), what.whole > 0 ? 2 : 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
         std::make_unique<Statistic>(what).release(), &step, &finish, &value, &inverse, destroy);
     if (code != SQLITE_OK) return last_error(database, ErrorKind::kFailed);
     return {};
@@ -195,11 +329,23 @@ struct Aggregate {
 
 Result<void> install_statistics(Functions& functions, std::size_t values_max) {
   const auto budget = std::make_shared<ValueBudget>(values_max);
+  const auto arithmetic = std::make_shared<Arithmetic>(functions);
+  for (Statistic what : {Statistic{.name = "sum"}, Statistic{.name = "total", .total = true},
+                         Statistic{.name = "avg", .division = '/'},
+                         Statistic{.name = "avg_to_round", .division = kDivideToRound}}) {
+    what.form = Form::kLoose;
+    what.functions = &functions;
+    what.arithmetic = arithmetic;
+    TRY(Aggregate<Sum>::define(what));
+  }
   for (Statistic what : {Statistic{.name = "median"}, Statistic{.name = "percentile", .whole = 100},
                          Statistic{.name = "percentile_cont", .whole = 1},
                          Statistic{.name = "percentile_disc", .whole = 1, .discrete = true}}) {
     what.functions = &functions;
     what.budget = budget;
+    what.arithmetic = arithmetic;
+    TRY(Aggregate<Percentile>::define(what));
+    what.form = Form::kLoose;
     TRY(Aggregate<Percentile>::define(what));
   }
   for (const char* name :

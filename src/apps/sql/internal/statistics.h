@@ -1,4 +1,5 @@
-// The aggregates median, percentile, stddev and variance, also over windows.
+// The aggregates median, percentile, stddev and variance, also over windows. For a rewritten query
+// also sum, total and avg: the exact ones begin with moldau_, and take and give Form::kLoose.
 #pragma once
 
 #include <cstddef>
@@ -7,7 +8,8 @@
 
 namespace moldau::sql::internal {
 
-// Of the numbers that all percentiles of a query hold at once, at 8 bytes each.
+// Of the numbers that all percentiles of a query hold at once, at 8 bytes each. One that no double
+// spells counts as several.
 inline constexpr std::size_t kPercentileValuesMax = std::size_t{1} << 25;
 
 [[nodiscard]] Result<void> install_statistics(Functions& functions,

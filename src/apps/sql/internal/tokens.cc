@@ -27,6 +27,18 @@ std::size_t bytes_of_space(std::string_view text) {
   return std::string_view(" \t\n\f\r").contains(text[0]) ? 1 : 0;
 }
 
+std::size_t bytes_of_number(std::string_view text) {
+  std::size_t size = text.starts_with('.') ? 1 : 0;
+  if (size == text.size() || text[size] < '0' || text[size] > '9') return 0;
+  const bool hexadecimal = text.starts_with("0x") || text.starts_with("0X");
+  for (++size; size < text.size(); ++size) {
+    const bool of_exponent = !hexadecimal && (text[size] == '+' || text[size] == '-') &&
+                             (text[size - 1] == 'e' || text[size - 1] == 'E');
+    if (!is_of_word(text[size]) && text[size] != '.' && !of_exponent) break;
+  }
+  return size;
+}
+
 Token first_token_of(std::string_view text) {
   using enum Token::Kind;
   if (text[0] == '[') return {kQuotedName, text.substr(0, bytes_through(text, 1, "]"))};
@@ -39,11 +51,13 @@ Token first_token_of(std::string_view text) {
     }
     return {text[quote] == '\'' ? kLiteral : kQuotedName, text.substr(0, size)};
   }
-  if (is_of_word(text[0])) {
-    const auto end = std::ranges::find_if_not(text, is_of_word);
-    return {text[0] >= '0' && text[0] <= '9' ? kLiteral : kWord, {text.begin(), end}};
+  if (const std::size_t size = bytes_of_number(text)) return {kLiteral, text.substr(0, size)};
+  if (is_of_word(text[0]) || text[0] == '?') {
+    const auto end = std::ranges::find_if_not(text.substr(1), is_of_word);
+    return {text[0] == '?' ? kSymbol : kWord, {text.begin(), end}};
   }
-  for (const std::string_view symbol : {"->>", "->", "||", "==", "!=", "<>", "<=", ">="}) {
+  for (const std::string_view symbol :
+       {"->>", "->", "||", "==", "!=", "<>", "<=", ">=", "<<", ">>"}) {
     if (text.starts_with(symbol)) return {kSymbol, text.substr(0, symbol.size())};
   }
   return {kSymbol, text.substr(0, 1)};
@@ -62,6 +76,19 @@ bool Token::is(std::string_view word) const {
 
 bool Token::is_one_of(std::initializer_list<std::string_view> words) const {
   return std::ranges::any_of(words, [this](std::string_view word) { return is(word); });
+}
+
+std::string Token::name() const {
+  const bool quoted = kind == Kind::kQuotedName || (kind == Kind::kLiteral && text[0] == '\'');
+  if (!quoted && kind != Kind::kWord) return {};
+  std::string found;
+  const std::string_view letters = quoted ? text.substr(1, text.size() - 2) : text;
+  for (std::size_t at = 0; at < letters.size(); ++at) {
+    const char one = letters[at];
+    found += one >= 'A' && one <= 'Z' ? static_cast<char>(one - 'A' + 'a') : one;
+    if (quoted && one == text.back()) ++at;
+  }
+  return found;
 }
 
 bool Token::has_name_of(const Token& other) const {

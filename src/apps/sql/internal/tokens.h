@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -18,6 +19,8 @@ struct Token {
   // For words and symbols, in any case.
   [[nodiscard]] bool is(std::string_view word) const;
   [[nodiscard]] bool is_one_of(std::initializer_list<std::string_view> words) const;
+  // In lower case and without quotes; empty for a symbol or a number.
+  [[nodiscard]] std::string name() const;
   // In quotes or not.
   [[nodiscard]] bool has_name_of(const Token& other) const;
   // Whether it is the name of a topic's column.

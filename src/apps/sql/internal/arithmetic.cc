@@ -1,0 +1,215 @@
+#include "sql/internal/arithmetic.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "base/result.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+constexpr std::string_view kIsBeyondDecimals =
+    "has over 400 digits before or behind its point, and is rounded to a double";
+static_assert(kDecimalDigitsMax == 400);
+
+// Nothing where 64 bits are not enough, and for a divisor that needs care.
+std::optional<std::int64_t> computed_integer(std::int64_t a, char operation, std::int64_t b) {
+  std::int64_t result = 0;
+  switch (operation) {
+    case '+':
+      return __builtin_add_overflow(a, b, &result) ? std::nullopt : std::optional(result);
+    case '-':
+      return __builtin_sub_overflow(a, b, &result) ? std::nullopt : std::optional(result);
+    case '*':
+      return __builtin_mul_overflow(a, b, &result) ? std::nullopt : std::optional(result);
+    default:
+      return b <= 0 ? std::nullopt : std::optional(operation == '%' ? a % b : a / b);
+  }
+}
+
+double computed_real(double a, char operation, double b) {
+  if (operation == '+' || operation == '-') return operation == '+' ? a + b : a - b;
+  return operation == '*' ? a * b : operation == '%' ? std::fmod(a, b) : a / b;
+}
+
+Number real_number(double real) { return {.type = Number::Type::kReal, .real = real}; }
+
+int places_in(sqlite3_value* value) {
+  return static_cast<int>(
+      std::clamp<std::int64_t>(sqlite3_value_int64(value), -kDecimalDigitsMax, kDecimalDigitsMax));
+}
+
+}  // namespace
+
+bool Number::is_guarded() const {
+  return type == Type::kDecimal || (!is_real() && std::abs(nearest()) >= 0x1p53);
+}
+
+Number Number::made_exact() const {
+  if (!is_real() || !std::isfinite(real)) return *this;
+  return {Type::kFraction, Decimal::of(Digits::of(text_of_real(real))).value_or(Decimal())};
+}
+
+void Arithmetic::warn(const Number& number, std::string_view what) {
+  if (!functions_->has_warned(what)) forms_.warn({Kind::kDecimal, number.exact.text(0)}, what);
+}
+
+Number Arithmetic::number_of(const Typed& value) {
+  if (value.is_integer()) return {.exact = Decimal(value.integer)};
+  if (value.kind == Kind::kReal) return real_number(value.real);
+  const Digits digits = Digits::of(value.text);
+  if (!digits.complete) forms_.warn_of_no_number(value);
+  std::optional<Decimal> exact = Decimal::of(digits);
+  if (!exact) {
+    forms_.warn(value, kIsBeyondDecimals);
+    return real_number(digits.nearest());
+  }
+  return {digits.integer                  ? Number::Type::kInteger
+          : value.kind == Kind::kFraction ? Number::Type::kFraction
+                                          : Number::Type::kDecimal,
+          *std::move(exact)};
+}
+
+void Arithmetic::give(sqlite3_context* result, Form form, const Number& number) {
+  if (number.is_real()) {
+    if (!std::isnan(number.real))
+      forms_.give(result, form, {.kind = Kind::kReal, .real = number.real});
+    return;
+  }
+  const std::string text = number.exact.text(number.type == Number::Type::kInteger ? 0 : 1);
+  const Kind kind = number.type == Number::Type::kFraction ? Kind::kFraction : Kind::kDecimal;
+  forms_.give(result, form, Typed::number(text, kind));
+}
+
+Number Arithmetic::divided(const Number& left, char operation, const Number& right) {
+  const Number::Type type = std::max(left.type, right.type);
+  if (operation == '%') return {type, left.exact % right.exact};
+  if (type == Number::Type::kInteger) {
+    return {type, left.exact.quotient_to_round(right.exact, 0).rounded(0, Rounding::kTowardZero)};
+  }
+  if (auto exact = left.exact.exact_quotient(right.exact)) return {type, *std::move(exact)};
+  if (operation == kDivideToRound) {
+    return {type, left.exact.quotient_to_round(right.exact, kQuotientPlacesMax)};
+  }
+  const double real = left.exact.nearest_quotient(right.exact);
+  if (type == Number::Type::kDecimal || std::abs(real) >= 0x1p52) {
+    forms_.warn({.kind = Kind::kReal, .real = real},
+                "is rounded: the digits of this quotient or average have no end; round(a / b, 2) "
+                "and round(avg(x), 2) are exact");
+  }
+  return real_number(real);
+}
+
+std::optional<Number> Arithmetic::computed(Number left, char operation, const Number& right) {
+  const bool divides = operation != '+' && operation != '-' && operation != '*';
+  if (divides && (right.is_real() ? right.real == 0 : right.exact.sign() == 0)) {
+    functions_->warn("zero divisor",
+                     "a division by zero is NULL; a / nullif(b, 0) says that this is meant");
+    return std::nullopt;
+  }
+  if (left.is_real() || right.is_real()) {
+    if (const Number& other = left.is_real() ? right : left; other.is_guarded()) {
+      warn(other, "is computed with a double, so the result may not be exact; round() the double");
+    }
+    return real_number(computed_real(left.nearest(), operation, right.nearest()));
+  }
+  left.type = std::max(left.type, right.type);
+  if (divides) left = divided(left, operation, right);
+  if (operation == '+') left.exact += right.exact;
+  if (operation == '-') left.exact += -right.exact;
+  if (operation == '*') left.exact = left.exact * right.exact;
+  if (left.exact.is_within_limit()) return left;
+  warn(left, kIsBeyondDecimals);
+  return real_number(left.nearest());
+}
+
+// --- The functions: each takes a form, a loose value and more, none of them NULL -----------------
+
+// Pairs of an operator and an operand follow, to be applied from left to right.
+void Arithmetic::compute(const Call& call) {
+  const auto operation = [&](std::size_t at) {
+    return static_cast<char>(sqlite3_value_int(call.arguments[at - 1]));
+  };
+  Typed first = Typed::unboxed(call.arguments[1]);
+  std::size_t at = 3;
+  for (; at < call.arguments.size() && first.is_integer(); at += 2) {
+    const Typed next = Typed::unboxed(call.arguments[at]);
+    const auto integer = computed_integer(first.integer, operation(at), next.integer);
+    if (!next.is_integer() || !integer) break;
+    first = {.kind = Kind::kInteger, .integer = *integer};
+  }
+  if (at >= call.arguments.size()) return forms_.give(call.result, form_in(call), first);
+  std::optional<Number> number = number_of(first);
+  for (; number && at < call.arguments.size(); at += 2) {
+    number =
+        computed(*std::move(number), operation(at), number_of(Typed::unboxed(call.arguments[at])));
+  }
+  if (number) give(call.result, form_in(call), *number);
+}
+
+// The places and the Rounding follow.
+void Arithmetic::round(const Call& call) {
+  const auto rounding = static_cast<Rounding>(sqlite3_value_int(call.arguments[3]));
+  Number number = number_of(Typed::unboxed(call.arguments[1])).made_exact();
+  number.exact = number.exact.rounded(places_in(call.arguments[2]), rounding);
+  // In SQLite round(5) is 5.0, and floor(5) is 5.
+  if (rounding == Rounding::kHalfAway) number.type = std::max(number.type, Number::Type::kFraction);
+  give(call.result, form_in(call), number);
+}
+
+void Arithmetic::absolute(const Call& call) {
+  const Typed value = Typed::unboxed(call.arguments[1]);
+  if (value.is_integer() && value.integer != INT64_MIN) {
+    return forms_.give(call.result, form_in(call),
+                       {.kind = Kind::kInteger, .integer = std::abs(value.integer)});
+  }
+  Number number = number_of(value);
+  if (number.exact.sign() < 0) number.exact = -number.exact;
+  number.real = std::abs(number.real);
+  // In SQLite abs('5') is 5.0.
+  if (!value.is_number()) number.type = std::max(number.type, Number::Type::kFraction);
+  give(call.result, form_in(call), number);
+}
+
+// The query agrees to rounding, but an amount that a double can spell still adds up exactly.
+void Arithmetic::cast_to_real(const Call& call) {
+  const Typed value = Typed::unboxed(call.arguments[1]);
+  if (value.kind == Kind::kReal) return forms_.give(call.result, form_in(call), value);
+  const std::string text =
+      value.is_integer() ? std::to_string(value.integer) : std::string(value.text);
+  const Digits digits = Digits::of(text);
+  if (!digits.complete) forms_.warn_of_no_number(value);
+  if (!digits.fits_double()) return give(call.result, form_in(call), real_number(digits.nearest()));
+  forms_.give(call.result, form_in(call), {Kind::kFraction, text_of_real(digits.nearest())});
+}
+
+// The precision and the scale may follow.
+void Arithmetic::cast_to_decimal(const Call& call) {
+  const Number number = number_of(Typed::unboxed(call.arguments[1])).made_exact();
+  if (call.arguments.size() < 4 || number.is_real())
+    return give(call.result, form_in(call), number);
+  const int places = places_in(call.arguments[3]);
+  const std::string text =
+      number.exact.rounded(places, Rounding::kHalfAway).text(std::max(places, 0));
+  if (Digits::of(text).magnitude > places_in(call.arguments[2]) - places) {
+    warn(number, "has more digits than the DECIMAL of its CAST allows, and keeps them");
+  }
+  forms_.give(call.result, form_in(call), Typed::number(text));
+}
+
+Result<void> Arithmetic::install() {
+  const auto define = [this](const char* name, int count, void (Arithmetic::*body)(const Call&)) {
+    return functions_->define(name, count, [this, body](const Call& call) -> Result<void> {
+      if (call.arguments.size() >= 2 && !call.has_null()) (this->*body)(call);
+      return {};
+    });
+  };
+  TRY(define("moldau_compute", -1, &Arithmetic::compute));
+  TRY(define("moldau_round", 4, &Arithmetic::round));
+  TRY(define("moldau_abs", 2, &Arithmetic::absolute));
+  TRY(define("moldau_real", 2, &Arithmetic::cast_to_real));
+  TRY(define("moldau_decimal", -1, &Arithmetic::cast_to_decimal));
+  return forms_.install();
+}
+
+}  // namespace moldau::sql::internal

@@ -1,0 +1,57 @@
+// The arithmetic of a rewritten query. It is exact, or warns that it rounds a record's number.
+#pragma once
+
+#include <optional>
+
+#include "sql/internal/decimal.h"
+#include "sql/internal/typed.h"
+
+namespace moldau::sql::internal {
+
+// In place of '/' where the query itself rounds the quotient, to at most kQuotientPlacesMax.
+inline constexpr char kDivideToRound = ':';
+inline constexpr int kQuotientPlacesMax = 38;
+
+struct Number {
+  // A result has the greater type of its operands. They are those of Kind, but for long integers.
+  enum class Type : std::uint8_t { kInteger, kFraction, kDecimal, kReal };
+
+  Type type = Type::kInteger;
+  Decimal exact;
+  double real = 0;
+
+  [[nodiscard]] bool is_real() const { return type == Type::kReal; }
+  [[nodiscard]] double nearest() const { return is_real() ? real : exact.nearest(); }
+  // Whether to round it is worth a warning.
+  [[nodiscard]] bool is_guarded() const;
+  // A real as its fewest digits, unless it is infinite.
+  [[nodiscard]] Number made_exact() const;
+};
+
+class Arithmetic {
+ public:
+  explicit Arithmetic(Functions& functions) : functions_(&functions), forms_(functions) {}
+
+  // The functions that terms.h calls. It then has to outlive the connection.
+  [[nodiscard]] Result<void> install();
+
+  // The value is not NULL.
+  [[nodiscard]] Number number_of(const Typed& value);
+  // One of + - * / % and kDivideToRound. Nothing for NULL.
+  [[nodiscard]] std::optional<Number> computed(Number left, char operation, const Number& right);
+  void give(sqlite3_context* result, Form form, const Number& number);
+
+ private:
+  [[nodiscard]] Number divided(const Number& left, char operation, const Number& right);
+  void warn(const Number& number, std::string_view what);
+  void compute(const Call& call);
+  void round(const Call& call);
+  void absolute(const Call& call);
+  void cast_to_real(const Call& call);
+  void cast_to_decimal(const Call& call);
+
+  Functions* functions_;
+  Forms forms_;
+};
+
+}  // namespace moldau::sql::internal

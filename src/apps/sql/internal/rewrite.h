@@ -1,0 +1,33 @@
+// SQLite's operators cannot be replaced, so a query is written anew: with calls that compute
+// exactly, with keys that sort decimals and instants, and with a warning around the operands of
+// everything else. Its tables, joins and conditions on bare columns stay as they are. Pure.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "sql/error.h"
+
+namespace moldau::sql::internal {
+
+// Of brackets, subqueries and operators within each other.
+inline constexpr int kRewriteDepthMax = 100;
+// Of one expression, in which an alias stands for all that it names.
+inline constexpr std::size_t kRewrittenBytesMax = std::size_t{16} << 20;
+
+struct Rewritten {
+  std::string sql;
+  // For each column of the result, whether it is read with Typed::unboxed(). Their names are lost.
+  std::vector<bool> loose;
+};
+
+// `sql` is a SELECT that SQLite has accepted. The error says what in it is not understood.
+[[nodiscard]] Result<Rewritten> rewrite_query(std::string_view sql,
+                                              std::span<const base::TopicName> topics);
+// An expression without columns. It gives Form::kPlain.
+[[nodiscard]] Result<std::string> rewrite_expression(std::string_view sql);
+
+}  // namespace moldau::sql::internal

@@ -1,0 +1,270 @@
+// The operators and functions that are known to be exact, each with the form that it needs. All
+// others get their arguments through Term::inexact().
+#include <algorithm>
+#include <array>
+#include <optional>
+
+#include <fmt/core.h>
+
+#include "sql/internal/arithmetic.h"
+#include "sql/internal/probes.h"
+#include "sql/internal/terms.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+constexpr std::string_view kCompute = "moldau_compute";
+
+bool is_named(const TermCall& call, std::initializer_list<std::string_view> names) {
+  return std::ranges::count(names, call.name) > 0;
+}
+
+Term made_by(std::string_view maker, std::string arguments) {
+  return {.holds = Term::Holds::kTyped, .sql = std::move(arguments), .maker = maker};
+}
+
+// `spell` gets each argument and its index.
+std::string call_text(std::string_view name, const TermCall& call, const auto& spell) {
+  std::string list;
+  for (std::size_t i = 0; i < call.arguments.size(); ++i)
+    append_listed(list, spell(call.arguments[i], i));
+  return fmt::format("{}({}{}{}", name, call.distinct ? "DISTINCT " : "", list, call.end);
+}
+
+std::string call_in(Form form, const TermCall& call) {
+  return call_text(call.name, call, [&](const Term& one, std::size_t) {
+    if (!call.distinct || !one.is_typed()) return one.in(form);
+    return fmt::format("{} COLLATE {}", Term::loose(one.in(Form::kShortest)).in(form),
+                       one.collation.empty() ? kBoxCollation : one.collation);
+  });
+}
+
+// A quotient is exact only for so many places, which the query has to spell out.
+std::string loose_to_round(const Term& value, const Term& places) {
+  const Digits digits = Digits::of(places.sql);
+  const bool few = places.small && digits.complete && digits.nearest() <= kQuotientPlacesMax;
+  return (few ? value.before_rounding() : value).in(Form::kLoose);
+}
+
+Term rounded_term(const Term& value, const Term& places, Rounding rounding) {
+  return made_by("moldau_round",
+                 fmt::format("{}, {}, {}", loose_to_round(value, places),
+                             places.in(Form::kTruncated), static_cast<int>(rounding)));
+}
+
+std::optional<Term> arithmetic_call(const TermCall& call) {
+  const Term& first = call.arguments.front();
+  const Term& last = call.arguments.back();
+  const Term zero = Term::literal("0");
+  if (call.name == "abs") return made_by("moldau_abs", first.in(Form::kLoose));
+  if (call.name == "round")
+    return rounded_term(first, &last == &first ? zero : last, Rounding::kHalfAway);
+  if (call.name == "floor") return rounded_term(first, zero, Rounding::kDown);
+  if (call.name == "trunc") return rounded_term(first, zero, Rounding::kTowardZero);
+  if (is_named(call, {"ceil", "ceiling"})) return rounded_term(first, zero, Rounding::kUp);
+  if (call.name == "mod")
+    return computed_term(computed_term(first, '%', last), '*', Term::literal("1.0"));
+  if (!is_named(call, {"sum", "total", "avg", "median", "percentile", "percentile_cont",
+                       "percentile_disc"})) {
+    return std::nullopt;
+  }
+  const auto spell = [&](const Term& one, std::size_t i) {
+    return i > 0 ? one.in(Form::kPlain) : call.distinct ? one.in_box() : one.in(Form::kLoose);
+  };
+  Term term = Term::loose(call_text("moldau_" + call.name, call, spell));
+  if (call.name == "avg") term.to_round = call_text("moldau_avg_to_round", call, spell);
+  return term;
+}
+
+// Those that compare their arguments, and give one of them.
+Term comparing_call(const TermCall& call) {
+  const auto all = [&](const auto& test) { return std::ranges::all_of(call.arguments, test); };
+  if (all([](const Term& one) { return one.holds == Term::Holds::kInteger; })) {
+    return Term::integer(call_in(Form::kPlain, call));
+  }
+  if (!all([](const Term& one) { return one.collation.empty(); })) {
+    return Term::plain(
+        call_text(call.name, call, [](const Term& one, std::size_t) { return one.collated(); }));
+  }
+  return Term::loose(
+      call_text(call.name, call, [](const Term& one, std::size_t) { return one.in_box(); }));
+}
+
+std::optional<Term> choosing_call(const TermCall& call) {
+  if (is_named(call, {"min", "max", "nullif"})) return comparing_call(call);
+  // Hints to the planner, which leave the affinity behind.
+  if (is_named(call, {"likely", "unlikely", "likelihood"})) {
+    return chosen_term(std::span(call.arguments).first(1), std::array<std::string, 2>{"(+(", "))"});
+  }
+  const bool counts = is_named(call, {"lag", "lead", "nth_value"});
+  const bool tests = is_named(call, {"iif", "if"});
+  if (!counts && !tests && !is_named(call, {"coalesce", "ifnull", "first_value", "last_value"})) {
+    return std::nullopt;
+  }
+  std::vector<Term> choices;
+  std::vector<std::string> around{call.name + "("};
+  for (std::size_t i = 0; i < call.arguments.size(); ++i) {
+    if (i > 0) around.back() += ", ";
+    if ((counts && i == 1) || (tests && i % 2 == 0 && i + 1 < call.arguments.size())) {
+      around.back() += call.arguments[i].in(Form::kPlain);
+    } else {
+      choices.push_back(call.arguments[i]);
+      around.emplace_back();
+    }
+  }
+  around.back() += call.end;
+  return chosen_term(choices, around);
+}
+
+Term json_call(const TermCall& call) {
+  if (call.name == "json_extract" && call.arguments.size() == 2) {
+    return field_term(call.arguments[0], call.arguments[1]);
+  }
+  const auto ends = [&](std::string_view end) { return call.name.ends_with(end); };
+  if (ends("_array") || ends("_quote")) return Term::plain(call_in(Form::kJson, call));
+  const bool edits = ends("_set") || ends("_insert") || ends("_replace");
+  const std::string sql = call_text(call.name, call, [&](const Term& one, std::size_t i) {
+    const bool is_value = i % 2 == 1 ? ends("_object") : edits && i > 0;
+    return one.in(is_value ? Form::kJson : Form::kText);
+  });
+  return ends("_valid") || ends("_length") ? Term::integer(sql) : Term::plain(sql);
+}
+
+// Each argument in the form that its conversion needs, if the query spells the format out.
+Term printf_call(const TermCall& call) {
+  std::string_view format = call.arguments[0].sql;
+  if (call.arguments[0].holds != Term::Holds::kBytes || !format.starts_with('\'') ||
+      format.contains('*')) {
+    format = {};
+  }
+  return Term::plain(call_text(call.name, call, [&](const Term& one, std::size_t i) {
+    if (i == 0) return one.in(Form::kText);
+    std::string_view conversion = "%";
+    while (conversion.ends_with('%')) {
+      const std::size_t begin = format.find('%');
+      const std::size_t end = format.find_first_not_of("0123456789.,-+ #!l", begin + 1);
+      if (begin == format.npos || end == format.npos) return one.inexact(call.name + "()");
+      conversion = format.substr(begin, end + 1 - begin);
+      format.remove_prefix(end + 1);
+    }
+    if (std::string_view("szqQwc").contains(conversion.back())) return one.in(Form::kText);
+    if (std::string_view("diuxXo").contains(conversion.back())) return one.in(Form::kWhole);
+    if (conversion.back() != 'f') return one.inexact(call.name + "()");
+    const std::size_t point = conversion.find('.');
+    const Term places = Term::literal(
+        point == conversion.npos ? "6" : Digits::of(conversion.substr(point + 1)).text);
+    return rounded_term(one, places, Rounding::kHalfAway).in(Form::kDouble);
+  }));
+}
+
+// Those that see a number as its digits, or need no more of it than its sign.
+std::optional<Term> text_call(const TermCall& call) {
+  if (is_named(call, {"date", "time", "datetime", "time_bucket", "date_trunc"})) {
+    // With a modifier, a time may have a fraction or none.
+    const bool canonical = call.name != "datetime" || call.arguments.size() == 1;
+    return Term{.sql = call_in(Form::kText, call), .canonical = canonical};
+  }
+  if (is_named(call, {"strftime", "unixepoch", "julianday", "concat", "concat_ws", "group_concat",
+                      "string_agg", "lower", "upper", "trim", "ltrim", "rtrim", "replace", "hex",
+                      "unhex"})) {
+    return Term::plain(call_in(Form::kText, call));
+  }
+  if (is_named(call, {"length", "octet_length", "unicode"}))
+    return Term::integer(call_in(Form::kText, call));
+  if (is_named(call, {"like", "glob", "regexp", "instr"}))
+    return Term::integer(call_in(Form::kSearched, call));
+  if (is_named(call, {"substr", "substring", "regexp_extract", "regexp_replace"})) {
+    return Term::plain(call_in(Form::kSearched, call));
+  }
+  if (is_named(call, {"typeof", "decode"})) return Term::plain(call_in(Form::kPlain, call));
+  if (call.name == "quote") return Term::plain(call_in(Form::kDouble, call));
+  if (is_named(call, {"printf", "format"})) return printf_call(call);
+  return std::nullopt;
+}
+
+}  // namespace
+
+Term computed_term(const Term& left, char operation, const Term& right) {
+  if (left.holds == Term::Holds::kInteger && (operation == '/' || operation == '%') &&
+      right.small && Digits::of(right.sql).nearest() > 0) {
+    return Term::integer(fmt::format("{} {} {}", left.sql, operation, right.sql));
+  }
+  // One call for a chain, which is faster, and spares the short stack of SQLite's parser.
+  const auto chained = [&](char code) {
+    return fmt::format("{}, {}, {}", left.maker == kCompute ? left.sql : left.in(Form::kLoose),
+                       int{code}, right.in(Form::kLoose));
+  };
+  Term term = made_by(kCompute, chained(operation));
+  if (operation == '/') term.to_round = chained(kDivideToRound);
+  return term;
+}
+
+Term field_term(const Term& document, const Term& path) {
+  return made_by("moldau_field", document.in(Form::kText) + ", " + path.in(Form::kText));
+}
+
+// SQLite goes by parts of the type's name, in this order.
+Term cast_term(const Term& value, const std::string& type, std::span<const Term> sizes) {
+  const auto has = [&](std::initializer_list<const char*> parts) {
+    return std::ranges::any_of(parts, [&](const char* part) { return type.contains(part); });
+  };
+  Term term;
+  if (has({"int"})) {
+    term = Term::integer("CAST(" + value.before_rounding().in(Form::kTruncated) + " AS INTEGER)");
+  } else if (const bool text = has({"char", "clob", "text"}); text || has({"blob"})) {
+    return {.holds = text ? Term::Holds::kBytes : Term::Holds::kPlain,
+            .sql = fmt::format("CAST({} AS {})", value.in(Form::kText), text ? "TEXT" : "BLOB"),
+            .affinity = text ? Term::Affinity::kText : Term::Affinity::kBlob,
+            .collation = value.collation};
+  } else if (has({"real", "floa", "doub"})) {
+    term = made_by("moldau_real", value.in(Form::kLoose));
+  } else if (!has({"dec", "num"})) {
+    term = Term::plain("CAST(" + value.inexact("a CAST") + " AS NUMERIC)");
+  } else if (sizes.empty()) {
+    term = made_by("moldau_decimal", value.in(Form::kLoose));
+  } else {
+    const Term places = sizes.size() > 1 ? sizes[1] : Term::literal("0");
+    term =
+        made_by("moldau_decimal", fmt::format("{}, {}, {}", loose_to_round(value, places),
+                                              sizes[0].in(Form::kPlain), places.in(Form::kPlain)));
+  }
+  term.affinity = Term::Affinity::kNumeric;
+  return term;
+}
+
+Term chosen_term(std::span<const Term> choices, std::span<const std::string> around) {
+  Term term = Term::integer(around[0]);
+  for (const Term& choice : choices) term.holds = std::max(term.holds, choice.holds);
+  if (term.holds == Term::Holds::kBytes) term.holds = Term::Holds::kPlain;
+  for (std::size_t i = 0; i < choices.size(); ++i) {
+    const std::string& sql = choices[i].sql;
+    if (term.is_typed() && (sql == "true" || sql == "false")) {
+      // The default in coalesce(value ->> 'paid', false) has the type of the field.
+      term.sql += std::string{'\'', kBoxMark, static_cast<char>(Kind::kBoolean)} + sql + "'";
+    } else {
+      term.sql += term.is_typed() ? choices[i].in(Form::kLoose) : sql;
+    }
+    term.sql += around[i + 1];
+  }
+  return term;
+}
+
+Term called_term(const TermCall& call) {
+  if (is_named(call, {"count", "sign", "random", "row_number", "rank", "dense_rank", "ntile"}) ||
+      call.name.starts_with(kProbeFunction)) {
+    return Term::integer(call_text(call.name, call, [&](const Term& one, std::size_t) {
+      return call.distinct && call.name == "count" ? one.grouped() : one.in(Form::kPlain);
+    }));
+  }
+  if (call.name.starts_with("json") && call.name != "jsonb_extract") return json_call(call);
+  if (!call.arguments.empty()) {
+    for (const auto known : {&arithmetic_call, &choosing_call, &text_call}) {
+      if (std::optional<Term> term = known(call)) return *std::move(term);
+    }
+  }
+  return Term::plain(call_text(call.name, call, [&](const Term& one, std::size_t) {
+    return one.inexact(call.name + "()");
+  }));
+}
+
+}  // namespace moldau::sql::internal

@@ -1,0 +1,199 @@
+#include "sql/internal/terms.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include <fmt/core.h>
+
+#include "sql/internal/digits.h"
+#include "sql/internal/instant.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+using Holds = Term::Holds;
+using Affinity = Term::Affinity;
+
+// Whether SQLite's own value already has the form.
+bool has_form(Holds holds, Form form) {
+  switch (form) {
+    case Form::kBoxed:
+    case Form::kSortKey:
+      return false;
+    case Form::kJson:
+      return holds != Holds::kPlain;
+    case Form::kPlain:
+    case Form::kText:
+    case Form::kBesideInteger:
+    case Form::kDouble:
+    case Form::kSearched:
+    case Form::kBesideBytes:
+      return true;
+    default:
+      return holds == Holds::kInteger;
+  }
+}
+
+// What SQLite makes of a value before it compares it with one of that affinity.
+Term converted(const Term& term, Affinity other) {
+  if (other == Affinity::kNumeric && term.affinity != Affinity::kNumeric) {
+    return Term::loose(term.in(Form::kNumeric));
+  }
+  if (other != Affinity::kText || term.affinity != Affinity::kNone) return term;
+  return Term::plain(fmt::format("moldau_text({})", term.in(Form::kText)));
+}
+
+// What SQLite can compare with `own` as it is, so that a column still narrows a pass and an index
+// still serves it. Empty if there is no such thing.
+std::string beside_own(const Term& own, const Term& other, Asked asked) {
+  if (own.holds == Holds::kInteger) {
+    if (other.is_typed() && other.affinity == Affinity::kText) return {};
+    return other.in(own.small ? Form::kPlain : Form::kBesideInteger);
+  }
+  if (own.holds != Holds::kBytes || asked == Asked::kOrder) return {};
+  if (!other.is_typed()) return other.sql;
+  if (other.affinity == Affinity::kNumeric) return {};
+  if (own.affinity != Affinity::kText) return other.in(Form::kPlain);
+  // No text equals a number of json_each(), and none its box.
+  if (other.affinity == Affinity::kBlob)
+    return Term::plain(other.in(Form::kPlain)).in(Form::kBoxed);
+  // A collation within an expression holds for all of it.
+  const char* undone = other.sql.contains(kBoxCollation) ? " COLLATE BINARY" : "";
+  return other.in(Form::kBesideBytes) + undone;
+}
+
+std::string with_affinity(const Term& term) {
+  const std::string sql = term.in(Form::kDouble);
+  const bool lost = term.is_typed() && term.affinity == Affinity::kNumeric;
+  return lost ? "CAST(" + sql + " AS NUMERIC)" : sql;
+}
+
+std::string row_of(const Term& row, const std::string& parts) {
+  if (row.parts_from.empty()) return "(" + parts + ")";
+  return fmt::format("(SELECT {} FROM {})", parts, row.parts_from);
+}
+
+// `uniform`: by sort keys, whatever the right side holds.
+Sides compared(const Term& left, const Term& right, Asked asked, bool uniform) {
+  if (!right.parts.empty()) {
+    Sides all;
+    const auto lefts = left.parts.empty() ? std::span(&left, 1) : std::span(left.parts);
+    for (std::size_t i = 0; i < std::min(lefts.size(), right.parts.size()); ++i) {
+      const Sides one = compared(lefts[i], right.parts[i], asked, uniform);
+      append_listed(all.left, one.left);
+      append_listed(all.right, one.right);
+    }
+    return {row_of(left, all.left), row_of(right, all.right)};
+  }
+  if (!left.collation.empty() || !right.collation.empty()) {
+    // A column has a collation even if it names none.
+    const bool by_left =
+        left.collates || (!right.collates && (!left.collation.empty() || !left.name.empty()));
+    const std::string& collation = (by_left ? left : right).collation;
+    return {fmt::format("({}) COLLATE {}", with_affinity(left),
+                        collation.empty() ? "BINARY" : collation),
+            with_affinity(right)};
+  }
+  if (!uniform) {
+    if (auto other = beside_own(left, right, asked); !other.empty()) return {left.sql, other};
+    if (auto other = beside_own(right, left, asked); !other.empty()) return {other, right.sql};
+  }
+  const Term a = converted(left, right.affinity);
+  const Term b = converted(right, left.affinity);
+  // SQLite can index a subquery's column only as it is.
+  if (!uniform && asked == Asked::kEquality && (a.boxed || b.boxed))
+    return {a.in_box(), b.in_box()};
+  return {a.in(Form::kSortKey), b.in(Form::kSortKey)};
+}
+
+}  // namespace
+
+void append_listed(std::string& list, std::string_view element) {
+  list.append(list.empty() ? "" : ", ").append(element);
+}
+
+Term Term::literal(std::string_view text) {
+  std::string sql(text);
+  if (text.ends_with('\'') || text.ends_with('"')) {
+    return {.holds = may_be_instant(text.substr(1)) ? Holds::kPlain : Holds::kBytes, .sql = sql};
+  }
+  std::erase(sql, '_');
+  const Digits digits = Digits::of(sql);
+  if (!digits.complete) return integer(sql);  // in hexadecimal
+  if (digits.integer && digits.truncated()) {
+    return {.holds = Holds::kInteger, .sql = sql, .small = digits.magnitude <= kDoubleDigits};
+  }
+  if (std::isinf(digits.nearest())) return plain(sql);
+  if (digits.fits_double() && !digits.integer) {
+    sql = text_of_real(digits.nearest());
+  } else {
+    // As JSON spells it.
+    sql.erase(0, sql.find_first_not_of('0'));
+    if (sql.starts_with('.')) sql.insert(0, "0");
+    const std::size_t end = std::min(sql.find_first_of("eE"), sql.size());
+    if (sql[end - 1] == '.') sql.insert(end, "0");
+  }
+  return loose(std::string{'\'', kBoxMark, static_cast<char>(Kind::kFraction)} + sql + "'");
+}
+
+std::string Term::in(Form form) const {
+  const auto through = [&](std::string_view function) {
+    return fmt::format("{}({}, {})", function, static_cast<int>(form), sql);
+  };
+  if (!is_typed()) return has_form(holds, form) ? sql : through("moldau_from");
+  if (!maker.empty()) return through(maker);
+  return form == Form::kLoose || (form == Form::kBoxed && boxed) ? sql : through("moldau_as");
+}
+
+std::string Term::inexact(std::string_view operation) const {
+  return small ? sql : fmt::format("moldau_inexact('{}', {})", operation, in(Form::kLoose));
+}
+
+std::string Term::ordered() const {
+  if (!collation.empty()) return collated();
+  return holds == Holds::kInteger || canonical ? sql : in(Form::kSortKey);
+}
+
+std::string Term::grouped() const {
+  return holds == Holds::kBytes && collation.empty() ? sql : ordered();
+}
+
+std::string Term::in_box() const {
+  return fmt::format("{} COLLATE {}", in(Form::kBoxed), kBoxCollation);
+}
+
+std::string Term::collated() const {
+  if (collation.empty()) return with_affinity(*this);
+  return fmt::format("({}) COLLATE {}", with_affinity(*this), collation);
+}
+
+// The SQL of a typed term needs no brackets: it is a call, a name, or a CASE.
+Term Term::bracketed() const {
+  Term term = *this;
+  if (!is_typed()) term.sql = "(" + sql + ")";
+  return term;
+}
+
+Term Term::before_rounding() const {
+  return to_round.empty() ? *this : Term{.holds = holds, .sql = to_round, .maker = maker};
+}
+
+Sides sides_of(const Term& left, const Term& right, Asked asked) {
+  return compared(left, right, asked, false);
+}
+
+bool have_one_left(std::span<const Sides> all) {
+  return std::ranges::all_of(all, [&](const Sides& one) { return one.left == all[0].left; });
+}
+
+std::vector<Sides> sides_of(const Term& left, std::span<const Term> others, Asked asked) {
+  std::vector<Sides> all;
+  for (const Term& other : others) all.push_back(compared(left, other, asked, false));
+  const auto has_affinity = [](const Term& one) { return one.affinity != Affinity::kNone; };
+  if (have_one_left(all) || std::ranges::any_of(others, has_affinity)) return all;
+  all.clear();
+  for (const Term& other : others) all.push_back(compared(left, other, asked, true));
+  return all;
+}
+
+}  // namespace moldau::sql::internal

@@ -1,0 +1,102 @@
+// An expression of a rewritten query, and what operators and functions make of such. Its SQL can
+// be had only in a Form (typed.h), so each use has to say what it needs of the value. Pure.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sql/internal/typed.h"
+
+namespace moldau::sql::internal {
+
+struct Term {
+  // Any may be NULL too.
+  enum class Holds : std::uint8_t {
+    kInteger,
+    kBytes,  // a key, a value or other text that equals only the same bytes
+    kPlain,  // any value of SQLite's own
+    kTyped,
+  };
+  // What SQLite would give the expression as it was written. A function's result has none.
+  enum class Affinity : std::uint8_t { kNone, kBlob, kText, kNumeric };
+
+  Holds holds = Holds::kPlain;
+  // SQLite's own expression; for kTyped, the arguments of `maker` behind the form.
+  std::string sql;
+  std::string_view maker;  // empty if `sql` is the loose value itself
+  std::string to_round;    // in place of `sql` for a quotient that the query rounds
+  bool boxed = false;      // the loose value has Form::kBoxed
+  bool small = false;      // a literal: NULL, a truth, or an integer below 2^52
+  bool canonical = false;  // equal values have equal bytes, which sort as the values do
+  Affinity affinity = Affinity::kNone;
+  std::string collation;  // that the query names
+  bool collates = false;  // in this expression, and not in a subquery that it comes from
+  std::string name;       // of a bare column
+  // Of a row, as in (a, b), and the subquery that they are columns of, if any.
+  std::vector<Term> parts;
+  std::string parts_from;
+
+  [[nodiscard]] static Term integer(std::string sql) {
+    return {.holds = Holds::kInteger, .sql = std::move(sql)};
+  }
+  [[nodiscard]] static Term plain(std::string sql) {
+    return {.holds = Holds::kPlain, .sql = std::move(sql)};
+  }
+  [[nodiscard]] static Term loose(std::string sql) {
+    return {.holds = Holds::kTyped, .sql = std::move(sql)};
+  }
+  [[nodiscard]] static Term literal(std::string_view text);
+
+  [[nodiscard]] bool is_typed() const { return holds == Holds::kTyped; }
+  [[nodiscard]] std::string in(Form form) const;
+  // For an operation that is not known to be exact: it warns of a decimal or an instant.
+  [[nodiscard]] std::string inexact(std::string_view operation) const;
+  [[nodiscard]] std::string ordered() const;
+  [[nodiscard]] std::string grouped() const;
+  // The value itself, for SQLite to compare: in a box, or under the query's collation.
+  [[nodiscard]] std::string in_box() const;
+  [[nodiscard]] std::string collated() const;
+  [[nodiscard]] Term bracketed() const;
+  [[nodiscard]] Term before_rounding() const;
+};
+
+// Adds an element to a list with commas.
+void append_listed(std::string& list, std::string_view element);
+
+// --- Comparisons ---------------------------------------------------------------------------------
+
+enum class Asked : std::uint8_t { kEquality, kOrder };
+// Operands that SQLite compares as the values should be compared.
+struct Sides {
+  std::string left;
+  std::string right;
+};
+[[nodiscard]] Sides sides_of(const Term& left, const Term& right, Asked asked);
+// For IN, BETWEEN and CASE. If it can be, the left side is the same for all.
+[[nodiscard]] std::vector<Sides> sides_of(const Term& left, std::span<const Term> others,
+                                          Asked asked);
+[[nodiscard]] bool have_one_left(std::span<const Sides> all);
+
+// --- Operators and functions (term_calls.cc) -----------------------------------------------------
+
+struct TermCall {
+  std::string name;  // in lower case
+  std::vector<Term> arguments;
+  bool distinct = false;
+  std::string end = ")";  // with ORDER BY before the bracket, and FILTER and OVER behind it
+};
+
+[[nodiscard]] Term computed_term(const Term& left, char operation, const Term& right);
+[[nodiscard]] Term field_term(const Term& document, const Term& path);
+// `type` is in lower case, and `sizes` are the numbers in brackets behind it.
+[[nodiscard]] Term cast_term(const Term& value, const std::string& type,
+                             std::span<const Term> sizes);
+[[nodiscard]] Term called_term(const TermCall& call);
+// An expression that gives one of `choices` unchanged. `around` has the text before each of them,
+// and that behind the last.
+[[nodiscard]] Term chosen_term(std::span<const Term> choices, std::span<const std::string> around);
+
+}  // namespace moldau::sql::internal

@@ -1,0 +1,276 @@
+#include "sql/internal/typed.h"
+
+#include <charconv>
+#include <cmath>
+
+#include <fmt/core.h>
+
+#include "base/result.h"
+#include "sql/internal/digits.h"
+#include "sql/internal/instant.h"
+
+namespace moldau::sql::internal {
+namespace {
+
+constexpr std::string_view kLosesDigits = "has more digits than a double holds, and is rounded";
+constexpr std::string_view kIsTooLong =
+    "does not fit an integer of 64 bits; CAST(... AS DECIMAL) keeps it";
+constexpr std::string_view kHasNoDistance =
+    "orders a window with a RANGE, whose edges are exact only for integers and for times in "
+    "seconds; order by cents or by unixepoch()";
+
+std::string spelling_of(const Typed& value) {
+  if (value.kind == Kind::kReal) return text_of_real(value.real);
+  return value.is_integer() ? std::to_string(value.integer) : std::string(value.text);
+}
+
+bool is_beyond_double(const Typed& value) {
+  return value.integer > kDoubleIntegerMax || value.integer < -kDoubleIntegerMax;
+}
+
+void give_as_json(sqlite3_context* result, std::string_view json) {
+  give_text(result, json);
+  sqlite3_result_subtype(result, kJsonSubtype);
+}
+
+}  // namespace
+
+// --- Reading ------------------------------------------------------------------------------------
+
+Typed Typed::plain(sqlite3_value* value) {
+  const int type = sqlite3_value_type(value);
+  if (type == SQLITE_INTEGER)
+    return {.kind = Kind::kInteger, .integer = sqlite3_value_int64(value)};
+  if (type == SQLITE_FLOAT) return {.kind = Kind::kReal, .real = sqlite3_value_double(value)};
+  if (type == SQLITE_NULL) return {};
+  // As text it would be copied to get a zero at its end.
+  const auto* bytes = static_cast<const char*>(sqlite3_value_blob(value));
+  const std::string_view text(bytes != nullptr ? bytes : "",
+                              static_cast<std::size_t>(sqlite3_value_bytes(value)));
+  if (type == SQLITE_BLOB) return {Kind::kBlob, text};
+  return {sqlite3_value_subtype(value) == kJsonSubtype ? Kind::kJson : Kind::kText, text};
+}
+
+Typed Typed::unboxed(sqlite3_value* value) {
+  const Typed found = plain(value);
+  return found.kind == Kind::kText ? unboxed(found.text) : found;
+}
+
+Typed Typed::unboxed(std::string_view text) {
+  if (text.size() < 2 || text[0] != kBoxMark) return {Kind::kText, text};
+  Typed found{static_cast<Kind>(text[1]), text.substr(2)};
+  if (found.kind == Kind::kInteger) return number(found.text);
+  if (found.kind == Kind::kBoolean) found.integer = found.text == "true" ? 1 : 0;
+  if (found.kind == Kind::kReal) found.real = Digits::of(found.text).nearest();
+  return found;
+}
+
+Typed Typed::number(std::string_view text, Kind kind) {
+  std::int64_t integer = 0;
+  const char* end = text.data() + text.size();
+  const auto [next, error] = std::from_chars(text.data(), end, integer);
+  if (next != end || error != std::errc() || text == "-0") return {kind, text};
+  return {Kind::kInteger, text, integer};
+}
+
+// --- Comparing ----------------------------------------------------------------------------------
+
+void Forms::make_sort_key(std::string& out, const Typed& value) {
+  out.clear();
+  if (value.is_number()) {
+    if (value.text.empty() || value.kind == Kind::kBoolean) {
+      return Digits::of(spelling_of(value)).append_sort_key(out);
+    }
+    return Digits::of(value.text).append_sort_key(out);
+  }
+  out += '\4';
+  if (may_be_instant(value.text)) {
+    if (const auto instant = Instant::of(value.text)) return instant->append_sort_key(out);
+    if (Instant::resembles(value.text)) {
+      warn(value, "is no time like 2026-01-31T12:00:00+01:00, and is compared as text");
+    }
+  }
+  out += value.text;
+}
+
+int Forms::compare_boxed(std::string_view left, std::string_view right) {
+  const Typed a = Typed::unboxed(left);
+  const Typed b = Typed::unboxed(right);
+  if (a.is_integer() && b.is_integer()) return a.integer < b.integer ? -1 : a.integer > b.integer;
+  if (!a.is_number() && !b.is_number() && !may_be_instant(a.text) && !may_be_instant(b.text)) {
+    return a.text.compare(b.text);
+  }
+  make_sort_key(made_, a);
+  make_sort_key(other_, b);
+  return made_.compare(other_);
+}
+
+// --- Giving -------------------------------------------------------------------------------------
+
+void Forms::warn(const Typed& value, std::string_view what) {
+  if (functions_->has_warned(what)) return;
+  functions_->warn(what, fmt::format("{} {}", excerpt_of(spelling_of(value)), what));
+}
+
+void Forms::warn_of_no_number(const Typed& value) {
+  warn(value, Instant::of(value.text)
+                  ? "is a time, and counts as the number of its year; unixepoch() gives its seconds"
+                  : "is text that is no number, and counts as 0 or as the digits at its start");
+}
+
+void Forms::give_box(sqlite3_context* result, const Typed& value) {
+  made_.clear();
+  made_ += kBoxMark;
+  made_ += static_cast<char>(value.kind);
+  if (value.text.empty()) {
+    made_ += spelling_of(value);
+  } else {
+    made_ += value.text;
+  }
+  give_text(result, made_);
+}
+
+void Forms::give(sqlite3_context* result, Form form, const Typed& value) {
+  if (value.kind == Kind::kNull) return;
+  if (value.kind == Kind::kBlob) {
+    return sqlite3_result_blob64(result, value.text.data(), value.text.size(), SQLITE_TRANSIENT);
+  }
+  if (form == Form::kSortKey) {
+    make_sort_key(made_, value);
+    return give_text(result, made_);
+  }
+  if (value.is_decimal()) return give_decimal(result, form, value);
+  value.is_number() ? give_number(result, form, value) : give_other(result, form, value);
+}
+
+void Forms::give_number(sqlite3_context* result, Form form, const Typed& value) {
+  if (form == Form::kBoxed) return give_box(result, value);
+  if (value.kind == Kind::kReal) {
+    const bool spelled = form == Form::kText || form == Form::kJson || form == Form::kTruncated ||
+                         form == Form::kBesideBytes;
+    if (!spelled || std::isinf(value.real)) return sqlite3_result_double(result, value.real);
+    return give_decimal(result, form, {Kind::kFraction, text_of_real(value.real)});
+  }
+  if (value.kind == Kind::kBoolean && form < Form::kSortKey) return give_box(result, value);
+  if (value.kind == Kind::kBoolean && form == Form::kJson) return give_as_json(result, value.text);
+  sqlite3_result_int64(result, value.integer);
+}
+
+void Forms::give_decimal(sqlite3_context* result, Form form, const Typed& value) {
+  if (form < Form::kShortest) return give_box(result, value);
+  if (form == Form::kJson) return give_as_json(result, value.text);
+  if (form == Form::kText || form == Form::kSearched || form == Form::kBesideBytes) {
+    return give_text(result, value.text);
+  }
+  const Digits digits = Digits::of(value.text);
+  const std::optional<std::int64_t> whole = digits.truncated();
+  // For typeof(), 5.0 stays a real.
+  const bool stays_real = form <= Form::kDouble && form != Form::kShortest && !digits.integer &&
+                          digits.magnitude <= kDoubleDigits;
+  if (whole && form == Form::kTruncated && digits.rounds_away()) {
+    warn(value, "is cut off to an integer, where other databases round; write round() or trunc()");
+  }
+  if (whole && (form == Form::kTruncated || (digits.is_whole() && !stays_real))) {
+    return sqlite3_result_int64(result, *whole);
+  }
+  if (form == Form::kShortest) {
+    std::string text = digits.fits_double() ? text_of_real(digits.nearest()) : spelling_of(value);
+    const bool trims = text.contains('.') && text.find_first_of("eE") == text.npos;
+    while (trims && text.ends_with('0')) text.pop_back();
+    if (text.ends_with('.')) text.pop_back();
+    return give_box(result, {value.kind, text});
+  }
+  const double real = digits.beside_integers();
+  const bool among_integers = std::abs(real) >= 0x1p52 && std::abs(real) <= 0x1p63;
+  if ((form == Form::kBesideInteger && among_integers) ||
+      (form == Form::kDouble && !digits.fits_double())) {
+    warn(value, kLosesDigits);
+  }
+  if (form == Form::kTruncated || form == Form::kWhole) warn(value, kIsTooLong);
+  if (form == Form::kDistance) warn(value, kHasNoDistance);
+  sqlite3_result_double(result, real);
+}
+
+void Forms::give_other(sqlite3_context* result, Form form, const Typed& value) {
+  if (form == Form::kNumeric || form == Form::kTruncated || form == Form::kWhole) {
+    const Digits digits = Digits::of(value.text);
+    if (digits.complete) return give(result, form, Typed::number(digits.text));
+    if (form != Form::kNumeric) warn_of_no_number(value);
+  }
+  if (form < Form::kSortKey && (value.kind != Kind::kText || value.text.starts_with(kBoxMark))) {
+    return give_box(result, value);
+  }
+  if (form == Form::kDistance) return give_distance(result, value);
+  if (form == Form::kJson && value.kind != Kind::kText) return give_as_json(result, value.text);
+  const bool as_text = form == Form::kDouble || form == Form::kBesideBytes;
+  if (const auto instant =
+          as_text || form == Form::kSearched ? Instant::of(value.text) : std::nullopt) {
+    if (as_text && instant->has_time) {
+      warn(value, "is a time, and counts as text here; CAST(... AS TEXT) says that this is meant");
+    } else if (instant->shifted) {
+      warn(value,
+           "is cut or searched as text, in its own zone; datetime() gives it in UTC, and "
+           "CAST(... AS TEXT) says that this is meant");
+    }
+  }
+  give_text(result, value.text);
+}
+
+void Forms::give_distance(sqlite3_context* result, const Typed& value) {
+  const std::optional<Instant> instant = Instant::of(value.text);
+  if (!instant || !instant->has_time) {
+    warn(value, kHasNoDistance);
+    return give_text(result, value.text);
+  }
+  if (instant->fraction.empty()) return sqlite3_result_int64(result, instant->seconds);
+  // From 2004 to 2038 doubles have one spacing, below a microsecond: equal fractions round alike.
+  if (instant->fraction.size() > 6 || instant->seconds >> 30 != 1) warn(value, kHasNoDistance);
+  const double fraction = Digits::of(made_.assign(".").append(instant->fraction)).nearest();
+  sqlite3_result_double(result, static_cast<double>(instant->seconds) + fraction);
+}
+
+void Forms::give_inexact(const Call& call) {
+  const Typed value = Typed::unboxed(call.arguments[1]);
+  const bool number = value.kind == Kind::kDecimal || is_beyond_double(value);
+  if (number || Instant::resembles(value.text)) {
+    other_.assign("goes into ").append(call.text(0));
+    warn(value, other_ += number ? " as a double, so the result may not be exact; CAST(... AS "
+                                   "REAL) says that this is meant"
+                                 : " as text, not as a time; unixepoch() gives its seconds");
+  }
+  give(call.result, Form::kPlain, value);
+}
+
+Result<void> Forms::install() {
+  TRY(functions_->define("moldau_as", 2, [this](const Call& call) -> Result<void> {
+    give(call.result, form_in(call), Typed::unboxed(call.arguments[1]));
+    return {};
+  }));
+  TRY(functions_->define("moldau_from", 2, [this](const Call& call) -> Result<void> {
+    give(call.result, form_in(call), Typed::plain(call.arguments[1]));
+    return {};
+  }));
+  // Unlike a CAST, the affinity of text leaves a blob as it is.
+  TRY(functions_->define("moldau_text", 1, [this](const Call& call) -> Result<void> {
+    const Typed value = Typed::plain(call.arguments[0]);
+    give(call.result, Form::kText, value.is_number() ? Typed{Kind::kText, call.text(0)} : value);
+    return {};
+  }));
+  TRY(functions_->define("moldau_inexact", 2, [this](const Call& call) -> Result<void> {
+    give_inexact(call);
+    return {};
+  }));
+  const auto compare = [](void* forms, int a_size, const void* a, int b_size, const void* b) {
+    return static_cast<Forms*>(forms)->compare_boxed(
+        {static_cast<const char*>(a), static_cast<std::size_t>(a_size)},
+        {static_cast<const char*>(b), static_cast<std::size_t>(b_size)});
+  };
+  sqlite3* database = functions_->database();
+  if (sqlite3_create_collation(database, kBoxCollation.data(), SQLITE_UTF8, this, compare) !=
+      SQLITE_OK) {
+    return last_error(database, ErrorKind::kFailed);
+  }
+  return {};
+}
+
+}  // namespace moldau::sql::internal
