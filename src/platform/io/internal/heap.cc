@@ -83,12 +83,15 @@ std::size_t heap_resident_bytes() {
   return property("generic.heap_size") - returned;
 }
 
-void set_heap_limit(std::size_t bytes) {
-  limit_of_heap() = bytes;
-  if (bytes == 0) return;
+void limit_thread_caches(std::size_t bytes) {
   constexpr const char* kThreadCaches = "tcmalloc.max_total_thread_cache_bytes";
   MallocExtension::instance()->SetNumericProperty(kThreadCaches,
-                                                  std::min(property(kThreadCaches), bytes / 32));
+                                                  std::min(property(kThreadCaches), bytes));
+}
+
+void set_heap_limit(std::size_t bytes) {
+  limit_of_heap() = bytes;
+  if (bytes > 0) limit_thread_caches(bytes / 32);
 }
 
 void return_pages_at_once(bool on) {
@@ -101,6 +104,7 @@ void return_pages_at_once(bool on) {
 void pool_large_blocks() {}
 HeapUse heap_use() { return {}; }
 void trim_heap() {}
+void limit_thread_caches(std::size_t /*bytes*/) {}
 void set_heap_limit(std::size_t bytes) { limit_of_heap() = bytes; }
 std::size_t heap_resident_bytes() { return 0; }
 void return_pages_at_once(bool /*on*/) {}

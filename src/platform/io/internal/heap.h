@@ -21,6 +21,11 @@ void pool_large_blocks();
 // Gives the trimmable bytes back to the system.
 void trim_heap();
 
+// Disk threads visit loops, so each fills a cache of free blocks, which no trim reaches.
+inline constexpr std::size_t kThreadCacheBytesPerCore = std::size_t{4} << 20;
+// For all threads together. It never raises the limit.
+void limit_thread_caches(std::size_t bytes);
+
 // These are cheap enough for a loop. The limit is 0 while there is none.
 void set_heap_limit(std::size_t bytes);
 [[nodiscard]] std::size_t heap_limit();
