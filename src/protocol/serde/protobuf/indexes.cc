@@ -53,7 +53,6 @@ std::map<int, int> places_in(const pb::DescriptorProto& message,
 }
 
 Result<void> fill_places_of(pb::DescriptorProto& message, Origin& origin) {
-  for (auto& nested : *message.mutable_nested_type()) TRY(fill_places_of(nested, origin));
   const std::set<std::string> made = made_by_fields(message);
   const std::map<int, int> places = places_in(message, made);
   std::set<int> placed;
@@ -64,13 +63,16 @@ Result<void> fill_places_of(pb::DescriptorProto& message, Origin& origin) {
   for (int i = 0; i < message.nested_type_size(); ++i) {
     const pb::DescriptorProto& nested = message.nested_type(i);
     const bool is_made = made.contains(nested.name());
+    const bool of_field = is_made || is_declared_entry(nested);
+    if (!of_field && !places.contains(i)) origin.by_text.push_back(static_cast<int>(order.size()));
+    TRY(fill_places_of(*message.mutable_nested_type(i), origin));
     if (placed.contains(i)) {
       counted_twice = counted_twice || !is_made || !origin.is_text;
     } else if (is_made && origin.is_text) {
       uncounted.push_back(i);
     } else {
       order.push_back(places.contains(i) ? places.at(i) : i);
-      if (is_made || is_declared_entry(nested)) continue;
+      if (of_field) continue;
       if (places.empty() && !uncounted.empty()) origin.unclear = true;
       if (!counted_twice) continue;
       return errors::refuse(

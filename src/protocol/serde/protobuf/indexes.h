@@ -22,7 +22,8 @@ inline constexpr std::string_view kPlaceSuffix = "_Place";
 struct Origin {
   bool is_text = false;
   bool has_places = false;
-  bool unclear = false;  // a `map<>` or a group stands before a declared message
+  bool unclear = false;           // a `map<>` or a group stands before a declared message
+  std::vector<int> by_text = {};  // as MessageIndexes::all(), counted as Java counts this source
 };
 
 // Moves entries and groups into their places.
@@ -45,15 +46,15 @@ class MessageIndexes {
 
   // The first message for which the two ways differ, or null.
   [[nodiscard]] const pb::Descriptor* first_shifted() const { return first_shifted_; }
-  // Both files declare the same messages.
-  [[nodiscard]] bool counts_like(const MessageIndexes& other) const { return all_ == other.all_; }
+  // The index of each declared message in its parent, in the order of the text.
+  [[nodiscard]] const std::vector<int>& all() const { return all_; }
 
  private:
   void note(const pb::Descriptor& type);
 
   const pb::FileDescriptor* file_ = nullptr;
   std::map<const pb::Descriptor*, std::vector<const pb::Descriptor*>> declared_;
-  std::vector<int> all_;  // the index of each declared message in its parent
+  std::vector<int> all_;
   const pb::Descriptor* first_shifted_ = nullptr;
 };
 

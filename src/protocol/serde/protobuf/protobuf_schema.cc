@@ -360,9 +360,12 @@ NumberingFit numbering_fit(Sent sent, const Schema& stored) {
     // A text with `map<>` is a file, or comes from Go. Java declares its entries.
     if (!asked->origin().unclear) return NumberingFit::kNone;
   }
-  if (asked->indexes().counts_like(known->indexes())) return NumberingFit::kWriter;
-  return by_text && protobuf::may_mean_declared_order(*asked) ? NumberingFit::kReader
-                                                              : NumberingFit::kNone;
+  if (asked->indexes().all() == known->indexes().all()) return NumberingFit::kWriter;
+  const bool reprinted =
+      known->origin().unclear
+          ? protobuf::may_mean_declared_order(*asked)
+          : asked->origin().unclear && asked->origin().by_text == known->indexes().all();
+  return reprinted ? NumberingFit::kReader : NumberingFit::kNone;
 }
 
 bool declares_entries(std::string_view stored) { return stored.contains(protobuf::kEntryOpening); }
