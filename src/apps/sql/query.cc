@@ -11,6 +11,7 @@
 #include "schema_client/latest_versions.h"
 #include "sql/internal/arithmetic.h"
 #include "sql/internal/doubts.h"
+#include "sql/internal/null_order.h"
 #include "sql/internal/probes.h"
 #include "sql/internal/query_names.h"
 #include "sql/internal/rewrite.h"
@@ -286,6 +287,8 @@ Result<void> Query::State::open() {
   TRY(tables.install(database.get()));
   sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), kBloomFilter);
   TRY(arithmetic.install());
+  arithmetic.at_first_remainder = [this] { fields.note_text(internal::kRemainderField, "1"); };
+  TRY(internal::install_null_order(functions));
   TRY(fields.install());
   TRY(decoding.install());
   TRY(probes.install());

@@ -85,6 +85,8 @@ Number Arithmetic::divided(const Number& left, char operation, const Number& rig
   const Number::Type type = std::max(left.type, right.type);
   if (operation == '%') return {type, left.exact % right.exact};
   if (type == Number::Type::kInteger) {
+    if (at_first_remainder && (left.exact % right.exact).sign() != 0)
+      std::exchange(at_first_remainder, {})();
     return {type, left.exact.quotient_to_round(right.exact, 0).rounded(0, Rounding::kTowardZero)};
   }
   if (auto exact = left.exact.exact_quotient(right.exact)) return {type, *std::move(exact)};
@@ -136,6 +138,9 @@ void Arithmetic::compute(const Call& call) {
     const Typed next = Typed::unboxed(call.arguments[at]);
     const auto integer = computed_integer(first.integer, operation(at), next.integer);
     if (!next.is_integer() || !integer) break;
+    const bool divides = operation(at) == '/' || operation(at) == kDivideToRound;
+    // divided() tells of it.
+    if (divides && at_first_remainder && first.integer % next.integer != 0) break;
     first = {.kind = Kind::kInteger, .integer = *integer};
   }
   if (at >= call.arguments.size()) return forms_.give(call.result, form_in(call), first);

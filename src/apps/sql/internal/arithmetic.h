@@ -41,6 +41,9 @@ class Arithmetic {
   [[nodiscard]] std::optional<Number> computed(Number left, char operation, const Number& right);
   void give(sqlite3_context* result, Form form, const Number& number);
 
+  // Called when a division of whole numbers first drops a fraction.
+  std::function<void()> at_first_remainder;
+
  private:
   [[nodiscard]] Number divided(const Number& left, char operation, const Number& right);
   void warn(const Number& number, std::string_view what);

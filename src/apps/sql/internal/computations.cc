@@ -5,17 +5,12 @@
 namespace moldau::sql::internal {
 namespace {
 
-// An expression of more fields is taken for unknown.
+// Of the fields of one expression.
 constexpr std::size_t kSignsMax = 16;
 
 }  // namespace
 
-Origin Computations::as_number(const Origin& origin, unsigned unless) {
-  if (origin.sort == Sort::kDateText && origin.text != "strftime") {
-    findings_->doubt(
-        "arithmetic on a date's text sees only its first number; subtract the unixepoch() of "
-        "two dates, or give date() a modifier such as '-1 day'");
-  }
+Origin Computations::as_number(const Origin& origin) {
   if (origin.sort == Sort::kBytes) {
     findings_->doubt_bytes(
         origin, {.any = kOtherString},
@@ -26,12 +21,7 @@ Origin Computations::as_number(const Origin& origin, unsigned unless) {
     findings_->doubt(json_hint(origin), {{origin.text, kAnyString | kBoolean}});
   if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds, .cut_field = origin.cut_field};
   if (origin.sort != Sort::kField) return origin.is_number() ? origin : Origin();
-  findings_->doubt_field(
-      origin, kOtherString,
-      "holds text that is no number, which counts as 0 or as the digits at its start");
-  return {
-      .sort = Sort::kWhole,
-      .signs = {{origin.text, kInteger | kWholeString, unless | kLikeSeconds | kLikeMilliseconds}}};
+  return {.sort = Sort::kWhole, .signs = {{origin.text, kInteger | kWholeString | kBoolean}}};
 }
 
 void Computations::mean_division(const Origin& origin) {
@@ -64,14 +54,15 @@ Origin Computations::computed(char operation, const Origin& left, const Origin& 
   }
   if (a.sort >= Sort::kSeconds || b.sort >= Sort::kSeconds) return computed_time(operation, a, b);
   if (a.sort == Sort::kFraction || b.sort == Sort::kFraction) return {.sort = Sort::kFraction};
-  if (a.sort != Sort::kWhole || b.sort != Sort::kWhole) return {};
   Origin result{.sort = Sort::kWhole, .signs = a.signs};
   result.signs.insert(result.signs.end(), b.signs.begin(), b.signs.end());
-  if (result.signs.size() > kSignsMax) return {};
+  if (result.signs.size() > kSignsMax) result.signs.resize(kSignsMax);
   if (a.number && b.number && (operation == 'A' || operation == 'S')) {
     result.number = *a.number + (operation == 'A' ? *b.number : -*b.number);
   }
   if (operation == 'D') {
+    // As with the column timestamp, this makes buckets.
+    if (left.sort == Sort::kField && b.number >= 1000) result.signs[0].none = kLikeMilliseconds;
     result.quotient = divisions_.size();
     divisions_.push_back({.signs = result.signs, .divisor = b.number});
   }
@@ -87,10 +78,12 @@ Origin Computations::computed_time(char operation, const Origin& a, const Origin
   if (other.number == 1000 && operation == (time.sort == Sort::kSeconds ? 'M' : 'D')) {
     return {.sort = operation == 'M' ? Sort::kMilliseconds : Sort::kSeconds};
   }
-  return {.sort = Sort::kFraction};
+  // A duration is a number like any other.
+  return {.sort = operation == 'S' ? Sort::kWhole : Sort::kFraction};
 }
 
 Origin Computations::cast(const Origin& origin, int affinity) {
+  if (affinity == kTextAffinity) as_text(origin);
   if (affinity < kNumericAffinity) return {};
   const Origin number = as_number(origin);
   if (affinity == kIntegerAffinity) mean_division(number);
@@ -112,9 +105,14 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
   }
   if (name == "json_array_length" && whole_name.ends_with("(2)")) field(b, false);
   if (among(name, {"count", "length", "instr", "json_array_length"})) return {.sort = Sort::kWhole};
-  if (name == "sum")
-    return {.sort = as_number(a).sort == Sort::kWhole ? Sort::kWhole : Sort::kFraction,
-            .signs = as_number(a, kReal).signs};
+  if (name == "sum") {
+    const Origin summed = as_number(a);
+    return {.sort = summed.sort == Sort::kFraction ? Sort::kFraction : Sort::kWhole,
+            .signs = summed.signs};
+  }
+  if (among(name, {"concat", "group_concat", "lower", "upper"})) as_text(a);
+  if (among(name, {"like", "glob", "concat_ws"})) as_text(b);
+  if (among(name, {"floor", "trunc"})) mean_division(a);
   if (name == "abs") return as_number(a);
   if (among(name, {"avg", "total", "round"})) {
     as_number(a);
@@ -142,6 +140,13 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
   return {.sort = Sort::kDateText, .text = name, .cut_field = cut_field};
 }
 
+void Computations::as_text(const Origin& origin) {
+  if (origin.sort != Sort::kField) return;
+  findings_->doubt_field(
+      origin, kBoolean,
+      "holds true or false, which as text are '1' and '0'; -> in place of ->> gives the words");
+}
+
 void Computations::tested(const Origin& condition) {
   if (condition.sort != Sort::kField) return;
   findings_->doubt_field(condition, kOtherString,
@@ -162,6 +167,8 @@ Origin Computations::field(const Origin& path, bool quoted) {
 void Computations::doubt_divisions() {
   for (Division& division : divisions_) {
     if (division.meant) continue;
+    division.signs.push_back(
+        {findings_->review.paths.emplace_back(kRemainderField), kNumericString});
     findings_->doubt(
         "/ drops the fraction when both numbers are whole: write 1.0 * a / b to keep it, or "
         "CAST(a / b AS INTEGER) to say that this is meant",

@@ -15,6 +15,7 @@ class Computations {
   Origin cast(const Origin& origin, int affinity);
   // `whole_name` is as the program has it, as in max(1); `a` and `b` are the first arguments.
   Origin called(const std::string& whole_name, const Origin& a, const Origin& b);
+  void as_text(const Origin& origin);
   void tested(const Origin& condition);
   // `quoted`: it is read with ->.
   Origin field(const Origin& path, bool quoted);
@@ -28,7 +29,7 @@ class Computations {
     bool meant = false;
   };
 
-  Origin as_number(const Origin& origin, unsigned unless = 0);
+  Origin as_number(const Origin& origin);
   void mean_division(const Origin& origin);
   static Origin computed_time(char operation, const Origin& a, const Origin& b);
 

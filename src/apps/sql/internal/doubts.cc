@@ -115,6 +115,9 @@ class Reviewer {
 
   void follow_operators(const Instruction& one) {
     const std::string& code = one.opcode;
+    if (code == "Concat") {
+      for (const int place : {one.p1, one.p2}) computations_.as_text(registers_[place]);
+    }
     if (among(code, {"If", "IfNot", "Not", "IsTrue"})) computations_.tested(registers_[one.p1]);
     if (among(code, {"Eq", "Ne", "Lt", "Le", "Gt", "Ge"})) {
       comparisons_.compare(registers_[one.p3], registers_[one.p1], one.p5 & kAffinityMask,

@@ -84,8 +84,9 @@ TEST(Functions, TakeMillisecondsForDates) {
 
 TEST(Functions, CutFractionsOff) {
   for (const std::string time :
-       {"'2026-03-31T23:59:59.999999Z'", "'2026-03-31T18:59:59.9995-05:00'", "1775001599999.9",
-        "'1775001599999.999999'"}) {
+       {"'2026-03-31T23:59:59.999999Z'", "'2026-03-31T18:59:59.9995-05:00'",
+        "'2026-04-01T01:59:59.9999+0200'", "'2026-04-01T01:59:59.9999+02:00[Europe/Prague]'",
+        "1775001599999.9", "'1775001599999.999999'"}) {
     expect_results({{"datetime(" + time + ", '+0 days')", "2026-03-31 23:59:59"},
                     {"unixepoch(" + time + ")", "1775001599"},
                     {"date_trunc('month', " + time + ")", "2026-03-01 00:00:00"}});
@@ -123,7 +124,7 @@ TEST(Functions, TakeEarlyMillisecondsAndSayWhatTheyGuess) {
       {"date('2026-02-30')", "has no day"},
       {"date_trunc('month', '2026-04-31')", "has no day"},
       {"date(0, 'Europe/Prague')", "named zone"},
-      {"date('2026-01-31T12:00+01:00[Europe/Prague]')", "named zone"},
+      {"date('2026-01-31 12:00 CET')", "named zone"},
   });
 }
 

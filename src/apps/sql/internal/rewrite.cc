@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "sql/internal/null_order.h"
 #include "sql/internal/rewriter.h"
 
 namespace moldau::sql::internal {
@@ -185,13 +186,16 @@ Result<std::string> Rewriter::order_by(Core& core) {
     const std::optional<std::size_t> index = take_item(core, true);
     Term term = index ? core.items[*index].term : TRY(expression());
     if (take("COLLATE")) term.collation = next().text;
-    std::string key = term.small ? "NULL" : term.ordered();
+    const std::string way = direction();
+    const std::string key = term.small ? "NULL" : term.ordered();
     // A key sorts faster than a box, but computes the value once more.
     if (index && term.collation.empty() && (key.contains("random") || key.contains("SELECT"))) {
       core.items[*index].named = true;
-      key = fmt::format("{} COLLATE {}", *index + 1, kBoxCollation);
+      core.items[*index].watched = leaves_null_order_open(way);
+      append_listed(list, fmt::format("{} COLLATE {}{}", *index + 1, kBoxCollation, way));
+    } else {
+      append_listed(list, ordering_by(key, way));
     }
-    append_listed(list, key + direction());
   } while (take(","));
   return list;
 }
@@ -219,7 +223,12 @@ Result<std::string> Rewriter::compound_order_by(std::span<Core> cores,
     } else if (columns[*index].holds == Term::Holds::kBytes && columns[*index].collation.empty()) {
       list.append(" COLLATE ").append(kBoxCollation);
     }
-    list += direction();
+    const std::string way = direction();
+    list += way;
+    for (Core& core : cores) {
+      const bool adds_rows = !tokens_of(core.before_items)[1].is_one_of({"EXCEPT", "INTERSECT"});
+      core.items[*index].watched = adds_rows && leaves_null_order_open(way);
+    }
   } while (take(","));
   return list;
 }
@@ -330,7 +339,12 @@ Result<Rewriter::Select> Rewriter::select(CommonTable* defined, bool outermost) 
     for (std::size_t i = 0; i < core.items.size(); ++i) {
       const Item& item = core.items[i];
       if (only_read && !item.named) found.columns[i] = {.holds = item.term.holds};
-      append_listed(list, stored(item.term, found.columns[i]) + " AS " + item.label);
+      std::string value = stored(item.term, found.columns[i]);
+      // A call would take the affinity from a column that an outer query compares as it is.
+      if (item.watched && (outermost || found.columns[i].boxed)) {
+        value = watched_for_null(value, cores[0].items[i].label);
+      }
+      append_listed(list, value + " AS " + item.label);
     }
     found.sql += core.before_items + list + core.behind_items;
   }

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "sql/internal/null_order.h"
 #include "sql/internal/rewriter.h"
 
 namespace moldau::sql::internal {
@@ -261,7 +262,8 @@ Result<Term> Rewriter::call() {
   const Meanwhile apart(collations_, {});
   const std::vector<Ordering> order = TRY(orderings());
   std::string list;
-  for (const Ordering& one : order) append_listed(list, one.term.ordered() + one.direction);
+  for (const Ordering& one : order)
+    append_listed(list, ordering_by(one.term.ordered(), one.direction));
   if (!list.empty()) made.end.insert(0, " ORDER BY " + list);
   TRY(expect(")"));
   // Both words may also be an alias.
@@ -330,7 +332,7 @@ Result<std::string> Rewriter::over() {
     const std::string key = !measures ? term.ordered()
                             : whole   ? term.in(Form::kDistance)
                                       : term.inexact("a RANGE");
-    append_listed(order, key + way);
+    append_listed(order, ordering_by(key, way));
   }
   return fmt::format(" OVER ({}{}{}{}{})", window.partition.empty() ? "" : "PARTITION BY ",
                      window.partition, order.empty() ? "" : " ORDER BY ", order, frame);

@@ -60,6 +60,7 @@ class Rewriter {
     std::string label;     // its name in the new query
     bool aliased = false;  // or of a *
     bool named = false;    // by its label or number, so it has to be stored as stored() says
+    bool watched = false;  // ORDER BY has its number, and leaves open where NULL goes
   };
   // A SELECT or VALUES, without what UNION and its kin add.
   struct Core {

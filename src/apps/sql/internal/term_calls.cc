@@ -185,8 +185,10 @@ std::optional<Term> text_call(const TermCall& call) {
 }  // namespace
 
 Term computed_term(const Term& left, char operation, const Term& right) {
-  if (left.holds == Term::Holds::kInteger && (operation == '/' || operation == '%') &&
-      right.small && Digits::of(right.sql).nearest() > 0) {
+  // Of these columns a whole quotient is meant, so nobody has to see its remainder.
+  const bool buckets = operation == '/' && (left.name == "timestamp" || left.name == "offset");
+  if (left.holds == Term::Holds::kInteger && (buckets || operation == '%') && right.small &&
+      Digits::of(right.sql).nearest() > 0) {
     return Term::integer(fmt::format("{} {} {}", left.sql, operation, right.sql));
   }
   // One call for a chain, which is faster, and spares the short stack of SQLite's parser.

@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "sql/internal/functions.h"
+#include "sql/internal/instant.h"
 #include "sql/internal/json_field.h"
 #include "sql/internal/time_units.h"
 
@@ -83,13 +84,22 @@ bool cut_to_milliseconds(std::string& time) {
   return lost;
 }
 
-// SQLite lets each month have 31 days.
-void warn_of_missing_day(Functions& functions, const std::string& time) {
-  if (!begins_with_day(time) || time.compare(8, 2, "29") < 0) return;
-  const auto part = [&](std::size_t at) { return std::atoi(time.c_str() + at); };
-  if ((std::chrono::year(part(0)) / part(5) / part(8)).ok()) return;
-  functions.warn("no such day", "the calendar has no day " + excerpt_of(time) +
-                                    ", and it may count for the next month");
+// Spells a time so that SQLite reads it as comparisons do. True if digits are lost.
+bool respell_time(Functions& functions, std::string& time) {
+  const std::optional<Instant> instant = Instant::of(time);
+  const bool plain = time.ends_with('Z') || time.find_first_of("+-U,", 10) == time.npos;
+  if (instant && !plain && instant->seconds >= 0 &&
+      instant->seconds < static_cast<std::int64_t>(kSecondsEnd)) {
+    std::string in_utc;
+    append_time(in_utc, "%Y-%m-%d %H:%M:%S.", instant->seconds);
+    time = in_utc.append(instant->fraction).append("0Z");
+  } else if (!instant && begins_with_day(time) &&
+             !Instant::of(std::string_view(time).substr(0, 10))) {
+    // SQLite lets each month have 31 days.
+    functions.warn("no such day", "the calendar has no day " + excerpt_of(time) +
+                                      ", and it may count for the next month");
+  }
+  return cut_to_milliseconds(time);
 }
 
 bool matches_modifier(const std::string& modifier, const char* pattern) {
@@ -125,8 +135,7 @@ class DateFunction {
     if (number) {
       lost = respell_number(*number);
     } else if (!words_.empty()) {
-      lost = cut_to_milliseconds(words_[0]);
-      warn_of_missing_day(*functions_, words_[0]);
+      lost = respell_time(*functions_, words_[0]);
     }
     if ((lost && shows_fraction(call)) || shifts_too_finely()) {
       warn("digits", call,
@@ -344,8 +353,7 @@ Result<void> time_bucket(Functions& functions, const Call& call) {
     sqlite3_stmt* own = TRY(functions.builtin(
         "CAST(round((julianday(?) - julianday('1970-01-01')) * 86400000) AS INTEGER)"));
     std::string time(call.text(1));
-    cut_to_milliseconds(time);
-    warn_of_missing_day(functions, time);
+    respell_time(functions, time);
     sqlite3_bind_text(own, 1, time.c_str(), -1, SQLITE_TRANSIENT);
     const std::optional<std::string> digits = TRY(functions.text_of_builtin(own));
     if (digits) ms = std::strtod(digits->c_str(), nullptr);
