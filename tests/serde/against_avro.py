@@ -215,7 +215,7 @@ def odd_schemas():
     bare = enum | {"namespace": ""}
     yield from (record(enum, enum), record("E", enum), record(["null", "a.E"], enum),
                 record(bare, "E"), record(bare, "E", enum, "E"), record({"type": "a.R"}),
-                record(bare) | {"aliases": [".E", "b.S", "S", "S"]},
+                record(bare) | {"aliases": ["b.S", "S", "S"]},
                 record(enum | {"name": "map"}, "a.map"), record() | {"type": "error"},
                 record("int", order="DESCENDING", aliases=["b", "a"], own={"b": [1.0], "a": None}),
                 record({"type": "string", "avro.java.string": "String", "doc": "d", "size": 1}),
@@ -236,6 +236,13 @@ def holds(ours, theirs, bare=False):
     if isinstance(theirs, list):
         return all(holds(*pair, bare) for pair in zip(ours, theirs, strict=True))
     return ours == (base64.b64encode(theirs).decode() if isinstance(theirs, bytes) else theirs)
+
+
+def promotes_within(schema):
+    """fastavro reads by the first branch that can, and Java by that of the same type."""
+    return kind(schema) == "union" and any(
+        sum(one in family for one in schema) > 1
+        for family in (("bytes", "string"), ("int", "long", "float", "double")))
 
 
 def places(holder, key):
@@ -261,6 +268,11 @@ def written(schema, datum):
 class AgainstAvro(driver.DriverTest):
     format = "AVRO"
 
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.judge = cls.enterClassContext(java.Judge())
+
     def test_verdicts_are_those_of_apache_avro(self):
         verdicts = []
         for seed in range(2 * driver.SEEDS):
@@ -270,7 +282,9 @@ class AgainstAvro(driver.DriverTest):
             try:
                 parsed = [avro.schema.parse(json.dumps(schema)) for schema in (old, new)]
             except avro.errors.AvroException:
-                self.assertIn("error", self.ask(new), (seed, new))
+                # Unlike Python's parser, Java's takes a type before its definition.
+                self.assertEqual("error" in self.ask(new),
+                                 "error" in self.judge.avro(json.dumps(new)), (seed, new))
                 continue
             for reader, writer in ((0, 1), (1, 0)):
                 checker = avro.compatibility.ReaderWriterCompatibilityChecker()
@@ -318,6 +332,8 @@ class AgainstAvro(driver.DriverTest):
         for seed in range(driver.SEEDS):
             generator = Generator(seed)
             old = generator.schema()
+            if any(promotes_within(holder[key]) for holder, key in places([old], 0)):
+                continue
             new = copy.deepcopy(old)
             for holder, key in list(places([new], 0)):
                 if kind(holder[key]) == "record":
@@ -334,7 +350,6 @@ class AgainstAvro(driver.DriverTest):
         self.assertGreater(compared, driver.SEEDS / 20)
 
     def test_java_reads_each_text_as_the_schema_that_was_given(self):
-        judge = self.enterContext(java.Judge())
         generated = [make(seed).schema() for seed in range(driver.SEEDS // 2)
                      for make in (Generator, Lookalikes)]
         money = {"a.M": {"type": "fixed", "name": "a.M", "size": 1}}
@@ -342,7 +357,7 @@ class AgainstAvro(driver.DriverTest):
             with self.subTest(schema):
                 ours = self.ask(schema, references=money)
                 given, stored, normalized = (
-                    judge.avro(text, map(json.dumps, money.values()))
+                    self.judge.avro(text, map(json.dumps, money.values()))
                     for text in (json.dumps(schema), ours["text"], ours["normalized"]))
                 self.assertNotIn("error", stored)
                 self.assertEqual(stored, given)

@@ -269,6 +269,17 @@ TEST(Avro, ParsesABrokenLogicalTypeAndNamesIt) {
   }
 }
 
+TEST(Avro, KeepsNamesakesApart) {
+  const std::string bare = R"({"type":"fixed","name":"R","namespace":"","size":1})";
+  const std::string field = R"({"name":"a","type":)" + bare + "}";
+  const std::string aliased = R"({"type":"record","name":"S","namespace":"x","fields":[)" + field +
+                              R"(],"aliases":[".R"]})";
+  EXPECT_EQ(schema(aliased)->text(TextForm::kCanonical), aliased);
+  EXPECT_EQ(schema(record(field + R"(,{"name":"b","type":".R"})", "x.R"))->unchecked().size(), 1U);
+  EXPECT_EQ(schema(record(""), {{"R", schema(bare)}})->unchecked().size(), 1U);
+  EXPECT_EQ(schema(bare, {{"R", schema(bare)}})->unchecked().size(), 0U);
+}
+
 TEST(Avro, StopsTryingTheBranchesOfUnions) {
   const std::string inner = record(R"({"name":"a","type":["R","S"]})", "S");
   const std::string text = times(80, R"({"a":)") + "1" + times(80, "}");

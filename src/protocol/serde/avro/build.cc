@@ -162,6 +162,7 @@ class Builder {
       if (inner == nullptr) return refuse("The key \"{}\" is missing.", key);
       type.inner.push_back(TRY(read(*inner, space, depth + 1)));
     }
+    if (type.is_named()) compare_with_references(type);
     if (auto read = read_logical(type); !read) note_flaw(std::move(read).error());
     return &type;
   }
@@ -191,6 +192,18 @@ class Builder {
     }
   }
 
+  void compare_with_references(const Type& type) {
+    for (const Model* reference : references_) {
+      const auto found = reference->named.find(type.name);
+      if (found == reference->named.end()) continue;
+      const Type& other = *found->second;
+      if (other.kind == type.kind && other.size == type.size && other.positions == type.positions)
+        return;
+      return note_flaw(errors::error(
+          "A reference defines {} otherwise, which Java refuses. Rename one.", type.name));
+    }
+  }
+
   void note_flaw(Error flaw) {
     if (model_.flaws.size() < errors::kReportedMax) model_.flaws.push_back(std::move(flaw));
   }
@@ -208,6 +221,11 @@ class Builder {
       return primitive;
     }
     std::string full = full_name(name, space);
+    if (name.starts_with('.') && !space.empty() && !full.contains('.') &&
+        model_.named.contains(full_name(full, space))) {
+      note_flaw(errors::error(
+          "Java cannot name {} where its namespace has such a type too. Rename one.", cited(name)));
+    }
     if (const auto known = resolved_.find(full); known != resolved_.end()) return known->second;
     const Type* type = find_exactly(full);
     if (type == nullptr) type = find_exactly(name);

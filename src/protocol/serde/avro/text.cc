@@ -81,10 +81,17 @@ class Printer {
     const bool is_new = defined_.insert(&type).second;
     if (is_new && identity_) undefined_.push_back(&type);
     if (is_new && !identity_ && type.owner == &model_) return put_definition(type, space);
-    // A name that its namespace lacks is sought among those without one.
+    // A name that its namespace lacks so far is sought among those without one. Java knows no other
+    // way to name these.
     const bool found_anyway =
-        !identity_ && type.space().empty() && !model_.named.contains(full_name(type.name, space));
+        !identity_ && type.space().empty() && !is_known(full_name(type.name, space));
     json::append_string(out_, found_anyway ? type.name : relative(type.name, space));
+  }
+
+  bool is_known(std::string_view name) const {
+    const auto found = model_.named.find(name);
+    return found != model_.named.end() &&
+           (found->second->owner != &model_ || defined_.contains(found->second));
   }
 
   void put_definition(const Type& type, std::string_view space) {
