@@ -71,6 +71,17 @@ std::vector<std::size_t> looks_of(const Type& type) {
   }
 }
 
+bool is_same_field(const Field& one, const Field& other) {
+  const auto is_same = [](const Type* a, const Type* b) {
+    return a == b || (a->kind <= Kind::kString && a->kind == b->kind && a->logical == b->logical &&
+                      a->scale == b->scale && a->precision == b->precision);
+  };
+  const Type& type = *one.type;
+  return one.name == other.name && (is_same(&type, other.type) ||
+                                    (!type.inner.empty() && type.kind == other.type->kind &&
+                                     std::ranges::equal(type.inner, other.type->inner, is_same)));
+}
+
 void mark_branches(Type& of_union) {
   std::map<std::size_t, std::size_t> counts;
   std::set<std::string, std::less<>> names;
@@ -172,6 +183,34 @@ void mark_contested(Model& model) {
   for (const auto& type : model.types) {
     if (type->kind == Kind::kUnion) mark_branches(*type);
   }
+}
+
+std::optional<bool> needs_name_by_type(const Type& of_union, const Type& branch,
+                                       std::string_view text) {
+  constexpr std::size_t kComparedBranchesMax = 32;
+  if (of_union.inner.size() > kComparedBranchesMax) return std::nullopt;
+  const auto any_other = [&](auto test) {
+    return std::ranges::any_of(of_union.inner,
+                               [&](const Type* one) { return one != &branch && test(*one); });
+  };
+  if (branch.kind == Kind::kRecord) {
+    const bool has_twin = any_other([&](const Type& one) {
+      return one.kind == Kind::kRecord &&
+             std::ranges::equal(one.fields, branch.fields, is_same_field);
+    });
+    return has_twin ? std::optional(true) : std::nullopt;
+  }
+  const auto family = [](Kind kind) {
+    if (kind == Kind::kEnum) return Kind::kString;
+    return kind == Kind::kInt ? Kind::kLong : kind == Kind::kFloat ? Kind::kDouble : kind;
+  };
+  const bool is_number = branch.kind <= Kind::kDouble && !text.starts_with('"');
+  if (branch.logical != Logical::kNone || (!is_number && branch.kind != Kind::kString))
+    return std::nullopt;
+  const bool has_kin = any_other([&](const Type& one) {
+    return one.logical != Logical::kNone || family(one.kind) == family(branch.kind);
+  });
+  return has_kin ? std::nullopt : std::optional(false);
 }
 
 Choice Chooser::choose(const Type& of_union, const json::Value& value) {

@@ -32,6 +32,11 @@ enum class Fit : std::uint8_t { kExact, kGood, kPossible, kNone };
 // Fills in Type::contested, once all types are complete.
 void mark_contested(Model& model);
 
+// Whether `text`, which this branch has printed, needs its name. Nothing unless the types tell,
+// as they do in the usual unions; to ask a Chooser costs more than all the rest of decoding.
+[[nodiscard]] std::optional<bool> needs_name_by_type(const Type& of_union, const Type& branch,
+                                                     std::string_view text);
+
 struct Choice {
   enum class Form : std::uint8_t { kNone, kBare, kNamed, kAmbiguous };
 

@@ -283,6 +283,8 @@ class Decoder {
   // Of what was printed from `start` on.
   bool is_ambiguous(const Type& of_union, std::size_t branch, std::size_t start) {
     const std::string_view text = std::string_view(*out_).substr(start);
+    if (const auto known = needs_name_by_type(of_union, *of_union.inner[branch], text))
+      return *known;
     // Each union around a value parses it again.
     if ((parsed_bytes_ += text.size()) > kJsonBytesMax) return true;
     const auto document = json::Document::parse(text, json::Source::kRecord);
@@ -358,9 +360,7 @@ class Decoder {
     starts_.push_back(at_);
     put("{");
     for (const View::Member& member : view.members) {
-      put(&member == view.members.data() ? "\"" : ",\"");
-      put(member.name);
-      put("\":");
+      put(member.head);
       if (member.position && !seek(*view.written, first, *member.position)) return false;
       if (!(member.position ? viewed(*member.view) : fallback(member))) {
         in_field(error_, member.name);

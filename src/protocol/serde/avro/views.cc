@@ -109,6 +109,12 @@ void Views::add_members(View& view) {
                             .view = view_of(*field.type, *field.type, field.name, is_sought),
                             .position = i});
   }
+  for (View::Member& member : view.members) {
+    if (&member != view.members.data()) member.head = ",";
+    json::append_string(member.head, member.name);
+    member.head += ':';
+    steps_ -= std::ssize(member.head) / 16;
+  }
 }
 
 void Views::add_member(View& view, const Field& field, std::optional<std::size_t> position) {
@@ -135,10 +141,7 @@ void Views::add_member(View& view, const Field& field, std::optional<std::size_t
     if (alias.text == field.name || !reading_->names.contains(alias.text)) continue;
     const auto old = view.written->positions.find(alias.text);
     if (old != view.written->positions.end() && old->second != position) continue;
-    // An alias may be any text, and a member's name is printed without escapes.
-    const auto is_plain = [](unsigned char c) { return c >= ' ' && c != '"' && c != '\\'; };
-    const bool is_free =
-        !view.shown->positions.contains(alias.text) && std::ranges::all_of(alias.text, is_plain);
+    const bool is_free = !view.shown->positions.contains(alias.text);
     if (is_free) add(alias.text);
     reading_->warn(fmt::format("the latest schema has renamed the field {} to {}{}", alias.text,
                                field.name, is_free ? ", and decode() gives it by both names" : ""));

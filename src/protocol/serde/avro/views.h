@@ -29,6 +29,7 @@ struct View {
     View* view = nullptr;
     std::optional<std::size_t> position;  // among the writer's fields
     std::string fallback;                 // without one: the default, encoded
+    std::string head;                     // the JSON before its value
   };
 
   const Type* written = nullptr;
