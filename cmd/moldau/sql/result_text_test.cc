@@ -37,6 +37,18 @@ TEST(ResultText, AlignsATableAndKeepsEachRowOnItsLine) {
   EXPECT_EQ(result_as(ResultText::Form::kTable, {"a", "b"}, {}), "a  b\n");
 }
 
+TEST(ResultText, KeepsAllDigitsAndTheTypesOfFields) {
+  using Type = sql::Value::Type;
+  const ResultRows rows{{{.type = Type::kDecimal, .bytes = "-1.50"},
+                         {.type = Type::kReal, .real = 0.1 + 0.2},
+                         {.type = Type::kJson, .bytes = "[1,true]"}}};
+  const auto as = [&](ResultText::Form form) { return result_as(form, {"a", "b", "c"}, rows); };
+  EXPECT_TRUE(as(ResultText::Form::kTable).ends_with("\n-1.50  0.30000000000000004  [1,true]\n"));
+  EXPECT_EQ(as(ResultText::Form::kCsv), "a,b,c\n-1.50,0.30000000000000004,\"[1,true]\"\n");
+  EXPECT_EQ(as(ResultText::Form::kJson), R"({"a":-1.50,"b":0.30000000000000004,"c":[1,true]})"
+                                         "\n");
+}
+
 TEST(ResultText, HoldsOnlyTheFirstRowsOfATable) {
   ResultText text(ResultText::Form::kTable, {"a"}, false);
   std::string out;

@@ -186,8 +186,8 @@ TEST(Query, NamesTheRecordThatIsNotJson) {
   }
   EXPECT_EQ(answer(source, "SELECT sum(value ->> 'stake') FROM bets WHERE json_valid(value)"),
             "190");
-  EXPECT_SAYS(answer(source, "SELECT abs(-9223372036854775807 - offset) FROM bets"),
-              "integer overflow, at topic bets, partition 0, offset 1");
+  EXPECT_SAYS(answer(source, "SELECT zeroblob(offset << 40) FROM bets"),
+              "string or blob too big, at topic bets, partition 0, offset 1");
 }
 
 TEST(Query, SaysWhatIsWrongWithItsText) {

@@ -12,21 +12,6 @@ constexpr std::string_view kIsBeyondDecimals =
     "has over 400 digits before or behind its point, and is rounded to a double";
 static_assert(kDecimalDigitsMax == 400);
 
-// Nothing where 64 bits are not enough, and for a divisor that needs care.
-std::optional<std::int64_t> computed_integer(std::int64_t a, char operation, std::int64_t b) {
-  std::int64_t result = 0;
-  switch (operation) {
-    case '+':
-      return __builtin_add_overflow(a, b, &result) ? std::nullopt : std::optional(result);
-    case '-':
-      return __builtin_sub_overflow(a, b, &result) ? std::nullopt : std::optional(result);
-    case '*':
-      return __builtin_mul_overflow(a, b, &result) ? std::nullopt : std::optional(result);
-    default:
-      return b <= 0 ? std::nullopt : std::optional(operation == '%' ? a % b : a / b);
-  }
-}
-
 double computed_real(double a, char operation, double b) {
   if (operation == '+' || operation == '-') return operation == '+' ? a + b : a - b;
   return operation == '*' ? a * b : operation == '%' ? std::fmod(a, b) : a / b;
@@ -64,10 +49,7 @@ Number Arithmetic::number_of(const Typed& value) {
     forms_.warn(value, kIsBeyondDecimals);
     return real_number(digits.nearest());
   }
-  return {digits.integer                  ? Number::Type::kInteger
-          : value.kind == Kind::kFraction ? Number::Type::kFraction
-                                          : Number::Type::kDecimal,
-          *std::move(exact)};
+  return {Number::type_of(value, digits.integer), *std::move(exact)};
 }
 
 void Arithmetic::give(sqlite3_context* result, Form form, const Number& number) {
@@ -125,6 +107,31 @@ std::optional<Number> Arithmetic::computed(Number left, char operation, const Nu
   return real_number(left.nearest());
 }
 
+bool Arithmetic::compute_short(ShortNumber& left, char operation, const Typed& value) {
+  const std::optional<ShortNumber> right = ShortNumber::of(value);
+  if (!right) return false;
+  const Number::Type type = std::max(left.type, right->type);
+  if (type == Number::Type::kInteger && (operation == '/' || operation == kDivideToRound)) {
+    const std::int64_t divisor = right->exact.units;
+    // divided() tells of the first remainder.
+    if (divisor <= 0 || (at_first_remainder && left.exact.units % divisor != 0)) return false;
+    left.exact.units /= divisor;
+    return true;
+  }
+  const std::optional<ShortDecimal> exact = left.exact.computed(operation, right->exact);
+  if (exact) left = {type, *exact};
+  return exact.has_value();
+}
+
+void Arithmetic::give_short(const Call& call, const ShortNumber& number) {
+  ShortDecimal::Letters letters;
+  const Kind kind = number.type == Number::Type::kFraction ? Kind::kFraction : Kind::kDecimal;
+  forms_.give(call.result, form_in(call),
+              number.type == Number::Type::kInteger
+                  ? Typed{.kind = Kind::kInteger, .integer = number.exact.units}
+                  : Typed{kind, number.exact.text(letters)});
+}
+
 // --- The functions: each takes a form, a loose value and more, none of them NULL -----------------
 
 // Pairs of an operator and an operand follow, to be applied from left to right.
@@ -132,19 +139,14 @@ void Arithmetic::compute(const Call& call) {
   const auto operation = [&](std::size_t at) {
     return static_cast<char>(sqlite3_value_int(call.arguments[at - 1]));
   };
-  Typed first = Typed::unboxed(call.arguments[1]);
+  const Typed first = Typed::unboxed(call.arguments[1]);
   std::size_t at = 3;
-  for (; at < call.arguments.size() && first.is_integer(); at += 2) {
-    const Typed next = Typed::unboxed(call.arguments[at]);
-    const auto integer = computed_integer(first.integer, operation(at), next.integer);
-    if (!next.is_integer() || !integer) break;
-    const bool divides = operation(at) == '/' || operation(at) == kDivideToRound;
-    // divided() tells of it.
-    if (divides && at_first_remainder && first.integer % next.integer != 0) break;
-    first = {.kind = Kind::kInteger, .integer = *integer};
+  std::optional<ShortNumber> so_far = ShortNumber::of(first);
+  for (; so_far; at += 2) {
+    if (at >= call.arguments.size()) return give_short(call, *so_far);
+    if (!compute_short(*so_far, operation(at), Typed::unboxed(call.arguments[at]))) break;
   }
-  if (at >= call.arguments.size()) return forms_.give(call.result, form_in(call), first);
-  std::optional<Number> number = number_of(first);
+  std::optional number = so_far ? Number{so_far->type, Decimal(so_far->exact)} : number_of(first);
   for (; number && at < call.arguments.size(); at += 2) {
     number =
         computed(*std::move(number), operation(at), number_of(Typed::unboxed(call.arguments[at])));
@@ -155,8 +157,15 @@ void Arithmetic::compute(const Call& call) {
 // The places and the Rounding follow.
 void Arithmetic::round(const Call& call) {
   const auto rounding = static_cast<Rounding>(sqlite3_value_int(call.arguments[3]));
-  Number number = number_of(Typed::unboxed(call.arguments[1])).made_exact();
-  number.exact = number.exact.rounded(places_in(call.arguments[2]), rounding);
+  const Typed value = Typed::unboxed(call.arguments[1]);
+  const int places = places_in(call.arguments[2]);
+  if (const auto few = ShortNumber::of(value);
+      few && rounding == Rounding::kHalfAway && places >= 0) {
+    return give_short(call,
+                      {std::max(few->type, Number::Type::kFraction), few->exact.rounded(places)});
+  }
+  Number number = number_of(value).made_exact();
+  number.exact = number.exact.rounded(places, rounding);
   // In SQLite round(5) is 5.0, and floor(5) is 5.
   if (rounding == Rounding::kHalfAway) number.type = std::max(number.type, Number::Type::kFraction);
   give(call.result, form_in(call), number);
@@ -164,9 +173,9 @@ void Arithmetic::round(const Call& call) {
 
 void Arithmetic::absolute(const Call& call) {
   const Typed value = Typed::unboxed(call.arguments[1]);
-  if (value.is_integer() && value.integer != INT64_MIN) {
-    return forms_.give(call.result, form_in(call),
-                       {.kind = Kind::kInteger, .integer = std::abs(value.integer)});
+  if (auto few = ShortNumber::of(value); few && value.is_number() && value.integer != INT64_MIN) {
+    few->exact.units = std::abs(few->exact.units);
+    return give_short(call, *few);
   }
   Number number = number_of(value);
   if (number.exact.sign() < 0) number.exact = -number.exact;
@@ -180,11 +189,21 @@ void Arithmetic::absolute(const Call& call) {
 void Arithmetic::cast_to_real(const Call& call) {
   const Typed value = Typed::unboxed(call.arguments[1]);
   if (value.kind == Kind::kReal) return forms_.give(call.result, form_in(call), value);
+  if (const auto few = ShortNumber::of(value);
+      few && std::abs(static_cast<double>(few->exact.units)) < 1e15) {
+    return give_short(call, {Number::Type::kFraction, few->exact});
+  }
   const std::string text =
       value.is_integer() ? std::to_string(value.integer) : std::string(value.text);
   const Digits digits = Digits::of(text);
   if (!digits.complete) forms_.warn_of_no_number(value);
-  if (!digits.fits_double()) return give(call.result, form_in(call), real_number(digits.nearest()));
+  if (!digits.fits_double()) {
+    const Number real = real_number(digits.nearest());
+    if ((real.made_exact().exact - number_of(value).exact).sign() != 0) {
+      forms_.warn(value, "loses digits in a CAST to a double; CAST(... AS DECIMAL) keeps them");
+    }
+    return give(call.result, form_in(call), real);
+  }
   forms_.give(call.result, form_in(call), {Kind::kFraction, text_of_real(digits.nearest())});
 }
 

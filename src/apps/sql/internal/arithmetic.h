@@ -20,12 +20,29 @@ struct Number {
   Decimal exact;
   double real = 0;
 
+  [[nodiscard]] static Type type_of(const Typed& value, bool integer) {
+    return integer                         ? Type::kInteger
+           : value.kind == Kind::kFraction ? Type::kFraction
+                                           : Type::kDecimal;
+  }
   [[nodiscard]] bool is_real() const { return type == Type::kReal; }
   [[nodiscard]] double nearest() const { return is_real() ? real : exact.nearest(); }
   // Whether to round it is worth a warning.
   [[nodiscard]] bool is_guarded() const;
   // A real as its fewest digits, unless it is infinite.
   [[nodiscard]] Number made_exact() const;
+};
+
+struct ShortNumber {
+  Number::Type type = Number::Type::kInteger;
+  ShortDecimal exact;
+
+  [[nodiscard]] static std::optional<ShortNumber> of(const Typed& value) {
+    if (value.is_integer()) return ShortNumber{.exact = {value.integer}};
+    const auto exact = value.kind == Kind::kReal ? std::nullopt : ShortDecimal::of(value.text);
+    if (!exact) return std::nullopt;
+    return ShortNumber{Number::type_of(value, exact->places == 0), *exact};
+  }
 };
 
 class Arithmetic {
@@ -46,6 +63,9 @@ class Arithmetic {
 
  private:
   [[nodiscard]] Number divided(const Number& left, char operation, const Number& right);
+  // False, with `left` unchanged, where computed() is needed.
+  [[nodiscard]] bool compute_short(ShortNumber& left, char operation, const Typed& value);
+  void give_short(const Call& call, const ShortNumber& number);
   void warn(const Number& number, std::string_view what);
   void compute(const Call& call);
   void round(const Call& call);

@@ -8,6 +8,7 @@
 #include <boost/multiprecision/cpp_int.hpp>
 
 #include "sql/internal/digits.h"
+#include "sql/internal/short_decimal.h"
 
 namespace moldau::sql::internal {
 
@@ -20,6 +21,7 @@ class Decimal {
  public:
   Decimal() = default;
   explicit Decimal(std::int64_t integer) : units_(integer) {}
+  explicit Decimal(ShortDecimal number) : units_(number.units), places_(number.places) {}
   // Nothing beyond kDecimalDigitsMax.
   [[nodiscard]] static std::optional<Decimal> of(const Digits& digits);
 

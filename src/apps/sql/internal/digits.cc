@@ -120,9 +120,14 @@ void Digits::append_sort_key(std::string& out) const {
   if (count() == 0) return;
   const std::size_t begin = out.size();
   // Digits of 6 bits, which are neither zero bytes nor letters that a collation folds.
+  constexpr std::int64_t kFar = 31;
+  out += static_cast<char>(1 + kFar + std::clamp(magnitude, -kFar, kFar));
   const std::int64_t raised = magnitude + (std::int64_t{1} << 35);
-  for (int shift = 30; shift >= 0; shift -= 6) out += static_cast<char>(1 + (raised >> shift & 63));
-  out.append(high).append(low);
+  for (int shift = 30; shift >= 0 && std::abs(magnitude) >= kFar; shift -= 6) {
+    out += static_cast<char>(1 + (raised >> shift & 63));
+  }
+  for (const char digit : high) out += digit;
+  for (const char digit : low) out += digit;
   if (!negative) return;
   for (std::size_t at = begin; at < out.size(); ++at) out[at] = static_cast<char>(65 - out[at]);
   out += '~';  // -1 is greater than -1.5

@@ -7,6 +7,7 @@
 #include "base/json_escapes.h"
 #include "base/json_text.h"
 #include "base/result.h"
+#include "sql/internal/instant.h"
 #include "sql/internal/json_edit.h"
 #include "sql/internal/time_units.h"
 
@@ -29,7 +30,7 @@ unsigned likeness_to_time(std::string_view digits) {
 
 unsigned form_of_time(std::string_view text) {
   constexpr std::size_t kPoint = std::string_view("2026-01-31T12:00:00").size();
-  if (text.size() < kPoint - 3 || !begins_with_day(text)) return 0;
+  if (text.size() < kPoint - 3 || !Instant::resembles(text)) return 0;
   if (text.size() <= kPoint || text[kPoint] != '.') return kTimeOfDay;
   const std::size_t at = text.find_first_not_of('0', kPoint + 1);
   return kTimeOfDay |
@@ -37,7 +38,7 @@ unsigned form_of_time(std::string_view text) {
 }
 
 unsigned kind_of_text(std::string_view text) {
-  if (!is_numeric(text)) return kOtherString | form_of_time(text);
+  if (may_be_instant(text) || !is_numeric(text)) return kOtherString | form_of_time(text);
   return kNumericString | (is_json_integer(text) ? kWholeString | likeness_to_time(text) : 0);
 }
 

@@ -86,6 +86,16 @@ class JsonFields {
     std::size_t digits = 0;  // of the last numeric string
   };
 
+  // Each record looks its paths up, and they are too short to be worth a call of memcmp.
+  struct ByShortText {
+    using is_transparent = void;
+    bool operator()(std::string_view a, std::string_view b) const {
+      if (a.size() != b.size()) return a.size() < b.size();
+      const auto [x, y] = std::mismatch(a.begin(), a.end(), b.begin());
+      return x != a.end() && *x < *y;
+    }
+  };
+
   // Null if they are no JSON.
   [[nodiscard]] const Document* walked(std::string_view bytes);
   void note(Field& field, unsigned held, std::size_t size);
@@ -106,7 +116,7 @@ class JsonFields {
   // A row mostly takes several fields from each of a few documents.
   std::array<Document, 4> documents_;
   std::size_t next_ = 0;
-  std::map<std::string, Field, std::less<>> fields_;
+  std::map<std::string, Field, ByShortText> fields_;
   bool news_ = false;
   std::string scratch_;
   std::string expression_;

@@ -263,9 +263,14 @@ JsonPath::Found JsonPath::Step::find(std::string_view parent, const JsonMembers&
   }
   Found found;
   for (const JsonMember& member : members) {
+    // The first letter spares most calls of memcmp.
+    if (!member.escaped && !member.name.empty() && member.name[0] != *name->c_str()) continue;
     if (member.name != *name && (!member.escaped || unescaped(member.name) != *name)) continue;
-    if (found.value.empty()) found.value = member.value;
-    found.repeated = found.repeated || found.value != member.value;
+    if (found.value.empty()) {
+      found.value = member.value;
+    } else if (found.value != member.value) {
+      found.repeated = true;
+    }
   }
   return found;
 }

@@ -69,6 +69,7 @@ Term Rewriter::column_for(std::span<const Term> terms, bool in_box) {
       column.collation = term.collation;
   }
   if (in_box) column.collation.clear();
+  column.collates = !column.collation.empty() && terms.back().collates;
   if (!in_box && column.holds < Term::Holds::kPlain) return column;
   column.boxed = column.collation.empty();
   column.holds = column.boxed ? Term::Holds::kTyped : Term::Holds::kPlain;

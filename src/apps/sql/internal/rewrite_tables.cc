@@ -117,6 +117,7 @@ Result<Rewriter::FromTable> Rewriter::table() {
   }
   std::map<std::string, int> seen;
   for (TableColumn& column : table.columns) {
+    column.term.collates = false;
     if (!qualifier.empty()) column.term.sql = qualifier + "." + column.term.sql;
     // So SQLite tells a subquery's columns of one name apart.
     if (const int before = seen[column.term.name]++) column.term.name += fmt::format(":{}", before);

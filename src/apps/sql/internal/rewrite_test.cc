@@ -104,6 +104,34 @@ TEST(Rewrite, ComparesDecimalsExactly) {
   });
 }
 
+// A number with an exponent takes the long way.
+TEST(Rewrite, ComputesAndOrdersShortAndLongDecimalsAlike) {
+  base::Rng rng(1);
+  const auto number = [&] {
+    std::string text = std::to_string(1 + rng.below(std::uint64_t{1} << rng.below(40))) + ".";
+    if (rng.below(4) == 0) text = "0.";
+    for (std::uint64_t i = rng.below(10) + 1; i > 0; --i) text += "00159"[rng.below(5)];
+    return rng.below(2) == 0 ? text : "-" + text;
+  };
+  auto source = testing::with_values({});
+  for (int i = 0; i < 1000; ++i) {
+    const std::string a = number();
+    const std::string b = number();
+    source.add("t", 0, "k",
+               fmt::format("[{0},{1},{0}e0,{1}e0,{0}e{2},{1}e{2}]", a, b, rng.between(-60, 60)));
+  }
+  const auto rows = [&](const char* columns, int at) {
+    return testing::answer(
+        source, fmt::format("SELECT {} FROM (SELECT value ->> {} AS a, value ->> {} AS b FROM t)",
+                            columns, at, at + 1));
+  };
+  for (const char* columns : {"a + b", "a - b", "a * b", "a / b", "a / 12.5", "a % b",
+                              "round(a, 2)", "abs(a)", "sum(a)"}) {
+    EXPECT_TRUE(rows(columns, 0) == rows(columns, 2)) << columns;
+  }
+  EXPECT_EQ(rows("sum((a < b) = (a - b < 0) AND (a * b / b = a OR b = 0))", 4), "1000");
+}
+
 TEST(Rewrite, ComparesInstants) {
   expect_exactly({
       {"n FROM v ORDER BY at, n", "0;2;1"},
@@ -126,6 +154,8 @@ TEST(Rewrite, WarnsOfAllElse) {
   for (const auto& [sql, part] : QueriesAndRows{
            {"sqrt(a)", "goes into sqrt() as a double"},
            {"stddev(id)", "goes into stddev()"},
+           {"ln(s)", "goes into ln()"},
+           {"CAST(c AS REAL)", "loses digits"},
            {"exp(at)", "as text, not as a time"},
            {"a / 3", "have no end"},
            {"avg(a * a)", "have no end"},
@@ -207,6 +237,7 @@ constexpr std::array kShapesOfQueries{
     ", r(i, s) AS (VALUES (1, 'a') UNION SELECT i + 0.5, s || i FROM r WHERE i < 3) SELECT * FROM "
     "r",
     "SELECT main.t.key, j.key, j.value, atom FROM t, json_each(t.value, '$.l') j WHERE j.value > 5",
+    "SELECT n FROM v WHERE f IN (SELECT 'b' COLLATE NOCASE)",
     "SELECT n, max(f) FROM v GROUP BY k",
     "SELECT (SELECT max(f) FROM v WHERE n < o.n) m FROM v o ORDER BY m, n",
     "SELECT sum(n) FILTER (WHERE f) OVER w, lead(f, 2, 0.5) OVER w FROM v WINDOW p AS (PARTITION "

@@ -63,11 +63,13 @@ class Sum {
     if (count_ == 0 && !what_->total) return;
     Arithmetic& arithmetic = *what_->arithmetic;
     const bool whole = fractions_ == 0 && !what_->total && what_->division == 0;
-    if (whole && exact_.sign() == 0) return sqlite3_result_int64(result, integers_);
+    if (whole && exact_.sign() == 0 && short_.places == 0) {
+      return sqlite3_result_int64(result, short_.units);
+    }
     std::optional sum = Number{decimals_ > 0 ? Number::Type::kDecimal
                                : whole       ? Number::Type::kInteger
                                              : Number::Type::kFraction,
-                               Decimal(integers_) += exact_};
+                               Decimal(short_) += exact_};
     if (reals_ > 0) {
       sum = arithmetic.computed(*sum, '+',
                                 {.type = Number::Type::kReal, .real = static_cast<double>(real_)});
@@ -78,26 +80,29 @@ class Sum {
   }
 
  private:
-  void change(const Typed& value, int sign) {
+  void count(Number::Type type, int sign) {
     count_ += sign;
-    std::int64_t next = 0;
-    if (value.is_integer() &&
-        !(sign > 0 ? __builtin_add_overflow(integers_, value.integer, &next)
-                   : __builtin_sub_overflow(integers_, value.integer, &next))) {
-      integers_ = next;
-      return;
+    if (type != Number::Type::kInteger) fractions_ += sign;
+    if (type == Number::Type::kDecimal) decimals_ += sign;
+    if (type == Number::Type::kReal) reals_ += sign;
+  }
+
+  void change(const Typed& value, int sign) {
+    const std::optional<ShortNumber> few = ShortNumber::of(value);
+    const auto next = few ? short_.computed(sign > 0 ? '+' : '-', few->exact) : std::nullopt;
+    if (few && next) {
+      short_ = *next;
+      return count(few->type, sign);
     }
     const Number number = what_->arithmetic->number_of(value);
-    if (number.type != Number::Type::kInteger) fractions_ += sign;
-    if (number.type == Number::Type::kDecimal) decimals_ += sign;
-    if (number.is_real()) reals_ += sign;
+    count(number.type, sign);
     real_ = reals_ > 0 ? real_ + sign * number.real : 0;
     exact_ += sign > 0 ? number.exact : -number.exact;
   }
 
   const Statistic* what_;
   // The sum is that of these three.
-  std::int64_t integers_ = 0;
+  ShortDecimal short_;
   Decimal exact_;
   long double real_ = 0;
   std::int64_t count_ = 0;

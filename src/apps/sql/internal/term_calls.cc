@@ -117,7 +117,7 @@ std::optional<Term> choosing_call(const TermCall& call) {
 }
 
 Term json_call(const TermCall& call) {
-  if (call.name == "json_extract" && call.arguments.size() == 2) {
+  if (call.name.ends_with("_extract") && call.arguments.size() == 2) {
     return field_term(call.arguments[0], call.arguments[1]);
   }
   const auto ends = [&](std::string_view end) { return call.name.ends_with(end); };
@@ -258,7 +258,7 @@ Term called_term(const TermCall& call) {
       return call.distinct && call.name == "count" ? one.grouped() : one.in(Form::kPlain);
     }));
   }
-  if (call.name.starts_with("json") && call.name != "jsonb_extract") return json_call(call);
+  if (call.name.starts_with("json")) return json_call(call);
   if (!call.arguments.empty()) {
     for (const auto known : {&arithmetic_call, &choosing_call, &text_call}) {
       if (std::optional<Term> term = known(call)) return *std::move(term);

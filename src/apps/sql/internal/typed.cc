@@ -1,5 +1,6 @@
 #include "sql/internal/typed.h"
 
+#include <array>
 #include <charconv>
 #include <cmath>
 
@@ -100,9 +101,12 @@ int Forms::compare_boxed(std::string_view left, std::string_view right) {
   if (!a.is_number() && !b.is_number() && !may_be_instant(a.text) && !may_be_instant(b.text)) {
     return a.text.compare(b.text);
   }
-  make_sort_key(made_, a);
-  make_sort_key(other_, b);
-  return made_.compare(other_);
+  if (left.empty() || left != last_left_) {
+    last_left_ = left;
+    make_sort_key(last_left_key_, a);
+  }
+  make_sort_key(made_, b);
+  return last_left_key_.compare(made_);
 }
 
 // --- Giving -------------------------------------------------------------------------------------
@@ -119,6 +123,12 @@ void Forms::warn_of_no_number(const Typed& value) {
 }
 
 void Forms::give_box(sqlite3_context* result, const Typed& value) {
+  // Most boxes are short, and a string costs a scan a few percent.
+  if (std::array<char, 32> box; !value.text.empty() && value.text.size() + 2 <= box.size()) {
+    box[0] = kBoxMark;
+    box[1] = static_cast<char>(value.kind);
+    return give_text(result, {box.data(), std::ranges::copy(value.text, &box[2]).out});
+  }
   made_.clear();
   made_ += kBoxMark;
   made_ += static_cast<char>(value.kind);
@@ -231,7 +241,9 @@ void Forms::give_distance(sqlite3_context* result, const Typed& value) {
 
 void Forms::give_inexact(const Call& call) {
   const Typed value = Typed::unboxed(call.arguments[1]);
-  const bool number = value.kind == Kind::kDecimal || is_beyond_double(value);
+  const Typed meant =
+      !value.is_number() && Digits::of(value.text).complete ? Typed::number(value.text) : value;
+  const bool number = meant.kind == Kind::kDecimal || is_beyond_double(meant);
   if (number || Instant::resembles(value.text)) {
     other_.assign("goes into ").append(call.text(0));
     warn(value, other_ += number ? " as a double, so the result may not be exact; CAST(... AS "

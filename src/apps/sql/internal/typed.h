@@ -104,6 +104,9 @@ class Forms {
   // Kept for their memory.
   std::string made_;
   std::string other_;
+  // max() compares each value with the greatest so far.
+  std::string last_left_;
+  std::string last_left_key_;
 };
 
 }  // namespace moldau::sql::internal

@@ -1,0 +1,99 @@
+// A decimal whose digits fit 64 bits, as those of most amounts do. A scan is twice as fast with it
+// as with Decimal, which takes over wherever a function here gives nothing. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace moldau::sql::internal {
+
+struct ShortDecimal {
+  static constexpr int kPlacesMax = 18;
+  using Letters = std::array<char, 24>;
+
+  std::int64_t units = 0;
+  int places = 0;
+
+  // Only of digits, with a sign before them and a point among them.
+  [[nodiscard]] static std::optional<ShortDecimal> of(std::string_view text) {
+    const bool negative = text.starts_with('-');
+    if (negative) text.remove_prefix(1);
+    if (text.empty() || text.size() > kPlacesMax) return std::nullopt;
+    ShortDecimal found;
+    auto behind = static_cast<int>(text.size());
+    for (const char one : text) {
+      --behind;
+      if (one >= '0' && one <= '9') {
+        found.units = found.units * 10 + (one - '0');
+      } else if (one == '.' && found.places == 0 && behind > 0) {
+        found.places = behind;
+      } else {
+        return std::nullopt;
+      }
+    }
+    if (negative) found.units = -found.units;
+    return found;
+  }
+
+  // One of + - * %, or else a division whose digits end.
+  [[nodiscard]] std::optional<ShortDecimal> computed(char operation, ShortDecimal other) const {
+    ShortDecimal result = *this;
+    bool fits = true;
+    if (operation == '*') {
+      result.places += other.places;
+      fits = !__builtin_mul_overflow(units, other.units, &result.units);
+    } else if (!result.widen(other.places) || !other.widen(places)) {
+      fits = false;
+    } else if (operation == '+') {
+      fits = !__builtin_add_overflow(result.units, other.units, &result.units);
+    } else if (operation == '-') {
+      fits = !__builtin_sub_overflow(result.units, other.units, &result.units);
+    } else if (other.units <= 0) {
+      fits = false;
+    } else if (operation == '%') {
+      result.units %= other.units;
+    } else {
+      result.places = 0;
+      while (fits && result.units % other.units != 0) fits = result.widen(result.places + 1);
+      result.units /= other.units;
+    }
+    return fits && result.places <= kPlacesMax ? std::optional(result) : std::nullopt;
+  }
+
+  // A half away from zero.
+  [[nodiscard]] ShortDecimal rounded(int wanted) const {
+    ShortDecimal result = *this;
+    std::int64_t dropped = 0;
+    for (; result.places > wanted; --result.places, result.units /= 10) dropped = result.units % 10;
+    result.units += dropped / 5;
+    return result;
+  }
+
+  // As Decimal::text(1), within `letters`.
+  [[nodiscard]] std::string_view text(Letters& letters) const {
+    auto size = static_cast<std::uint64_t>(units);
+    if (units < 0) size = 0 - size;
+    int left = places;
+    for (; left > 0 && size % 10 == 0; --left) size /= 10;
+    char* at = letters.end();
+    if (left == 0) *--at = '0';
+    for (; left >= 0 || size > 0; --left, size /= 10) {
+      if (left == 0) *--at = '.';
+      *--at = static_cast<char>('0' + size % 10);
+    }
+    if (units < 0) *--at = '-';
+    return {at, letters.end()};
+  }
+
+ private:
+  bool widen(int wanted) {
+    for (; places < wanted; ++places) {
+      if (__builtin_mul_overflow(units, 10, &units)) return false;
+    }
+    return true;
+  }
+};
+
+}  // namespace moldau::sql::internal
