@@ -27,8 +27,8 @@ class Queries:
         short = self.pick(NUMBERS[:-1])
         return self.pick([
             f"({a} + {b})", f"({a} - {b})", f"({a} - {short})", f"({a} * {short})",
-            f"({a} % {short})", f"abs({a})", f"(-({a}))", f"round({a}, 1)", f"floor({a})",
-            f"coalesce({a}, 0)", f"nullif({a}, {short})", f"CAST({a} AS DECIMAL(30, 1))",
+            f"({a} % {short})", f"abs({a})", f"(-({a}))", f"round({a}, 1)", f"floor({a} + 0.0)",
+            f"coalesce({a}, 0)", f"nullif({a}, {short})", f"CAST({a} AS DECIMAL(18, 1))",
             f"CASE WHEN {self.condition(alias, 0)} THEN {a} ELSE {b} END"])
 
     def ordered(self, alias):

@@ -44,14 +44,15 @@ SELECT {max ~ greatest}(p.coins, 1), {min ~ least}(p.amount, 2.5) FROM payments 
 SELECT count(nullif(p.coins, 1)), sum(CASE p.amount WHEN 0.1 THEN 1 END) FROM payments p;
 SELECT CAST(p.coins AS TEXT) FROM payments p WHERE p.coins > 12 ORDER BY p.id;
 SELECT (p.amount) || ' EUR' FROM payments p ORDER BY p.id;
-SELECT p.kind, avg(p.fee) FROM payments p GROUP BY 1 ORDER BY 1;
+SELECT p.kind, avg(p.fee) FROM payments p GROUP BY 1 ORDER BY 1;  -- is rounded
 SELECT p.amount / 4 FROM payments p ORDER BY p.id;
-SELECT p.amount / 3 FROM payments p ORDER BY p.id;
+SELECT p.amount / 3 FROM payments p ORDER BY p.id;  -- is rounded
 SELECT {percentile_disc ~ quantile_disc}(p.coins, 0.5) FROM payments p;
 SELECT median(p.coins) FROM payments p;
-SELECT {printf('%.18f', p.coins) ~ CAST(p.coins AS TEXT)} FROM payments p ORDER BY p.id;
-SELECT sum(p.risk), avg(p.risk), max(p.risk), stddev(p.risk) FROM payments p;
+SELECT {printf('%.18f', p.coins) ~ CAST(p.coins AS TEXT)} FROM payments p ORDER BY p.id;  -- rounded
+SELECT sum(p.risk), avg(p.risk), max(p.risk), stddev(p.risk) FROM payments p;  -- as a double
 SELECT count(*) OVER (ORDER BY p.amount RANGE 0.1 PRECEDING) FROM payments p ORDER BY p.id;
+  -- RANGE
 
 -- Money in plain JSON
 SELECT b.player, sum(b.stake) FROM bets b GROUP BY 1 ORDER BY 1;
@@ -119,11 +120,11 @@ SELECT b.id FROM bets b ORDER BY {unixepoch ~ epoch}(b.placed), 1;  -- fractions
 SELECT {unixepoch(p.booked) - unixepoch(p.sent) ~ epoch(p.booked - p.sent)} FROM payments p
   ORDER BY p.id;  -- fractions of a second
 SELECT strftime({'%f' ~ '%S.%f'}, p.booked) FROM payments p ORDER BY p.id;  -- finer than
-SELECT p.booked - p.sent FROM payments p ORDER BY p.id;  -- no number
+SELECT p.booked - p.sent FROM payments p ORDER BY p.id;  -- is a time
 SELECT {substr(b.placed, 1, 10) ~ date(b.placed)} FROM bets b ORDER BY b.id;  -- zone
 SELECT date({b.placed, 'Asia/Tokyo' ~ b.placed + INTERVAL 9 HOUR}) FROM bets b;  -- named zone
 SELECT count(*) OVER (ORDER BY b.placed RANGE {3600 ~ INTERVAL 1 HOUR} PRECEDING) FROM bets b
-  ORDER BY b.id;  -- RANGE
+  ORDER BY b.id;
 SELECT CAST(b.placed AS DATE) FROM bets b;  -- no type DATE
 
 -- Protobuf, and integers of 64 bits
@@ -174,9 +175,11 @@ SELECT u.name, sum(b.cents) FROM users u LEFT JOIN bets b ON u.name = b.player G
 SELECT count(*) FROM bets b WHERE b.status LIKE 'won';  -- ignores case
 SELECT count(*) FROM bets b WHERE b.status LIKE 'lo%' OR lower(b.status) LIKE 'w_n';
 SELECT sum(CAST(b.status AS INTEGER)) FROM bets b;  -- no number
-SELECT sum(CAST(b.stake AS INTEGER)) FROM bets b;  -- cuts
+SELECT sum(CAST(b.stake AS INTEGER)) FROM bets b;  -- is cut off
 SELECT CAST(b.player AS STRING) FROM bets b;  -- no type STRING
 SELECT CAST(b.live AS TEXT) FROM bets b ORDER BY b.id;  -- true or false
 SELECT count(*) FROM bets b JOIN payouts o ON {b.id ~ CAST(b.id AS TEXT)} = CAST(o.bet AS TEXT);
 SELECT count(*) FROM bets b JOIN bets b2 ON b.price = CAST(b2.stake AS TEXT);
+SELECT count(*) FROM payments p JOIN payments p2 ON p.amount = CAST(p2.fee AS TEXT);  -- as text
+SELECT b.player FROM bets b GROUP BY 1 HAVING sum(b.stake) > '5';  -- compared with text
 SELECT round(b.cents, -2) FROM bets b ORDER BY b.id;

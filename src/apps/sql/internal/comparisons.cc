@@ -19,12 +19,31 @@ void Comparisons::compare(const Origin& left, const Origin& right, int affinity,
   for (const auto& [a, b] : {std::pair(&left, &right), std::pair(&right, &left)}) {
     compare_instants(*a, *b, a == &left || !ordered ? relation : mirrored);
     if (a->is_text_of_time() && affinity < kTextAffinity) compare_time_text(*a, *b);
+    compare_types(*a, *b, affinity, ordered);
     if (!ordered) note_key(*a, affinity);
     if (a->sort == Sort::kMilliseconds) compare_time(*b, true);
     if (a->sort == Sort::kSeconds && b->sort == Sort::kField) mix_units(*b, kLikeMilliseconds);
     if (a->sort == Sort::kBytes) compare_bytes(*a, *b, affinity == kTextAffinity && ordered);
     if (a->sort == Sort::kJson) compare_json(*a, *b);
     if (a->sort == Sort::kField && affinity < kTextAffinity) compare_field(*a, *b, ordered);
+  }
+}
+
+void Comparisons::compare_types(const Origin& one, const Origin& other, int affinity,
+                                bool ordered) {
+  if (one.sort == Sort::kField && affinity == kTextAffinity) {
+    findings_->doubt_field(one, ordered ? kAnyNumber : unsigned{kReal},
+                           "holds numbers that are compared as text, where 1.5 is not 1.50 and 10 "
+                           "is less than 9; CAST both sides AS DECIMAL, or both AS TEXT");
+  }
+  if (affinity >= kTextAffinity) return;
+  const bool made = other.sort == Sort::kText || other.sort == Sort::kJoinedText;
+  const char* warning =
+      "a number is compared with text, which is greater than any number; leave "
+      "out the quotes, or write CAST(... AS DECIMAL) around the text";
+  if (one.sort == Sort::kField && made) findings_->doubt(warning, {{one.text, kAnyNumber}});
+  if (one.is_number() && !one.is_text_of_time() && (made || other.sort == Sort::kStringLiteral)) {
+    findings_->doubt(warning);
   }
 }
 

@@ -25,6 +25,7 @@ class Comparisons {
  private:
   void compare_time_text(const Origin& time, const Origin& other);
   void compare_instants(const Origin& time, const Origin& other, Relation relation);
+  void compare_types(const Origin& one, const Origin& other, int affinity, bool ordered);
   void compare_bytes(const Origin& column, const Origin& other, bool ordered_as_text);
   void compare_json(const Origin& json, const Origin& other);
   void compare_field(const Origin& field, const Origin& other, bool ordered);

@@ -3,12 +3,6 @@
 #include <utility>
 
 namespace moldau::sql::internal {
-namespace {
-
-// Of the fields of one expression.
-constexpr std::size_t kSignsMax = 16;
-
-}  // namespace
 
 Origin Computations::as_number(const Origin& origin) {
   if (origin.sort == Sort::kBytes) {
@@ -21,11 +15,23 @@ Origin Computations::as_number(const Origin& origin) {
     findings_->doubt(json_hint(origin), {{origin.text, kAnyString | kBoolean}});
   if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds, .cut_field = origin.cut_field};
   if (origin.sort != Sort::kField) return origin.is_number() ? origin : Origin();
-  return {.sort = Sort::kWhole, .signs = {{origin.text, kInteger | kWholeString | kBoolean}}};
+  return {.sort = Sort::kWhole, .of_fields = true};
 }
 
 void Computations::mean_division(const Origin& origin) {
   if (origin.quotient) divisions_[*origin.quotient].meant = true;
+}
+
+void Computations::doubt_duration(const Origin& left, const Origin& right) {
+  for (const auto& [time, other] : {std::pair(&left, &right), std::pair(&right, &left)}) {
+    // The present is no exact time to begin with, and a number only shifts one.
+    if (other->is_now || other->number) continue;
+    comparisons_->miss_fraction(*time);
+    if (!time->julian_field) continue;
+    findings_->doubt_field({.text = *time->julian_field}, kTimeOfDay | kLikeMilliseconds,
+                           "holds times of day, whose julianday() is a double, so an hour may come "
+                           "out as 3599.99998 seconds; subtract the unixepoch() of the two");
+  }
 }
 
 Origin Computations::computed(char operation, const Origin& left, const Origin& right) {
@@ -34,10 +40,7 @@ Origin Computations::computed(char operation, const Origin& left, const Origin& 
         "SQLite does || before arithmetic, and computes with the joined text; put "
         "parentheses around the arithmetic, or CAST the text to a number");
   }
-  if (operation == 'S' && left.cut_field && right.cut_field) {
-    comparisons_->miss_fraction(left);
-    comparisons_->miss_fraction(right);
-  }
+  if (operation == 'S') doubt_duration(left, right);
   const Origin a = as_number(left);
   const Origin b = as_number(right);
   if (operation == 'R') mean_division(a);
@@ -47,6 +50,8 @@ Origin Computations::computed(char operation, const Origin& left, const Origin& 
         divisions_[*x->quotient].divisor == y->number) {
       mean_division(*x);
     }
+    if (operation == 'M' && y->number >= 1000 && x->sort == Sort::kSeconds)
+      comparisons_->miss_fraction(*x);
     if (operation != 'S') continue;
     if (x->sort == Sort::kMilliseconds && !y->number) comparisons_->compare_time(*y, false);
     if (x->sort == Sort::kSeconds && y->sort == Sort::kField)
@@ -54,17 +59,17 @@ Origin Computations::computed(char operation, const Origin& left, const Origin& 
   }
   if (a.sort >= Sort::kSeconds || b.sort >= Sort::kSeconds) return computed_time(operation, a, b);
   if (a.sort == Sort::kFraction || b.sort == Sort::kFraction) return {.sort = Sort::kFraction};
-  Origin result{.sort = Sort::kWhole, .signs = a.signs};
-  result.signs.insert(result.signs.end(), b.signs.begin(), b.signs.end());
-  if (result.signs.size() > kSignsMax) result.signs.resize(kSignsMax);
+  Origin result{.sort = Sort::kWhole, .of_fields = a.of_fields || b.of_fields};
   if (a.number && b.number && (operation == 'A' || operation == 'S')) {
     result.number = *a.number + (operation == 'A' ? *b.number : -*b.number);
   }
   if (operation == 'D') {
-    // As with the column timestamp, this makes buckets.
-    if (left.sort == Sort::kField && b.number >= 1000) result.signs[0].none = kLikeMilliseconds;
     result.quotient = divisions_.size();
-    divisions_.push_back({.signs = result.signs, .divisor = b.number});
+    divisions_.push_back({.divisor = b.number});
+    // As with the column timestamp, this makes buckets.
+    if (left.sort == Sort::kField && b.number >= 1000) {
+      divisions_.back().signs = {{left.text, kPresent, kLikeMilliseconds}};
+    }
   }
   return result;
 }
@@ -72,7 +77,7 @@ Origin Computations::computed(char operation, const Origin& left, const Origin& 
 Origin Computations::computed_time(char operation, const Origin& a, const Origin& b) {
   const Origin& time = a.sort >= Sort::kSeconds ? a : b;
   const Origin& other = a.sort >= Sort::kSeconds ? b : a;
-  const bool shifts = other.sort == Sort::kWhole && other.signs.empty() &&
+  const bool shifts = other.sort == Sort::kWhole && !other.of_fields &&
                       (operation == 'A' || (operation == 'S' && &time == &a));
   if (shifts && !other.is_seconds()) return {.sort = time.sort, .cut_field = time.cut_field};
   if (other.number == 1000 && operation == (time.sort == Sort::kSeconds ? 'M' : 'D')) {
@@ -89,10 +94,7 @@ Origin Computations::cast(const Origin& origin, int affinity) {
   if (affinity == kIntegerAffinity) mean_division(number);
   if (number.sort >= Sort::kSeconds) return number;
   if (affinity == kRealAffinity) return {.sort = Sort::kFraction};
-  if (affinity != kIntegerAffinity) return number;
-  Origin whole{.sort = Sort::kWhole, .signs = number.signs};
-  for (Sign& sign : whole.signs) sign.any = kPresent;
-  return whole;
+  return {.sort = Sort::kWhole, .of_fields = number.of_fields};
 }
 
 Origin Computations::called(const std::string& whole_name, const Origin& a, const Origin& b) {
@@ -108,11 +110,17 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
   if (name == "sum") {
     const Origin summed = as_number(a);
     return {.sort = summed.sort == Sort::kFraction ? Sort::kFraction : Sort::kWhole,
-            .signs = summed.signs};
+            .of_fields = summed.of_fields};
   }
   if (among(name, {"concat", "group_concat", "lower", "upper"})) as_text(a);
   if (among(name, {"like", "glob", "concat_ws"})) as_text(b);
-  if (among(name, {"floor", "trunc"})) mean_division(a);
+  if (among(name,
+            {"substr", "substring", "trim", "ltrim", "rtrim", "replace", "lower", "upper", "printf",
+             "format", "concat", "concat_ws", "regexp_extract", "regexp_replace"})) {
+    return {.sort = Sort::kText};
+  }
+  if (name == "trunc") mean_division(a);
+  if (name == "last_value") return a;
   if (name == "abs") return as_number(a);
   if (among(name, {"avg", "total", "round"})) {
     as_number(a);
@@ -123,14 +131,22 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
     if (!a.cut_field) comparisons_->order(a);
     return a.number ? Origin() : a;
   }
+  return called_for_time(name, a, b);
+}
+
+Origin Computations::called_for_time(const std::string& name, const Origin& a, const Origin& b) {
   const Origin& time = name == "strftime" ? b : a;
   const bool cuts =
       among(name, {"unixepoch", "datetime"}) || (name == "strftime" && a.text == "%s");
   const auto cut_field =
       cuts && time.sort == Sort::kField ? std::optional(time.text) : std::nullopt;
   if (among(name, {"unixepoch", "julianday"}) || (name == "strftime" && a.text == "%s")) {
-    return {
-        .sort = Sort::kSeconds, .text = name == "strftime" ? a.text : "", .cut_field = cut_field};
+    return {.sort = Sort::kSeconds,
+            .text = name == "strftime" ? a.text : "",
+            .cut_field = cut_field,
+            .julian_field =
+                !cuts && time.sort == Sort::kField ? std::optional(time.text) : std::nullopt,
+            .is_now = time.sort == Sort::kNull || time.text == "now"};
   }
   if (!among(name, {"date", "time", "datetime", "strftime", "time_bucket", "date_trunc",
                     "current_date", "current_timestamp"})) {

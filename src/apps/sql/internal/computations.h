@@ -30,6 +30,8 @@ class Computations {
   };
 
   Origin as_number(const Origin& origin);
+  Origin called_for_time(const std::string& name, const Origin& a, const Origin& b);
+  void doubt_duration(const Origin& left, const Origin& right);
   void mean_division(const Origin& origin);
   static Origin computed_time(char operation, const Origin& a, const Origin& b);
 

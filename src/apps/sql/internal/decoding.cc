@@ -177,7 +177,7 @@ Result<void> Decoding::decode(const Call& call) {
     sqlite3_result_value(call.result, argument);
     return {};
   }
-  fields_->note_decoded(json_);
+  fields_->note_json(kDecodedField, json_);
   give_text(call.result, json_);
   sqlite3_result_subtype(call.result, kJsonSubtype);
   return {};

@@ -72,14 +72,15 @@ class Reviewer {
     if (code == "VFilter" && !topics_.contains(one.p1) && registers_[one.p3 + 1].number == 2) {
       computations_.field(registers_[one.p3 + 3], false);
     }
-    if (code == "VColumn") put(one.p3, topics_.contains(one.p1) ? topic_column(one.p2) : Origin());
+    if (code == "VColumn")
+      put(one.p3, topics_.contains(one.p1) ? topic_column(one.p2) : json_column(one.p2));
     if (code == "Column") put(one.p3, stored(one.p1, one.p2));
     if (code == "MakeRecord") {
       std::vector<Origin>& record = records_[one.p3] = {};
       for (int i = 0; i < one.p2; ++i) record.push_back(registers_[one.p1 + i]);
       put(one.p3, {});
     }
-    if (among(code, {"Insert", "IdxInsert", "SorterInsert"})) tables_[one.p1] = records_[one.p2];
+    if (among(code, {"Insert", "IdxInsert", "SorterInsert"})) insert(one.p1, records_[one.p2]);
     if (among(code, {"OpenEphemeral", "SorterOpen"}) && one.p4.starts_with("k(")) {
       sort_keys_[one.p1] = std::atoi(one.p4.c_str() + 2);
     }
@@ -94,6 +95,9 @@ class Reviewer {
     }
     // IN, or a lookup in an automatic index.
     if (among(code, {"Found", "NotFound", "SeekGE"})) {
+      for (const auto& [sort, element] : listed_[table_of(one.p1)]) {
+        comparisons_.compare(registers_[one.p3], element, affinities_[one.p3], Relation::kEqual);
+      }
       for (int i = 0; i < std::atoi(one.p4.c_str()); ++i) {
         comparisons_.compare(registers_[one.p3 + i], stored(one.p1, i), affinities_[one.p3 + i],
                              Relation::kEqual);
@@ -107,9 +111,24 @@ class Reviewer {
     return {.sort = Sort::kBytes, .text = column == kKey ? "key" : "value"};
   }
 
-  Origin stored(int cursor, int column) {
+  // The columns value and atom of json_each() and json_tree().
+  Origin json_column(int column) {
+    if (column != 1 && column != 3) return {};
+    return {.sort = Sort::kField, .text = findings_.review.paths.emplace_back(kElementField)};
+  }
+
+  void insert(int cursor, const std::vector<Origin>& record) {
+    tables_[table_of(cursor)] = record;
+    if (record.size() == 1) listed_[table_of(cursor)][record[0].sort] = record[0];
+  }
+
+  int table_of(int cursor) {
     const auto twin = twins_.find(cursor);
-    const std::vector<Origin>& columns = tables_[twin != twins_.end() ? twin->second : cursor];
+    return twin != twins_.end() ? twin->second : cursor;
+  }
+
+  Origin stored(int cursor, int column) {
+    const std::vector<Origin>& columns = tables_[table_of(cursor)];
     return column < std::ssize(columns) ? columns[static_cast<std::size_t>(column)] : Origin();
   }
 
@@ -120,6 +139,8 @@ class Reviewer {
     }
     if (among(code, {"If", "IfNot", "Not", "IsTrue"})) computations_.tested(registers_[one.p1]);
     if (among(code, {"Eq", "Ne", "Lt", "Le", "Gt", "Ge"})) {
+      // Only those that find the edges of a window have not even the affinity "none".
+      if ((one.p5 & kAffinityMask) == 0) return;
       comparisons_.compare(registers_[one.p3], registers_[one.p1], one.p5 & kAffinityMask,
                            among(code, {"Eq", "Ne"})   ? Relation::kEqual
                            : among(code, {"Lt", "Ge"}) ? Relation::kLess
@@ -127,6 +148,8 @@ class Reviewer {
     } else if (among(code, {"Add", "Subtract", "Multiply", "Divide", "Remainder"})) {
       put(one.p3, computations_.computed(code[0], registers_[one.p2], registers_[one.p1]));
     } else if (among(code, {"Function", "PureFunc", "AggStep"})) {
+      // A call without arguments names the register 0.
+      registers_[0] = {.sort = Sort::kNull};
       put(one.p3, computations_.called(one.p4, registers_[one.p2], registers_[one.p2 + 1]));
     } else if (code == "AggValue") {
       put(one.p3, registers_[one.p1]);
@@ -164,6 +187,7 @@ class Reviewer {
   // By cursor.
   std::set<int> topics_;
   std::map<int, std::vector<Origin>> tables_;
+  std::map<int, std::map<Sort, Origin>> listed_;  // one element of each sort in a list of IN
   std::map<int, int> twins_;
   std::map<int, int> sort_keys_;
 };

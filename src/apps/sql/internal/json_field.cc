@@ -154,8 +154,8 @@ void JsonFields::note(Field& field, unsigned held, std::size_t size) {
   field.held |= held;
 }
 
-void JsonFields::note_decoded(std::string_view json) {
-  if (const auto field = fields_.find(kDecodedField); field != fields_.end()) {
+void JsonFields::note_json(std::string_view name, std::string_view json) {
+  if (const auto field = fields_.find(name); field != fields_.end()) {
     note(field->second, kind_of_json(json), json.size());
   }
 }

@@ -44,6 +44,8 @@ enum Held : std::uint16_t {
 inline constexpr std::string_view kDecodedField = "$.[decoded";
 inline constexpr std::string_view kKeyField = "$.[key";
 inline constexpr std::string_view kValueField = "$.[value";
+// For the values of json_each() and json_tree(). Warnings print it.
+inline constexpr std::string_view kElementField = "value of json_each";
 // This one holds something once a division of whole numbers has left a remainder.
 inline constexpr std::string_view kRemainderField = "$.[remainder";
 
@@ -69,7 +71,7 @@ class JsonFields {
   [[nodiscard]] Result<void> give(sqlite3_context* result, std::string_view json, bool typed);
   // With all its digits and its type, for a rewritten query.
   void give_in(sqlite3_context* result, Form form, std::string_view json);
-  void note_decoded(std::string_view json);
+  void note_json(std::string_view name, std::string_view json);
   void note_text(std::string_view name, std::string_view text);
 
   // From now on it notes what the field holds.

@@ -31,7 +31,7 @@ bool means_what_it_says(const Token& type) {
   const std::string name(type.text);
   const auto fits = [&](const char* part) { return sqlite3_strlike(part, name.c_str(), 0) == 0; };
   const auto parts = {"%INT%",  "%CHAR%", "%LOB%", "%TEXT%", "%REAL%", "%FLOA%",
-                      "%DOUB%", "%DEC%",  "%NUM%", "BOOL%",  "LONG",   "%SIGNED"};
+                      "%DOUB%", "%DEC%",  "%NUM%", "LONG",   "%SIGNED"};
   return !type.is("INTERVAL") && std::ranges::any_of(parts, fits);
 }
 
@@ -61,7 +61,7 @@ std::optional<Doubt> doubt_about_casts(const std::vector<Token>& tokens) {
         [&](const Token& one) { return one.is("AS") && one.depth == tokens[at].depth + 1; });
     if (as != tokens.end() - 1 && !means_what_it_says(as[1])) {
       return Doubt{.warning = fmt::format("SQLite has no type {}, and this CAST gives a number; "
-                                          "write CAST(x AS TEXT), date(x), datetime(x) or json(x)",
+                                          "write CAST(x AS TEXT), date(x), datetime(x) or x <> 0",
                                           as[1].text)};
     }
   }

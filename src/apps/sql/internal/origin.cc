@@ -7,12 +7,13 @@
 namespace moldau::sql::internal {
 
 Origin either(const Origin& a, const Origin& b) {
-  for (const Sort first : {Sort::kUnknown, Sort::kFraction, Sort::kField}) {
+  for (const Sort first : {Sort::kUnknown, Sort::kField}) {
     if (a.sort == first || b.sort == first) return a.sort == first ? a : b;
   }
   if (a.sort == Sort::kNull || b.sort == Sort::kNull) return a.sort == Sort::kNull ? b : a;
-  if (a.sort != b.sort || !a.is_number()) return {};
-  return {.sort = a.sort, .signs = a.signs.empty() ? b.signs : a.signs};
+  if (!a.is_number() || !b.is_number()) return {};
+  return {.sort = a.sort == b.sort ? a.sort : Sort::kWhole,
+          .of_fields = a.of_fields || b.of_fields};
 }
 
 const char* json_hint(const Origin& json) {

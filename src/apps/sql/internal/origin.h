@@ -27,11 +27,12 @@ inline constexpr unsigned kAnyString = kNumericString | kOtherString;
 enum class Sort : std::uint8_t {
   kUnknown,
   kNull,
-  kWhole,  // if its signs show; a number in any case
+  kWhole,  // a number that may be whole
   kFraction,
   kSeconds,  // or any unit of time but Kafka's
   kMilliseconds,
   kDateText,
+  kText,        // of a function of text
   kJoinedText,  // of ||
   kStringLiteral,
   kBlobLiteral,  // of bytes that are text
@@ -44,9 +45,11 @@ struct Origin {
   Sort sort = Sort::kUnknown;
   std::string text;  // a literal, a path, or the column's name
   std::optional<double> number;
-  std::vector<Sign> signs;
+  bool of_fields = false;
   std::optional<std::size_t> quotient;   // of that division
   std::optional<std::string> cut_field;  // whose time this is, without the fraction of its second
+  std::optional<std::string> julian_field;  // whose time this is, in days
+  bool is_now = false;
 
   [[nodiscard]] bool is_number() const {
     return sort >= Sort::kWhole && sort <= Sort::kMilliseconds;
