@@ -84,6 +84,9 @@ std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options,
   plan.progress = !options.quiet && !is_terminal(STDOUT_FILENO);
   plan.say_waiting = !options.quiet && is_terminal(STDERR_FILENO);
   plan.filter = TRY(RecordFilter::parse(options.keys, options.headers));
+  for (const std::string& header : options.headers) {
+    if (const auto warning = header_filter_warning(header)) print_error("warning: " + *warning);
+  }
   const auto from = parse_start("--from", options.from, now);
   if (!from) return std::unexpected(from.error().message);
   plan.from = *from;

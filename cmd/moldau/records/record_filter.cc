@@ -2,6 +2,10 @@
 
 #include <algorithm>
 
+#include <fmt/core.h>
+
+#include "logformat/field_syntax.h"
+
 namespace moldau::cmd {
 
 std::expected<RecordFilter, std::string> RecordFilter::parse(
@@ -39,6 +43,20 @@ bool RecordFilter::has_headers(const record::RecordView& record) const {
       return header.value && wanted.value->matches(base::as_text(*header.value));
     });
   });
+}
+
+std::optional<std::string> header_filter_warning(std::string_view text) {
+  const std::string_view name = text.substr(0, text.find('='));
+  const std::string_view value = text.substr(std::min(text.size(), name.size() + 1));
+  const auto tests = logformat::parse_field_tests(text);
+  // Double quotes may be those of a header that is JSON.
+  const bool plain =
+      tests && tests->size() == 1 && tests->front().name == name && value.find_first_of("='") != 0;
+  if (plain) return std::nullopt;
+  return fmt::format(
+      "--header takes only NAME or NAME=PATTERN, so it looks for the header \"{}\"{}; repeat it "
+      "for several headers, or use `moldau sql` for other conditions",
+      name, name == text ? "" : fmt::format(" with the value \"{}\"", value));
 }
 
 }  // namespace moldau::cmd

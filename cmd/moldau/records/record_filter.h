@@ -37,4 +37,7 @@ class RecordFilter {
   std::vector<Header> headers_;
 };
 
+// For a --header that is written like a condition of `logs --field`, which it is not.
+[[nodiscard]] std::optional<std::string> header_filter_warning(std::string_view text);
+
 }  // namespace moldau::cmd

@@ -219,6 +219,12 @@ TEST(RecordFilter, AnyKeyAndAllHeaders) {
   EXPECT_FALSE(passes({"x"}, {"a"}));
   EXPECT_FALSE(RecordFilter::parse({"k"}, {})->passes(Stored({}).record));
   EXPECT_FALSE(RecordFilter::parse({}, {"=1"}));
+  for (const char* text : {"a=1 AND b=2", "a!=1", "a>5", "a = 1", "a==1", "a='x'", "a in (1)"}) {
+    EXPECT_TRUE(header_filter_warning(text)) << text;
+  }
+  for (const char* text : {"a", "a=", "a=*x", "a=YQ==", "a=\"x\"", "a=salt and pepper"}) {
+    EXPECT_FALSE(header_filter_warning(text)) << text;
+  }
 }
 
 }  // namespace
