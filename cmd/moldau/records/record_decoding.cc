@@ -36,18 +36,6 @@ std::string schema_as_json(const serde::SchemaName& name) {
   return '"' + serde::guid_text(std::get<base::Uuid>(name)) + '"';
 }
 
-// Empty for the first, whose indexes are a count of 0 or the one index 0.
-std::string later_message_of(const schema_client::Encoded& encoded, const serde::Schema& schema) {
-  using namespace std::string_view_literals;
-  const auto framed = serde::unframe(encoded.bytes, encoded.header);
-  if (!framed || schema.format() != serde::Format::kProtobuf) return {};
-  std::string scratch;
-  const base::Bytes payload = serde::payload_of(*framed, scratch);
-  const std::string_view start = base::as_text(payload);
-  if (start.starts_with('\0') || start.starts_with("\2\0"sv)) return {};
-  return std::string(schema.record_name(payload).value_or(""));
-}
-
 }  // namespace
 
 std::optional<std::string> decoding_hint(const record::RecordView& record, RecordPart part) {
@@ -94,7 +82,7 @@ schema_client::Result<void> RecordDecoding::decode_known(const base::TopicPartit
     (is_key ? record.key : record.value) = base::as_bytes(text);
     schema = schema_as_json(decoded->schema);
     (is_key ? schemas_.key_message : schemas_.value_message) =
-        later_message_of(*encoded, *decoded->writer);
+        schema_client::later_message_of(*encoded, *decoded->writer);
     return {};
   }
   const ErrorKind kind = decoded.error().kind;

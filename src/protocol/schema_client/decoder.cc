@@ -43,6 +43,18 @@ std::optional<serde::SchemaName> schema_named_by(const Encoded& encoded) {
   return framed ? std::optional(framed->schema) : std::nullopt;
 }
 
+// The indexes of the first message are a count of 0 or the one index 0.
+std::string later_message_of(const Encoded& encoded, const serde::Schema& schema) {
+  using namespace std::string_view_literals;
+  const auto framed = serde::unframe(encoded.bytes, encoded.header);
+  if (!framed || schema.format() != serde::Format::kProtobuf) return {};
+  std::string scratch;
+  const base::Bytes payload = serde::payload_of(*framed, scratch);
+  const std::string_view start = base::as_text(payload);
+  if (start.starts_with('\0') || start.starts_with("\2\0"sv)) return {};
+  return std::string(schema.record_name(payload).value_or(""));
+}
+
 bool may_be_number(const Encoded& encoded) {
   return !encoded.header && encoded.bytes.size() == sizeof(std::int64_t);
 }

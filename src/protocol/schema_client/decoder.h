@@ -46,6 +46,9 @@ struct Decoded {
   const serde::Schema* writer = nullptr;  // valid until the next fetch
 };
 
+// The full name of a Protobuf message that is not the first of its schema. Else it is empty.
+[[nodiscard]] std::string later_message_of(const Encoded& encoded, const serde::Schema& schema);
+
 class Decoder {
  public:
   explicit Decoder(Registry& registry, DecoderLimits limits = {})

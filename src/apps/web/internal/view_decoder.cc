@@ -23,7 +23,8 @@ std::optional<Decoding> ViewDecoder::decode(base::Bytes bytes, std::optional<bas
   std::string json;
   const auto decoded = decoder_.decode_known(encoded, json);
   if (decoded) {
-    return Decoding{State::kDone, *name, std::string(name_of(decoded->format)), std::move(json)};
+    return Decoding{State::kDone, *name, std::string(name_of(decoded->format)), std::move(json),
+                    schema_client::later_message_of(encoded, *decoded->writer)};
   }
   const ErrorKind kind = decoded.error().kind;
   if (kind == ErrorKind::kNotFetched && fetches_ < kViewSchemaFetchesMax) {
