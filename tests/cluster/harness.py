@@ -53,6 +53,8 @@ def thorough(test):
 
 def guards(*promises, short=False):
     """Claims promises of docs/guarantees.md. CI runs the test, and plain ./test a short one."""
+    if not all(isinstance(promise, str) for promise in promises):
+        raise TypeError("@guards needs the names of promises: without them the test does not run")
     return lambda test: test
 
 
