@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include "base/result.h"
 #include "cmd/moldau/common/output.h"
 
 namespace moldau::cmd {
@@ -50,9 +51,17 @@ std::optional<std::string> decoding_hint(const record::RecordView& record, Recor
                      name_of_part(part), serde::describe(*name));
 }
 
+bool RecordDecoding::needs_check(const base::TopicName& topic,
+                                 const schema_client::Encoded& encoded) const {
+  if (checked_.contains(topic)) return false;
+  const auto name = schema_client::schema_named_by(encoded);
+  return name && std::holds_alternative<std::int32_t>(*name);
+}
+
 bool RecordDecoding::try_decode(const base::TopicPartition& partition, RecordPart part,
                                 record::RecordView& record) {
   const auto encoded = encoded_part(record, part);
+  if (encoded && needs_check(partition.topic, *encoded)) return false;
   return !(encoded && decoder_.missing(*encoded)) && decode_known(partition, part, record);
 }
 
@@ -63,7 +72,13 @@ rt::Task<schema_client::Result<void>> RecordDecoding::decode(const base::TopicPa
   if (const auto name = encoded ? decoder_.missing(*encoded) : std::nullopt) {
     std::ignore = co_await decoder_.fetch(*name);
   }
-  co_return decode_known(*partition, part, *record);
+  CO_TRY(decode_known(*partition, part, *record));
+  if (encoded && needs_check(partition->topic, *encoded)) {
+    checked_.insert(partition->topic);
+    const auto own = co_await registry_->check_ids_of(partition->topic.value());
+    if (!own) print_error("warning: " + own.error().message);
+  }
+  co_return {};
 }
 
 schema_client::Result<void> RecordDecoding::decode_known(const base::TopicPartition& partition,

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/ids.h"
@@ -22,7 +23,8 @@ enum class RecordPart : std::uint8_t { kKey, kValue };
 
 class RecordDecoding {
  public:
-  explicit RecordDecoding(schema_client::Registry& registry) : decoder_(registry) {}
+  explicit RecordDecoding(schema_client::Registry& registry)
+      : registry_(&registry), decoder_(registry) {}
 
   // False when decode() has to be awaited instead.
   [[nodiscard]] bool try_decode(const base::TopicPartition& partition, RecordPart part,
@@ -40,7 +42,12 @@ class RecordDecoding {
  private:
   schema_client::Result<void> decode_known(const base::TopicPartition& partition, RecordPart part,
                                            record::RecordView& record);
+  // Whether it is its topic's first id. A GUID means the same in every registry.
+  [[nodiscard]] bool needs_check(const base::TopicName& topic,
+                                 const schema_client::Encoded& encoded) const;
 
+  schema_client::Registry* registry_;
+  std::set<base::TopicName> checked_;
   schema_client::Decoder decoder_;
   std::string key_;
   std::string value_;
