@@ -72,8 +72,8 @@ Number Arithmetic::divided(const Number& left, char operation, const Number& rig
     return {type, left.exact.quotient_to_round(right.exact, 0).rounded(0, Rounding::kTowardZero)};
   }
   if (auto exact = left.exact.exact_quotient(right.exact)) return {type, *std::move(exact)};
-  if (operation == kDivideToRound) {
-    return {type, left.exact.quotient_to_round(right.exact, kQuotientPlacesMax)};
+  if (operation >= kDivideToRound) {
+    return {type, left.exact.quotient_to_round(right.exact, operation - kDivideToRound)};
   }
   const double real = left.exact.nearest_quotient(right.exact);
   if (type == Number::Type::kDecimal || std::abs(real) >= 0x1p52) {
@@ -111,14 +111,17 @@ bool Arithmetic::compute_short(ShortNumber& left, char operation, const Typed& v
   const std::optional<ShortNumber> right = ShortNumber::of(value);
   if (!right) return false;
   const Number::Type type = std::max(left.type, right->type);
-  if (type == Number::Type::kInteger && (operation == '/' || operation == kDivideToRound)) {
+  if (type == Number::Type::kInteger && (operation == '/' || operation >= kDivideToRound)) {
     const std::int64_t divisor = right->exact.units;
     // divided() tells of the first remainder.
     if (divisor <= 0 || (at_first_remainder && left.exact.units % divisor != 0)) return false;
     left.exact.units /= divisor;
     return true;
   }
-  const std::optional<ShortDecimal> exact = left.exact.computed(operation, right->exact);
+  const std::optional<ShortDecimal> exact =
+      operation >= kDivideToRound
+          ? left.exact.quotient_to_round(right->exact, operation - kDivideToRound)
+          : left.exact.computed(operation, right->exact);
   if (exact) left = {type, *exact};
   return exact.has_value();
 }
@@ -134,22 +137,22 @@ void Arithmetic::give_short(const Call& call, const ShortNumber& number) {
 
 // --- The functions: each takes a form, a loose value and more, none of them NULL -----------------
 
-// Pairs of an operator and an operand follow, to be applied from left to right.
+// Pairs of an operand and its operator follow, to be applied from left to right.
 void Arithmetic::compute(const Call& call) {
   const auto operation = [&](std::size_t at) {
-    return static_cast<char>(sqlite3_value_int(call.arguments[at - 1]));
+    return static_cast<char>(sqlite3_value_int(call.arguments[at]));
   };
   const Typed first = Typed::unboxed(call.arguments[1]);
   std::size_t at = 3;
   std::optional<ShortNumber> so_far = ShortNumber::of(first);
   for (; so_far; at += 2) {
     if (at >= call.arguments.size()) return give_short(call, *so_far);
-    if (!compute_short(*so_far, operation(at), Typed::unboxed(call.arguments[at]))) break;
+    if (!compute_short(*so_far, operation(at), Typed::unboxed(call.arguments[at - 1]))) break;
   }
   std::optional number = so_far ? Number{so_far->type, Decimal(so_far->exact)} : number_of(first);
   for (; number && at < call.arguments.size(); at += 2) {
-    number =
-        computed(*std::move(number), operation(at), number_of(Typed::unboxed(call.arguments[at])));
+    number = computed(*std::move(number), operation(at),
+                      number_of(Typed::unboxed(call.arguments[at - 1])));
   }
   if (number) give(call.result, form_in(call), *number);
 }

@@ -8,8 +8,8 @@
 
 namespace moldau::sql::internal {
 
-// In place of '/' where the query itself rounds the quotient, to at most kQuotientPlacesMax.
-inline constexpr char kDivideToRound = ':';
+// In place of '/' where the query itself rounds the quotient. The places are added to it.
+inline constexpr char kDivideToRound = '0';
 inline constexpr int kQuotientPlacesMax = 38;
 
 struct Number {

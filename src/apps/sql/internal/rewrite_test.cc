@@ -125,8 +125,9 @@ TEST(Rewrite, ComputesAndOrdersShortAndLongDecimalsAlike) {
         source, fmt::format("SELECT {} FROM (SELECT value ->> {} AS a, value ->> {} AS b FROM t)",
                             columns, at, at + 1));
   };
-  for (const char* columns : {"a + b", "a - b", "a * b", "a / b", "a / 12.5", "a % b",
-                              "round(a, 2)", "abs(a)", "sum(a)"}) {
+  for (const char* columns :
+       {"a + b", "a - b", "a * b", "a / b", "a / 12.5", "a % b", "round(a, 2)", "round(a / b, 2)",
+        "floor(a / b)", "abs(a)", "sum(a)"}) {
     EXPECT_TRUE(rows(columns, 0) == rows(columns, 2)) << columns;
   }
   EXPECT_EQ(rows("sum((a < b) = (a - b < 0) AND (a * b / b = a OR b = 0))", 4), "1000");

@@ -62,6 +62,19 @@ struct ShortDecimal {
     return fits && result.places <= kPlacesMax ? std::optional(result) : std::nullopt;
   }
 
+  // As that of Decimal.
+  [[nodiscard]] std::optional<ShortDecimal> quotient_to_round(ShortDecimal divisor,
+                                                              int wanted) const {
+    ShortDecimal result = *this;
+    if (divisor.units <= 0 || wanted + 2 > kPlacesMax || !divisor.widen(places) ||
+        !result.widen(divisor.places + wanted + 2)) {
+      return std::nullopt;
+    }
+    const std::int64_t tenth = result.units / 10;
+    const std::int64_t rest = tenth % divisor.units;
+    return ShortDecimal{tenth / divisor.units * 10 + (rest > 0) - (rest < 0), wanted + 2};
+  }
+
   // A half away from zero.
   [[nodiscard]] ShortDecimal rounded(int wanted) const {
     ShortDecimal result = *this;

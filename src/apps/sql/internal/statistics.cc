@@ -335,9 +335,10 @@ struct Aggregate {
 Result<void> install_statistics(Functions& functions, std::size_t values_max) {
   const auto budget = std::make_shared<ValueBudget>(values_max);
   const auto arithmetic = std::make_shared<Arithmetic>(functions);
-  for (Statistic what : {Statistic{.name = "sum"}, Statistic{.name = "total", .total = true},
-                         Statistic{.name = "avg", .division = '/'},
-                         Statistic{.name = "avg_to_round", .division = kDivideToRound}}) {
+  for (Statistic what :
+       {Statistic{.name = "sum"}, Statistic{.name = "total", .total = true},
+        Statistic{.name = "avg", .division = '/'},
+        Statistic{.name = "avg_to_round", .division = kDivideToRound + kQuotientPlacesMax}}) {
     what.form = Form::kLoose;
     what.functions = &functions;
     what.arithmetic = arithmetic;

@@ -40,15 +40,19 @@ std::string call_in(Form form, const TermCall& call) {
 }
 
 // A quotient is exact only for so many places, which the query has to spell out.
-std::string loose_to_round(const Term& value, const Term& places) {
+Term before_rounding(const Term& value, const Term& places) {
   const Digits digits = Digits::of(places.sql);
-  const bool few = places.small && digits.complete && digits.nearest() <= kQuotientPlacesMax;
-  return (few ? value.before_rounding() : value).in(Form::kLoose);
+  if (value.to_round.empty() || !places.small || !digits.complete ||
+      digits.nearest() > kQuotientPlacesMax)
+    return value;
+  if (value.maker != kCompute) return Term::loose(value.to_round);
+  const auto count = static_cast<int>(std::max(digits.nearest(), 0.0));
+  return made_by(kCompute, fmt::format("{}, {}", value.to_round, kDivideToRound + count));
 }
 
 Term rounded_term(const Term& value, const Term& places, Rounding rounding) {
   return made_by("moldau_round",
-                 fmt::format("{}, {}, {}", loose_to_round(value, places),
+                 fmt::format("{}, {}, {}", before_rounding(value, places).in(Form::kLoose),
                              places.in(Form::kTruncated), static_cast<int>(rounding)));
 }
 
@@ -192,12 +196,10 @@ Term computed_term(const Term& left, char operation, const Term& right) {
     return Term::integer(fmt::format("{} {} {}", left.sql, operation, right.sql));
   }
   // One call for a chain, which is faster, and spares the short stack of SQLite's parser.
-  const auto chained = [&](char code) {
-    return fmt::format("{}, {}, {}", left.maker == kCompute ? left.sql : left.in(Form::kLoose),
-                       int{code}, right.in(Form::kLoose));
-  };
-  Term term = made_by(kCompute, chained(operation));
-  if (operation == '/') term.to_round = chained(kDivideToRound);
+  const std::string operands =
+      (left.maker == kCompute ? left.sql : left.in(Form::kLoose)) + ", " + right.in(Form::kLoose);
+  Term term = made_by(kCompute, fmt::format("{}, {}", operands, int{operation}));
+  if (operation == '/') term.to_round = operands;
   return term;
 }
 
@@ -212,7 +214,9 @@ Term cast_term(const Term& value, const std::string& type, std::span<const Term>
   };
   Term term;
   if (has({"int"})) {
-    term = Term::integer("CAST(" + value.before_rounding().in(Form::kTruncated) + " AS INTEGER)");
+    // A warning may show the places.
+    term = Term::integer("CAST(" + before_rounding(value, Term::literal("6")).in(Form::kTruncated) +
+                         " AS INTEGER)");
   } else if (const bool text = has({"char", "clob", "text"}); text || has({"blob"})) {
     return {.holds = text ? Term::Holds::kBytes : Term::Holds::kPlain,
             .sql = fmt::format("CAST({} AS {})", value.in(Form::kText), text ? "TEXT" : "BLOB"),
@@ -226,9 +230,9 @@ Term cast_term(const Term& value, const std::string& type, std::span<const Term>
     term = made_by("moldau_decimal", value.in(Form::kLoose));
   } else {
     const Term places = sizes.size() > 1 ? sizes[1] : Term::literal("0");
-    term =
-        made_by("moldau_decimal", fmt::format("{}, {}, {}", loose_to_round(value, places),
-                                              sizes[0].in(Form::kPlain), places.in(Form::kPlain)));
+    term = made_by("moldau_decimal",
+                   fmt::format("{}, {}, {}", before_rounding(value, places).in(Form::kLoose),
+                               sizes[0].in(Form::kPlain), places.in(Form::kPlain)));
   }
   term.affinity = Term::Affinity::kNumeric;
   return term;

@@ -174,10 +174,6 @@ Term Term::bracketed() const {
   return term;
 }
 
-Term Term::before_rounding() const {
-  return to_round.empty() ? *this : Term{.holds = holds, .sql = to_round, .maker = maker};
-}
-
 Sides sides_of(const Term& left, const Term& right, Asked asked) {
   return compared(left, right, asked, false);
 }

@@ -27,7 +27,7 @@ struct Term {
   // SQLite's own expression; for kTyped, the arguments of `maker` behind the form.
   std::string sql;
   std::string_view maker;  // empty if `sql` is the loose value itself
-  std::string to_round;    // in place of `sql` for a quotient that the query rounds
+  std::string to_round;    // in place of `sql` if the query rounds this quotient; without operator
   bool boxed = false;      // the loose value has Form::kBoxed
   bool small = false;      // a literal: NULL, a truth, or an integer below 2^52
   bool canonical = false;  // equal values have equal bytes, which sort as the values do
@@ -60,7 +60,6 @@ struct Term {
   [[nodiscard]] std::string in_box() const;
   [[nodiscard]] std::string collated() const;
   [[nodiscard]] Term bracketed() const;
-  [[nodiscard]] Term before_rounding() const;
 };
 
 // Adds an element to a list with commas.
