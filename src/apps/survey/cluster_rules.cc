@@ -218,7 +218,7 @@ void health_of_brokers(const CheckFacts& facts, Findings& found) {
 
 // What has to differ between brokers, or does no harm.
 bool may_differ(std::string_view key) {
-  constexpr std::array<std::string_view, 12> kOwn{"node.id",
+  constexpr std::array<std::string_view, 13> kOwn{"node.id",
                                                   "broker.id",
                                                   "broker.rack",
                                                   "log.dir",
@@ -229,6 +229,7 @@ bool may_differ(std::string_view key) {
                                                   "process.roles",
                                                   "cordoned.log.dirs",
                                                   "moldau.http.listener",
+                                                  "moldau.registry.listener",
                                                   "early.start.listeners"};
   return std::ranges::find(kOwn, key) != kOwn.end() || key.find("ssl.") != std::string_view::npos;
 }

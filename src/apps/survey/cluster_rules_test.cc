@@ -192,6 +192,8 @@ TEST(ClusterRules, BrokersAgreeOnWhatIsNotTheirOwn) {
   CheckFacts facts = sound_cluster();
   facts.brokers[BrokerId(1)].in_force = {{"node.id", "1"}, {"num.partitions", "1"}};
   facts.brokers[BrokerId(2)].in_force = {{"node.id", "2"}, {"num.partitions", "6"}};
+  facts.brokers[BrokerId(1)].in_force["moldau.registry.listener"] = "a:8081";
+  facts.brokers[BrokerId(2)].in_force["moldau.registry.listener"] = "b:8081";
   const Findings findings = check_cluster(facts);
   const auto differ = std::ranges::find(findings, "brokers-differ", &Finding::rule);
   ASSERT_NE(differ, findings.end());
