@@ -134,6 +134,10 @@ class Runs(unittest.TestCase):
         self.expect("2 passed, 0 failed, 0 skipped", job("a", "test -e built", Level.BREADTH),
                     job("b", "true", needs=[step]))
 
+    def test_late_breadth_waits_for_the_guards_to_end(self):
+        self.expect("2 passed, 0 failed, 0 skipped", job("a", "test -e linted", Level.BREADTH),
+                    job("b", "sleep 0.3; touch linted", load=Load.IDLE), minute=60)
+
     def test_only_breadth_gives_way_to_the_clock(self):
         made = job("a", "true"), job("b", "true", Level.BREADTH)
         self.expect("2 passed, 0 failed, 0 skipped", *made, minute=70)

@@ -28,6 +28,7 @@ END = signal.SIGINT
 GRACE_SECONDS = 10
 POLL_SECONDS = 0.05
 # The build server ends a run after 90 minutes.
+BREADTH_SHARES_UNTIL_MINUTE = 55
 BREADTH_STARTS_UNTIL_MINUTE = 75
 BREADTH_ENDS_AT_MINUTE = 86
 ALL_ENDS_AT_MINUTE = 89
@@ -125,8 +126,13 @@ class Scheduler:
     def is_blocked(self, job):
         if any(set(job.holds) & set(other.holds) for other in self.running):
             return True
-        # Breadth would take the cores from the builds that the guards wait for.
-        return self.levels[job] is Level.BREADTH and self.levels[self.waiting[0]] < Level.BREADTH
+        # Breadth would take the cores from the builds that the guards wait for, and late in the run
+        # from idle jobs that have to end.
+        before = [self.waiting[0]]
+        if self.is_past(BREADTH_SHARES_UNTIL_MINUTE):
+            before += self.running
+        return self.levels[job] is Level.BREADTH and any(
+            self.levels[other] < Level.BREADTH for other in before)
 
     def has_room(self, job):
         loads = [other.load for other in self.running]
