@@ -123,7 +123,7 @@ def walk_produce(tab, cluster, pictures):
     tab.fill(value=bet)
     tab.page.get_by_label("Encode the value").uncheck()
     tab.button("Produce", "dialog").click()
-    tab.shows("But the value names no schema")
+    tab.shows("Warning: the value names no schema")
     tab.inspect("produce-plain", pictures)
     cluster.create_topic("nanos", 1, "--config", f"message.timestamp.after.max.ms={2**63 - 1}")
     scene.produce(cluster, "nanos", [{"value": bet, "timestamp": 2**60 + 1}])

@@ -128,9 +128,9 @@ std::expected<std::string, std::string> field_name_of(const TestText& text) {
 
 bool may_mean_more(std::string_view value) {
   // The bytes begin the curly quotes of word processors.
-  return value.empty() || value.find_first_of("=<>!,;|&%~^'\"`()[") != std::string_view::npos ||
-         value.contains("\xe2\x80") || value.contains("..") ||
-         has_later_word(value, {"and", "or", "not", "limit", "order"});
+  return value.empty() || value.find_first_of("=<>!,;|&%~^\"`()[") != std::string_view::npos ||
+         value.contains("\xe2\x80") || value.contains("..") || value.starts_with('\'') ||
+         value.ends_with('\'') || has_later_word(value, {"and", "or", "not", "limit", "order"});
 }
 
 std::expected<FieldTest, std::string> field_test_of(const TestText& text) {

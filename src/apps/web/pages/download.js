@@ -8,6 +8,7 @@ import { readable } from "./values.js";
 // The browser holds the file until it is whole.
 const RECORDS_MAX = 100000;
 const BYTES_MAX = 256e6;
+const NOT_COMPARABLE = 4;
 
 // Decoded JSON goes in as it is: parsing would round large numbers.
 function member(name, field) {
@@ -52,6 +53,7 @@ async function collect({ topic, url, wholeUrl, signal, onCount }) {
     }
     page.not_seen.forEach((reason) => gaps.add(reason));
     if (page.undecoded) gaps.add("matches in records that could not be decoded");
+    if (page.field_tests.some((test) => test.evidence === NOT_COMPARABLE)) gaps.add("matches among values that the filter cannot compare");
     cursor = page.next;
     onCount(lines.length);
   } while (cursor);

@@ -33,7 +33,7 @@ function Encoding({ part, subject: { data, error }, named, box, message }) {
       <label class="toggle"><input ...${box} /><span>Encode the ${part} from JSON as ${format.schemaKind(data.schema.format)}, by
         ${" "}version ${data.schema.version} of <code>${data.name}</code></span></label>
       ${box.checked && data.schema.format === "PROTOBUF" && html`
-        <label>Message of the ${part}<input placeholder=${named?.message ?? "the first of the schema"} autocomplete="off" spellcheck=${false} ...${message} /></label>`}
+        <label>Message of the ${part}<input placeholder="by @type, or the first of the schema" autocomplete="off" spellcheck=${false} ...${message} /></label>`}
       ${!box.checked && html`<${Notice}>The ${part} is written as plain text, which this schema's deserializers cannot read.<//>`}`;
   }
   if (error && error.status !== 404) return html`<${Notice}>The ${part} may have a schema. ${format.visible(error.message)}<//>`;
@@ -48,7 +48,7 @@ function ProduceDialog({ topic, onClose }) {
   const encoding = (part, bind, check) => html`
     <${Encoding} part=${part} subject=${subjects[part]} named=${newest?.[part]?.schema} box=${check(`encode_${part}`)} message=${bind(`${part}_message`)} />`;
   const encoder = (part, values) => values[`encode_${part}`] && subjects[part].data
-    && { ...subjects[part].data, message: values[`${part}_message`] || newest?.[part]?.schema?.message };
+    && { ...subjects[part].data, message: values[`${part}_message`] };
   return html`
     <${Dialog} title="Produce a record" verb="Produce" onClose=${onClose} initial=${{ encode_key: true, encode_value: true }}
       fields=${(values, bind, check) => html`
@@ -72,7 +72,7 @@ function ProduceDialog({ topic, onClose }) {
             partition: number(values.partition), headers: Object.fromEntries(pairsOf(values.headers)) };
           const { partition, offset, warnings } = await request(`/v1${topicPath(topic, "/produce")}`, { method: "POST", body });
           const done = `Produced to partition ${partition}, at offset ${format.count(offset)}.`;
-          return warnings.length ? { warning: `${done} But ${warnings.join(". Also, ")}.` } : done;
+          return warnings.length ? { warning: `${done} Warning: ${warnings.join(". Also, ")}.` } : done;
         },
       })} />`;
 }
