@@ -36,9 +36,11 @@ constexpr std::size_t kSendPieceBytesToNode = std::size_t{1} << 20;
 // kafka-python drops a response that arrives together with the end of the connection.
 constexpr base::Duration kRefusalReadTime = std::chrono::milliseconds(100);
 
-std::size_t piece_bytes(const AnswerBudget& budget, bool to_node) {
+std::size_t piece_bytes(const AnswerBudget& budget, bool to_node, const Recipient& recipient) {
   if (!budget.is_ample()) return kProgressBytesMin;
-  return to_node ? kSendPieceBytesToNode : kSendPieceBytes;
+  // A slow follower would seem to stall within a large piece.
+  const bool large = to_node && recipient.pace == Recipient::Pace::kPrompt;
+  return large ? kSendPieceBytesToNode : kSendPieceBytes;
 }
 
 bool fetches_records(wire::ApiKey key) {
@@ -617,7 +619,7 @@ rt::Task<bool> ClientConnection::send_ready() {
     }
   } else if (!mapped.empty()) {
     if (!co_await send_with_files(slices, std::move(mapped))) co_return false;
-  } else if (total > piece_bytes(processor_->answer_budget(), of_cluster_)) {
+  } else if (total > piece_bytes(processor_->answer_budget(), of_cluster_, recipient_)) {
     if (!co_await send_in_pieces(slices)) co_return false;
   } else if (!slices.empty()) {
     if (!co_await connection_->send(slices)) co_return false;
@@ -649,7 +651,7 @@ rt::Task<bool> ClientConnection::send_with_files(std::span<const base::Bytes> sl
     next = index + 1;
     while (range.length > 0) {
       const std::size_t piece =
-          std::min(range.length, piece_bytes(processor_->answer_budget(), of_cluster_));
+          std::min(range.length, piece_bytes(processor_->answer_budget(), of_cluster_, recipient_));
       if (!co_await connection_->send_file(range.file, range.position, piece)) co_return false;
       sent_bytes_ += piece;
       range.position += piece;
@@ -663,7 +665,7 @@ rt::Task<bool> ClientConnection::send_in_pieces(std::span<const base::Bytes> sli
   std::vector<base::Bytes> piece;
   std::size_t sent_of_first = 0;
   while (!slices.empty()) {
-    const std::size_t most = piece_bytes(processor_->answer_budget(), of_cluster_);
+    const std::size_t most = piece_bytes(processor_->answer_budget(), of_cluster_, recipient_);
     std::size_t room = most;
     piece.clear();
     while (!slices.empty() && room > 0) {
