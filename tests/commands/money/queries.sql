@@ -97,7 +97,8 @@ SELECT sum(b.stake) OVER (ORDER BY b.placed) FROM bets b ORDER BY b.id;
 SELECT date_trunc('month', p.booked), sum(p.amount) FROM payments p GROUP BY 1 ORDER BY 1;
 SELECT date_trunc('quarter', b.placed), count(*) FROM bets b GROUP BY 1 ORDER BY 1;
 SELECT date_trunc('millisecond', b.placed), date_trunc('week', b.placed) FROM bets b ORDER BY b.id;
-SELECT time_bucket({ ~ INTERVAL} '15 minutes', b.placed), count(*) FROM bets b GROUP BY 1 ORDER BY 1;
+SELECT time_bucket({ ~ INTERVAL} '15 minutes', b.placed), count(*) FROM bets b
+  GROUP BY 1 ORDER BY 1;
 SELECT date(b.placed), count(*) FROM bets b GROUP BY 1 ORDER BY 1;
 SELECT count(*) FROM bets b WHERE date(b.placed) = '2026-03-31';
 SELECT count(*) FROM bets b WHERE date_trunc('day', b.placed) = '2026-03-31';
