@@ -33,7 +33,8 @@ WHEN = "epoch_ms(timestamp)"
 SAME = [
     "SELECT count(*), count(DISTINCT key), min(o.offset), max(timestamp) FROM orders o",
     "SELECT {o.status}, count(*), sum({o.total}) FROM orders o GROUP BY 1 ORDER BY 1",
-    "SELECT {o.$.address.city} AS city, avg({o.total}) FROM orders o GROUP BY city ORDER BY city",
+    "SELECT {o.$.address.city} AS city, avg(CAST({o.total} AS DOUBLE)) FROM orders o "
+    "GROUP BY city ORDER BY city",
     "SELECT count(*) FROM orders o WHERE {o.$.address.city} = 'Plzeň'",
     "SELECT sum({o.größe}), sum({o.404}) FROM orders o",
     "SELECT {o.service.name}, count(*) FROM orders o GROUP BY 1 ORDER BY 1",
@@ -46,7 +47,8 @@ SAME = [
     "SELECT 100.0 * count(*) FILTER (WHERE {o.paid} = true) / count(*) FROM orders o",
     "SELECT key, count(*) AS n FROM orders GROUP BY key HAVING n > 25 ORDER BY n, key",
     "SELECT median({o.ms}), median({o.total}) FROM orders o",
-    "SELECT {o.status}, stddev({o.ms}), var_pop({o.total}) FROM orders o GROUP BY 1 ORDER BY 1",
+    "SELECT {o.status}, stddev({o.ms}), var_pop(CAST({o.total} AS DOUBLE)) FROM orders o "
+    "GROUP BY 1 ORDER BY 1",
     "SELECT variance({o.at}), stddev_pop({o.ms}) FROM orders o",
     ("SELECT percentile_cont({o.ms}, 0.95), percentile({o.ms}, 99.9) FROM orders o",
      "SELECT quantile_cont({o.ms}, 0.95), quantile_cont({o.ms}, 0.999) FROM orders o"),
@@ -102,6 +104,7 @@ SAME = [
 ]
 
 WARNED = [
+    ("SELECT var_pop({o.total}) FROM orders o", "as a double"),
     ("SELECT sum({o.ms}) / count(*) FROM orders o", "drops the fraction"),
     ("SELECT max({o.cents}) FROM orders o", "holds numbers as text"),
     ("SELECT count(*) FROM orders o WHERE {o.cents} > 500", "holds text"),
@@ -193,6 +196,10 @@ def main():
     for query, warning in WARNED:
         said = client.run("sql", spelled(query, False)).stderr.decode()
         faults.append((query, None if warning in said else f"it says {said!r}"))
+    client.environment["TZ"] = "Europe/Nowhere"
+    query = "SELECT date(0, 'localtime')"
+    said = client.run("sql", query).stderr.decode()
+    faults.append((query, None if "TZ is unknown" in said else f"it says {said!r}"))
     failed = [f"FAIL  {query}: {fault}" for query, fault in faults if fault]
     print(*failed, f"{len(faults) - len(failed)} passed, {len(failed)} failed, 0 skipped", sep="\n")
     return 1 if failed else 0

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <chrono>
 #include <cmath>
+#include <ctime>
 #include <vector>
 
 #include <fmt/core.h>
@@ -102,6 +103,13 @@ bool respell_time(Functions& functions, std::string& time) {
   return cut_to_milliseconds(time);
 }
 
+// The C library takes a zone that it cannot find for UTC, and calls it by its first word: "Europe".
+bool local_zone_is_unknown() {
+  ::tzset();
+  const auto is_lower = [](char letter) { return letter >= 'a' && letter <= 'z'; };
+  return ::timezone == 0 && std::ranges::any_of(std::string_view(::tzname[0]), is_lower);
+}
+
 bool matches_modifier(const std::string& modifier, const char* pattern) {
   return sqlite3_strlike(pattern, modifier.c_str(), 0) == 0;
 }
@@ -140,6 +148,10 @@ class DateFunction {
     if ((lost && shows_fraction(call)) || shifts_too_finely()) {
       warn("digits", call,
            "drops what is finer than a millisecond; compare and order the times themselves");
+    }
+    if (unknown_zone_ && (has_any_word("localtime") || has_any_word("utc"))) {
+      warn("zone", call,
+           "is in UTC: the zone in TZ is unknown; check its name, and install tzdata");
     }
     TRY(keep_within_months());
     if (time_at_ > 0 && !call.arguments.empty()) words_.emplace(words_.begin(), call.text(0));
@@ -286,6 +298,7 @@ class DateFunction {
   std::string name_;
   std::size_t time_at_;
   std::string_view format_;  // if it has one of its own
+  bool unknown_zone_ = local_zone_is_unknown();
   std::string text_;
   std::vector<std::string> words_;  // the time and its modifiers, as SQLite gets them
 };
