@@ -249,6 +249,10 @@ TEST(Avro, HasOneIdentityWhereverATypeIsDefined) {
   const std::string hundred = identity(kind, R"("double","default":100)");
   EXPECT_EQ(identity(kind, R"("double","default":1e2)"), hundred);
   EXPECT_NE(identity(kind, R"("double","default":10)"), hundred);
+  EXPECT_NE(identity(kind, R"("double","default":-0.0)"),
+            identity(kind, R"("double","default":0)"));
+  const std::string decimal = R"({"type":"bytes","logicalType":"decimal","precision":9,"scale":)";
+  EXPECT_NE(identity(kind, decimal + "2.0}"), identity(kind, decimal + "2}"));
 }
 
 TEST(Avro, ParsesABrokenLogicalTypeAndNamesIt) {

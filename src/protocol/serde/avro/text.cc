@@ -155,6 +155,10 @@ class Printer {
       value.kind = json::Kind::kNumber;
     }
     put_member(value);
+    if (!identity_) return;
+    // 1 and 1.0 may differ in whether they fit, or in their branch.
+    const std::optional<std::string> bytes = encode_default(type, value, steps_);
+    if (bytes) out_ += fmt::format("={}:{}", bytes->size(), *bytes);
   }
 
   void put_aliases(std::vector<std::string> aliases) {
@@ -167,6 +171,8 @@ class Printer {
 
   void put_properties(const Type& type) {
     if (type.source == nullptr) return;
+    // With the scale 2.0 it is none, though that is the number 2.
+    if (identity_ && type.logical == Logical::kDecimal) out_ += ",decimal";
     put_others(*type.source,
                {"type", "name", "namespace", "doc", "fields", "items", "values", "size", "symbols",
                 "aliases", type.kind == Kind::kEnum ? "default" : "type"});
@@ -209,6 +215,7 @@ class Printer {
   const Model& model_;
   bool identity_;
   bool normalized_;
+  Steps steps_ = kStepsPerText;
   std::set<const Type*> defined_;
   std::vector<const Type*> undefined_;
   std::string out_;
