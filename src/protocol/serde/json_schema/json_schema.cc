@@ -38,6 +38,13 @@ class JsonSchema final : public Schema {
     source_.document = TRY(json::Document::parse(text, json::Source::kSchema));
     source_.bytes = text.size();
     model_ = TRY(build(source_, reachable));
+    // A writer may have understood such a schema otherwise, and 0.9.0 checked none with a
+    // lookahead.
+    checks_stored_ =
+        model_.unchecked.empty() && std::ranges::none_of(model_.regexes, [](const auto& one) {
+          const std::optional<CompiledRegex>& compiled = one.second.compiled;
+          return compiled && std::holds_alternative<LookaheadPattern>(compiled->program);
+        });
     return {};
   }
 
@@ -125,8 +132,7 @@ class JsonSchema final : public Schema {
   Result<json::Document> read_stored(base::Bytes payload) const {
     auto document = TRY(json::Document::parse(base::as_text(payload), json::Source::kRecord));
     Steps left = INT64_MAX;
-    // The record's writer may have understood such a schema otherwise.
-    if (model_.unchecked.empty()) TRY(check(document, payload.size(), left));
+    if (checks_stored_) TRY(check(document, payload.size(), left));
     return document;
   }
 
@@ -168,6 +174,7 @@ class JsonSchema final : public Schema {
   std::vector<Reference> references_;
   Source source_;
   Model model_;
+  bool checks_stored_ = false;
 };
 
 }  // namespace

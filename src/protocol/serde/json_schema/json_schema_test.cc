@@ -108,6 +108,7 @@ TEST(JsonSchema, MatchesLookaheads) {
       {"^(?=a)(a*b?)*c", "aabbac", ""},
       {R"((?!\\u00e9)\\p{L}\\B)", "\\u00e9", "does not match"},
       {R"((?!\\u00e9)\\p{L}\\B)", "\\u00e8", ""},
+      {"^(?!b).{1,4000}$", "a", "cannot check"},
       {"(?=a)(((){999}){999}){999}", "a", "cannot check"},
       {R"((?=a)(a)\\1)", "aa", "cannot check"},
   };

@@ -13,6 +13,8 @@ namespace moldau::serde::json_schema {
 namespace {
 
 constexpr std::size_t kLookaheadInstructionsMax = 20'000;
+// As in RE2. With more, a text of that length would take more steps than a record may.
+constexpr std::size_t kLookaheadRepetitionsMax = 1000;
 // For compiling it, beside those of its program.
 constexpr std::size_t kInstructionsPerClass = 16;
 
@@ -138,6 +140,10 @@ class LookaheadPattern::Compiler {
       term.most = take(",") ? take_count() : least;
       if (!least || !take("}") || term.most.value_or(SIZE_MAX) < *least) {
         return std::unexpected("it has a { that begins no repetition");
+      }
+      if (term.most.value_or(*least) > kLookaheadRepetitionsMax) {
+        return std::unexpected("it has a repetition of over " +
+                               std::to_string(kLookaheadRepetitionsMax));
       }
       term.least = *least;
     } else {
