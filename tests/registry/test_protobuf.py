@@ -1,5 +1,6 @@
 """One Protobuf id means the same messages to every client, and so does a copy of its records."""
 
+import contextlib
 import json
 import re
 
@@ -57,6 +58,8 @@ def test_a_new_id_numbers_messages_as_its_writer_does(folder):
         expect_equal(post(node, "t-value/versions", FILE)["schema"], served(node, usual))
 
         expect_equal(post(node, "t-value?normalize=true", BY_JAVA).get("error_code"), 40403)
+        expect_in("maps moved behind", post(node, "t-value?normalize=true", BY_JAVA)["message"])
+        expect_in("without normalize", post(node, "n/versions?normalize=true", FILE)["warning"])
         normal = post(node, "t-value/versions?normalize=true", BY_JAVA)["id"]
         expect_equal(second_for_java(served(node, normal)), "Refunded")
         put(cluster, "t", framed(usual, SECOND_NESTED), framed(normal, SECOND_NESTED))
@@ -70,31 +73,77 @@ def test_a_new_id_numbers_messages_as_its_writer_does(folder):
         expect("Event.Paid" not in cluster.run("check", status=None).stdout, "a clear id is named")
 
 
-@guards("schema-ids")
-def test_an_old_id_stays_and_is_not_guessed_at(folder):
-    def line(number, subject, text):
+@contextlib.contextmanager
+def old_registry(folder, texts):
+    """It has one version of each subject of `texts`, with ids from 1."""
+    def line(number, subject):
         place = {"subject": subject, "version": 1}
-        value = place | {"id": number, "schemaType": "PROTOBUF", "schema": text}
+        value = place | {"id": number, "schemaType": "PROTOBUF", "schema": texts[subject]}
         return f"{json.dumps(place | {'magic': 1, 'keytype': 'SCHEMA'})}|{json.dumps(value)}\n"
 
     with Cluster(folder, 1) as cluster:
         [node] = cluster
         cluster.create_topic("_schemas", 1, "--config", "cleanup.policy=compact")
         cluster.run("produce", "_schemas", "-K", "|",
-                    text=line(1, "t-value", FILE) + line(2, "a", ESCAPED))
+                    text="".join(line(*one) for one in enumerate(texts, 1)))
         node.stop()
         with_registry(cluster).start(node)
+        yield cluster
+
+
+@guards("schema-ids")
+def test_only_writers_of_nested_values_leave_an_old_id(folder):
+    top_level = FILE.replace("{\n", "{\n  Event.Paid p = 2;\n  Event.Refunded r = 3;\n", 1)
+    large = 'syntax = "proto2";\n\nmessage A {\n  optional float f = 1 [default = 1e+06];\n}\n'
+    with old_registry(folder, {"t-value": FILE, "u-value": top_level, "a": large}) as cluster:
+        [node] = cluster
+        expect_equal(post(node, "t-value", BY_JAVA)["id"], 1)
+        clear = register(node, "t-value", BY_JAVA, "PROTOBUF")
+        expect_equal(second_for_java(served(node, clear)), "Paid")
+        for text, wanted in (BY_JAVA, clear), (served(node, clear), clear), (FILE, 1):
+            for target in "t-value", "t-value/versions":
+                expect_equal(post(node, target, text)["id"], wanted)
+        expect_equal(ok(node, "GET", "/subjects/t-value/versions"), [1, 2])
+
+        descriptor = served(node, 2, "?format=serialized")
+        for subject in "u-value", "new-key":
+            expect_equal(register(node, subject, descriptor, "PROTOBUF"), 2)
+        expect_equal(register(node, "b", large, "PROTOBUF"), 3)
+        ok(node, "PUT", "/mode/lost", {"mode": "IMPORT"})
+        expect_equal(post(node, "lost/versions", large, id=50)["guid"],
+                     ok(node, "GET", "/schemas/ids/3")["guid"])
+
+        groups = ["optional group A = 1 {}", "optional group B = 2 {}"]
+        ids = {register(node, "g", f"message M {{ {' '.join(order)} }}", "PROTOBUF")
+               for order in (groups, groups[::-1])}
+        expect_equal(len(ids), 2)
+
+
+@guards("schema-ids")
+def test_an_old_id_is_decoded_as_before_with_a_warning(folder):
+    with old_registry(folder, {"t-value": FILE, "a": ESCAPED}) as cluster:
+        [node] = cluster
         expect_in('1e06, (confluent.field_meta) = { doc: "Straße" }', served(node, 2))
         expect_equal(post(node, "a", served(node, 2)).get("id"), 2)
 
         expect_equal(served(node, 1), FILE)
         descriptor = served(node, 1, "?format=serialized")
+        ok(node, "PUT", "/mode/t-value", {"mode": "READONLY"})
         for text in FILE, BY_JAVA, descriptor:
             for query in "", "?normalize=true":
                 expect_equal(post(node, f"t-value/versions{query}", text).get("id"), 1)
+        ok(node, "DELETE", "/mode/t-value")
         expect_in("Event.Paid", cluster.run("check", status=None).stdout)
         put(cluster, "t", framed(1, SECOND_NESTED))
-        expect_in("Event.Refunded", consume(cluster, "t", "--decode", status=1).stderr)
+        saved = consume(cluster, "t", "--decode", "--json")
+        for done in saved, cluster.run("sql", "SELECT decode(value) FROM t"):
+            expect_in("paid", done.stdout)
+            expect_in("Event.Refunded", done.stderr)
+        produce = "produce", "copy", "--schema", "t-value"
+        expect_in("Event.Refunded",
+                  cluster.run(*produce, "--message", "Event.Paid", text='{"paid":7}\n').stderr)
+        expect_in("without --decode",
+                  cluster.run(*produce, "--json-lines", text=saved.stdout, status=2).stderr)
 
         # The manual's two ways out.
         ok(node, "DELETE", "/subjects/t-value/versions/1")

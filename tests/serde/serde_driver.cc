@@ -71,7 +71,7 @@ Result<json::object> respond(const json::value& request) {
   };
   return json::object{{"text", schema->text(TextForm::kCanonical)},
                       {"stored", text_for_new_id({schema.get()}, TextForm::kCanonical)},
-                      {"served", text_with_places(*schema)},
+                      {"served", text_with_places(schema->text(TextForm::kCanonical))},
                       {"serialized", schema->text(TextForm::kSerialized)},
                       {"identity", schema->text(TextForm::kIdentity)},
                       {"finds_writer", finds_writer},

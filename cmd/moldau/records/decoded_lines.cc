@@ -4,6 +4,7 @@
 
 #include "base/result.h"
 #include "cmd/moldau/common/output.h"
+#include "serde/numbering.h"
 
 namespace moldau::cmd {
 namespace {
@@ -122,6 +123,12 @@ std::expected<DecodedLines::Encoded, std::string> DecodedLines::encode(
   std::string type;
   if (original.schema != nullptr) {
     const auto payload = original.schema->from_json(json, message);
+    if (payload && encoding_->options().message.empty() &&
+        serde::unclear_message(*original.schema, base::as_bytes(*payload))) {
+      return std::unexpected(
+          "is of a nested message that clients number differently, so its copy may be read as "
+          "another; copy the topic without --decode");
+    }
     if (payload && original.id)
       return framed_as_before(from.schema, *original.id, *payload, header);
     if (payload && original.schema->format() == latest.schema->format()) {

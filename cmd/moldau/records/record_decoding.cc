@@ -98,6 +98,11 @@ schema_client::Result<void> RecordDecoding::decode_known(const base::TopicPartit
     schema = schema_as_json(decoded->schema);
     (is_key ? schemas_.key_message : schemas_.value_message) =
         schema_client::later_message_of(*encoded, *decoded->writer);
+    if (const auto& doubt = decoded->doubt;
+        doubt && doubted_.size() < kUndecodedToldMax && doubted_.insert(decoded->schema).second) {
+      print_error(fmt::format("warning: the schema with the {}: {}",
+                              serde::describe(decoded->schema), doubt->text()));
+    }
     return {};
   }
   const ErrorKind kind = decoded.error().kind;

@@ -53,6 +53,7 @@ class RecordDecoding {
   std::string value_;
   DecodedSchemas schemas_;
   std::uint64_t undecoded_ = 0;
+  std::set<serde::SchemaName> doubted_;
   bool told_of_keys_ = false;
 };
 

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "serde/numbering.h"
 
 namespace moldau::cmd {
 
@@ -57,6 +58,11 @@ rt::Task<schema_client::Result<std::optional<SchemaEncoding>>> SchemaEncoding::o
 std::expected<std::string, std::string> SchemaEncoding::payload_of(std::string_view json,
                                                                    std::string_view message) const {
   auto payload = loaded_.schema->from_json(json, message);
+  if (payload && !told_of_doubt_) {
+    const auto doubt = serde::unclear_message(*loaded_.schema, base::as_bytes(*payload));
+    if (doubt) print_error("warning: subject " + subject() + ": " + doubt->text());
+    told_of_doubt_ = doubt.has_value();
+  }
   if (payload) return std::move(*payload);
   return std::unexpected(fmt::format("does not fit version {} of subject {}: {}", loaded_.version,
                                      subject(), payload.error().text()));

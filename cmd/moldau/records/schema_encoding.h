@@ -43,6 +43,7 @@ class SchemaEncoding {
   schema_client::LoadedSchema loaded_;
   EncodingOptions options_;
   std::string encoded_;
+  mutable bool told_of_doubt_ = false;
 };
 
 }  // namespace moldau::cmd

@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "schema_client/latest_versions.h"
 #include "schema_client/stored_schema.h"
+#include "serde/numbering.h"
 
 namespace moldau::schema_client {
 namespace {
@@ -151,7 +152,10 @@ Result<Decoded> Decoder::decode_known(const Encoded& encoded, std::string& out) 
     const base::Bytes payload = serde::payload_of(*framed, scratch_);
     const auto written = reader ? reader(payload, out) : schema.to_json(payload, out);
     if (written) {
-      return Decoded{.schema = framed->schema, .format = schema.format(), .writer = &schema};
+      return Decoded{.schema = framed->schema,
+                     .format = schema.format(),
+                     .writer = &schema,
+                     .doubt = reader ? std::nullopt : serde::unclear_message(schema, payload)};
     }
     if (may_be_number(encoded)) return not_framed();
     return fail(ErrorKind::kDoesNotFit, "the bytes do not fit the schema with the " +

@@ -43,7 +43,8 @@ struct DecoderLimits {
 struct Decoded {
   serde::SchemaName schema;
   serde::Format format = serde::Format::kAvro;
-  const serde::Schema* writer = nullptr;  // valid until the next fetch
+  const serde::Schema* writer = nullptr;   // valid until the next fetch
+  std::optional<serde::Error> doubt = {};  // to warn of; after read_by() the reading has it
 };
 
 // The full name of a Protobuf message that is not the first of its schema. Else it is empty.

@@ -14,6 +14,10 @@ namespace moldau::serde {
 
 // Of a stored schema: a message whose index depends on who wrote the record.
 [[nodiscard]] std::optional<Error> unclear_numbering(const Schema& stored);
+// Of a payload that fits: the other message that its writer or reader may take it for.
+[[nodiscard]] std::optional<Error> unclear_message(const Schema& stored, base::Bytes payload);
+// Whether a message that clients count differently is no field's type, and so is there for records.
+[[nodiscard]] bool has_shifted_record_type(const Schema& schema);
 
 struct Sent {
   const Schema* schema = nullptr;
@@ -23,6 +27,8 @@ struct Sent {
 
 // As Schema::text(), with a numbering that is clear.
 [[nodiscard]] std::string text_for_new_id(Sent sent, TextForm form);
+// Whether that text numbers a message otherwise than protoc numbers the one that was sent.
+[[nodiscard]] bool moves_maps_last(Sent sent);
 // As releases before 0.10.0 stored it.
 [[nodiscard]] std::string text_of_old_id(const Schema& sent, TextForm form);
 
@@ -36,9 +42,9 @@ enum class NumberingFit : std::uint8_t {
 [[nodiscard]] NumberingFit numbering_fit(Sent sent, const Schema& stored);
 
 // A stored Protobuf text that declares entries is served as text_with_places(), since protoc and
-// Go refuse those. Any other is served as respelled().
+// Go refuse those. Any other is served as respelled(). Neither parses, so a loop may call them.
 [[nodiscard]] bool declares_entries(std::string_view stored);
-[[nodiscard]] std::string text_with_places(const Schema& stored);
+[[nodiscard]] std::string text_with_places(std::string_view stored);
 // With strings in UTF-8, and no plus sign in a number, as Java's parser needs them.
 [[nodiscard]] std::string respelled(std::string_view text);
 // Whether the client sent text, and may count otherwise unless it gets the served one back.

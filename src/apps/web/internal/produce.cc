@@ -7,6 +7,7 @@
 #include "rt/work.h"
 #include "schema_client/stored_schema.h"
 #include "schema_client/target.h"
+#include "serde/numbering.h"
 #include "web/internal/ask.h"
 #include "web/internal/view_decoder.h"
 #include "web/internal/views.h"
@@ -54,6 +55,10 @@ Refusable<ProducedPart> produced_part(const Call& call, bool is_key, const Call:
 serde::Result<std::string> payload_by(const serde::Schema& schema, const ProducedPart& part) {
   const std::string text = part.text.value_or("");
   auto payload = schema.from_json(text, part.message);
+  if (const auto doubt =
+          payload ? serde::unclear_message(schema, base::as_bytes(*payload)) : std::nullopt) {
+    return std::unexpected(*doubt);
+  }
   if (payload || !part.is_key || text.find_first_of("{[\"") == 0) return payload;
   std::string quoted;
   base::append_json_string(quoted, text);

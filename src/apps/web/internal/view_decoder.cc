@@ -23,6 +23,7 @@ std::optional<Decoding> ViewDecoder::decode(base::Bytes bytes, std::optional<bas
   std::string json;
   const auto decoded = decoder_.decode_known(encoded, json);
   if (decoded) {
+    if (const auto& doubt = decoded->doubt) record_doubt_ = doubt->text();
     return Decoding{State::kDone, *name, std::string(name_of(decoded->format)), std::move(json),
                     schema_client::later_message_of(encoded, *decoded->writer)};
   }
@@ -60,7 +61,7 @@ rt::Task<std::string> ViewDecoder::doubt_about(std::string topic) {
     const auto own = co_await registry_.check_ids_of(std::move(topic));
     doubt_ = own ? "" : own.error().message;
   }
-  co_return doubt_.value_or("");
+  co_return doubt_ && !doubt_->empty() ? *doubt_ : record_doubt_;
 }
 
 }  // namespace moldau::web

@@ -27,7 +27,7 @@ class ViewDecoder {
   [[nodiscard]] std::optional<Decoding> decode(base::Bytes bytes,
                                                std::optional<base::Bytes> header);
   rt::Task<> fetch(serde::SchemaName name);
-  // Why its records so far may have met the wrong schema; else empty.
+  // Why its records so far may have met the wrong schema or message; else empty.
   rt::Task<std::string> doubt_about(std::string topic);
 
  private:
@@ -37,6 +37,7 @@ class ViewDecoder {
   std::size_t fetches_ = 0;
   bool found_an_id_ = false;
   std::optional<std::string> doubt_;
+  std::string record_doubt_;
 };
 
 }  // namespace moldau::web

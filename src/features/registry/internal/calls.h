@@ -43,7 +43,7 @@ using Body = Result<std::string>;
 [[nodiscard]] Result<Place> find_version(const Turn& turn, bool with_deleted);
 [[nodiscard]] Body describe_version(Turn& turn, const Place& place);
 // The text in a spelling that every client reads alike.
-[[nodiscard]] std::string served_text(Turn& turn, const Definition& definition);
+[[nodiscard]] std::string served_text(const Definition& definition);
 [[nodiscard]] Body list_schemas(Turn& turn);
 [[nodiscard]] Body read_schema(Turn& turn);
 [[nodiscard]] Body list_places(Turn& turn);

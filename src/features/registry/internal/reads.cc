@@ -92,7 +92,7 @@ Body text_in_format(Turn& turn, const Stored& stored) {
     return refuse(Code::kNotPermitted,
                   "This registry has no format=resolved. Leave it out, and read the references.");
   }
-  if (format != "serialized" || definition.type != "PROTOBUF") return served_text(turn, definition);
+  if (format != "serialized" || definition.type != "PROTOBUF") return served_text(definition);
   return TRY(turn.parsed.of(stored))->text(serde::TextForm::kSerialized);
 }
 
@@ -159,12 +159,10 @@ Result<Place> find_version(const Turn& turn, bool with_deleted) {
   return Place{call.subject, call.version, version};
 }
 
-std::string served_text(Turn& turn, const Definition& definition) {
+std::string served_text(const Definition& definition) {
   if (definition.type != "PROTOBUF") return definition.text;
   if (!serde::declares_entries(definition.text)) return serde::respelled(definition.text);
-  // A long list may pass the limit of parsing. The stored text has the same numbering.
-  const auto schema = turn.parsed.of(definition);
-  return schema ? serde::text_with_places(**schema) : definition.text;
+  return serde::text_with_places(definition.text);
 }
 
 Body describe_version(Turn& turn, const Place& place) {
@@ -186,9 +184,8 @@ Body list_schemas(Turn& turn) {
       if ((version.deleted && !with_deleted) || (latest_only && &version != only)) continue;
       if (!rule_type.empty() && !has_rule_of_type(version.schema->definition, rule_type)) continue;
       const Place place{subject, number, &version};
-      page.add([&] {
-        return object_of_version(place, served_text(turn, place.version->schema->definition));
-      });
+      page.add(
+          [&] { return object_of_version(place, served_text(place.version->schema->definition)); });
     }
   }
   return page.text();

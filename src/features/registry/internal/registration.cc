@@ -27,6 +27,7 @@ struct Candidate {
   Definition completed;
   serde::SchemaPtr schema;
   serde::Sent sent;
+  std::string old_text;  // as releases before 0.10.0 stored it
   serde::TextForm form = serde::TextForm::kCanonical;
   std::int32_t id = 0;       // that the request asks for, or 0
   std::int32_t version = 0;  // the same
@@ -111,9 +112,13 @@ Result<Candidate> candidate_of(Turn& turn) {
   candidate.schema = std::move(*schema);
   candidate.sent.schema = candidate.schema.get();
   candidate.id = std::max(number_at(body, "id").value_or(0), 0);
-  // An imported id has records already, so its numbering must stay as clear or unclear as it is.
-  given.text = candidate.id > 0 ? candidate.schema->text(candidate.form)
-                                : serde::text_for_new_id(candidate.sent, candidate.form);
+  candidate.old_text = serde::text_of_old_id(*candidate.schema, candidate.form);
+  if (candidate.id == 0) {
+    given.text = serde::text_for_new_id(candidate.sent, candidate.form);
+  } else if (given.text != candidate.old_text) {
+    // An imported id has records already, so its numbering and its GUID must stay as they are.
+    given.text = candidate.schema->text(candidate.form);
+  }
   candidate.version = std::max(number_at(body, "version").value_or(0), 0);
   candidate.completed = given;
   if (mode_in_force(turn) == "IMPORT") return candidate;
@@ -135,7 +140,8 @@ std::uint64_t text_hash(std::string_view text) {
 struct Sought {
   Sought(const Candidate& candidate, serde::TextForm in)
       : Sought(candidate, in,
-               in == candidate.form ? candidate.given.text : candidate.schema->text(in)) {}
+               in == candidate.form && candidate.id == 0 ? candidate.given.text
+                                                         : candidate.schema->text(in)) {}
   Sought(const Candidate& candidate, serde::TextForm in, std::string spelled)
       : given(&candidate.given), form(in), text(std::move(spelled)), hash(text_hash(text)) {}
 
@@ -151,7 +157,7 @@ Result<bool> has_same_schema(Turn& turn, const Stored& stored, const Sought& sou
   const Definition& given = *sought.given;
   if (definition.type != given.type) return false;
   if (std::ranges::is_permutation(definition.references, given.references)) {
-    if (definition.text == given.text) return true;
+    if (definition.text == sought.text) return true;
   } else if (sought.form != serde::TextForm::kIdentity ||
              (turn.call.route != Route::kLookUp && !given.references.empty())) {
     // Who registers other references wants a version that has them.
@@ -223,12 +229,37 @@ Result<std::vector<Place>> numbered_for(Turn& turn, const Candidate& candidate,
   return fitting;
 }
 
-// A version with the candidate's text wins over one that only means the same. A producer keeps
-// even an id with an unclear numbering, since another id would change the bytes of its keys.
+// Under an unclear id, some reader would take this serializer's nested records for others. Keys
+// keep their id all the same, since another would move them to other partitions.
+bool needs_clear_id(const Turn& turn, const Candidate& candidate) {
+  return candidate.id == 0 && candidate.version == 0 && turn.call.subject.ends_with("-value") &&
+         serde::has_shifted_record_type(*candidate.schema) &&
+         !serde::unclear_numbering(*candidate.schema);
+}
+
+// Whether it gets a new version, though `found` has its schema. An older schema must not become
+// the latest.
+bool outgrows(Turn& turn, const Candidate& candidate, const Stored& found) {
+  if (!needs_clear_id(turn, candidate) || found.definition.text == candidate.given.text)
+    return false;
+  const auto schema = turn.parsed.of(found);
+  if (!schema || !serde::unclear_numbering(**schema)) return false;
+  const Stored& latest = *latest_of(turn.state, turn.call.subject, false).version->schema;
+  return has_same_schema(turn, latest, Sought(candidate, serde::TextForm::kIdentity))
+      .value_or(false);
+}
+
+std::string old_text_respelled(const Candidate& candidate) {
+  const bool is_protobuf = candidate.schema->format() == serde::Format::kProtobuf;
+  return is_protobuf ? serde::respelled(candidate.old_text) : candidate.old_text;
+}
+
+// A version with the candidate's text wins over one that only means the same.
 template <class Counts>
 Result<std::optional<Place>> find_same(Turn& turn, const Candidate& candidate, Counts counts) {
-  std::vector<std::string> texts{serde::text_of_old_id(*candidate.schema, candidate.form)};
+  std::vector<std::string> texts{old_text_respelled(candidate)};
   if (texts.front() != candidate.given.text) texts.push_back(candidate.given.text);
+  if (needs_clear_id(turn, candidate)) std::ranges::reverse(texts);
   for (std::string& text : texts) {
     const Sought sought(candidate, candidate.form, std::move(text));
     const std::vector<Place> places = TRY(versions_like(turn, sought, counts));
@@ -414,6 +445,17 @@ Result<std::int32_t> number_for(const Turn& turn, const Candidate& candidate, bo
   return last + 1;
 }
 
+// The keys of two topics are equal only if they have one id, also when a topic is made again.
+const Stored* old_id_for(const Turn& turn, const Candidate& candidate) {
+  if (candidate.old_text == candidate.given.text) return nullptr;
+  const bool is_plain_key =
+      turn.call.subject.ends_with("-key") && !serde::has_shifted_record_type(*candidate.schema);
+  if (!is_plain_key && old_text_respelled(candidate) != candidate.given.text) return nullptr;
+  Definition old = candidate.completed;
+  old.text = candidate.old_text;
+  return turn.state.with_definition(old);
+}
+
 // `again` is a deleted version of the subject with the same schema, or null.
 Result<SchemaValue> value_for(Turn& turn, const Candidate& candidate, const Place* again) {
   const State& state = turn.state;
@@ -428,6 +470,8 @@ Result<SchemaValue> value_for(Turn& turn, const Candidate& candidate, const Plac
                     fmt::format("The id {} belongs to another schema.", candidate.id));
     }
     same = holder;
+  } else if (const Stored* old = old_id_for(turn, candidate)) {
+    same = old;
   } else if (same == nullptr && again != nullptr) {
     same = again->version->schema.get();
   }
@@ -454,8 +498,8 @@ Result<SchemaValue> value_for(Turn& turn, const Candidate& candidate, const Plac
 }
 
 // Clients keep their own text unless they get one, which rules and places make necessary.
-std::string registered(Turn& turn, const Candidate& candidate, std::int32_t id,
-                       const base::Uuid& guid, std::int32_t version, const Definition& definition,
+std::string registered(const Candidate& candidate, std::int32_t id, const base::Uuid& guid,
+                       std::int32_t version, const Definition& definition,
                        const std::string& warning) {
   json::object out{{"id", id}, {"version", version}, {"guid", serde::guid_text(guid)}};
   if (!warning.empty()) out["warning"] = warning;
@@ -463,9 +507,43 @@ std::string registered(Turn& turn, const Candidate& candidate, std::int32_t id,
       serde::may_count_by_text(*candidate.schema) && serde::declares_entries(definition.text);
   if (renumbers || !definition.metadata.empty() || !definition.rule_set.empty()) {
     write_definition(definition, out);
-    out["schema"] = served_text(turn, definition);
+    out["schema"] = served_text(definition);
   }
   return json::serialize(out);
+}
+
+Body add_version(Turn& turn, const Candidate& candidate, std::string warning) {
+  TRY(check_writable(turn));
+  const bool imports = mode_in_force(turn) == "IMPORT";
+  if (imports != (candidate.id > 0)) {
+    return refuse(Code::kNotPermitted,
+                  fmt::format(fmt::runtime(imports ? "Subject '{}' is in the mode IMPORT, where a "
+                                                     "request gives the schema's id."
+                                                   : "Subject '{}' is not in the mode IMPORT, so "
+                                                     "the registry chooses the id."),
+                              turn.call.subject));
+  }
+  TRY(check_new_definition(turn, candidate.completed, imports));
+  const std::int32_t number = TRY(number_for(turn, candidate, imports));
+  if (!imports) TRY(check_compatible(turn, candidate));
+  const std::vector<Place> deleted =
+      TRY(versions_like(turn, Sought(candidate, candidate.form), is_deleted_place));
+  const SchemaValue value =
+      TRY(value_for(turn, candidate, with_contract_of(deleted, candidate.completed)));
+  const Key key{.kind = KeyKind::kSchema, .subject = turn.call.subject, .version = number};
+  turn.outcome.records.push_back({.key = key.text(), .value = value.text(key)});
+  turn.outcome.change =
+      fmt::format("{} version {} of subject {} with id {}", imports ? "imported" : "registered",
+                  number, key.subject, value.id);
+  if (!imports && value.definition.text == candidate.given.text &&
+      serde::moves_maps_last(candidate.sent) && serde::may_count_by_text(*candidate.schema)) {
+    warning =
+        "With normalize, nested messages behind a map are numbered as Java numbers them with "
+        "normalize.schemas=true. For other serializers, register the file without normalize. See "
+        "'Message indexes' in docs/using/schemas.md.";
+  }
+  turn.outcome.warning = warning;
+  return registered(candidate, value.id, value.guid, number, value.definition, warning);
 }
 
 }  // namespace
@@ -477,6 +555,18 @@ Body look_up(Turn& turn) {
   const auto counts = [=](const Place& place) { return with_deleted || !place.version->deleted; };
   const std::optional<Place> place = TRY(find_same(turn, candidate, counts));
   if (place) return describe_version(turn, *place);
+  const std::vector<Place> alike =
+      TRY(versions_like(turn, Sought(candidate, serde::TextForm::kIdentity), counts));
+  if (const Place* other = same_version(alike, candidate)) {
+    return refuse(Code::kNoSchema,
+                  fmt::format("Schema not found: version {} of subject '{}' has these messages, "
+                              "but numbers the nested ones otherwise than this client does. Let "
+                              "the client register its schema, or register its file {}.",
+                              other->number, turn.call.subject,
+                              serde::moves_maps_last(candidate.sent)
+                                  ? "with the maps moved behind the nested messages"
+                                  : "without normalize"));
+  }
   return refuse(Code::kNoSchema, fmt::format("Schema not found: it is no version of subject '{}'.",
                                              turn.call.subject));
 }
@@ -505,35 +595,13 @@ Body register_schema(Turn& turn) {
            (candidate.id == 0 || candidate.id == place.version->schema->id);
   };
   // Also when nothing may be written, so that producers go on.
-  if (const std::optional<Place> place = TRY(find_same(turn, candidate, counts))) {
-    const Stored& stored = *place->version->schema;
-    return registered(turn, candidate, stored.id, stored.guid, place->number, stored.definition,
-                      warning);
+  const std::optional<Place> place = TRY(find_same(turn, candidate, counts));
+  if (!place) return add_version(turn, candidate, warning);
+  const Stored& stored = *place->version->schema;
+  if (outgrows(turn, candidate, stored)) {
+    if (Body added = add_version(turn, candidate, warning)) return added;
   }
-  TRY(check_writable(turn));
-  const bool imports = mode_in_force(turn) == "IMPORT";
-  if (imports != (candidate.id > 0)) {
-    return refuse(Code::kNotPermitted,
-                  fmt::format(fmt::runtime(imports ? "Subject '{}' is in the mode IMPORT, where a "
-                                                     "request gives the schema's id."
-                                                   : "Subject '{}' is not in the mode IMPORT, so "
-                                                     "the registry chooses the id."),
-                              turn.call.subject));
-  }
-  TRY(check_new_definition(turn, candidate.completed, imports));
-  const std::int32_t number = TRY(number_for(turn, candidate, imports));
-  if (!imports) TRY(check_compatible(turn, candidate));
-  const std::vector<Place> deleted =
-      TRY(versions_like(turn, Sought(candidate, candidate.form), is_deleted_place));
-  const SchemaValue value =
-      TRY(value_for(turn, candidate, with_contract_of(deleted, candidate.completed)));
-  const Key key{.kind = KeyKind::kSchema, .subject = turn.call.subject, .version = number};
-  turn.outcome.records.push_back({.key = key.text(), .value = value.text(key)});
-  turn.outcome.change =
-      fmt::format("{} version {} of subject {} with id {}", imports ? "imported" : "registered",
-                  number, key.subject, value.id);
-  turn.outcome.warning = warning;
-  return registered(turn, candidate, value.id, value.guid, number, value.definition, warning);
+  return registered(candidate, stored.id, stored.guid, place->number, stored.definition, warning);
 }
 
 }  // namespace moldau::registry

@@ -111,24 +111,30 @@ std::string indexes_of(const pb::Descriptor& type) {
 }
 
 MessageIndexes::MessageIndexes(const pb::FileDescriptor& file) : file_(&file) {
-  for (int i = 0; i < file.message_type_count(); ++i) note(*file.message_type(i));
+  Survey survey;
+  for (int i = 0; i < file.message_type_count(); ++i) note(*file.message_type(i), survey);
+  shifts_a_record_type_ = !std::ranges::includes(survey.of_fields, survey.shifted);
 }
 
-void MessageIndexes::note(const pb::Descriptor& type) {
+void MessageIndexes::note(const pb::Descriptor& type, Survey& survey) {
   std::set<const pb::Descriptor*> groups;
   for (int i = 0; i < type.field_count() + type.extension_count(); ++i) {
     const pb::FieldDescriptor* field =
         i < type.field_count() ? type.field(i) : type.extension(i - type.field_count());
     if (field->type() == pb::FieldDescriptor::TYPE_GROUP) groups.insert(field->message_type());
+    survey.of_fields.insert(
+        (field->is_map() ? field->message_type()->field(1) : field)->message_type());
   }
   for (int i = 0; i < type.nested_type_count(); ++i) {
     const pb::Descriptor* nested = type.nested_type(i);
+    if (groups.contains(nested)) groups_.emplace(nested->full_name(), i);
     if (nested->options().map_entry() || groups.contains(nested)) continue;
     std::vector<const pb::Descriptor*>& declared = declared_[&type];
     if (first_shifted_ == nullptr && std::ssize(declared) != i) first_shifted_ = nested;
+    if (std::ssize(declared) != i || survey.shifted.contains(&type)) survey.shifted.insert(nested);
     declared.push_back(nested);
     all_.push_back(i);
-    note(*nested);
+    note(*nested, survey);
   }
 }
 

@@ -4,6 +4,7 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,13 +49,24 @@ class MessageIndexes {
   [[nodiscard]] const pb::Descriptor* first_shifted() const { return first_shifted_; }
   // The index of each declared message in its parent, in the order of the text.
   [[nodiscard]] const std::vector<int>& all() const { return all_; }
+  // The index of each group, by its full name.
+  [[nodiscard]] const std::map<std::string_view, int>& groups() const { return groups_; }
+  // Whether the two ways differ for a message that no field of the file has as its type.
+  [[nodiscard]] bool shifts_a_record_type() const { return shifts_a_record_type_; }
 
  private:
-  void note(const pb::Descriptor& type);
+  struct Survey {
+    std::set<const pb::Descriptor*> shifted;
+    std::set<const pb::Descriptor*> of_fields;
+  };
+
+  void note(const pb::Descriptor& type, Survey& survey);
 
   const pb::FileDescriptor* file_ = nullptr;
   std::map<const pb::Descriptor*, std::vector<const pb::Descriptor*>> declared_;
   std::vector<int> all_;
+  std::map<std::string_view, int> groups_;
+  bool shifts_a_record_type_ = false;
   const pb::Descriptor* first_shifted_ = nullptr;
 };
 

@@ -16,7 +16,6 @@
 #include <fmt/core.h>
 
 #include "base/text_file.h"
-#include "serde/numbering.h"
 #include "serde/protobuf/source.h"
 
 namespace moldau::serde::protobuf {
@@ -121,7 +120,7 @@ class TextWriter {
     for (const auto* service : listed(file_, &File::service, file_.service_count())) {
       write_service(*service);
     }
-    return respelled(out_);
+    return std::move(out_);
   }
 
  private:
@@ -234,8 +233,7 @@ class TextWriter {
       if (layout == Layout::kInOrder || layout == Layout::kLast) {
         type = nullptr;
       } else {
-        const bool entry = layout == Layout::kDeclared && type->options().map_entry();
-        (entry ? declared_entries_ : places_).insert(type);
+        (type->options().map_entry() ? declared_entries_ : places_).insert(type);
       }
     }
     if (layout == Layout::kLast) std::erase(types, nullptr);
@@ -244,7 +242,7 @@ class TextWriter {
 
   void write_message(const pb::Descriptor& type) {
     if (places_.contains(&type)) {
-      line("// Gives the next messages the same indexes in every client.");
+      line(kPlaceComment);
       return line(fmt::format("message {}{} {{}}", type.name(), kPlaceSuffix));
     }
     if (declared_entries_.contains(&type)) {

@@ -18,12 +18,13 @@ namespace pb = google::protobuf;
 enum class Layout : std::uint8_t {
   kInOrder,   // by the position of its field, which only protoc counts
   kDeclared,  // an entry as a message, and a group by a place
-  kPlaces,    // both by a place
   kLast,      // not at all, so the declared messages move up
 };
 
 // Follows the name of a declared entry. Other registries break the line there.
 inline constexpr std::string_view kEntryOpening = " { option map_entry = true; ";
+inline constexpr std::string_view kPlaceComment =
+    "// Gives the next messages the same indexes in every client.";
 
 // kNormalized sorts imports, fields and the values of enums; kIdentity all but messages.
 [[nodiscard]] std::string proto_text(const pb::FileDescriptor& file, TextForm form, Layout layout);

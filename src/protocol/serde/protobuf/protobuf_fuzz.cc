@@ -49,7 +49,7 @@ void try_schema(std::string_view source, const Schema& other) {
     ASSERT((*again)->cannot_read(**schema).empty());
   }
   ASSERT(parse(Format::kProtobuf, (*schema)->text(TextForm::kNormalized)).has_value());
-  static_cast<void>(respelled(source));
+  static_cast<void>(respelled(text_with_places(source)));
   static_cast<void>(other.cannot_read(**schema));
   try_record(**schema, std::string(1, '\0'));
 }

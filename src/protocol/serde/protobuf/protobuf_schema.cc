@@ -19,6 +19,7 @@
 #include "serde/protobuf/messages.h"
 #include "serde/protobuf/proto_text.h"
 #include "serde/protobuf/source.h"
+#include "serde/reading.h"
 
 namespace moldau::serde::protobuf {
 namespace {
@@ -119,7 +120,20 @@ class ProtobufSchema final : public Schema {
   [[nodiscard]] const MessageIndexes& indexes() const { return indexes_; }
   [[nodiscard]] bool passes_on() const { return &messages_file() != file_; }
   [[nodiscard]] std::string text_as(TextForm form, Layout layout) const {
-    return proto_text(*file_, form, layout);
+    return respelled(proto_text(*file_, form, layout));
+  }
+  [[nodiscard]] std::string old_text(TextForm form) const {
+    return proto_text(*file_, form, Layout::kInOrder);
+  }
+
+  [[nodiscard]] std::optional<Error> doubt_about(base::Bytes payload) const {
+    if (!origin_.unclear) return std::nullopt;
+    const Result<Indexed> message = indexed(payload);
+    if (!message || message->rival == nullptr) return std::nullopt;
+    return errors::error(
+        "A record's indexes name {} for Moldau and for a client that counts the entries of maps, "
+        "and {} for one that does not. See 'Message indexes' in docs/using/schemas.md.",
+        message->type->full_name(), message->rival->full_name());
   }
 
   [[nodiscard]] Format format() const override { return Format::kProtobuf; }
@@ -164,14 +178,15 @@ class ProtobufSchema final : public Schema {
   [[nodiscard]] Reader reader(const Schema& latest, Reading& reading) const override {
     const auto& pool = static_cast<const ProtobufSchema&>(latest).pool_;
     const auto later = &latest == this ? nullptr : std::make_shared<LaterNames>(pool, reading);
-    return [this, later](base::Bytes payload, std::string& out) {
+    return [this, later, &reading](base::Bytes payload, std::string& out) {
+      if (const auto doubt = doubt_about(payload)) reading.warn(doubt->text());
       return print(payload, out, later.get());
     };
   }
 
   [[nodiscard]] Result<void> print(base::Bytes payload, std::string& out, LaterNames* later) const {
     const Indexed message = TRY(indexed(payload));
-    TRY(check_one_meaning(message));
+    TRY(check_message(types_, *message.type, message.bytes));
     const std::size_t begin = out.size();
     TRY(append_json(types_, *message.type, message.bytes, out, later));
     // from_json() would take such JSON for the first message.
@@ -196,10 +211,6 @@ class ProtobufSchema final : public Schema {
     const std::size_t begin = payload.size();
     TRY(append_message(types_, *type, document.root(), payload));
     TRY(check_message(types_, *type, std::string_view(payload).substr(begin)));
-    if (origin_.unclear) {
-      const Indexed written = TRY(indexed(base::as_bytes(payload)));
-      TRY(check_one_meaning(written));
-    }
     return payload;
   }
 
@@ -272,14 +283,6 @@ class ProtobufSchema final : public Schema {
     return Indexed{.type = counted, .bytes = bytes, .rival = declared};
   }
 
-  [[nodiscard]] Result<void> check_one_meaning(const Indexed& message) const {
-    if (message.rival == nullptr) return check_message(types_, *message.type, message.bytes);
-    return refuse(
-        "The record's indexes name {} for a client that counts the entries of maps, and {} for "
-        "one that does not. See 'Message indexes' in docs/using/schemas.md.",
-        message.type->full_name(), message.rival->full_name());
-  }
-
   [[nodiscard]] Result<const pb::Descriptor*> message_named(std::string_view name) const {
     const pb::FileDescriptor& file = messages_file();
     if (file.message_type_count() == 0) return refuse("The schema has no message.");
@@ -337,6 +340,22 @@ std::optional<Error> unclear_numbering(const Schema& stored) {
                    "different indexes. A record of this type may be read as another."};
 }
 
+std::optional<Error> unclear_message(const Schema& stored, base::Bytes payload) {
+  const auto* schema = protobuf::as_protobuf(stored);
+  return schema == nullptr ? std::nullopt : schema->doubt_about(payload);
+}
+
+bool has_shifted_record_type(const Schema& schema) {
+  const auto* own = protobuf::as_protobuf(schema);
+  return own != nullptr && own->indexes().shifts_a_record_type();
+}
+
+bool moves_maps_last(Sent sent) {
+  const auto* schema = protobuf::as_protobuf(*sent.schema);
+  return schema != nullptr && protobuf::skips_entries(*schema, sent.normalizes) &&
+         schema->indexes().first_shifted() != nullptr;
+}
+
 std::string text_for_new_id(Sent sent, TextForm form) {
   const auto* schema = protobuf::as_protobuf(*sent.schema);
   if (schema == nullptr) return sent.schema->text(form);
@@ -347,7 +366,7 @@ std::string text_for_new_id(Sent sent, TextForm form) {
 std::string text_of_old_id(const Schema& sent, TextForm form) {
   const auto* schema = protobuf::as_protobuf(sent);
   if (schema == nullptr || schema->origin().has_places) return sent.text(form);
-  return schema->text_as(form, protobuf::Layout::kInOrder);
+  return schema->old_text(form);
 }
 
 NumberingFit numbering_fit(Sent sent, const Schema& stored) {
@@ -360,20 +379,15 @@ NumberingFit numbering_fit(Sent sent, const Schema& stored) {
     // A text with `map<>` is a file, or comes from Go. Java declares its entries.
     if (!asked->origin().unclear) return NumberingFit::kNone;
   }
-  if (asked->indexes().all() == known->indexes().all()) return NumberingFit::kWriter;
+  if (asked->indexes().all() == known->indexes().all()) {
+    return asked->indexes().groups() == known->indexes().groups() ? NumberingFit::kWriter
+                                                                  : NumberingFit::kReader;
+  }
   const bool reprinted =
       known->origin().unclear
           ? protobuf::may_mean_declared_order(*asked)
           : asked->origin().unclear && asked->origin().by_text == known->indexes().all();
   return reprinted ? NumberingFit::kReader : NumberingFit::kNone;
-}
-
-bool declares_entries(std::string_view stored) { return stored.contains(protobuf::kEntryOpening); }
-
-std::string text_with_places(const Schema& stored) {
-  const auto* schema = protobuf::as_protobuf(stored);
-  if (schema == nullptr || schema->origin().unclear) return stored.text(TextForm::kCanonical);
-  return schema->text_as(TextForm::kCanonical, protobuf::Layout::kPlaces);
 }
 
 bool may_count_by_text(const Schema& sent) {

@@ -409,7 +409,7 @@ TEST(ProtobufRecords, MayCountMessagesWithoutTheEntriesOfMaps) {
   EXPECT_EQ(decoded(*schema, "\x04\x00\x00\x08\x07"s), R"({"n":7})");
 }
 
-TEST(ProtobufRecords, OfAnUnclearTextAreDecodedOnlyIfOneMessageFits) {
+TEST(ProtobufRecords, OfAnUnclearTextAreDoubtedIfTwoMessagesFit) {
   const std::string text = proto3(
       "message E { map<bool, bool> m = 1; message Paid { int32 paid = 1; } "
       "message Back { int32 back = 1; } message Note { string note = 1; } }");
@@ -417,8 +417,10 @@ TEST(ProtobufRecords, OfAnUnclearTextAreDecodedOnlyIfOneMessageFits) {
   EXPECT_EQ(unclear_numbering(*old).value_or(Error{}).path, "E.Paid");
   const std::string either = "\x04\x00\x02\x08\x07"s;
   EXPECT_TRUE(old->validate(base::as_bytes(either)));
-  EXPECT_TRUE(decoded(*old, either).contains("name E.Paid for a client"));
-  EXPECT_TRUE(encoded(*old, R"({"paid":7})", "E.Paid").contains("and E.Back for one"));
+  EXPECT_EQ(decoded(*old, either), R"({"paid":7})");
+  EXPECT_EQ(encoded(*old, R"({"paid":7})", "E.Paid"), either);
+  EXPECT_TRUE(unclear_message(*old, base::as_bytes(either)));
+  EXPECT_FALSE(unclear_message(*old, base::as_bytes("\x04\x00\x04\x08\x07"s)));
   EXPECT_EQ(decoded(*old, "\x04\x00\x04\x08\x07"s), R"({"back":7})");
   EXPECT_EQ(decoded(*old, "\x04\x00\x04\x0a\x01x"s), R"({"note":"x"})");
   EXPECT_TRUE(unclear_numbering(*proto("import public 'e';", {{"e", old}})));
