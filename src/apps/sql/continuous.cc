@@ -7,7 +7,6 @@
 
 #include "base/result.h"
 #include "sql/inherited_rule.h"
-#include "sql/internal/blame.h"
 #include "sql/internal/transactor.h"
 
 namespace moldau::sql {
@@ -124,6 +123,7 @@ class Enrichment {
       const bool added = index >= first_offsets_.size() || index >= ends_.size();
       Range range{.partition = partition, .from = offset};
       if (offset < base::Offset(0)) range.from = added ? base::Offset(0) : first_offsets_[index];
+      untried_ = untried_ && offset <= base::Offset(0);
       if (!options_->follow) range.end = added ? range.from : ends_[index];
       ranges.push_back(range);
     }
@@ -170,27 +170,21 @@ class Enrichment {
   }
 
   Result<void> add_rows_of(const Row& row) {
+    // Later, a record with a schema is a stray one in a topic of JSON.
+    const bool first = row.record.value && std::exchange(untried_, false);
+    if (first) query_->expect_decoding(options_->dead_letter.has_value());
     Result<void> made = output_->add_rows_of(row);
+    if (first) query_->expect_decoding(false);
+    untried_ = untried_ || (!made && made.error().kind == ErrorKind::kQuery && first);
     if (made || made.error().kind != ErrorKind::kRecord) return made;
-    if (client_->ticks() >= settings_due_) {
-      // No record fails by a setting that has been changed.
-      client_->run(schema_client::refresh_settings(client_->cluster(), &output_->target()));
-      if (options_->dead_letter) {
-        client_->run(schema_client::refresh_settings(client_->cluster(), &dead_));
-      }
-      settings_due_ = client_->ticks() + kRuleCheckTicks;
-      return add_rows_of(row);
+    if (client_->ticks() < settings_due_) return made;
+    // No record fails by a setting that has been changed.
+    client_->run(schema_client::refresh_settings(client_->cluster(), &output_->target()));
+    if (options_->dead_letter) {
+      client_->run(schema_client::refresh_settings(client_->cluster(), &dead_));
     }
-    query_works_ = query_works_ || output_->query_has_worked();
-    if (!options_->dead_letter || made.error().surely_of_record || query_works_) return made;
-    internal::Output scratch = TRY(internal::Output::create(*query_, output_->target()));
-    const internal::Blame blame = TRY(internal::blame_for(row, *source_, *query_, scratch));
-    query_works_ = blame == internal::Blame::kRecords;
-    if (blame != internal::Blame::kQuery) return made;
-    return fail(ErrorKind::kQuery,
-                made.error().message +
-                    "; the query makes no row of any record near it, so the error counts as the "
-                    "query's: correct the query, or leave such records out with WHERE");
+    settings_due_ = client_->ticks() + kRuleCheckTicks;
+    return output_->add_rows_of(row);
   }
 
   // Adds the record's rows or its dead letter.
@@ -291,7 +285,7 @@ class Enrichment {
   std::string reason_;                                  // of the last failure
   std::uint64_t settings_due_ = 0;                      // in ticks
   std::uint64_t rule_due_ = 0;                          // in ticks
-  bool query_works_ = false;
+  bool untried_ = true;  // the group has yet to take a record with a value
   bool write_failed_ = false;
   bool told_of_dead_ = false;
 };

@@ -19,9 +19,6 @@ enum class ErrorKind : std::uint8_t {
 struct Error {
   ErrorKind kind = ErrorKind::kFailed;
   std::string message;
-  // With kRecord: its key or value cannot be read, or the topic refuses its row. Without this, the
-  // query may be at fault.
-  bool surely_of_record = false;
 };
 
 template <class T>

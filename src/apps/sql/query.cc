@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "schema_client/latest_versions.h"
 #include "sql/internal/arithmetic.h"
+#include "sql/internal/blame.h"
 #include "sql/internal/doubts.h"
 #include "sql/internal/null_order.h"
 #include "sql/internal/probes.h"
@@ -111,6 +112,7 @@ struct Query::State {
   Result<void> list_topics();
   std::string hint_for(const std::string& message, std::string_view sql);
   Error explain_failure();
+  bool lacks_decode(std::string_view message);
   std::string place_of_culprit(const Table& table, const Row& row, std::string& schema) const;
   Result<std::string> search_for_culprit(std::string& schema);
 
@@ -127,6 +129,9 @@ struct Query::State {
   internal::Statement statement;
   std::vector<internal::Doubt> doubts;  // that have not been raised
   bool stepped = false;
+  bool expects_decoding = false;
+  internal::OwnErrors own_errors;
+  std::vector<ColumnForm> forms;
   std::vector<std::string> columns;
   std::vector<bool> loose;          // as in Rewritten; empty if the query runs as it is written
   std::vector<std::string> digits;  // by column, for bytes()
@@ -338,6 +343,8 @@ Result<void> Query::State::review(std::string_view body) {
                     std::back_inserter(doubts));
   std::ranges::move(found.doubts, std::back_inserter(doubts));
   tables.narrowing = narrowing_for(body, found);
+  forms = std::move(found.forms);
+  own_errors = internal::OwnErrors(body);
   return {};
 }
 
@@ -462,6 +469,19 @@ Result<std::string> Query::State::search_for_culprit(std::string& schema) {
   return std::string();
 }
 
+bool Query::State::lacks_decode(std::string_view message) {
+  const bool of_any_blob = message.starts_with("JSON cannot hold BLOB");
+  if (!of_any_blob && message != internal::kMalformedJson) return false;
+  for (const internal::VirtualTables::Stopped& pass : tables.stopped) {
+    for (const internal::Column part : {internal::kValue, internal::kKey}) {
+      const auto& bytes = part == internal::kKey ? pass.row->record.key : pass.row->record.value;
+      const bool meant = bytes && (of_any_blob || base::as_text(*bytes) == functions.culprit);
+      if (meant && decoding.could_decode(*pass.row, part)) return true;
+    }
+  }
+  return false;
+}
+
 Error Query::State::explain_failure() {
   if (auto failure = std::exchange(functions.failure, std::nullopt)) return *std::move(failure);
   Error error = internal::last_error(database.get(), ErrorKind::kRecord).error();
@@ -469,9 +489,7 @@ Error Query::State::explain_failure() {
   sqlite3_reset(statement.get());
   std::string schema;
   const std::string culprit = functions.culprit ? search_for_culprit(schema).value_or("") : "";
-  // Bytes that name a schema are sound, and the query lacks decode().
-  error.surely_of_record =
-      !culprit.empty() && (schema.empty() || error.message != internal::kMalformedJson);
+  const bool undecoded = expects_decoding && lacks_decode(error.message);
   if (culprit.empty()) {
     if (functions.culprit && error.message == internal::kMalformedJson) {
       error.message += " in " + internal::excerpt_of(*functions.culprit);
@@ -492,6 +510,8 @@ Error Query::State::explain_failure() {
       error.message += " leaves such records out";
     }
   }
+  if (undecoded || (context.continuous && own_errors.include(error.message)))
+    error.kind = ErrorKind::kQuery;
   return error;
 }
 
@@ -586,6 +606,12 @@ void Query::begin(const Row& row) {
 }
 
 internal::CopiedHeaders& Query::copied_headers() { return state_->copied_headers; }
+
+void Query::expect_decoding(bool expected) { state_->expects_decoding = expected; }
+
+ColumnForm Query::form_of(std::size_t column) const {
+  return column < state_->forms.size() ? state_->forms[column] : ColumnForm::kAny;
+}
 
 Result<void> Query::prepare_for(const Chunk& chunk) {
   internal::Context& context = state_->context;

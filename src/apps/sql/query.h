@@ -34,6 +34,9 @@ struct Value {
   std::string_view bytes;  // of the last four; text need not be UTF-8
 };
 
+// What the query's text tells of a column, unless it is NULL.
+enum class ColumnForm : std::uint8_t { kAny, kText, kLiteral };
+
 // Takes the first statement, with its semicolon, from the text; nothing while it is incomplete.
 [[nodiscard]] std::optional<std::string> take_statement(std::string& text);
 
@@ -70,6 +73,9 @@ class Query {
   // The next steps give the rows that this record makes.
   void begin(const Row& row);
   [[nodiscard]] internal::CopiedHeaders& copied_headers();
+  // While true, it is the query's error to take bytes for JSON that decode() could read.
+  void expect_decoding(bool expected);
+  [[nodiscard]] ColumnForm form_of(std::size_t column) const;
 
  private:
   struct State;

@@ -2,53 +2,52 @@
 
 #include <algorithm>
 
-#include "base/result.h"
+#include "sql/internal/json_field.h"
+#include "sql/internal/tokens.h"
 
 namespace moldau::sql::internal {
 namespace {
 
-// On each side of the record that failed, and in all other partitions together.
-constexpr std::int64_t kSampleOffsets = 10'000;
-// A query that selects few records may meet only bad ones.
-constexpr std::uint64_t kChanceFailuresMax = 9;
-
-Result<std::vector<Range>> sample_around(const Row& row, Source& source,
-                                         const base::TopicName& stream) {
-  const Offsets starts = TRY(source.starts(stream));
-  const Offsets ends = TRY(source.ends(stream));
-  std::vector<Range> ranges;
-  for (std::size_t i = 0; i < std::min(starts.size(), ends.size()); ++i) {
-    const base::PartitionIndex partition(static_cast<std::int32_t>(i));
-    const bool own = partition == row.partition;
-    const base::Offset middle = own ? row.record.offset : ends[i];
-    const std::int64_t reach = own ? kSampleOffsets : kSampleOffsets / std::ssize(ends) + 1;
-    ranges.push_back({.partition = partition,
-                      .from = std::max(starts[i], middle - reach),
-                      .end = std::min(ends[i], middle + reach)});
+bool has_computed_path(const Token* function) {
+  const std::string name = function->name();
+  if (!name.starts_with("json") || !function[1].is("(")) return false;
+  if (name.ends_with("_object") || name.ends_with("_array")) return false;
+  const bool takes_pairs =
+      name.ends_with("_set") || name.ends_with("_insert") || name.ends_with("_replace");
+  int argument = 0;
+  for (const Token* at = function + 2; at->depth > function->depth; ++at) {
+    if (at->depth == function->depth + 1 && at->is(",")) {
+      ++argument;
+    } else if (at->kind != Token::Kind::kLiteral &&
+               (takes_pairs ? argument % 2 == 1 : argument > 0)) {
+      return true;
+    }
   }
-  return ranges;
+  return false;
 }
 
 }  // namespace
 
-Result<Blame> blame_for(const Row& failed, Source& source, Query& query, Output& scratch) {
-  std::vector<Range> ranges = TRY(sample_around(failed, source, query.stream()));
-  const std::unique_ptr<Reader> reader = source.read(query.stream(), std::move(ranges));
-  std::uint64_t failures = 0;
-  std::uint64_t left_out = 0;
-  for (bool last = false; !last;) {
-    const Chunk chunk = TRY(reader->next());
-    last = chunk.last;
-    for (const Row& row : chunk.rows) {
-      scratch.clear();
-      const Result<void> made = scratch.add_rows_of(row);
-      if (scratch.query_has_worked()) return Blame::kRecords;
-      if (!made && made.error().kind != ErrorKind::kRecord) return std::unexpected(made.error());
-      if (made && scratch.records().empty()) ++left_out;
-      if (!made && !made.error().surely_of_record) ++failures;
+OwnErrors::OwnErrors(std::string_view sql) {
+  const std::vector<Token> tokens = tokens_of(sql);
+  for (const Token* at = &tokens[1]; at->kind != Token::Kind::kEnd; ++at) {
+    computes_path_ = computes_path_ || has_computed_path(at);
+    // As in 'value' ->> 'a'.
+    if (at->text.starts_with('\'') && at[1].is_one_of({"->", "->>"}) &&
+        !at[-1].is_one_of({"->", "->>", "||"})) {
+      of_literals_.push_back(std::string(kMalformedJson) + " in " +
+                             excerpt_of(at->text.substr(1, at->text.size() - 2)));
     }
   }
-  return failures > std::min(left_out, kChanceFailuresMax) ? Blame::kQuery : Blame::kThisRecord;
+}
+
+bool OwnErrors::include(std::string_view message) const {
+  if (message.starts_with("JSON path error") || message.starts_with("bad JSON path")) {
+    return !computes_path_;
+  }
+  return (message.starts_with("json") && message.contains("number of arguments")) ||
+         std::ranges::any_of(
+             of_literals_, [message](const std::string& own) { return message.starts_with(own); });
 }
 
 }  // namespace moldau::sql::internal

@@ -1,19 +1,25 @@
-// Tells an error of a continuous query from that of a record, where the error itself does not: a
-// query that works for no record near the one that failed is wrong.
+// Which errors that come while a query runs are its own. Any other counts as the record's, so that
+// no record can stop a sound query that has a dead-letter topic.
 #pragma once
 
-#include "sql/internal/output.h"
+#include <string>
+#include <string_view>
+#include <vector>
 
 namespace moldau::sql::internal {
 
-enum class Blame : std::uint8_t {
-  kRecords,  // the query makes a row of some record, so it need not be tried again
-  kThisRecord,
-  kQuery,
-};
+// Whether the query's text has caused this error of SQLite, whatever the record holds. SQLite finds
+// such mistakes only when it runs the function, which a CASE may do for few records.
+class OwnErrors {
+ public:
+  OwnErrors() = default;
+  explicit OwnErrors(std::string_view sql);
 
-// Runs the query over a sample of its stream, into `scratch`.
-[[nodiscard]] Result<Blame> blame_for(const Row& failed, Source& source, Query& query,
-                                      Output& scratch);
+  [[nodiscard]] bool include(std::string_view message) const;
+
+ private:
+  bool computes_path_ = false;
+  std::vector<std::string> of_literals_;  // how their messages begin
+};
 
 }  // namespace moldau::sql::internal

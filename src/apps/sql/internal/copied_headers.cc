@@ -43,7 +43,7 @@ Result<std::optional<std::string>> CopiedHeaders::header_of(std::size_t column, 
     // Text that is computed for a key may equal a value by chance.
     if (origin ? at->place != *origin : at->place.part != part && is_text(bytes)) continue;
     if (header && *header != at->header) {
-      return fail(ErrorKind::kQuery,
+      return fail(ErrorKind::kRecord,
                   "an expression copies bytes that two keys or values have, under different schema "
                   "headers; select one of those columns by itself");
     }

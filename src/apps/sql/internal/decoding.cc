@@ -50,6 +50,12 @@ std::optional<std::string> schema_to_decode(const Row& row, Column part) {
   return schema_unless_json(encoded);
 }
 
+bool Decoding::could_decode(const Row& row, Column part) {
+  std::string json;
+  return schema_to_decode(row, part) &&
+         source_->decode(bytes_of(row, part), schema_header_of(row, part), json).value_or(false);
+}
+
 Result<void> Decoding::install() {
   return functions_->define("decode", 1, [this](const Call& call) { return decode(call); });
 }

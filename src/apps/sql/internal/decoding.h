@@ -28,6 +28,7 @@ class Decoding {
   void use() { used_ = true; }
   // To be called for each key or value that SQLite gets. Yields the subtype that it should carry.
   [[nodiscard]] Result<unsigned> note(const base::TopicName& topic, const Row& row, Column part);
+  [[nodiscard]] bool could_decode(const Row& row, Column part);
   // While SQLite holds no key or value.
   [[nodiscard]] Result<void> forget();
 

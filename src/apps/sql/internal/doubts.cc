@@ -44,7 +44,25 @@ class Reviewer {
     follow_constants(one);
     follow_tables(one);
     follow_operators(one);
+    if (one.opcode == "ResultRow") note_forms(one);
     if (among(one.opcode, {"Sort", "SorterSort"})) sorted(at, one.p1);
+  }
+
+  void note_forms(const Instruction& row) {
+    std::vector<ColumnForm>& forms = findings_.review.forms;
+    for (int i = 0; i < row.p2; ++i) {
+      const Origin& origin = registers_[row.p1 + i];
+      ColumnForm form = ColumnForm::kAny;
+      if (origin.is_text_of_time() || origin.sort == Sort::kText ||
+          origin.sort == Sort::kJoinedText || origin.sort == Sort::kBytes) {
+        form = ColumnForm::kText;
+      }
+      if (origin.number || origin.sort == Sort::kStringLiteral) form = ColumnForm::kLiteral;
+      // Each part of a UNION has a row of its own.
+      if (i == std::ssize(forms)) forms.push_back(form);
+      ColumnForm& known = forms[static_cast<std::size_t>(i)];
+      if (known != form) known = ColumnForm::kAny;
+    }
   }
 
   void follow_constants(const Instruction& one) {

@@ -7,6 +7,7 @@
 
 #include "sql/internal/json_field.h"
 #include "sql/internal/program.h"
+#include "sql/query.h"
 
 namespace moldau::sql::internal {
 
@@ -30,6 +31,7 @@ struct Review {
   // Some key is compared with a number as a number, so that '007' equals 7.
   bool keys_as_numbers = false;
   bool decodes = false;
+  std::vector<ColumnForm> forms;  // of the result
 };
 
 // No condition of the program may have gone into a table's plan.

@@ -49,18 +49,6 @@ std::optional<std::string> header_value_of(std::string_view json) {
   return value;
 }
 
-// SQLite finds these mistakes only when it runs the function, which a CASE may do for few records.
-bool is_misuse_of_function(std::string_view message) {
-  return (message.starts_with("json") && message.contains("number of arguments")) ||
-         message.starts_with("JSON path error") || message.starts_with("bad JSON path") ||
-         message.starts_with("ESCAPE expression");
-}
-
-std::unexpected<Error> refused_row(std::string why) {
-  return std::unexpected(
-      Error{.kind = ErrorKind::kRecord, .message = std::move(why), .surely_of_record = true});
-}
-
 }  // namespace
 
 Result<Output> Output::create(Query& query, Target target) {
@@ -119,8 +107,10 @@ Result<std::optional<std::int64_t>> Output::number_in(std::optional<std::size_t>
   if (value.type == Value::Type::kInteger && value.integer >= 0 && value.integer <= most) {
     return value.integer;
   }
-  return fail(ErrorKind::kRecord, fmt::format("the column {} is no whole number from 0 to {}",
-                                              query_->columns()[*column], most));
+  const bool varies = query_->form_of(*column) == ColumnForm::kAny;
+  return fail(varies ? ErrorKind::kRecord : ErrorKind::kQuery,
+              fmt::format("the column {} is no whole number from 0 to {}",
+                          query_->columns()[*column], most));
 }
 
 Result<void> Output::read_headers(base::Bytes json, std::vector<record::NewHeader>& into) {
@@ -139,7 +129,8 @@ Result<void> Output::read_headers(base::Bytes json, std::vector<record::NewHeade
     bytes_ += kHeaderFramingBytes;
   }
   if (valid) return {};
-  return fail(ErrorKind::kRecord,
+  const bool varies = query_->form_of(columns_.headers.value_or(0)) != ColumnForm::kLiteral;
+  return fail(varies ? ErrorKind::kRecord : ErrorKind::kQuery,
               R"(the column headers is no JSON object like {"a":"text","b":{"hex":"00ff"}})");
 }
 
@@ -171,11 +162,11 @@ Result<void> Output::carry_schema_header(const Row& source, Column part,
 Result<void> Output::ask_target(const Row& source, const record::NewRecord& made,
                                 std::size_t bytes) {
   if (bytes > target_.batch_bytes_max) {
-    return refused_row(
-        fmt::format("a row of {} bytes is over the {} that max.message.bytes allows for {}", bytes,
-                    target_.batch_bytes_max, target_.topic.view()));
+    return fail(ErrorKind::kRecord,
+                fmt::format("a row of {} bytes is over the {} that max.message.bytes allows for {}",
+                            bytes, target_.batch_bytes_max, target_.topic.view()));
   }
-  if (auto why = target_.refusal(made)) return refused_row(std::move(*why));
+  if (auto why = target_.refusal(made)) return fail(ErrorKind::kRecord, std::move(*why));
   if (!now_) return {};
   using schema_client::Expectation;
   const auto expected = columns_.timestamp ? Expectation::kTimestamp : Expectation::kContent;
@@ -206,8 +197,6 @@ Result<void> Output::add_row(const Row& source) {
     TRY(carry_schema_header(source, part, made.record, headers));
   }
   if (!headers.empty()) made.record.headers = headers_.emplace_back(std::move(headers));
-  // NULL passes through even a wrong expression.
-  if (!source.record.value.value_or(base::Bytes()).empty()) query_has_worked_ = true;
   TRY(ask_target(source, made.record, bytes_ - bytes_before));
   if (!made.record.value && source.record.value && !std::exchange(told_of_tombstone_, true)) {
     query_->warn("tombstone", "the column value is NULL for the record at " +
@@ -227,7 +216,6 @@ Result<void> Output::add_rows_of(const Row& source) {
     if (stepped && !*stepped) return {};
     if (!stepped) {
       records_.resize(records_before);
-      if (is_misuse_of_function(stepped.error().message)) stepped.error().kind = ErrorKind::kQuery;
       return std::unexpected(std::move(stepped).error());
     }
     Result<void> added = add_row(source);

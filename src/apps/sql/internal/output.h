@@ -43,8 +43,6 @@ class Output {
   void set_time(base::Timestamp now) { now_ = now; }
 
   [[nodiscard]] Target& target() { return target_; }
-  // It has made a row of a record with a value, even one that the topic refuses.
-  [[nodiscard]] bool query_has_worked() const { return query_has_worked_; }
   [[nodiscard]] const std::vector<OutputRecord>& records() const { return records_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   void clear();
@@ -77,7 +75,6 @@ class Output {
   std::size_t bytes_ = 0;
   schema_client::TargetWarnings warnings_;
   std::optional<base::Timestamp> now_;
-  bool query_has_worked_ = false;
   bool told_of_tombstone_ = false;
 };
 

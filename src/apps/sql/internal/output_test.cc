@@ -4,7 +4,6 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
-#include "sql/internal/blame.h"
 #include "sql/internal/refusal_search.h"
 #include "sql/testing/memory_source.h"
 
@@ -44,6 +43,7 @@ std::string made_by(const std::string& sql, bool compacted = false) {
   if (!output) return output.error().message;
   const Result<void> added = output->add_rows_of(row);
   if (added) return described(*output);
+  if (added.error().kind == ErrorKind::kQuery) return "query: " + added.error().message;
   EXPECT_EQ(added.error().kind, ErrorKind::kRecord);
   EXPECT_EQ(described(*output), "") << "a record that fails leaves no rows";
   output->add_dead_letter(row, added.error().message);
@@ -100,20 +100,22 @@ TEST(Output, KeepsASchemaHeaderWithItsBytes) {
             "[0 0 NULL P __value_schema_id=X]");
 }
 
-TEST(Blame, IsTheQuerysIfItWorksForNoRecord) {
-  const auto blame = [](const std::string& sql) {
-    testing::MemorySource source =
-        testing::with_values({R"({"a":"x"})", std::nullopt, R"({"a":1})", R"({"a":2})"});
-    const auto query = Query::prepare(source, source, sql, Query::Mode::kContinuous);
-    auto scratch = Output::create(**query, {});
-    Row first{.partition = base::PartitionIndex(0)};
-    first.record.offset = base::Offset(0);
-    return *blame_for(first, source, **query, *scratch);
-  };
-  EXPECT_EQ(blame("SELECT value, value ->> 'a' AS timestamp FROM t"), Blame::kRecords);
-  EXPECT_EQ(blame("SELECT value FROM t WHERE json(value ->> 'a') = '7'"), Blame::kThisRecord);
-  EXPECT_EQ(blame("SELECT json('/' || value) AS value FROM t"), Blame::kQuery);
-  EXPECT_EQ(blame("SELECT value, 'now' AS timestamp FROM t"), Blame::kQuery);
+TEST(Output, BlamesTheQueryOnlyForWhatNoRecordCouldAvoid) {
+  for (const char* columns :
+       {"value, 'now' AS timestamp", "value, datetime(value ->> 0) AS timestamp",
+        "value, key AS partition", "value, 9 AS partition", "value, 'a=b' AS headers",
+        "'value' ->> 'a' AS value", "json_object('a') AS value",
+        "json_set(value, '$[0]', key, 'b', key) AS value"}) {
+    EXPECT_SAYS(made_by(fmt::format("SELECT {} FROM s", columns)), "query: ");
+  }
+  for (const char* columns :
+       {"value, value ->> 1 AS partition", "value, coalesce(value ->> 'at', -1) AS timestamp",
+        "value, CASE key WHEN 'a' THEN 0 WHEN 'b' THEN 1 ELSE 9 END AS partition",
+        "value, iif(key = 'a', timestamp, 'x') AS timestamp", "value, offset + 9 AS partition",
+        "value, key AS headers", "json('/' || value) AS value",
+        "json_set(value, key, 1) AS value"}) {
+    EXPECT_SAYS(made_by(fmt::format("SELECT {} FROM s", columns)), "moldau.error=");
+  }
 }
 
 TEST(RefusalSearch, FindsAnyRecordInFewTransactions) {
@@ -150,7 +152,7 @@ TEST(Output, SetsAsideARecordWhoseRowsATopicWouldRefuse) {
             "moldau.offset=0]");
   EXPECT_TRUE(made_by("SELECT zeroblob(1000) AS value FROM s").contains("max.message.bytes"));
   EXPECT_TRUE(made_by("SELECT NULL AS key, value FROM s", true).contains("has no key"));
-  EXPECT_TRUE(made_by("SELECT value, 'now' AS timestamp FROM s").contains("no whole number"));
+  EXPECT_TRUE(made_by("SELECT value, offset - 1 AS timestamp FROM s").contains("no whole number"));
   EXPECT_TRUE(made_by("SELECT key ->> 'a' AS value FROM s")
                   .contains("the key at topic s, partition 3, offset 0 is not JSON"));
   for (const char* headers :
