@@ -62,10 +62,18 @@ def test_a_refused_row_is_a_dead_letter(folder):
         expect_equal([int(each["moldau.offset"]) for each in letters(cluster, "bad")], list(bad))
 
         for wrong in ("value ->> 'cents' AS value", "value, 'now' AS timestamp",
-                      "json('/' || decode(value)) AS value",
+                      "json_object('bet', value) AS value",
                       "iif(offset > 1, json_object('a'), value) AS value"):
             into(cluster, "out", f"SELECT {wrong} FROM clean", "--dead-letter", "none", status=2)
         expect_equal(saved(cluster, "none"), [])
+
+        # No record stops a sound query, even as the only one that a run meets.
+        query = ("SELECT json_set(value, value ->> 'path', 1) AS value, "
+                 "value ->> 'at' AS timestamp FROM odd")
+        for odd in (framed(99, b""), b'{"at":"x","path":"$.a"}', b'{"path":"a"}',
+                    framed(number, b"\2")):
+            put(cluster, "odd", odd)
+            expect_in("1 set aside", into(cluster, "even", query, "--dead-letter", "bad"))
 
 
 @guards("copies")
@@ -88,6 +96,8 @@ def test_refusals_are_found_without_describe_configs(folder):
         expect_equal([[each.get(f"moldau.{name}") for name in ("offset", "omitted", "timestamp")]
                       for each in letters(cluster, "bad")],
                      [["2", None, None], ["5", "true", None], ["9", None, str(ahead)]])
+        put(cluster, "bad", b"v")
+        expect_equal(cluster[1].metric('moldau_audit_entries_total{kind="denial"}'), 0)
 
 
 @guards("copies")

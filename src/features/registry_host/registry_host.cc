@@ -199,7 +199,9 @@ rt::Task<RegistryReply> SchemaRegistry::serve_client(ApiContext* shard, RequestC
              call.option("format") != "resolved" && !call.flag("fetchMaxId")) {
     reply = co_await known_.read_by_id(shard, &question);
   } else {
-    reply = co_await routers_.of(*shard).ask(&question, shard->loop().now() + kRegistryPatience);
+    const bool waits = call.changes() || !call.flag("noWait");
+    const base::Instant now = shard->loop().now();
+    reply = co_await routers_.of(*shard).ask(&question, waits ? now + kRegistryPatience : now);
   }
   leave_traces(*shard, context, question, reply);
   co_return reply;

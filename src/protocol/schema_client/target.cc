@@ -8,9 +8,10 @@
 
 #include "base/result.h"
 #include "client/settings_admin.h"
-#include "schema_client/cluster_registry.h"
 #include "serde/framing.h"
+#include "wire/metadata_request.h"
 #include "wire/read_schemas_request.h"
+#include "wire/read_schemas_response.h"
 
 namespace moldau::schema_client {
 namespace {
@@ -23,16 +24,46 @@ bool names_no_schema(const record::NewRecord& record, bool is_key) {
   return bytes && !serde::unframe(*bytes, last_header(record, header));
 }
 
-rt::Task<> ask_subjects(Registry* registry, Target* target) {
-  for (const bool is_key : {false, true}) {
-    const std::string subject = target->topic.value() + (is_key ? "-key" : "-value");
-    Call call{.target = subject_path(subject) + "/versions"};
-    const Result<std::string> versions = co_await registry->body_of(std::move(call));
-    (is_key ? target->has_key_subject : target->has_value_subject) = versions.has_value();
-    if (versions || versions.error().kind == ErrorKind::kUnknown) continue;
-    target->registry_away = versions.error().kind == ErrorKind::kAway;
-    break;
-  }
+// Nothing if the registry is away.
+rt::Task<std::optional<bool>> has_versions(Registry* registry, std::string path) {
+  Call call{.target = std::move(path)};
+  const Result<std::string> versions = co_await registry->body_of(std::move(call));
+  if (!versions && versions.error().kind == ErrorKind::kAway) co_return std::nullopt;
+  co_return versions.has_value();
+}
+
+// One attempt, here and in the broker: a warning is not worth the wait for a leader. The deadline
+// closes the connection, so no request stays behind this one.
+rt::Task<std::optional<bool>> has_versions_at_once(client::Cluster* cluster, std::string path) {
+  const auto channel = co_await cluster->any_channel();
+  if (!channel) co_return std::nullopt;
+  wire::ReadSchemasRequest request;
+  request.method = "GET";
+  request.target = path + "?noWait=true";
+  const auto response = co_await (*channel)->call<wire::ReadSchemasResponse>(
+      std::move(request), wire::ReadSchemasRequest::kStableVersion,
+      cluster->loop().now() + kSubjectsTimeout);
+  if (!response && response.error().kind == client::ClientErrorKind::kUnsupported) co_return false;
+  // 501 says that the registry is off.
+  if (!response || (response->status >= 500 && response->status != 501)) co_return std::nullopt;
+  co_return response->status == 200;
+}
+
+// A DescribeConfigs without the right would be a denial in the audit trail.
+rt::Task<bool> may_describe_configs(client::Cluster* cluster, base::TopicName topic) {
+  constexpr std::int32_t kDescribeConfigsBit = 1 << 10;
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.include_topic_authorized_operations = true;
+  request.topics.emplace().push_back({.name = std::move(topic)});
+  const auto response = co_await cluster->call_any<wire::MetadataResponse>(
+      std::move(request), cluster->default_deadline());
+  if (!response) co_return !client::Cluster::worth_retrying(response.error());
+  // A broker that does not tell the rights gives a negative number.
+  co_return std::ranges::all_of(response->topics, [](const auto& one) {
+    return one.topic_authorized_operations < 0 ||
+           (one.topic_authorized_operations & kDescribeConfigsBit) != 0;
+  });
 }
 
 }  // namespace
@@ -46,6 +77,7 @@ std::optional<base::Bytes> last_header(const record::NewRecord& record, std::str
 }
 
 rt::Task<> refresh_settings(client::Cluster* cluster, Target* target) {
+  if (!co_await may_describe_configs(cluster, target->topic)) co_return;
   client::SettingsAdmin admin(*cluster);
   const auto settings =
       co_await admin.describe_one(client::ConfigResource::kTopic, target->topic.value());
@@ -82,23 +114,16 @@ rt::Task<client::ClientResult<Target>> ask_target(client::Cluster* cluster, base
   Target target{.topic = std::move(topic),
                 .partitions = std::max(1, static_cast<std::int32_t>(info.partitions.size()))};
   co_await refresh_settings(cluster, &target);
-  if (registry != nullptr) {
-    co_await ask_subjects(registry, &target);
-    co_return target;
+  for (const bool is_key : {false, true}) {
+    const std::string path =
+        subject_path(target.topic.value() + (is_key ? "-key" : "-value")) + "/versions";
+    std::optional<bool> found;
+    if (registry != nullptr) found = co_await has_versions(registry, path);
+    if (registry == nullptr) found = co_await has_versions_at_once(cluster, path);
+    target.registry_away = !found.has_value();
+    if (!found) break;
+    (is_key ? target.has_key_subject : target.has_value_subject) = *found;
   }
-  using Read = wire::ReadSchemasRequest;
-  const auto channel = co_await cluster->any_channel();
-  if (channel &&
-      !(*channel)->common_version(Read::kApiKey, Read::kMinVersion, Read::kStableVersion)) {
-    co_return target;
-  }
-  client::ClusterOptions options = cluster->options();
-  options.channel.connect_timeout = options.channel.request_timeout = kSubjectsTimeout;
-  // A registry without a leader delays its response, and all that follow on that connection.
-  client::Cluster aside(cluster->loop(), std::move(options));
-  ClusterRegistry own(aside, kSubjectsTimeout);
-  co_await ask_subjects(&own, &target);
-  co_await aside.close();
   co_return target;
 }
 

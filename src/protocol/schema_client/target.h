@@ -44,7 +44,7 @@ struct Target {
 };
 
 // Fails only if the topic has no metadata. Without a registry it asks that of the cluster, if there
-// is one, and waits two seconds at most.
+// is one: once, and for two seconds at most.
 rt::Task<client::ClientResult<Target>> ask_target(client::Cluster* cluster, base::TopicName topic,
                                                   Registry* registry = nullptr);
 // Reads the settings again. They stay as they are if the cluster does not give them.
