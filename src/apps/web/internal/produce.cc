@@ -170,8 +170,10 @@ rt::Task<Reply> produce_record(Call* call) {
   if (!call->body.contains("value")) {
     co_return refusal(400, "A record needs a value; null makes a tombstone.");
   }
-  const schema_client::Target target = CO_TRY(
-      refusable(co_await schema_client::ask_target(call->cluster, base::TopicName(call->name))));
+  // The subjects decide what is written, so they are worth a wait.
+  schema_client::ClusterRegistry registry(*call->cluster, kSchemaPatience);
+  const schema_client::Target target = CO_TRY(refusable(
+      co_await schema_client::ask_target(call->cluster, base::TopicName(call->name), &registry)));
   CO_TRY(co_await encode_part(call, &target, &key));
   CO_TRY(co_await encode_part(call, &target, &value));
   std::vector<record::NewHeader> headers;
