@@ -77,10 +77,14 @@ bool closes_row(const Token* close) {
 // SQLite tells a table neither the collation of an IN list, nor that a row is looked up in one.
 internal::Narrowing narrowing_for(std::string_view sql, const internal::Review& review) {
   internal::Narrowing may{.at_all = true, .keys_as_numbers = review.keys_as_numbers};
+  bool joins_right = false;
   for (const Token& token : internal::tokens_of(sql)) {
+    if (token.is_one_of({"RIGHT", "FULL"})) joins_right = true;
     if (token.is("COLLATE")) may.collates = true;
     if (token.is(")") && (&token + 1)->is("IN") && closes_row(&token)) may.by_key = false;
   }
+  // For the unmatched rows of such a join, SQLite gives a table the wrong column of a list of rows.
+  may.by_equal_number = may.by_key || !joins_right;
   return may;
 }
 

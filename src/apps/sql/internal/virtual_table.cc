@@ -104,6 +104,7 @@ class Planner {
     if (condition.usable == 0 || comparison == 0 || column < kPartition || column > kTimestamp) {
       return;
     }
+    if (comparison == '=' && !all_->narrowing.by_equal_number) return;
     // SQLite makes a pass for each value of an IN list. Which record of a key is the newest does
     // not depend on the conditions. Nothing narrows a stream, but filter_of() looks at what its
     // times are compared with.

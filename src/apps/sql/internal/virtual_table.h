@@ -20,6 +20,7 @@ inline constexpr std::size_t kListedKeyBytesMax = std::size_t{16} << 20;
 struct Narrowing {
   bool at_all = false;
   bool by_key = true;
+  bool by_equal_number = true;
   bool collates = false;         // somewhere in the query
   bool keys_as_numbers = false;  // '007' may equal 7
 };

@@ -194,6 +194,14 @@ TEST(VirtualTable, GivesTheRowsOfAPlainTableForGeneratedQueries) {
   }
 }
 
+TEST(VirtualTable, FindsARowInAListBehindARightJoin) {
+  auto source = testing::with_values({"7", "8"});
+  EXPECT_EQ(answer(source,
+                   "SELECT y.value FROM t x RIGHT JOIN t y ON x.value = y.value || 'x' "
+                   "WHERE (y.value, y.partition) IN (SELECT value, partition FROM t)"),
+            "7;8");
+}
+
 // SQLite's work, in which the Observer is asked every 20,000 instructions.
 std::int64_t work_for(testing::MemorySource& source, const std::string& sql, const char* rows) {
   const std::int64_t before = source.checks_left;
