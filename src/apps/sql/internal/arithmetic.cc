@@ -107,12 +107,10 @@ std::optional<Number> Arithmetic::computed(Number left, char operation, const Nu
   return real_number(left.nearest());
 }
 
-bool Arithmetic::compute_short(ShortNumber& left, char operation, const Typed& value) {
-  const std::optional<ShortNumber> right = ShortNumber::of(value);
-  if (!right) return false;
-  const Number::Type type = std::max(left.type, right->type);
+bool Arithmetic::compute_short(ShortNumber& left, char operation, const ShortNumber& right) {
+  const Number::Type type = std::max(left.type, right.type);
   if (type == Number::Type::kInteger && (operation == '/' || operation >= kDivideToRound)) {
-    const std::int64_t divisor = right->exact.units;
+    const std::int64_t divisor = right.exact.units;
     // divided() tells of the first remainder.
     if (divisor <= 0 || (at_first_remainder && left.exact.units % divisor != 0)) return false;
     left.exact.units /= divisor;
@@ -120,8 +118,8 @@ bool Arithmetic::compute_short(ShortNumber& left, char operation, const Typed& v
   }
   const std::optional<ShortDecimal> exact =
       operation >= kDivideToRound
-          ? left.exact.quotient_to_round(right->exact, operation - kDivideToRound)
-          : left.exact.computed(operation, right->exact);
+          ? left.exact.quotient_to_round(right.exact, operation - kDivideToRound)
+          : left.exact.computed(operation, right.exact);
   if (exact) left = {type, *exact};
   return exact.has_value();
 }
@@ -147,7 +145,17 @@ void Arithmetic::compute(const Call& call) {
   std::optional<ShortNumber> so_far = ShortNumber::of(first);
   for (; so_far; at += 2) {
     if (at >= call.arguments.size()) return give_short(call, *so_far);
-    if (!compute_short(*so_far, operation(at), Typed::unboxed(call.arguments[at - 1]))) break;
+    const std::optional<ShortNumber> right =
+        ShortNumber::of(Typed::unboxed(call.arguments[at - 1]));
+    if (!right) break;
+    // A ratio of integers, as in 1.0 * a / b, needs no warning.
+    if (operation(at) == '/' && at + 1 == call.arguments.size() &&
+        std::max(so_far->type, right->type) == Number::Type::kFraction) {
+      if (const std::optional<double> real = so_far->exact.endless_quotient(right->exact)) {
+        return forms_.give(call.result, form_in(call), {.kind = Kind::kReal, .real = *real});
+      }
+    }
+    if (!compute_short(*so_far, operation(at), *right)) break;
   }
   std::optional number = so_far ? Number{so_far->type, Decimal(so_far->exact)} : number_of(first);
   for (; number && at < call.arguments.size(); at += 2) {

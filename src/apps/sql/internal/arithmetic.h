@@ -64,7 +64,7 @@ class Arithmetic {
  private:
   [[nodiscard]] Number divided(const Number& left, char operation, const Number& right);
   // False, with `left` unchanged, where computed() is needed.
-  [[nodiscard]] bool compute_short(ShortNumber& left, char operation, const Typed& value);
+  [[nodiscard]] bool compute_short(ShortNumber& left, char operation, const ShortNumber& right);
   void give_short(const Call& call, const ShortNumber& number);
   void warn(const Number& number, std::string_view what);
   void compute(const Call& call);

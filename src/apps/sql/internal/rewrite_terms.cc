@@ -106,8 +106,9 @@ Result<Term> Rewriter::predicate(const Term& left) {
   if (word.is_one_of({"NULL", "ISNULL", "NOTNULL"}))
     return Term::integer(left.in(Form::kPlain) + sign);
   if (word.is("IN")) return membership(left, negation);
-  while (word.is("IS") && at_->is_one_of({"NOT", "DISTINCT", "FROM"}))
-    sign.append(" ").append(next().text);
+  for (const char* part : {"NOT", "DISTINCT", "FROM"}) {
+    if (word.is("IS") && take(part)) sign.append(" ").append(part);
+  }
   const Term right = TRY(expression(word.is("BETWEEN") ? kBindsAsEqual : kBindsAsLess));
   if (word.is("BETWEEN")) {
     TRY(expect("AND"));

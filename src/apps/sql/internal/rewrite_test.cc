@@ -239,6 +239,7 @@ constexpr std::array kShapesOfQueries{
     "r",
     "SELECT main.t.key, j.key, j.value, atom FROM t, json_each(t.value, '$.l') j WHERE j.value > 5",
     "SELECT n FROM v WHERE f IN (SELECT 'b' COLLATE NOCASE)",
+    "SELECT n IS NOT DISTINCT FROM NOT f IN (2), n IS NOT NOT f FROM v",
     "SELECT n, max(f) FROM v GROUP BY k",
     "SELECT (SELECT max(f) FROM v WHERE n < o.n) m FROM v o ORDER BY m, n",
     "SELECT sum(n) FILTER (WHERE f) OVER w, lead(f, 2, 0.5) OVER w FROM v WINDOW p AS (PARTITION "

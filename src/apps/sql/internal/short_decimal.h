@@ -62,6 +62,21 @@ struct ShortDecimal {
     return fits && result.places <= kPlacesMax ? std::optional(result) : std::nullopt;
   }
 
+  // The nearest double, only if the digits have no end.
+  [[nodiscard]] std::optional<double> endless_quotient(ShortDecimal divisor) const {
+    ShortDecimal above = *this;
+    if (divisor.units <= 0 || !above.widen(divisor.places) || !divisor.widen(places))
+      return std::nullopt;
+    std::int64_t rest = divisor.units;
+    while (rest % 2 == 0) rest /= 2;
+    while (rest % 5 == 0) rest /= 5;
+    const auto a = static_cast<double>(above.units);
+    const auto b = static_cast<double>(divisor.units);
+    if (rest == 1 || above.units % rest == 0 || a >= 0x1p52 || a <= -0x1p52 || b >= 0x1p52)
+      return std::nullopt;
+    return a / b;
+  }
+
   // As that of Decimal.
   [[nodiscard]] std::optional<ShortDecimal> quotient_to_round(ShortDecimal divisor,
                                                               int wanted) const {
