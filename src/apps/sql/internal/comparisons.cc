@@ -4,7 +4,20 @@
 
 #include <fmt/core.h>
 
+#include "sql/internal/instant.h"
+
 namespace moldau::sql::internal {
+namespace {
+
+// As '2026-4-1' or 'now'. The start of a date has its place in an order, and = may look for a word.
+bool is_misspelled_time(const std::string& text, bool ordered) {
+  if (Instant::of(text) || Instant::resembles(text)) return false;
+  if (!ordered) return !text.empty() && text.find_first_not_of("0123456789-/.:T ") == text.npos;
+  return text.size() > 11 ||
+         !begins_with_day(text + std::string("0000-00-00T").substr(text.size()));
+}
+
+}  // namespace
 
 void Comparisons::note_key(const Origin& origin, int affinity) {
   if (origin.sort != Sort::kBytes || origin.text != "key") return;
@@ -74,7 +87,7 @@ void Comparisons::miss_fraction(const Origin& time) {
   if (!time.cut_field) return;
   findings_->doubt_field(
       {.text = *time.cut_field}, kTimeWithFraction,
-      "has fractions of a second, which datetime() and unixepoch() drop; compare "
+      "has fractions of a second, which time(), datetime() and unixepoch() drop; compare "
       "and order the field itself, or write date_trunc('second', ...) around it "
       "to say that this is meant");
 }
@@ -85,6 +98,16 @@ void Comparisons::compare_instants(const Origin& time, const Origin& other, Rela
   if (relation != Relation::kLess || other.sort == Sort::kField ||
       (literal && other.text.contains('.'))) {
     miss_fraction(time);
+  }
+  if (literal && is_misspelled_time(other.text, relation != Relation::kEqual)) {
+    const std::string warning = excerpt_of(other.text) +
+                                " is compared with times as text; write a time like "
+                                "'2026-01-31 08:00', or datetime('now')";
+    if (time.sort == Sort::kDateText && !among(time.text, {"time", "strftime"})) {
+      findings_->doubt(warning);
+    } else if (time.sort == Sort::kField && time.text != kElementField) {
+      findings_->doubt(warning, {{time.text, kTimeOfDay | kBareDay}});
+    }
   }
   const bool day = literal ? begins_with_day(other.text) && !other.text.contains(':')
                            : other.sort == Sort::kDateText && other.text.ends_with("date");

@@ -137,7 +137,7 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
 Origin Computations::called_for_time(const std::string& name, const Origin& a, const Origin& b) {
   const Origin& time = name == "strftime" ? b : a;
   const bool cuts =
-      among(name, {"unixepoch", "datetime"}) || (name == "strftime" && a.text == "%s");
+      among(name, {"unixepoch", "datetime", "time"}) || (name == "strftime" && a.text == "%s");
   const auto cut_field =
       cuts && time.sort == Sort::kField ? std::optional(time.text) : std::nullopt;
   if (among(name, {"unixepoch", "julianday"}) || (name == "strftime" && a.text == "%s")) {

@@ -35,6 +35,7 @@ enum Held : std::uint16_t {
   kArray = 1 << 12,
   kTimeOfDay = 1 << 13,  // text that is a date with a time
   kTimeWithFraction = 1 << 14,
+  kBareDay = 1 << 15,
 };
 
 // Whether it begins as 2026-01-31 does.
