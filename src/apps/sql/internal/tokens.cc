@@ -22,6 +22,7 @@ std::size_t bytes_through(std::string_view text, std::size_t from, std::string_v
 }
 
 std::size_t bytes_of_space(std::string_view text) {
+  if (text.starts_with("\xef\xbb\xbf")) return 3;  // a byte order mark
   if (text.starts_with("--")) return bytes_through(text, 2, "\n");
   if (text.starts_with("/*")) return bytes_through(text, 2, "*/");
   return std::string_view(" \t\n\f\r").contains(text[0]) ? 1 : 0;
@@ -39,6 +40,15 @@ std::size_t bytes_of_number(std::string_view text) {
   return size;
 }
 
+// As ?1, :name, or Tcl's $space::name(any).
+std::size_t bytes_of_parameter(std::string_view text) {
+  if (text[0] == '?') return std::min(text.find_first_not_of("0123456789", 1), text.size());
+  if (!std::string_view(":@$#").contains(text[0])) return 0;
+  std::size_t size = 1;
+  while (size < text.size() && (is_of_word(text[size]) || text[size] == ':')) ++size;
+  return text.substr(size).starts_with('(') ? bytes_through(text, size, ")") : size;
+}
+
 Token first_token_of(std::string_view text) {
   using enum Token::Kind;
   if (text[0] == '[') return {kQuotedName, text.substr(0, bytes_through(text, 1, "]"))};
@@ -52,10 +62,9 @@ Token first_token_of(std::string_view text) {
     return {text[quote] == '\'' ? kLiteral : kQuotedName, text.substr(0, size)};
   }
   if (const std::size_t size = bytes_of_number(text)) return {kLiteral, text.substr(0, size)};
-  if (is_of_word(text[0]) || text[0] == '?') {
-    const auto end = std::ranges::find_if_not(text.substr(1), is_of_word);
-    return {text[0] == '?' ? kSymbol : kWord, {text.begin(), end}};
-  }
+  if (const std::size_t size = bytes_of_parameter(text)) return {kSymbol, text.substr(0, size)};
+  if (is_of_word(text[0]))
+    return {kWord, {text.begin(), std::ranges::find_if_not(text, is_of_word)}};
   for (const std::string_view symbol :
        {"->>", "->", "||", "==", "!=", "<>", "<=", ">=", "<<", ">>"}) {
     if (text.starts_with(symbol)) return {kSymbol, text.substr(0, symbol.size())};
