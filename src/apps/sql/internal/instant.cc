@@ -122,6 +122,8 @@ void Instant::append_sort_key(std::string& out) const {
   out += {'T',          tens(hour), ones(hour),        ':',          tens(minute),
           ones(minute), ':',        tens(of_day % 60), ones(of_day), '.'};
   out += fraction;
+  // Without its last zeros it sorts before any text that begins with this time.
+  if (fraction.empty()) out.resize(out.size() - (of_day % 60 != 0 ? 1 : minute != 0 ? 4 : 7));
 }
 
 }  // namespace moldau::sql::internal

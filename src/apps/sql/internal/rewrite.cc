@@ -2,6 +2,7 @@
 #include "sql/internal/rewrite.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include <fmt/core.h>
 
@@ -16,6 +17,12 @@ bool have_same_words(std::string_view a, std::string_view b) {
   return std::ranges::equal(tokens_of(a), tokens_of(b), [](const Token& x, const Token& y) {
     return x.text == y.text || x.has_name_of(y);
   });
+}
+
+// 0 for any other literal.
+std::int64_t integer_of_literal(std::string_view text) {
+  if (!text.starts_with("0x") && !text.starts_with("0X")) return Typed::number(text).integer;
+  return std::strtoll(std::string(text).c_str(), nullptr, 16);
 }
 
 }  // namespace
@@ -63,7 +70,9 @@ bool Rewriter::at_subquery() const {
 
 Term Rewriter::column_for(std::span<const Term> terms, bool in_box) {
   Term column{.holds = terms[0].holds, .affinity = terms[0].affinity};
-  for (const Term& term : terms) {
+  for (bool first = true; const Term& term : terms) {
+    if (term.sql == "null") continue;
+    if (std::exchange(first, false)) column.holds = term.holds;
     if (term.holds != column.holds) column.holds = Term::Holds::kPlain;
     if (column.collation.empty() && term.holds != Term::Holds::kInteger)
       column.collation = term.collation;
@@ -139,8 +148,8 @@ Result<std::vector<Rewriter::Item>> Rewriter::items() {
 // The column of the result that a whole term of GROUP BY or ORDER BY names.
 std::optional<std::size_t> Rewriter::take_item(const Core& core, bool by_alias) {
   const Token* begin = at_;
-  while (take("(") || (at_->is("+") && at_[1].kind == Token::Kind::kLiteral && take("+"))) {
-  }
+  // SQLite has refused a negative number, so the signs before one cancel out.
+  while (at_->is_one_of({"(", "+", "-"})) by_alias = next().is("(") && by_alias;
   const Token& word = next();
   while (at_->depth >= begin->depth && take(")")) {
   }
@@ -151,7 +160,7 @@ std::optional<std::size_t> Rewriter::take_item(const Core& core, bool by_alias) 
   at_ = end;
   for (std::size_t i = 0; whole && i < core.items.size(); ++i) {
     const Item& item = core.items[i];
-    if (word.kind == Token::Kind::kLiteral ? std::cmp_equal(Typed::number(word.text).integer, i + 1)
+    if (word.kind == Token::Kind::kLiteral ? std::cmp_equal(integer_of_literal(word.text), i + 1)
                                            : by_alias && item.aliased && item.name == word.name()) {
       return i;
     }
@@ -173,6 +182,7 @@ Result<std::string> Rewriter::group_by() {
   do {
     const std::optional<std::size_t> index = take_item(*core_, false);
     Term term = index ? core_->items[*index].term : TRY(expression());
+    TRY(afford(term));
     if (take("COLLATE")) term.collation = next().text;
     // SQLite would take a constant for the number of a column.
     append_listed(list, term.small ? "NULL" : term.grouped());
@@ -186,6 +196,7 @@ Result<std::string> Rewriter::order_by(Core& core) {
   do {
     const std::optional<std::size_t> index = take_item(core, true);
     Term term = index ? core.items[*index].term : TRY(expression());
+    TRY(afford(term));
     if (take("COLLATE")) term.collation = next().text;
     const std::string way = direction();
     const std::string key = term.small ? "NULL" : term.ordered();

@@ -17,6 +17,8 @@ namespace moldau::sql::internal {
 inline constexpr int kRewriteDepthMax = 100;
 // Of one expression, in which an alias stands for all that it names.
 inline constexpr std::size_t kRewrittenBytesMax = std::size_t{16} << 20;
+// Of all expressions on the way. An alias, IN, BETWEEN and CASE repeat one, also within each other.
+inline constexpr std::size_t kRewriteWorkBytesMax = std::size_t{128} << 20;
 
 struct Rewritten {
   std::string sql;

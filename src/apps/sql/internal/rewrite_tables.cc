@@ -142,8 +142,7 @@ void Rewriter::join_by_names(FromTable& table, std::span<const std::string> name
         if (left.hidden || left.term.name != right.term.name || std::exchange(right.joined, true))
           continue;
         const Term before = left.merged.value_or(left.term);
-        const Sides sides = sides_of(before, right.term, Asked::kEquality);
-        table.before_on += std::exchange(word, " AND ") + sides.left + " = " + sides.right;
+        table.before_on += std::exchange(word, " AND ") + equality_of(before, right.term);
         if (join.contains("right")) left.merged = right.term;
         if (join.contains("full")) {
           left.merged.emplace(called_term({"coalesce", {before, right.term}})).name = before.name;

@@ -46,6 +46,13 @@ Term comparison_term(const Sides& sides, std::string_view sign) {
 
 }  // namespace
 
+Result<void> Rewriter::afford(const Term& term, std::size_t copies) {
+  for (const Term& part : term.parts) TRY(afford(part, copies));
+  work_bytes_ += (term.sql.size() + term.parts_from.size()) * copies;
+  if (work_bytes_ > kRewriteWorkBytesMax) return not_understood();
+  return {};
+}
+
 Result<Term> Rewriter::expression(int strength) {
   const Meanwhile deeper(depth_, depth_ + 1);
   if (depth_ > kRewriteDepthMax) return not_understood();
@@ -58,9 +65,11 @@ Result<Term> Rewriter::expression(int strength) {
       term.collates = true;
     }
     const Binds binds = strength_of(*at_);
-    if (binds < strength) return term;
+    if (binds < strength) break;
     term = TRY(binds == kBindsAsEqual ? predicate(term) : operation(std::move(term), binds));
   }
+  TRY(afford(term));
+  return term;
 }
 
 Result<std::vector<Term>> Rewriter::expressions() {
@@ -122,6 +131,7 @@ Result<Term> Rewriter::predicate(const Term& left) {
   if (word.is("IS") && (right.sql == "true" || right.sql == "false")) {
     return comparison_term({left.in(Form::kPlain), right.sql}, sign);
   }
+  if (word.is_one_of({"=", "=="})) return Term::integer(equality_of(left, right));
   if (word.kind == Token::Kind::kSymbol || word.is("IS")) {
     return comparison_term(sides_of(left, right, Asked::kEquality), sign);
   }
@@ -159,6 +169,7 @@ Result<Term> Rewriter::membership(const Term& left, const std::string& negation)
   std::vector<Term> elements = TRY(expressions());
   TRY(expect(")"));
   for (Term& element : elements) element.affinity = Term::Affinity::kNone;
+  TRY(afford(left, elements.size()));
   const std::vector<Sides> all = sides_of(left, elements, Asked::kEquality);
   if (!have_one_left(all)) return not_understood();
   std::string list;
@@ -221,6 +232,7 @@ Result<Term> Rewriter::case_of() {
     TRY(expect("THEN"));
     choices.push_back(TRY(expression()));
   } while (at_->is("WHEN"));
+  TRY(afford(subject, tests.size()));
   const auto sides = compares ? sides_of(subject, tests, Asked::kEquality) : std::vector<Sides>();
   const bool once = compares && have_one_left(sides);
   std::vector<std::string> around;

@@ -151,6 +151,57 @@ TEST(Rewrite, ComparesInstants) {
   });
 }
 
+TEST(Rewrite, KeepsTheOrderOfTextsThatBeginWithATime) {
+  for (const char* separator : {" ", "T"}) {
+    auto source = testing::with_values({});
+    for (const char* time : {"00:00:00 a", "12", "12#a", "12:30", "12:30#a", "12:30:05",
+                             "12:30:05 ERROR", "12:30:05.5", "12:30:05.5 a", "23:59", "24:00"}) {
+      source.add("t", 0, "k", fmt::format("2026-01-31{}{}", separator, time));
+    }
+    EXPECT_EQ(testing::answer(
+                  source, "SELECT sum((a.value < b.value) = (a.offset < b.offset)) FROM t a, t b"),
+              "121");
+  }
+}
+
+TEST(Rewrite, KeepsIndexesAndLookups) {
+  const std::string sums = "(SELECT id, sum(a) AS s FROM v GROUP BY id) x";
+  const std::string counts = "(SELECT count(*) AS id, max(n) AS s FROM v GROUP BY a) y";
+  auto source = testing::with_values({"{}"});
+  for (const auto& [tables, part] : QueriesAndRows{
+           {"v LEFT JOIN " + sums + " ON x.id = n % 10", "SEARCH x USING AUTOMATIC"},
+           {"t LEFT JOIN " + sums + " ON x.id = +key", "SEARCH x USING AUTOMATIC"},
+           {counts + " LEFT JOIN " + sums + " USING (id)", "SEARCH x USING AUTOMATIC"},
+           {sums + " LEFT JOIN " + counts + " USING (id)", "SEARCH y USING AUTOMATIC"},
+           {"t WHERE key = lower(nullif('A', ''))", "3="},
+           {"(SELECT key FROM t UNION ALL SELECT NULL FROM t) WHERE key = 'a'", "3="},
+       }) {
+    EXPECT_SAYS(testing::answer(source,
+                                "EXPLAIN QUERY PLAN WITH v(n, id, a) AS (SELECT offset, "
+                                "value ->> 'id', value ->> 'a' FROM t) SELECT * FROM " +
+                                    tables),
+                part);
+  }
+}
+
+TEST(Rewrite, ComputesALongChainExactly) {
+  std::string sum = "a";
+  for (int i = 1; i < 200; ++i) sum += " + a";
+  EXPECT_EQ(from_ledger(sum + " FROM v"), "20.0;40.0;-60.0");
+}
+
+TEST(Rewrite, ReadsTheTextThatSqliteReads) {
+  auto source = testing::with_values({});
+  EXPECT_EQ(testing::answer(source, "\xef\xbb\xbfSELECT 0.1 + 0.2"), "0.3");
+  EXPECT_EQ(testing::answer(source, "SELECT :select, 1"), "NULL|1");
+}
+
+TEST(Rewrite, LimitsWhatItRepeats) {
+  std::string sql = "SELECT '" + std::string(kRewriteWorkBytesMax / 1000, 'a') + "' IN (1";
+  for (int i = 0; i < 1000; ++i) sql += ", 1";
+  EXPECT_FALSE(rewrite_query(sql + ")", {}));
+}
+
 TEST(Rewrite, WarnsOfAllElse) {
   for (const auto& [sql, part] : QueriesAndRows{
            {"sqrt(a)", "goes into sqrt() as a double"},
@@ -162,7 +213,7 @@ TEST(Rewrite, WarnsOfAllElse) {
            {"avg(a * a)", "have no end"},
            {"a * pi()", "is computed with a double"},
            {"a / 0", "division by zero"},
-           {"a & 1", "does not fit an integer"},
+           {"a & 1", "is cut off to an integer"},
            {"CAST(id + 1 AS INTEGER)", "does not fit an integer"},
            {"CAST(s AS INTEGER)", "is cut off"},
            {"CAST(s AS DECIMAL(3, 2))", "more digits than the DECIMAL"},
@@ -240,6 +291,8 @@ constexpr std::array kShapesOfQueries{
     "SELECT main.t.key, j.key, j.value, atom FROM t, json_each(t.value, '$.l') j WHERE j.value > 5",
     "SELECT n FROM v WHERE f IN (SELECT 'b' COLLATE NOCASE)",
     "SELECT n IS NOT DISTINCT FROM NOT f IN (2), n IS NOT NOT f FROM v",
+    "SELECT -n AS m, k, 0x2 FROM v GROUP BY 1, 2, 3 ORDER BY 0x2, - -1, -m",
+    "SELECT * FROM (SELECT NULL AS k UNION SELECT k FROM v) ORDER BY 1",
     "SELECT n, max(f) FROM v GROUP BY k",
     "SELECT (SELECT max(f) FROM v WHERE n < o.n) m FROM v o ORDER BY m, n",
     "SELECT sum(n) FILTER (WHERE f) OVER w, lead(f, 2, 0.5) OVER w FROM v WINDOW p AS (PARTITION "

@@ -141,6 +141,7 @@ class Rewriter {
   [[nodiscard]] Result<Term> column();
 
   // Expressions (rewrite_terms.cc).
+  [[nodiscard]] Result<void> afford(const Term& term, std::size_t copies = 1);
   [[nodiscard]] Result<std::vector<Term>> expressions();
   [[nodiscard]] Result<Term> operand();
   [[nodiscard]] Result<Term> prefixed();
@@ -162,6 +163,7 @@ class Rewriter {
   With* with_ = nullptr;
   // Those named so far in this subquery. The first within an expression holds for all of it.
   std::vector<std::string> collations_;
+  std::size_t work_bytes_ = 0;
   int depth_ = 0;
   int labels_ = 0;
 };

@@ -14,6 +14,8 @@ namespace moldau::sql::internal {
 namespace {
 
 constexpr std::string_view kCompute = "moldau_compute";
+// Each operator takes two of the 127 arguments that SQLite allows a function.
+constexpr int kChainedMax = 60;
 
 bool is_named(const TermCall& call, std::initializer_list<std::string_view> names) {
   return std::ranges::count(names, call.name) > 0;
@@ -196,9 +198,11 @@ Term computed_term(const Term& left, char operation, const Term& right) {
     return Term::integer(fmt::format("{} {} {}", left.sql, operation, right.sql));
   }
   // One call for a chain, which is faster, and spares the short stack of SQLite's parser.
+  const bool goes_on = left.maker == kCompute && left.chained < kChainedMax;
   const std::string operands =
-      (left.maker == kCompute ? left.sql : left.in(Form::kLoose)) + ", " + right.in(Form::kLoose);
+      (goes_on ? left.sql : left.in(Form::kLoose)) + ", " + right.in(Form::kLoose);
   Term term = made_by(kCompute, fmt::format("{}, {}", operands, int{operation}));
+  term.chained = goes_on ? left.chained + 1 : 1;
   if (operation == '/') term.to_round = operands;
   return term;
 }

@@ -51,15 +51,17 @@ std::string beside_own(const Term& own, const Term& other, Asked asked) {
     return other.in(own.small ? Form::kPlain : Form::kBesideInteger);
   }
   if (own.holds != Holds::kBytes || asked == Asked::kOrder) return {};
-  if (!other.is_typed()) return other.sql;
+  // A collation within an expression holds for all of it.
+  const auto by_bytes = [](const std::string& sql) {
+    return sql.contains(kBoxCollation) ? "(" + sql + ") COLLATE BINARY" : sql;
+  };
+  if (!other.is_typed()) return by_bytes(other.sql);
   if (other.affinity == Affinity::kNumeric) return {};
   if (own.affinity != Affinity::kText) return other.in(Form::kPlain);
   // No text equals a number of json_each(), and none its box.
   if (other.affinity == Affinity::kBlob)
     return Term::plain(other.in(Form::kPlain)).in(Form::kBoxed);
-  // A collation within an expression holds for all of it.
-  const char* undone = other.sql.contains(kBoxCollation) ? " COLLATE BINARY" : "";
-  return other.in(Form::kBesideBytes) + undone;
+  return by_bytes(other.in(Form::kBesideBytes));
 }
 
 std::string with_affinity(const Term& term) {
@@ -119,7 +121,8 @@ Term Term::literal(std::string_view text) {
   }
   std::erase(sql, '_');
   const Digits digits = Digits::of(sql);
-  if (!digits.complete) return integer(sql);  // in hexadecimal
+  // In hexadecimal.
+  if (!digits.complete) return {.holds = Holds::kInteger, .sql = sql, .small = sql.size() <= 15};
   if (digits.integer && digits.truncated()) {
     return {.holds = Holds::kInteger, .sql = sql, .small = digits.magnitude <= kDoubleDigits};
   }
@@ -176,6 +179,22 @@ Term Term::bracketed() const {
 
 Sides sides_of(const Term& left, const Term& right, Asked asked) {
   return compared(left, right, asked, false);
+}
+
+// SQLite can index a column only as it is, so a box and what is in none are compared both ways.
+std::string equality_of(const Term& left, const Term& right) {
+  const Sides sides = sides_of(left, right, Asked::kEquality);
+  std::string plain = sides.left + " = " + sides.right;
+  const Term& box = left.boxed ? left : right;
+  const Term& own = left.boxed ? right : left;
+  const bool converts = box.affinity == Affinity::kText || own.affinity == Affinity::kText ||
+                        (own.affinity == Affinity::kNumeric && box.affinity != own.affinity);
+  const bool literal = own.small || own.sql.starts_with('\'');
+  const bool collates = !box.collation.empty() || !own.collation.empty();
+  if (!box.boxed || own.holds > Holds::kBytes || literal || converts || collates) return plain;
+  const std::string boxes = left.in_box() + " = " + right.in_box();
+  if (own.holds == Holds::kInteger && own.name.empty()) return boxes;
+  return fmt::format("({} AND {})", boxes, plain);
 }
 
 bool have_one_left(std::span<const Sides> all) {

@@ -28,6 +28,7 @@ struct Term {
   std::string sql;
   std::string_view maker;  // empty if `sql` is the loose value itself
   std::string to_round;    // in place of `sql` if the query rounds this quotient; without operator
+  int chained = 0;         // operators in `sql`, if `maker` computes
   bool boxed = false;      // the loose value has Form::kBoxed
   bool small = false;      // a literal: NULL, a truth, or an integer below 2^52
   bool canonical = false;  // equal values have equal bytes, which sort as the values do
@@ -74,6 +75,8 @@ struct Sides {
   std::string right;
 };
 [[nodiscard]] Sides sides_of(const Term& left, const Term& right, Asked asked);
+// For =, by which tables are joined.
+[[nodiscard]] std::string equality_of(const Term& left, const Term& right);
 // For IN, BETWEEN and CASE. If it can be, the left side is the same for all.
 [[nodiscard]] std::vector<Sides> sides_of(const Term& left, std::span<const Term> others,
                                           Asked asked);

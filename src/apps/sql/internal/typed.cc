@@ -14,6 +14,8 @@ namespace moldau::sql::internal {
 namespace {
 
 constexpr std::string_view kLosesDigits = "has more digits than a double holds, and is rounded";
+constexpr std::string_view kIsCut =
+    "is cut off to an integer, where other databases round; write round() or trunc()";
 constexpr std::string_view kIsTooLong =
     "does not fit an integer of 64 bits; CAST(... AS DECIMAL) keeps it";
 constexpr std::string_view kHasNoDistance =
@@ -89,6 +91,12 @@ void Forms::make_sort_key(std::string& out, const Typed& value) {
     if (const auto instant = Instant::of(value.text)) return instant->append_sort_key(out);
     if (Instant::resembles(value.text)) {
       warn(value, "is no time like 2026-01-31T12:00:00+01:00, and is compared as text");
+    }
+    // A line of a log keeps its place among instants, whose keys have a T for the space.
+    const std::string_view rest = value.text.substr(10);
+    if (rest.starts_with(' ') || rest.starts_with('T')) {
+      out.append(value.text.substr(0, 10)).append("T").append(rest.substr(1)) += {'\1', rest[0]};
+      return;
     }
   }
   out += value.text;
@@ -177,9 +185,7 @@ void Forms::give_decimal(sqlite3_context* result, Form form, const Typed& value)
   // For typeof(), 5.0 stays a real.
   const bool stays_real = form <= Form::kDouble && form != Form::kShortest && !digits.integer &&
                           digits.magnitude <= kDoubleDigits;
-  if (whole && form == Form::kTruncated && digits.rounds_away()) {
-    warn(value, "is cut off to an integer, where other databases round; write round() or trunc()");
-  }
+  if (whole && form == Form::kTruncated && digits.rounds_away()) warn(value, kIsCut);
   if (whole && (form == Form::kTruncated || (digits.is_whole() && !stays_real))) {
     return sqlite3_result_int64(result, *whole);
   }
@@ -196,7 +202,7 @@ void Forms::give_decimal(sqlite3_context* result, Form form, const Typed& value)
       (form == Form::kDouble && !digits.fits_double())) {
     warn(value, kLosesDigits);
   }
-  if (form == Form::kTruncated || form == Form::kWhole) warn(value, kIsTooLong);
+  if (form == Form::kTruncated || form == Form::kWhole) warn(value, whole ? kIsCut : kIsTooLong);
   if (form == Form::kDistance) warn(value, kHasNoDistance);
   sqlite3_result_double(result, real);
 }
