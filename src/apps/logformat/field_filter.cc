@@ -30,6 +30,8 @@ std::partial_ordering field_order(std::string_view text, const FieldTest& test) 
   return std::partial_ordering::unordered;
 }
 
+bool is_truth_value(std::string_view text) { return text == "true" || text == "false"; }
+
 FieldFit equality_fit(const JsonField& field, const FieldTest& test) {
   const std::string& wanted = test.wanted;
   if (!field.is_scalar()) {
@@ -40,6 +42,11 @@ FieldFit equality_fit(const JsonField& field, const FieldTest& test) {
     return differs ? FieldFit::kDiffers : FieldFit::kNotComparable;
   }
   if (matches_pattern(wanted, field.text)) return FieldFit::kFits;
+  // True, 1 and yes may mean true.
+  if (field.kind == JsonField::Kind::kAtom && is_truth_value(field.text)) {
+    const bool plain = is_truth_value(wanted) || wanted == "null" || wanted.contains('*');
+    return plain || test.quoted || test.ambiguous ? FieldFit::kDiffers : FieldFit::kNotComparable;
+  }
   // A date may mean its midnight or the whole day.
   if (test.time && !wanted.contains(':')) {
     const bool is_instant = field.text.starts_with(wanted) || ExactNumber::parse(field.text);
@@ -135,6 +142,7 @@ std::string FieldFilter::Tracked::warning(std::string_view noun) const {
   std::string_view advice = "give a range with >= and <=, or the exact text in quotes";
   if (test.time) advice = "for a whole day give a range with >= and <";
   if (test.orders()) advice = test.time ? "that is not a time" : "that is not a number";
+  if (is_truth_value(example)) advice = "write =true or =false";
   if (example.starts_with('{')) advice = "name a field of that object";
   return fmt::format("`{}{}{}` cannot judge a {} whose field is `{}`; {}", test.name,
                      test.comparison, test.wanted, noun, example, advice);

@@ -113,6 +113,8 @@ TEST(FieldFilterTest, WarnsOfWhatNoRecordBearsOut) {
   EXPECT_EQ(filtered("a=1", {}), "");
   EXPECT_EQ(filtered_values("a>1", {"2", "\"2,5\"", "null"}),
             "100`a>1` cannot judge a line whose field is `\"2,5\"`; that is not a number");
+  EXPECT_EQ(filtered_values("a=true", {"true", "false"}), "10");
+  EXPECT_TRUE(filtered_values("a!=True", {"true"}).contains("write =true"));
   EXPECT_TRUE(filtered_values("a=1.1", {"\"1.10\""}).contains("cannot judge"));
   EXPECT_TRUE(filtered_values("a=2026-03-01", {"\"2026-03-01T10:00Z\""}).contains("whole day"));
 }
