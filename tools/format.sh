@@ -10,7 +10,9 @@ if [ "${1:-}" = --check ]; then
 fi
 folders=(src sim cmd tests schema cmake)
 [ $# -gt 0 ] || mapfile -t files < <(find "${folders[@]}" -name '*.cc' -o -name '*.h')
-[ $# -eq 0 ] || files=("$@")
+# clang-format takes any file for C++, and garbles a page of text.
+[ $# -eq 0 ] || mapfile -t files < <(printf '%s\n' "$@" | grep -E '\.(cc|h)$')
+[ ${#files[@]} -gt 0 ] || exit 0
 if ! $check; then
   exec clang-format-19 -i "${files[@]}"
 fi
