@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/base64.h"
 #include "serde/avro/model.h"
 #include "serde/avro/reals.h"
 #include "serde/internal/decimal.h"
@@ -156,9 +157,9 @@ class Printer {
     }
     put_member(value);
     if (!identity_) return;
-    // 1 and 1.0 may differ in whether they fit, or in their branch.
+    // Equal numbers may encode differently, like 0 and -0.0.
     const std::optional<std::string> bytes = encode_default(type, value, steps_);
-    if (bytes) out_ += fmt::format("={}:{}", bytes->size(), *bytes);
+    if (bytes) out_ += "=" + base::to_base64(*bytes);
   }
 
   void put_aliases(std::vector<std::string> aliases) {
@@ -171,8 +172,13 @@ class Printer {
 
   void put_properties(const Type& type) {
     if (type.source == nullptr) return;
-    // With the scale 2.0 it is none, though that is the number 2.
-    if (identity_ && type.logical == Logical::kDecimal) out_ += ",decimal";
+    // Other libraries see no decimal in one with the scale 2.0.
+    for (const std::string_view key : {"precision", "scale"}) {
+      if (!identity_ || type.logical != Logical::kDecimal) break;
+      const json::Value* given = type.source->find(key);
+      if (given != nullptr && given->text.find_first_of(".eE") != std::string_view::npos)
+        out_ += '~';
+    }
     put_others(*type.source,
                {"type", "name", "namespace", "doc", "fields", "items", "values", "size", "symbols",
                 "aliases", type.kind == Kind::kEnum ? "default" : "type"});
