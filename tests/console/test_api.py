@@ -107,7 +107,8 @@ def check_topics(cluster, api):
     with api.events("/v1/topics/made/records?follow=true", "/v1/topics/missing") as events:
         expect({next(events)[:2], next(events)[:2]} == {(0, 200), (1, 404)}, "the first events")
         place = api.call("POST", "/v1/topics/made/produce", {"value": "new", "partition": 69})
-        expect(place == {"partition": 69, "offset": 0}, place)
+        expect(place == {"partition": 69, "offset": 0, "key_schema": None, "value_schema": None,
+                     "warnings": []}, place)
         page = next(page for _, _, page in events if page["items"])
         expect(values(page["items"]) == ["new"] and page["continued"], page)
     api.call("DELETE", "/v1/topics/made", status=428)

@@ -172,10 +172,8 @@ bool differs_from_default(const survey::DescribedSetting& setting) {
   const auto source = static_cast<config::Source>(setting.config_source);
   if (source == config::Source::kDefault) return false;
   const config::Key* key = config::find_key(config::Scope::kTopic, setting.name);
-  if (key == nullptr || key->default_text() != setting.value) return true;
-  // An override back to the default differs from what other topics get.
-  return source == config::Source::kTopic && setting.synonyms.size() > 1 &&
-         setting.synonyms[1].value != setting.value;
+  // A topic's override counts with any value, since it no longer follows the brokers.
+  return source == config::Source::kTopic || key == nullptr || key->default_text() != setting.value;
 }
 
 // Rates need two looks, so the second one comes soon.
