@@ -184,3 +184,6 @@ SELECT count(*) FROM bets b JOIN bets b2 ON b.price = CAST(b2.stake AS TEXT);
 SELECT count(*) FROM payments p JOIN payments p2 ON p.amount = CAST(p2.fee AS TEXT);  -- as text
 SELECT b.player FROM bets b GROUP BY 1 HAVING sum(b.stake) > '5';  -- compared with text
 SELECT round(b.cents, -2) FROM bets b ORDER BY b.id;
+SELECT (b.stake * 2) || ' EUR', CAST(round(b.odds, 2) AS TEXT) FROM bets b ORDER BY b.id;
+SELECT CAST(sum(p.amount) AS TEXT), CAST(sum(p.coins) AS TEXT) FROM payments p GROUP BY p.player
+  ORDER BY p.player;

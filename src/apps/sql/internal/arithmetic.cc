@@ -58,7 +58,9 @@ void Arithmetic::give(sqlite3_context* result, Form form, const Number& number) 
       forms_.give(result, form, {.kind = Kind::kReal, .real = number.real});
     return;
   }
-  const std::string text = number.exact.text(number.type == Number::Type::kInteger ? 0 : 1);
+  const int scale =
+      number.type == Number::Type::kDecimal ? std::clamp(number.exact.places(), 1, kScaleMax) : 1;
+  const std::string text = number.exact.text(number.type == Number::Type::kInteger ? 0 : scale);
   const Kind kind = number.type == Number::Type::kFraction ? Kind::kFraction : Kind::kDecimal;
   forms_.give(result, form, Typed::number(text, kind));
 }
@@ -71,10 +73,10 @@ Number Arithmetic::divided(const Number& left, char operation, const Number& rig
       std::exchange(at_first_remainder, {})();
     return {type, left.exact.quotient_to_round(right.exact, 0).rounded(0, Rounding::kTowardZero)};
   }
-  if (auto exact = left.exact.exact_quotient(right.exact)) return {type, *std::move(exact)};
   if (operation >= kDivideToRound) {
     return {type, left.exact.quotient_to_round(right.exact, operation - kDivideToRound)};
   }
+  if (auto exact = left.exact.exact_quotient(right.exact)) return {type, *std::move(exact)};
   const double real = left.exact.nearest_quotient(right.exact);
   if (type == Number::Type::kDecimal || std::abs(real) >= 0x1p52) {
     forms_.warn({.kind = Kind::kReal, .real = real},
@@ -130,7 +132,7 @@ void Arithmetic::give_short(const Call& call, const ShortNumber& number) {
   forms_.give(call.result, form_in(call),
               number.type == Number::Type::kInteger
                   ? Typed{.kind = Kind::kInteger, .integer = number.exact.units}
-                  : Typed{kind, number.exact.text(letters)});
+                  : Typed{kind, number.exact.text(letters, kind == Kind::kFraction)});
 }
 
 // --- The functions: each takes a form, a loose value and more, none of them NULL -----------------
@@ -244,6 +246,14 @@ Result<void> Arithmetic::install() {
   TRY(define("moldau_abs", 2, &Arithmetic::absolute));
   TRY(define("moldau_real", 2, &Arithmetic::cast_to_real));
   TRY(define("moldau_decimal", -1, &Arithmetic::cast_to_decimal));
+  // It gets the arguments of a call that has given NULL.
+  TRY(functions_->define("moldau_undefined", -1, [this](const Call& call) -> Result<void> {
+    if (call.arguments.empty() || call.has_null()) return {};
+    functions_->warn("undefined",
+                     "a root, logarithm, power or arc is NULL where it has no value, as sqrt(-1) "
+                     "and ln(0) are; leave such rows out with WHERE or CASE");
+    return {};
+  }));
   return forms_.install();
 }
 

@@ -39,7 +39,15 @@ std::optional<Decimal> Decimal::of(const Digits& digits) {
   units = units.is_zero() ? Units(word) : units * factor + word;
   if (digits.negative) units = -units;
   const auto places = static_cast<int>(digits.count() - digits.magnitude);
-  return Decimal(with_zeros(std::move(units), -places), std::max(places, 0));
+  const int scale = std::max(places, digits.scale());
+  return Decimal(with_zeros(std::move(units), scale - places), scale);
+}
+
+Decimal Decimal::with_scale(int places_min) const {
+  Decimal found(with_zeros(units_, places_min - places_), std::max(places_, places_min));
+  for (; found.places_ > places_min && integer_modulus(found.units_, 10U) == 0; --found.places_)
+    found.units_ /= 10U;
+  return found;
 }
 
 bool Decimal::is_within_limit() const {
@@ -104,7 +112,8 @@ std::optional<Decimal> Decimal::exact_quotient(const Decimal& divisor) const {
   for (; integer_modulus(rest, 5U) == 0; ++fives) rest /= 5U;
   if (rest != 1 && units_ % rest != 0) return std::nullopt;
   const int zeros = std::max({twos, fives, divisor.places_ - places_});
-  return Decimal(with_zeros(units_, zeros) / divisor.units_, places_ + zeros - divisor.places_);
+  return Decimal(with_zeros(units_, zeros) / divisor.units_, places_ + zeros - divisor.places_)
+      .with_scale(0);
 }
 
 // One more digit decides a half, and another stands for all that follow it.

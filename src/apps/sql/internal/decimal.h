@@ -26,9 +26,11 @@ class Decimal {
   [[nodiscard]] static std::optional<Decimal> of(const Digits& digits);
 
   [[nodiscard]] int sign() const { return units_.sign(); }
+  [[nodiscard]] int places() const { return places_; }
   [[nodiscard]] bool is_within_limit() const;
   // With no zeros at its end but those that fill `places_min`.
   [[nodiscard]] std::string text(int places_min) const;
+  [[nodiscard]] Decimal with_scale(int places_min) const;
   [[nodiscard]] double nearest() const;
   [[nodiscard]] Decimal rounded(int places, Rounding rounding) const;
 

@@ -77,6 +77,15 @@ Digits Digits::of(std::string_view text) {
   return found;
 }
 
+int Digits::scale() const {
+  const std::size_t point = text.find('.');
+  if (point == text.npos) return 0;
+  std::string_view rest = text.substr(point + 1);
+  const std::int64_t places = std::ssize(take_digits(rest));
+  return static_cast<int>(
+      std::clamp<std::int64_t>(places - take_exponent(rest).value_or(0), 0, kScaleMax));
+}
+
 bool Digits::fits_double() const {
   return count() <= kDoubleDigits &&
          std::abs(magnitude) < -std::numeric_limits<double>::min_exponent10;

@@ -12,6 +12,8 @@ namespace moldau::sql::internal {
 inline constexpr std::int64_t kDoubleDigits = 15;
 // A double holds each integer up to this one.
 inline constexpr std::int64_t kDoubleIntegerMax = std::int64_t{1} << 53;
+// Beyond so many places, a computed decimal keeps no zeros at its end.
+inline constexpr int kScaleMax = 38;
 
 struct Digits {
   std::string_view text;  // without white space and +
@@ -28,6 +30,8 @@ struct Digits {
 
   [[nodiscard]] std::int64_t count() const { return std::ssize(high) + std::ssize(low); }
   [[nodiscard]] bool is_whole() const { return count() <= magnitude; }
+  // Behind the point, with the zeros at their end; no more than kScaleMax.
+  [[nodiscard]] int scale() const;
   [[nodiscard]] bool fits_double() const;
   // Whether its fraction is a half or more.
   [[nodiscard]] bool rounds_away() const;

@@ -69,9 +69,9 @@ TEST(Rewrite, KeepsWhatIsOnlyCopied) {
 TEST(Rewrite, ComputesDecimalsExactly) {
   expect_exactly({
       {"sum(a), sum(c), sum(s), total(c), avg(c) FROM v",
-       "0.0|3.000000000000000003|20.0|3.000000000000000003|1.000000000000000001"},
+       "0.00|3.000000000000000003|20.00|3.000000000000000003|1.000000000000000001"},
       {"c * c, c - 1, -a, abs(a - 1), a / 8, CAST(s * 100 AS INTEGER) FROM v LIMIT 1",
-       "1.000000000000000004000000000000000004|0.000000000000000002|-0.1|0.9|0.0125|1999"},
+       "1.000000000000000004000000000000000004|0.000000000000000002|-0.10|0.90|0.0125|1999"},
       {"2.55 % 1, -2.55 % 1, mod(7, 2), 0.1 + .2 = 3e-1, 1.0 / 3",
        "0.55|-0.55|1.0|1|0.3333333333333333"},
       {"round(1.005, 2), round(-2.5), round(1250, -2), floor(-0.1), trunc(-1.9)",
@@ -80,7 +80,12 @@ TEST(Rewrite, ComputesDecimalsExactly) {
        "2.0|0.03333333333333333333|-0.017"},
       {"CAST(3.825 AS DECIMAL(10, 2)), CAST('7.5' AS NUMERIC(10, 2))", "3.83|7.50"},
       {"printf('%s %% %.1f', a, a + 0.05) FROM v LIMIT 1", "0.10 % 0.2"},
-      {"sum(a) OVER (ORDER BY n ROWS 1 PRECEDING) FROM v", "0.1;0.3;-0.1"},
+      {"sum(a) OVER (ORDER BY n ROWS 1 PRECEDING) FROM v", "0.10;0.30;-0.10"},
+      {"(a * 2) || ' EUR', CAST(a * a AS TEXT), round(a * a * 10, 3), mod(a, 1), a / 1 FROM v "
+       "LIMIT 1",
+       "0.20 EUR|0.0100|0.100|0.10|0.1"},
+      {"median(a), percentile_disc(a, 1), round(avg(a), 3) FROM v", "0.10|0.20|0.000"},
+      {"sqrt(4), sqrt(NULL), pow(2, NULL)", "2.0|NULL|NULL"},
       {"sum(CAST(a AS REAL)), round(avg(a * a), 3) FROM v", "0.0|0.047"},
       {"sum(id), max(id) + 1, percentile_disc(id, 0.5) FROM v",
        "27670116110564327418|9223372036854775808|9223372036854775806"},
@@ -187,7 +192,7 @@ TEST(Rewrite, KeepsIndexesAndLookups) {
 TEST(Rewrite, ComputesALongChainExactly) {
   std::string sum = "a";
   for (int i = 1; i < 200; ++i) sum += " + a";
-  EXPECT_EQ(from_ledger(sum + " FROM v"), "20.0;40.0;-60.0");
+  EXPECT_EQ(from_ledger(sum + " FROM v"), "20.00;40.00;-60.00");
 }
 
 TEST(Rewrite, ReadsTheTextThatSqliteReads) {
@@ -206,6 +211,8 @@ TEST(Rewrite, WarnsOfAllElse) {
   for (const auto& [sql, part] : QueriesAndRows{
            {"sqrt(a)", "goes into sqrt() as a double"},
            {"stddev(id)", "goes into stddev()"},
+           {"ln(n)", "where it has no value"},
+           {"pow(-8, 0.5)", "where it has no value"},
            {"ln(s)", "goes into ln()"},
            {"CAST(c AS REAL)", "loses digits"},
            {"exp(at)", "as text, not as a time"},

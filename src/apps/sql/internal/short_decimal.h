@@ -99,12 +99,12 @@ struct ShortDecimal {
     return result;
   }
 
-  // As Decimal::text(1), within `letters`.
-  [[nodiscard]] std::string_view text(Letters& letters) const {
+  // With at least one place, within `letters`.
+  [[nodiscard]] std::string_view text(Letters& letters, bool shortest) const {
     auto size = static_cast<std::uint64_t>(units);
     if (units < 0) size = 0 - size;
     int left = places;
-    for (; left > 0 && size % 10 == 0; --left) size /= 10;
+    for (; shortest && left > 0 && size % 10 == 0; --left) size /= 10;
     char* at = letters.end();
     if (left == 0) *--at = '0';
     for (; left >= 0 || size > 0; --left, size /= 10) {

@@ -131,6 +131,7 @@ class Percentile {
     }
     ++what_->budget->held;
     values_.push_back(double_of(value));
+    if (!value.is_integer()) scale_ = std::max(scale_, Digits{.text = value.text}.scale());
     if (std::optional<Decimal> exact = unless_spelled(value)) {
       long_.push_back({values_.back(), *std::move(exact)});
       what_->budget->held += kLongNumberCost;
@@ -173,6 +174,7 @@ class Percentile {
       found.exact += (above.exact - found.exact) * (place - below);
       if (above.is_real()) found = above;
     }
+    found.exact = found.exact.with_scale(scale_);
     found.real = found.nearest();
     if (!found.is_real()) found.type = what_->discrete ? type_ : std::max(type_, found.type);
     what_->arithmetic->give(result, what_->form, found);
@@ -239,6 +241,7 @@ class Percentile {
   std::vector<double> values_;
   std::vector<LongNumber> long_;
   std::optional<double> share_;  // of Statistic::whole
+  int scale_ = 0;
   Number::Type type_ = Number::Type::kInteger;
 };
 

@@ -69,7 +69,7 @@ std::optional<Term> arithmetic_call(const TermCall& call) {
   if (call.name == "trunc") return rounded_term(first, zero, Rounding::kTowardZero);
   if (is_named(call, {"ceil", "ceiling"})) return rounded_term(first, zero, Rounding::kUp);
   if (call.name == "mod")
-    return computed_term(computed_term(first, '%', last), '*', Term::literal("1.0"));
+    return computed_term(computed_term(first, '%', last), '+', Term::literal("0.0"));
   if (!is_named(call, {"sum", "total", "avg", "median", "percentile", "percentile_cont",
                        "percentile_disc"})) {
     return std::nullopt;
@@ -272,9 +272,14 @@ Term called_term(const TermCall& call) {
       if (std::optional<Term> term = known(call)) return *std::move(term);
     }
   }
-  return Term::plain(call_text(call.name, call, [&](const Term& one, std::size_t) {
-    return one.inexact(call.name + "()");
-  }));
+  const auto spell = [&](const Term& one, std::size_t) { return one.inexact(call.name + "()"); };
+  const std::string sql = call_text(call.name, call, spell);
+  if (!is_named(call, {"sqrt", "ln", "log", "log2", "log10", "pow", "power", "acos", "asin",
+                       "acosh", "atanh"})) {
+    return Term::plain(sql);
+  }
+  return Term::plain(
+      fmt::format("coalesce({}, {})", sql, call_text("moldau_undefined", call, spell)));
 }
 
 }  // namespace moldau::sql::internal
