@@ -62,6 +62,7 @@ bool has_cr_line_ends(std::string_view line) {
 bool is_inside_quotes(std::string_view line, std::size_t at) {
   // Further on, a single quote is more often an apostrophe.
   const char quote = line.starts_with('\'') ? '\'' : '"';
+  if (!line.substr(0, at).contains(quote)) return false;
   bool inside = false;
   for (std::size_t i = 0; i < at; ++i) {
     if (line[i] == quote) inside = !inside;

@@ -136,7 +136,9 @@ rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
       if (const auto encoded = encode(*record); !encoded) {
         co_return client::fail(ClientErrorKind::kUsage, input->place() + ": " + encoded.error());
       }
-      for (const std::string& text : target_warnings(*record)) warn(input->place(), text);
+      if (target_.cares_for_content() || record->saved || record->record.timestamp != now_) {
+        for (const std::string& text : target_warnings(*record)) warn(input->place(), text);
+      }
       count(*record);
       // Most records need no coroutine of their own.
       if (try_send(*record)) continue;

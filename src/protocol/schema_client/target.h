@@ -38,6 +38,11 @@ struct Target {
   bool has_value_subject = false;
   bool registry_away = false;  // so the topic may have those subjects all the same
 
+  // False if no key or value can bring a refusal or a warning.
+  [[nodiscard]] bool cares_for_content() const {
+    return compacted || demands_key_schema || demands_value_schema || has_key_subject ||
+           has_value_subject;
+  }
   // Why the topic is sure to refuse the record, whatever its size and time.
   [[nodiscard]] std::optional<std::string> refusal(const record::NewRecord& record) const;
   [[nodiscard]] bool has_expired(base::Timestamp timestamp, base::Timestamp now) const;
