@@ -100,7 +100,7 @@ def test_refusals_are_found_without_describe_configs(folder):
         expect_equal(cluster[1].metric('moldau_audit_entries_total{kind="denial"}'), 0)
 
 
-@guards("copies")
+@guards("copies", short=True)
 def test_decoded_lines_become_the_same_records(folder):
     with registry_cluster(folder) as cluster:
         old = register(cluster[1], "a", avro("Deposit"))

@@ -26,8 +26,15 @@ std::string warnings_of(const std::string& sql) {
   return all;
 }
 
+void expect_doubts(std::initializer_list<std::pair<const char*, const char*>> cases) {
+  for (const auto& [sql, part] : cases) {
+    const std::string said = warnings_of(sql);
+    EXPECT_TRUE(said.starts_with("warning: ") && said.contains(part)) << sql << ": " << said;
+  }
+}
+
 TEST(Doubts, AreRaisedForWhatMisleads) {
-  const std::initializer_list<std::pair<const char*, const char*>> cases{
+  expect_doubts({
       {R"(SELECT sum("amount") FROM t)", R"("amount" is no column)"},
       {"SELECT value ->> 'nmae' FROM t", "has the field 'nmae'"},
       {"SELECT value ->> 'twice' FROM t", "more than once"},
@@ -71,6 +78,11 @@ TEST(Doubts, AreRaisedForWhatMisleads) {
       {"WITH m AS MATERIALIZED (SELECT value ->> 's' AS s FROM t) SELECT s < 5 FROM m",
        "holds text"},
       {"SELECT avg(value ->> 'name') FROM t", "text that is no number"},
+  });
+}
+
+TEST(Doubts, AreRaisedWhereOtherDialectsDiffer) {
+  expect_doubts({
       {"SELECT sum(value ->> 'n') / count(*) FROM t", "drops the fraction"},
       {"SELECT value ->> 's' / 2 FROM t", "drops the fraction"},
       {"SELECT 101 * sum(CASE WHEN key = '9' THEN 1 ELSE 0 END) / count(*) FROM t", "fraction"},
@@ -105,11 +117,7 @@ TEST(Doubts, AreRaisedForWhatMisleads) {
       {"SELECT key || offset + 1 FROM t", "|| before arithmetic"},
       {"SELECT CAST(key AS STRING) FROM t", "no type STRING"},
       {"SELECT 1 FROM t WHERE value ->> 'name'", "stands for a condition"},
-  };
-  for (const auto& [sql, part] : cases) {
-    const std::string said = warnings_of(sql);
-    EXPECT_TRUE(said.starts_with("warning: ") && said.contains(part)) << sql << ": " << said;
-  }
+  });
 }
 
 TEST(Doubts, AreNotRaisedForWhatIsRight) {

@@ -1,10 +1,10 @@
 #include "serde/avro/branches.h"
 
 #include <algorithm>
-#include <functional>
 #include <set>
 #include <vector>
 
+#include "base/hash.h"
 #include "serde/avro/logical.h"
 #include "serde/avro/reals.h"
 #include "serde/internal/decimal.h"
@@ -177,7 +177,9 @@ std::optional<std::size_t> branch_named_by(const Type& of_union, const json::Val
 void mark_contested(Model& model) {
   for (const auto& type : model.types) {
     for (const Field& field : type->fields) {
-      type->fields_hash += std::hash<std::string_view>()(field.name);
+      base::Fnv64 hash;
+      hash.add(std::string_view(field.name));
+      type->fields_hash += hash.value();
     }
   }
   for (const auto& type : model.types) {
