@@ -71,9 +71,9 @@ std::string_view LaterNames::name_of(const pb::EnumValueDescriptor& written) {
 }
 
 void LaterNames::warn_of_unknown(const Member& member) {
-  reading_->warn(fmt::format(
-      "a record has the field {}, which its own schema lacks; decode() leaves it in @unknown",
-      member.name));
+  reading_->warn(
+      fmt::format("a record has the field {}, which its own schema lacks; decode() leaves it out",
+                  member.name));
 }
 
 }  // namespace moldau::serde::protobuf

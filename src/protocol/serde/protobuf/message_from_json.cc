@@ -147,8 +147,9 @@ Result<void> put_duration(std::string_view text, std::string& out) {
   return {};
 }
 
-// The scale is the number of digits after the point, as written.
-Result<void> put_decimal(const json::Value& value, std::string& out) {
+// The scale is the number of digits after the point, as written. A precision other than 0 grows to
+// the number of digits, since Java rounds a value to it.
+Result<void> put_decimal(const json::Value& value, std::uint32_t precision, std::string& out) {
   const std::size_t point = value.text.find('.');
   std::int64_t scale =
       point == std::string_view::npos ? 0 : std::ssize(value.text.substr(point + 1));
@@ -159,7 +160,13 @@ Result<void> put_decimal(const json::Value& value, std::string& out) {
       .logical = avro::Logical::kDecimal,
       .scale = static_cast<int>(std::clamp<std::int64_t>(scale, 0, avro::kPrecisionMax)),
       .precision = 2 * avro::kPrecisionMax};
-  put_sized(out, 1, TRY(avro::parse_binary(type, value)));
+  const std::string unscaled = TRY(avro::parse_binary(type, value));
+  put_sized(out, 1, unscaled);
+  if (precision != 0) {
+    std::string printed;
+    avro::append_binary(printed, type, unscaled);
+    put_unless_zero(out, 2, std::max(precision, digits_in(printed)));
+  }
   put_unless_zero(out, 3, type.scale);
   return {};
 }
@@ -171,6 +178,7 @@ struct GivenField {
   const Field* field = nullptr;
   const json::Value* value = nullptr;
   std::optional<std::string> bytes = {};  // stand for the value
+  std::uint32_t precision = 0;            // of its decimals
 };
 using GivenFields = std::map<int, GivenField>;
 
@@ -201,7 +209,7 @@ class MessageWriter {
     if (value.is(JsonKind::kObject)) return object(type, value, out);
     if (shape == Shape::kTimestamp) return put_timestamp(value.text, out);
     if (shape == Shape::kDuration) return put_duration(value.text, out);
-    if (shape == Shape::kDecimal) return put_decimal(value, out);
+    if (shape == Shape::kDecimal) return put_decimal(value, precision_, out);
     return wrong_kind("an object", value);
   }
 
@@ -244,8 +252,13 @@ class MessageWriter {
     if (oneof != nullptr && !oneofs.insert(oneof).second) {
       return refuse("Another field of the oneof {} is set already.", oneof->name());
     }
-    if (!given.bytes) return whole_field(*given.field, *given.value, out);
-    out += *given.bytes;
+    if (given.bytes) {
+      out += *given.bytes;
+      return {};
+    }
+    const std::uint32_t outer = std::exchange(precision_, given.precision);
+    TRY(whole_field(*given.field, *given.value, out));
+    precision_ = outer;
     return {};
   }
 
@@ -257,6 +270,7 @@ class MessageWriter {
       return refuse("The message has the type {}, not {}.", type.full_name(), cited(note.text));
     }
     if (note.key == kUnsetMember) return drop_unset(type, note, fields);
+    if (note.key == kPrecisionMember) return take_precisions(type, note, fields);
     if (note.key != kExactMember && note.key != kUnknownMember) {
       return refuse("The message {} has no such field.", type.name());
     }
@@ -268,6 +282,19 @@ class MessageWriter {
       if (fields.contains(number)) return refuse("The record has field {} by name too.", number);
     }
     unknown = *bytes;
+    return {};
+  }
+
+  Result<void> take_precisions(const pb::Descriptor& type, const json::Value& note,
+                               GivenFields& fields) {
+    if (!note.is(JsonKind::kObject)) return wrong_kind("an object", note);
+    for (const json::Value& one : note.items) {
+      const auto precision = whole_text_as<std::uint32_t>(one.text == kOwnDigits ? "1" : one.text);
+      if (!precision) return refuse("{} is no precision.", cited(one.text));
+      const Field* field = field_named(types_, type, one.key);
+      const auto given = field != nullptr ? fields.find(field->number()) : fields.end();
+      if (given != fields.end()) given->second.precision = *precision;
+    }
     return {};
   }
 
@@ -381,6 +408,7 @@ class MessageWriter {
 
   const Types& types_;
   std::size_t exact_json_bytes_ = 0;
+  std::uint32_t precision_ = 0;  // of the current field
 };
 
 }  // namespace

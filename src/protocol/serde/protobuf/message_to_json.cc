@@ -2,6 +2,7 @@
 #include <bit>
 #include <cmath>
 #include <iterator>
+#include <optional>
 #include <set>
 #include <span>
 #include <utility>
@@ -86,13 +87,35 @@ bool is_shortest(std::string_view number) {
   return number[0] != (static_cast<signed char>(number[1]) < 0 ? '\xff' : '\0');
 }
 
+// Of the decimals in one field.
+struct Precisions {
+  std::optional<std::uint32_t> first;
+  bool are_digits = true;
+  bool are_equal = true;
+
+  void add(std::uint32_t precision, std::uint32_t digits) {
+    if (!first) first = precision;
+    are_digits = are_digits && precision == digits;
+    are_equal = are_equal && precision == first && (precision == 0 || precision >= digits);
+  }
+  [[nodiscard]] bool any() const { return first.value_or(0) != 0 || !are_equal; }
+};
+
+struct CopyNotes {
+  std::string exact;
+  std::string precisions;
+};
+
 class JsonWriter {
  public:
-  JsonWriter(const Types& types, std::string& out, std::size_t bytes_max, LaterNames* later)
-      : types_(types), later_(later), out_(out), end_max_(out.size() + bytes_max) {}
+  JsonWriter(const Types& types, std::string& out, std::size_t bytes_max, JsonUse use,
+             LaterNames* later)
+      : types_(types), use_(use), later_(later), out_(out), end_max_(out.size() + bytes_max) {}
 
   [[nodiscard]] bool overflows() const { return out_.size() + skipped_ > end_max_; }
-  [[nodiscard]] bool is_inexact() const { return inexact_; }
+  [[nodiscard]] bool is_inexact() const {
+    return use_ == JsonUse::kCopy && (inexact_ || precisions_.any());
+  }
 
   void message(const pb::Descriptor& type, Occurrences parts) {
     if (overflows()) return;
@@ -102,7 +125,7 @@ class JsonWriter {
       return;
     }
     const bool outer = std::exchange(inexact_, false);
-    std::string exact;
+    CopyNotes notes;
     std::string unset;
     out_ += '{';
     const auto put = [&](std::string_view name, const Field& field, Occurrences own) {
@@ -114,7 +137,7 @@ class JsonWriter {
         unset.append(unset.empty() ? "[\"" : ",\"").append(name) += '"';
       }
       member(name);
-      member_value(field, own, exact);
+      member_value(field, own, notes);
     };
     if (later_ != nullptr) later_members(type, values, put);
     for (int i = 0; later_ == nullptr && i < type.field_count(); ++i) {
@@ -127,14 +150,18 @@ class JsonWriter {
       const Field& field = *field_numbered(type, own.front().number, *types_.pool);
       if (!field.is_extension()) continue;
       member("[" + field.full_name() + "]");
-      member_value(field, own, exact);
+      member_value(field, own, notes);
     }
     if (!unset.empty()) {
       member(kUnsetMember);
       out_.append(unset) += ']';
     }
-    bytes_member(kExactMember, exact);
-    bytes_member(kUnknownMember, values.unknown());
+    if (!notes.precisions.empty()) {
+      member(kPrecisionMember);
+      out_.append(notes.precisions) += '}';
+    }
+    bytes_member(kExactMember, notes.exact);
+    if (use_ == JsonUse::kCopy) bytes_member(kUnknownMember, values.unknown());
     out_ += '}';
     inexact_ = outer;
   }
@@ -172,10 +199,20 @@ class JsonWriter {
     json::append_string(out_, base::to_base64(bytes));
   }
 
-  void member_value(const Field& field, Occurrences values, std::string& exact) {
+  void member_value(const Field& field, Occurrences values, CopyNotes& notes) {
+    if (use_ == JsonUse::kQuery) return whole_field(field, values);
+    const Precisions outer = std::exchange(precisions_, {});
     whole_field(field, values);
-    if (!std::exchange(inexact_, false)) return;
-    for (const WireField& value : values) put_field(exact, value);
+    const Precisions own = std::exchange(precisions_, outer);
+    if (std::exchange(inexact_, false) || (!own.are_digits && !own.are_equal)) {
+      for (const WireField& value : values) put_field(notes.exact, value);
+    } else if (own.any()) {
+      notes.precisions +=
+          fmt::format("{}\"{}\":{}", notes.precisions.empty() ? '{' : ',',
+                      field.is_extension() ? "[" + field.full_name() + "]" : field.name(),
+                      own.are_digits ? fmt::format("\"{}\"", kOwnDigits)
+                                     : std::to_string(own.first.value_or(0)));
+    }
   }
 
   void whole_field(const Field& field, Occurrences values) {
@@ -303,9 +340,11 @@ class JsonWriter {
     }
     if (shape == Shape::kDecimal) {
       const std::string_view unscaled = values.last(1).bytes;
+      const std::size_t begin = out_.size();
       if (!decimal(unscaled, static_cast<std::int32_t>(values.last(3).bits))) return false;
-      const bool has_precision = values.last(2).bits != 0;
-      if (has_precision || !is_shortest(unscaled)) inexact_ = true;
+      precisions_.add(static_cast<std::uint32_t>(values.last(2).bits),
+                      digits_in(std::string_view(out_).substr(begin)));
+      if (!is_shortest(unscaled)) inexact_ = true;
       return true;
     }
     const auto seconds = static_cast<std::int64_t>(values.last(1).bits);
@@ -347,14 +386,23 @@ class JsonWriter {
   }
 
   const Types& types_;
+  JsonUse use_;
   LaterNames* later_;  // may be null
   std::string& out_;
   std::size_t end_max_;
   std::size_t skipped_ = 0;  // fields that were not set; they take time too
   bool inexact_ = false;     // the JSON of the current field would be encoded as another value
+  Precisions precisions_;    // of the current field
 };
 
 }  // namespace
+
+std::uint32_t digits_in(std::string_view decimal) {
+  const std::size_t first = decimal.find_first_of("123456789");
+  if (first == std::string_view::npos) return 1;
+  decimal.remove_prefix(first);
+  return static_cast<std::uint32_t>(decimal.size() - (decimal.contains('.') ? 1 : 0));
+}
 
 bool has_names_of(const Types& types, const pb::Descriptor& other, const pb::Descriptor& type,
                   std::string_view bytes) {
@@ -369,10 +417,10 @@ bool has_names_of(const Types& types, const pb::Descriptor& other, const pb::Des
 }
 
 Result<void> append_json(const Types& types, const pb::Descriptor& type, std::string_view bytes,
-                         std::string& out, LaterNames* later) {
+                         std::string& out, JsonUse use, LaterNames* later) {
   const std::size_t begin = out.size();
   const std::size_t bytes_max = kJsonBytesBase + kJsonBytesPerByte * bytes.size();
-  JsonWriter writer(types, out, bytes_max, later);
+  JsonWriter writer(types, out, bytes_max, use, later);
   const WireField whole{.bytes = bytes};
   writer.message(type, {&whole, 1});
   if (!writer.overflows() && !writer.is_inexact()) return {};

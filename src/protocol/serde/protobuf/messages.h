@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <google/protobuf/descriptor.h>
 #include <map>
 #include <string>
@@ -24,8 +25,14 @@ inline constexpr std::string_view kTypeMember = "@type";
 inline constexpr std::string_view kUnsetMember = "@unset";  // names of fields that show a default
 inline constexpr std::string_view kExactMember = "@exact";  // fields that JSON holds only in part
 inline constexpr std::string_view kUnknownMember = "@unknown";  // fields that the schema lacks
+// For each field of decimals, a number or kOwnDigits. It tells nothing of a value that is hidden.
+inline constexpr std::string_view kPrecisionMember = "@precision";
+inline constexpr std::string_view kOwnDigits = "digits";  // each has its own count, as from Java
 
 class LaterNames;
+
+// A query may hide a field, and encodes nothing again. It gets no member that holds fields' bytes.
+enum class JsonUse : std::uint8_t { kCopy, kQuery };
 
 // The types of one schema.
 struct Types {
@@ -42,7 +49,9 @@ struct Types {
 // `bytes` have passed check_message().
 [[nodiscard]] Result<void> append_json(const Types& types, const pb::Descriptor& type,
                                        std::string_view bytes, std::string& out,
-                                       LaterNames* later = nullptr);
+                                       JsonUse use = JsonUse::kCopy, LaterNames* later = nullptr);
+// Of a printed decimal, without its leading zeros. At least 1.
+[[nodiscard]] std::uint32_t digits_in(std::string_view decimal);
 // Whether `other` has a field for each one that append_json() writes.
 [[nodiscard]] bool has_names_of(const Types& types, const pb::Descriptor& other,
                                 const pb::Descriptor& type, std::string_view bytes);

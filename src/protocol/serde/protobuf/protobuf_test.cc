@@ -444,6 +444,25 @@ TEST(ProtobufRecords, KeepWhatJsonCannotHoldUnlessTheValueIsChanged) {
   EXPECT_TRUE(encoded(*schema, R"({"@type":"B"})", "A").contains("has the type A, not"));
 }
 
+TEST(ProtobufRecords, KeepThePrecisionOfADecimalWithoutRepeatingItsValue) {
+  const SchemaPtr schema = proto(
+      "import 'confluent/type/decimal.proto'; message A { repeated confluent.type.Decimal d = 1; "
+      "}");
+  const auto with = [&](const std::string& first, const std::string& second) {
+    return encoded(*schema, R"({"d":[{"value":"MDk=","scale":2,"precision":)" + first +
+                                R"(},{"value":"/w==","scale":2,"precision":)" + second + "}]}");
+  };
+  const std::string head = R"({"d":[123.45,-0.01],"@precision":{"d":)";
+  EXPECT_EQ(decoded(*schema, with("5", "1")), head + R"("digits"}})");
+  EXPECT_EQ(decoded(*schema, with("9", "9")), head + "9}}");
+  EXPECT_EQ(encoded(*schema, head + "3}}"), with("5", "3"));
+  for (const char* first : {"0", "1", "5", "9"}) {
+    for (const char* second : {"0", "1", "5", "9"}) {
+      EXPECT_EQ(encoded(*schema, decoded(*schema, with(first, second))), with(first, second));
+    }
+  }
+}
+
 TEST(ProtobufRecords, ShowFarTimesWithTheirNanoseconds) {
   const SchemaPtr schema = proto(std::string(kBet));
   const std::string placed = R"("placed":"0001-01-01T00:00:00.000000001Z")";
