@@ -42,6 +42,22 @@ def test_sql_reads_by_the_latest_version_of_the_likeliest_subject(folder):
         expect_sum(cluster, "copy", "amount", 8)
         ok(node, "DELETE", "/subjects/bets-value/versions/1")
         expect_sum(cluster, "bets", "amount", 8)
+        put(cluster, "anew", framed(register(node, "far-value", record("a")), b"\x0e"))
+        register(node, "far-value", record("b", "a"))
+        register(node, "anew-value", record("b"))
+        expect_sum(cluster, "anew", "b", 7, warning="anew-value lacks their schema")
+
+        def add_message(field):
+            text = f"syntax = 'proto3'; message M {{ int64 {field} = 1; }}"
+            return ok(node, "POST", "/subjects/p-value/versions",
+                      {"schemaType": "PROTOBUF", "schema": text})["id"]
+
+        put(cluster, "p", framed(add_message("stake"), b"\0\x08\x07"))
+        add_message("amount")
+        expect_sum(cluster, "p", "amount", 7)
+        ok(node, "DELETE", "/subjects/p-value")
+        add_message("payout")
+        expect_sum(cluster, "p", "payout", 7, warning="their own version is deleted")
 
 
 @guards("decoding", short=True)
@@ -53,6 +69,10 @@ def test_sql_leads_through_all_branches_of_a_union_or_through_one(folder):
         put(cluster, "t", framed(entry, b"\0\x0e"), framed(entry, b"\2\x02"))
         expect_sum(cluster, "t", '$.event."a.Out".cents', 1)
         expect_sum(cluster, "t", "$.event.cents", 8, warning="does not tell these apart")
+        one = "SELECT decode(value) -> 'event' -> 'a.Out' ->> 'cents'"
+        expect_equal(cluster.run("sql", one + " FROM t", "--json").stderr, "")
+        both = one + ", decode(value) ->> '$.event.cents' FROM t"
+        expect_in("only behind a branch's name", cluster.run("sql", both, "--json").stderr)
 
 
 @guards("decoding")

@@ -61,7 +61,7 @@ rt::Task<Result<std::optional<LoadedSchema>>> LatestVersions::find(serde::Schema
     const auto places = CO_TRY(co_await load_places(registry_, path_of(name) + "/ids"));
     id = places.front().id;
   }
-  const std::int32_t latest_id = CO_TRY(co_await latest_id_after(id));
+  const std::int32_t latest_id = CO_TRY(co_await latest_id_after(id, writer->schema->format()));
   if (latest_id == id) co_return std::nullopt;
   LoadedSchema latest = CO_TRY(co_await load_schema(registry_, path_of(latest_id)));
   if (latest.schema->format() == writer->schema->format()) co_return latest;
@@ -69,7 +69,8 @@ rt::Task<Result<std::optional<LoadedSchema>>> LatestVersions::find(serde::Schema
                  fmt::format("the latest is of type {}", name_of(latest.schema->format())));
 }
 
-rt::Task<Result<std::int32_t>> LatestVersions::latest_id_after(std::int32_t id) {
+rt::Task<Result<std::int32_t>> LatestVersions::latest_id_after(std::int32_t id,
+                                                               serde::Format format) {
   const auto places = co_await load_places(registry_, path_of(id) + "/versions?deleted=true");
   if (!places) {
     // Some registries lack that route.
@@ -98,7 +99,34 @@ rt::Task<Result<std::int32_t>> LatestVersions::latest_id_after(std::int32_t id) 
     }
     chosen = own;
   }
+  if (chosen == id) co_return id;
+  const auto first = subjects.begin();
+  const std::string doubt = co_await why_unrelated(first->first, first->second, format, chosen);
+  if (doubt.empty()) co_return chosen;
+  plan_.reading.warn(fmt::format(
+      "decode() reads records of the schema with the id {} by the latest version of {}, whose "
+      "names and defaults may not be meant for them: {}",
+      id, first->first, doubt));
   co_return chosen;
+}
+
+// Empty if nothing suggests that a subject was deleted and made anew.
+rt::Task<std::string> LatestVersions::why_unrelated(std::string subject, std::int32_t version,
+                                                    serde::Format format, std::int32_t latest_id) {
+  if (strategy_of(subject, plan_.topics) == Strategy::kOtherTopic) {
+    for (const base::TopicName& topic : plan_.topics) {
+      const std::string own = topic.value() + subject.substr(subject.rfind('-'));
+      const auto latest = co_await latest_of(own);
+      if (latest && latest->id != 0 && latest->id != latest_id)
+        co_return own + " lacks their schema";
+    }
+  }
+  // An alias is meant as a renaming, but any new message begins with the number 1 again.
+  if (format != serde::Format::kProtobuf) co_return "";
+  Call call{.target = fmt::format("{}/versions/{}", subject_path(subject), version)};
+  const Result<std::string> body = co_await registry_->body_of(std::move(call));
+  if (body || body.error().kind != ErrorKind::kUnknown) co_return "";
+  co_return "their own version is deleted";
 }
 
 rt::Task<Result<LatestVersions::Latest>> LatestVersions::latest_of(std::string subject) {

@@ -45,8 +45,10 @@ class LatestVersions {
 
   rt::Task<Result<std::optional<LoadedSchema>>> find(serde::SchemaName name,
                                                      const LoadedSchema* writer);
-  rt::Task<Result<std::int32_t>> latest_id_after(std::int32_t id);
+  rt::Task<Result<std::int32_t>> latest_id_after(std::int32_t id, serde::Format format);
   rt::Task<Result<Latest>> latest_of(std::string subject);
+  rt::Task<std::string> why_unrelated(std::string subject, std::int32_t version,
+                                      serde::Format format, std::int32_t latest_id);
   rt::Task<bool> is_latest_of_a_topic(std::int32_t id);
 
   Registry* registry_;

@@ -17,6 +17,8 @@ struct Reading {
   std::set<std::string, std::less<>> names;  // the steps of the query's paths
   std::set<std::string, std::less<>> texts;  // its strings, which may be symbols of an enum
   std::set<std::string> warnings;            // that the query has yet to take
+  // Each step of a path, behind the one before it. That is empty where the text does not show it.
+  std::set<std::pair<std::string, std::string>> steps;
 
   void warn(std::string text) {
     if (warnings.size() < kReadingWarningsMax) warnings.insert(std::move(text));

@@ -52,6 +52,10 @@ TEST(Reading, AvroTakesAliasesAndDefaultsAndKeepsDroppedFields) {
                                   R"({"type":"record","name":"W","fields":[]}])");
   const std::string named = R"({"a":{"W":{}}})";
   const std::string one = R"({"a":1})";
+  const std::string two = R"({"a":1,"b":2})";
+  const std::string plain = a + R"(,{"name":"b","type":"long"})";
+  const std::string was_b = typed(R"("long","aliases":["b"])");
+  const std::string decimal = typed(R"({"type":"bytes","logicalType":"decimal","precision":2})");
   expect_readings(
       Format::kAvro, R"({"type":"record","name":"R","fields":[%]})",
       {
@@ -59,6 +63,10 @@ TEST(Reading, AvroTakesAliasesAndDefaultsAndKeepsDroppedFields) {
           {a, b, one, {"a"}, R"({"b":1,"a":1})", "renamed the field a to b"},
           {a, b + "," + typed(R"("long","default":7)"), one, {"a"}, R"({"b":1,"a":7})", "renamed"},
           {a + "," + c, c, one, {}, R"({"c":"x","a":1})", ""},
+          {plain, was_b + "," + b, two, {"a"}, R"({"a":2,"b":1})", "renamed"},
+          {was_b + "," + b, was_b + "," + b, two, {"a"}, two, ""},
+          {plain, was_b, two, {}, two, ""},
+          {decimal, typed(R"("string")"), one, {}, one, "It was a decimal"},
           {a, "", one, {"a"}, one, "has no field a"},
           {"", a, "{}", {}, "{}", "no default"},
           {a, typed(R"(["null","double"])"), one, {}, R"({"a":1.0})", ""},
@@ -81,6 +89,24 @@ TEST(Reading, AvroTakesAliasesAndDefaultsAndKeepsDroppedFields) {
       });
 }
 
+TEST(Reading, AvroBoundsTheWorkForAllSkippedFieldsTogether) {
+  const std::string head = R"({"type":"record","name":"R","fields":[)";
+  const std::string tail = R"({"name":"last","type":"long"}]})";
+  std::string fields;
+  std::string payload;
+  for (int i = 0; i < 100; ++i) {
+    fields += fmt::format(R"({{"name":"f{}","type":{{"type":"array","items":"null"}}}},)", i);
+    payload.append("\x80\x40") += '\0';  // 4096 items
+  }
+  const SchemaPtr written = checks::parsed(Format::kAvro, head + fields + tail);
+  const SchemaPtr latest = checks::parsed(Format::kAvro, head + tail);
+  Reading reading;
+  std::string out;
+  // It does not get as far as the last field, whose bytes are missing.
+  const auto read = written->reader(*latest, reading)(base::as_bytes(payload), out);
+  EXPECT_TRUE(checks::says(checks::error_of(read), "claims more values"));
+}
+
 TEST(Reading, ProtobufGoesByNumbers) {
   const std::string a = "int64 a = 1;";
   const std::string large = R"({"a":5000000000})";
@@ -90,6 +116,7 @@ TEST(Reading, ProtobufGoesByNumbers) {
           {a, "int32 b = 1; string c = 2;", large, {"b"}, R"({"b":5000000000,"c":""})", ""},
           {a, "int64 b = 1;", R"({"a":1})", {"a"}, R"({"b":1,"a":1})", "has no field a"},
           {a, "", large, {}, large, ""},
+          {a, a, R"({"a":1,"@unknown":"GgNzc24="})", {}, R"({"a":1})", ""},
           {a, "int64 a = 2;", large, {}, large, "had the number 1"},
           {a, "bool a = 1;", large, {}, large, "It was integer, and is bool"},
           {a + "M m = 2;",

@@ -8,14 +8,38 @@
 namespace moldau::sql::internal {
 namespace {
 
-void add_steps_of(std::string_view path, serde::Reading& reading) {
-  reading.names.emplace(path);
+std::vector<std::string_view> steps_in_path(std::string_view path) {
+  std::vector<std::string_view> steps;
   while (!path.empty()) {
     const bool quoted = path.starts_with('"');
     if (quoted) path.remove_prefix(1);
     const std::string_view step = path.substr(0, path.find_first_of(quoted ? "\"" : ".[]"));
-    if (!step.empty()) reading.names.emplace(step);
+    if (!step.empty()) steps.push_back(step);
     path.remove_prefix(std::min(step.size() + 1, path.size()));
+  }
+  return steps;
+}
+
+void add_steps_of(std::string_view path, serde::Reading& reading) {
+  reading.names.emplace(path);
+  for (const std::string_view step : steps_in_path(path)) reading.names.emplace(step);
+}
+
+// A chain of arrows is one path.
+void add_order_of_steps(const std::vector<Token>& tokens, serde::Reading& reading) {
+  std::string_view before;
+  for (const Token& token : tokens) {
+    if (!token.text.starts_with('\'')) {
+      if (!token.is_one_of({"->", "->>"})) before = {};
+      continue;
+    }
+    const std::string_view text = token.text.substr(1, token.text.size() - 2);
+    if (!reading.names.contains(text)) continue;
+    for (const auto step :
+         text.starts_with('$') ? steps_in_path(text.substr(1)) : std::vector{text}) {
+      reading.steps.emplace(before, step);
+      before = step;
+    }
   }
 }
 
@@ -38,6 +62,7 @@ serde::Reading reading_for(std::string_view sql, std::span<const std::string> pa
     reading.texts.emplace(text);
     if (any_string || text.starts_with('$')) add_steps_of(text, reading);
   }
+  add_order_of_steps(tokens, reading);
   return reading;
 }
 

@@ -15,6 +15,9 @@
 namespace moldau::serde::avro {
 namespace {
 
+// Each record around a value may skip it once more, to read its fields in another order.
+constexpr Steps kSkipsPerStep = 8;
+
 // Most strings are short and ASCII, for which a call costs more than the check.
 [[gnu::always_inline]] inline bool is_text(std::string_view text) {
   std::uint64_t bits = 0;
@@ -53,6 +56,7 @@ class Decoder {
 
   Result<void> run(Views& views) {
     views_ = &views;
+    skip_steps_ = kSkipsPerStep * steps_;
     starts_.reserve(64);
     View& root = views.root();
     if (root.written->kind != Kind::kBytes) return finish(viewed(root));
@@ -377,12 +381,13 @@ class Decoder {
   bool seek(const Type& record, std::size_t first, std::size_t position) {
     while (starts_.size() <= first + position) {
       const Field& field = record.fields[starts_.size() - first - 1];
-      Decoder<false> skipper({starts_.back(), end_}, nullptr, steps_);
+      Decoder<false> skipper({starts_.back(), end_}, nullptr, skip_steps_);
       if (!skipper.value(*field.type)) {
         error_ = std::move(skipper.error_);
         in_field(error_, field.name);
         return false;
       }
+      skip_steps_ = skipper.steps_;
       starts_.push_back(skipper.at_);
     }
     at_ = starts_[first + position];
@@ -409,6 +414,7 @@ class Decoder {
   Error error_;
   std::size_t parsed_bytes_ = 0;
   Steps choice_steps_ = kStepsPerText;
+  Steps skip_steps_ = 0;
   Views* views_ = nullptr;
   std::vector<const std::byte*> starts_;  // of the fields found so far, for each open record
 };

@@ -1,33 +1,68 @@
 #include "serde/avro/views.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace moldau::serde::avro {
 namespace {
 
-// For each field of the reader, the writer's. As in Java, an alias takes a field away from a new
-// one of the old name.
+// The writer's field that an alias of `field` names. A writer that has this alias too came after
+// the renaming.
+std::optional<std::size_t> position_by_alias(const Field& field, const Type& writer) {
+  const auto namesake = writer.positions.find(field.name);
+  std::set<std::string_view> past{field.name};
+  if (namesake != writer.positions.end()) {
+    for (const json::Value& alias : aliases_in(*writer.fields[namesake->second].source)) {
+      past.insert(alias.text);
+    }
+  }
+  for (const json::Value& alias : aliases_in(*field.source)) {
+    const auto found = writer.positions.find(alias.text);
+    if (found != writer.positions.end() && !past.contains(alias.text)) return found->second;
+  }
+  return std::nullopt;
+}
+
+// For each field of the reader, the writer's. As in Java, an alias takes a field away from another
+// of the old name, so fields can pass their names on or swap them.
 std::vector<std::optional<std::size_t>> written_positions(const Type& reader, const Type& writer) {
-  std::vector<std::optional<std::size_t>> positions(reader.fields.size());
-  std::vector<bool> renamed(writer.fields.size());
-  for (std::size_t i = 0; i < positions.size(); ++i) {
-    if (writer.positions.contains(reader.fields[i].name)) continue;
-    for (const json::Value& alias : aliases_in(*reader.fields[i].source)) {
-      const auto found = writer.positions.find(alias.text);
-      if (found == writer.positions.end()) continue;
-      positions[i] = found->second;
-      renamed[found->second] = true;
-      break;
+  std::vector<std::optional<std::size_t>> positions;
+  std::vector<std::size_t> claims(writer.fields.size());
+  for (const Field& field : reader.fields) {
+    if (const auto old = positions.emplace_back(position_by_alias(field, writer))) ++claims[*old];
+  }
+  // A field that no alias takes keeps its name, and so frees the one that was to get that name.
+  for (std::size_t i = 0; i < claims.size(); ++i) {
+    for (std::size_t old = i; claims[old] == 0;) {
+      const auto namesake = reader.positions.find(writer.fields[old].name);
+      if (namesake == reader.positions.end()) break;
+      ++claims[old];
+      const std::optional<std::size_t> freed = std::exchange(positions[namesake->second], old);
+      if (!freed) break;
+      old = *freed;
+      --claims[old];
     }
   }
   for (std::size_t i = 0; i < positions.size(); ++i) {
+    if (positions[i] || reader.fields[i].source->find("default") != nullptr) continue;
     const auto found = writer.positions.find(reader.fields[i].name);
-    if (found == writer.positions.end()) continue;
-    const bool has_default = reader.fields[i].source->find("default") != nullptr;
-    if (!renamed[found->second] || !has_default) positions[i] = found->second;
+    if (found != writer.positions.end()) positions[i] = found->second;
   }
   return positions;
+}
+
+// Once a query names a branch, the fields of that union's records are only behind such a name.
+void warn_of_bare_paths(const View& view, Reading& reading) {
+  for (const auto& [before, step] : reading.steps) {
+    if (!view.shown->positions.contains(step) && !view.written->positions.contains(step)) continue;
+    if (!before.empty() && std::ranges::count(view.wanted->inner, before, &Type::name) > 0)
+      continue;
+    reading.warn(fmt::format(
+        "the query names a branch of the {}, so a path finds {} there only behind a branch's name; "
+        "coalesce() of one path for each branch reads all",
+        described(*view.wanted), step));
+  }
 }
 
 }  // namespace
@@ -71,6 +106,10 @@ void Views::choose_shown(View& view) {
     return warn_of_unread(
         view, fmt::format("It was {}, and is {}.", described(written), described(*view.wanted)));
   }
+  // Avro allows this, but the bytes of a decimal mean nothing without its scale.
+  if (written.logical == Logical::kDecimal && (*found)->logical != Logical::kDecimal) {
+    return warn_of_unread(view, fmt::format("It was a decimal, and is {}.", described(**found)));
+  }
   // The others are judged by the values that they hold.
   if (written.kind <= Kind::kString || written.kind == Kind::kFixed) {
     const std::vector<Error> errors = differences(**found, written, steps_);
@@ -79,6 +118,7 @@ void Views::choose_shown(View& view) {
   view.shown = *found;
   view.branch = static_cast<std::size_t>(found - branches.begin());
   if (in_union && view.wanted->contested[view.branch]) view.naming = naming_of(view);
+  if (view.naming == Naming::kAlways) warn_of_bare_paths(view, *reading_);
 }
 
 // A path such as $.event.cents leads through every branch, and $.event.Deposit.cents through one.

@@ -69,6 +69,10 @@ void Defaults::open(Place& place) {
     }
     place.properties[name] = place_of(written.properties[name], nodes);
   }
+  // These add nothing to the output, whose size bounds the work for each object.
+  std::erase_if(place.defaults, [this](const auto& one) {
+    return one.second == nullptr && !reading_->names.contains(one.first);
+  });
   place.others = place_of(written.others, latest.others);
   place.items = place_of(written.items, latest.items);
 }
@@ -111,7 +115,7 @@ void Defaults::put(std::string& out, const json::Value& value, Place* place) {
     if (fallback != nullptr) {
       begin_item(name);
       json::append(out, *fallback);
-    } else if (reading_->names.contains(name)) {
+    } else {
       reading_->warn_of_unread(fmt::format("The default of {} depends on a choice.", name));
     }
   }
