@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <ranges>
 #include <string>
 #include <string_view>
 
 #include "base/assert.h"
 #include "serde/internal/json.h"
+#include "serde/reading.h"
 #include "serde/schema.h"
 
 namespace moldau::serde {
@@ -31,6 +33,30 @@ void try_record(const Schema& schema, std::string_view record) {
   static_cast<void>(schema.record_name(base::as_bytes(record)).has_value());
 }
 
+// The query names nothing, and then every string of the schema.
+void try_reading(const Schema& written, const Schema& latest, std::string_view record) {
+  const std::string payload = written.from_json(record, "").value_or(std::string(record));
+  Reading all;
+  const std::string source = latest.text(TextForm::kCanonical);
+  for (const auto word : std::views::split(source, '"')) {
+    all.steps.emplace("", *all.names.emplace(word.begin(), word.end()).first);
+  }
+  for (Reading reading : {Reading(), all}) {
+    std::string text;
+    if (!written.reader(latest, reading)(base::as_bytes(payload), text)) continue;
+    ASSERT(text.size() > json::kValuesMax || json::Document::parse(text, json::Source::kSchema));
+  }
+}
+
+void try_copy(const Schema& schema, std::string_view record) {
+  const auto payload = schema.from_json(record, "");
+  std::string text;
+  if (!payload || !schema.to_json(base::as_bytes(*payload), text)) return;
+  // A limit may refuse it, and a NaN has many encodings.
+  const auto copy = schema.from_json(text, "");
+  ASSERT(!copy || *copy == *payload || text.contains("NaN"));
+}
+
 void try_format(Format format, std::string_view text) {
   const auto schema = parse(format, take_line(text));
   if (!schema) return;
@@ -44,8 +70,14 @@ void try_format(Format format, std::string_view text) {
   if (const auto other = parse(format, take_line(text), {&reference, 1})) {
     static_cast<void>((*other)->cannot_read(**schema).size());
     static_cast<void>((*schema)->cannot_read(**other).size());
+    try_reading(**schema, **other, text);
+    try_reading(**other, **schema, text);
   }
+  static_cast<void>((*schema)->text(TextForm::kIdentity));
+  static_cast<void>((*schema)->unchecked());
   try_record(**schema, text);
+  try_reading(**schema, **schema, text);
+  if (format == Format::kAvro) try_copy(**schema, text);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "serde/internal/json.h"
 #include "serde/numbering.h"
+#include "serde/reading.h"
 #include "serde/schema.h"
 
 namespace {
@@ -30,12 +31,27 @@ constexpr std::string_view kFixedSchema = R"(
   extend A { repeated uint64 n = 12; }
   enum E { X = 0; Y = -1; })";
 
+constexpr std::string_view kLaterSchema = R"(
+  message A { optional A b = 1; repeated int64 a = 2; optional E e = 20 [default = Z]; }
+  enum E { Z = -1; })";
+
+void try_reading(const Schema& written, const Schema& latest, std::string_view payload) {
+  Reading reading{.names = {"a", "b", "d"}, .texts = {"Y"}};
+  std::string text;
+  if (!written.reader(latest, reading)(base::as_bytes(payload), text)) return;
+  ASSERT(text.size() > json::kValuesMax || json::Document::parse(text, json::Source::kSchema));
+}
+
 void try_record(const Schema& schema, std::string_view payload) {
   std::string text;
   if (!schema.to_json(base::as_bytes(payload), text)) return;
   ASSERT(schema.validate(base::as_bytes(payload)).has_value());
   const auto read = json::Document::parse(text, json::Source::kSchema);
   ASSERT(read.has_value() || text.size() > json::kValuesMax);
+  static_cast<void>(unclear_message(schema, base::as_bytes(payload)));
+  if (const auto copy = schema.from_json(text, {})) {
+    ASSERT(schema.validate(base::as_bytes(*copy)).has_value());
+  }
 }
 
 void try_schema(std::string_view source, const Schema& other) {
@@ -51,17 +67,28 @@ void try_schema(std::string_view source, const Schema& other) {
   ASSERT(parse(Format::kProtobuf, (*schema)->text(TextForm::kNormalized)).has_value());
   static_cast<void>(respelled(text_with_places(source)));
   static_cast<void>(other.cannot_read(**schema));
-  try_record(**schema, std::string(1, '\0'));
+  static_cast<void>((*schema)->text(TextForm::kIdentity));
+  static_cast<void>(unclear_numbering(**schema));
+  static_cast<void>(numbering_fit({.schema = schema->get(), .normalizes = true}, **schema));
+  // The first message, empty and with a field, and its second nested one.
+  using namespace std::string_view_literals;
+  for (const std::string_view payload : {"\0"sv, "\0\x0a\0"sv, "\4\0\2"sv}) {
+    try_record(**schema, payload);
+    try_reading(**schema, other, payload);
+    try_reading(other, **schema, payload);
+  }
 }
 
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   static const SchemaPtr fixed = *parse(Format::kProtobuf, kFixedSchema);
+  static const SchemaPtr later = *parse(Format::kProtobuf, kLaterSchema);
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   try_schema(input, *fixed);
   try_schema(base::to_base64(input), *fixed);
   try_record(*fixed, input);
+  try_reading(*fixed, *later, input);
   if (const auto payload = fixed->from_json(input, {})) try_record(*fixed, *payload);
   return 0;
 }
