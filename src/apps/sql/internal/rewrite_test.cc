@@ -239,6 +239,18 @@ TEST(Rewrite, WarnsOfAllElse) {
 
 // --- Beside SQLite, on values for which it is exact ----------------------------------------------
 
+// A double has no scale, so SQLite prints 0.50 as 0.5.
+std::string without_scales(const std::string& rows) {
+  std::string text;
+  for (const char one : rows + ";") {
+    const std::size_t point = text.find_last_not_of("0123456789");
+    const bool ends_fraction = one == ';' && point != text.npos && text[point] == '.';
+    while (ends_fraction && text.size() > point + 2 && text.ends_with('0')) text.pop_back();
+    text += one;
+  }
+  return text;
+}
+
 class BesideSqlite {
  public:
   BesideSqlite() : plain_(*open_database()) {
@@ -267,7 +279,7 @@ class BesideSqlite {
         rows.append(i > 0 ? "|" : before).append(null ? "NULL" : column_text(own->get(), i));
       }
     }
-    EXPECT_EQ(testing::answer(source_, sql), rows) << query;
+    EXPECT_EQ(without_scales(testing::answer(source_, sql)), rows + ";") << query;
     for (const std::string& notice : source_.notices)
       EXPECT_FALSE(notice.contains("made exact")) << query << notice;
     return true;
