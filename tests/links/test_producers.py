@@ -128,6 +128,9 @@ def test_the_records_tell_a_retry_from_a_producer_that_begins_again(folder):
                "compression.type=zstd")
         same([offer(us, stamped, "e", 0), offer(us, stamped, "h", 0)], [(NONE, 4), (NONE, 8)])
         same(us.values("orders"), list("bcdefgh"))
+        # It begins again, and its second batch arrives first.
+        same([offer(us, slow, "j", 1), offer(us, slow, "i", 0), offer(us, slow, "b", 0)],
+             [(NONE, 9), (OUT_OF_ORDER, -1), (NONE, 1)])
 
 
 @guards("running-clients")

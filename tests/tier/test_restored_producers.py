@@ -8,7 +8,8 @@ from stores import ROOT
 
 sys.path.append(str(ROOT / "tests" / "links"))
 
-from test_producers import ABORTABLE, FENCED, NONE, Producer, same, settled
+from test_producers import (ABORTABLE, FENCED, NONE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER, Producer,
+                            same, settled)
 
 
 def offset_of(site, producer, value, sequence):
@@ -55,3 +56,25 @@ def test_producers_go_on_at_a_restored_cluster(folder):
         fourth.restore(third)
         offset_of(fourth, idle, "begins again", 0)
         same(fourth.read("orders")[-1], "begins again")
+
+
+@guards("running-clients")
+def test_a_batch_that_cannot_be_compared_is_not_acknowledged(folder):
+    with Site(folder, "old") as old:
+        old.tiered("orders")
+        producer = Producer(old)
+        same([producer.send(old, value) for value in "ab"], [NONE, NONE])
+        old.tier("sync")
+        old.lose()
+    with Site(folder, "new") as new:
+        new.restore(old)
+        same(Producer(new).send(new, "c"), NONE)
+        hidden = {path: path.read_bytes() for path in new.objects("*.log")}
+        for path in hidden:
+            path.unlink()
+        same(producer.offer(new, "x", 1)["error_code"], NOT_ENOUGH_REPLICAS)
+        for path, content in hidden.items():
+            path.write_bytes(content)
+        same(offset_of(new, producer, "b", 1), 1)
+        new.run("topic", "trim", "orders", "--before", 2, "--execute")
+        same([producer.offer(new, "x", n)["error_code"] for n in (0, 1)], [OUT_OF_ORDER] * 2)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "record/reader.h"
+#include "rt/sleep.h"
 #include "rt/work.h"
 
 namespace moldau::broker {
@@ -11,6 +12,9 @@ namespace {
 
 // Of each of the two batches, unpacked.
 constexpr std::size_t kComparedBytesMax = std::size_t{32} << 20;
+// The partition's other producers wait meanwhile. The download goes on for the next attempt.
+constexpr base::Duration kNamesakePatience = std::chrono::seconds(2);
+constexpr base::Duration kNamesakePause = std::chrono::milliseconds(10);
 
 enum class Likeness : std::uint8_t { kUnknown, kSame, kOtherHeaders, kOther };
 
@@ -53,6 +57,23 @@ Likeness likeness_of(const base::SharedBytes& read, const record::StoredBatch& s
   return found;
 }
 
+// A restored log inherits its producers only with its first own batch.
+bool has_own_batches(const storage::Log& log) {
+  const base::LeaderEpoch first_own = log.options().fork.first_own;
+  return log.epoch_for_offset(log.end_offset() - 1).value_or(first_own) >= first_own;
+}
+
+rt::Task<storage::Result<storage::ReadResult>> read_namesake(rt::Loop* loop, storage::Log* log,
+                                                             base::Offset offset) {
+  const base::Instant deadline = loop->now() + kNamesakePatience;
+  for (;;) {
+    auto read = co_await log->read(
+        {.from = offset, .upto = offset + 1, .bytes_max = 1, .waits_for_tier = false});
+    if (!read || !read->awaits_tier || loop->now() >= deadline) co_return read;
+    if (!co_await rt::sleep_for(*loop, kNamesakePause, rt::StopToken())) co_return read;
+  }
+}
+
 }  // namespace
 
 std::optional<logstate::BatchMetadata> inherited_namesake(const storage::Log& log,
@@ -63,10 +84,14 @@ std::optional<logstate::BatchMetadata> inherited_namesake(const storage::Log& lo
   if (!namesake) return std::nullopt;
   const logstate::ForkEpochs& fork = log.options().fork;
   const base::Offset end = log.end_offset();
-  if (log.epoch_for_offset(end - 1).value_or(fork.first_own) >= fork.first_own) {
-    return entry->inherited() ? namesake : std::nullopt;
+  if (has_own_batches(log)) {
+    // A later batch that happened to follow the inherited ones may have overtaken this one. Then
+    // only the leader epochs hint at the promotion.
+    const bool may_be_overtaken = header.max_timestamp != namesake->timestamp &&
+                                  log.epoch_for_offset(namesake->last_offset) !=
+                                      log.epoch_for_offset(entry->last_batch()->last_offset);
+    return entry->inherited() || may_be_overtaken ? namesake : std::nullopt;
   }
-  // A restored log inherits its producers only with its first own batch.
   logstate::ProducerState next;
   next.load({*entry}, end);
   next.begin_fork(fork, log.epochs().entries(), end);
@@ -78,8 +103,7 @@ rt::Task<std::uint64_t> judge_sequence(rt::Loop* loop, storage::Log* log,
   const record::BatchHeader header = batch.header;
   const auto namesake = inherited_namesake(*log, header);
   if (!namesake) co_return logstate::kNoGuard;
-  const auto read = co_await log->read(
-      {.from = namesake->last_offset, .upto = namesake->last_offset + 1, .bytes_max = 1});
+  const auto read = co_await read_namesake(loop, log, namesake->last_offset);
   Likeness likeness = Likeness::kUnknown;
   if (read) {
     likeness =
@@ -89,12 +113,18 @@ rt::Task<std::uint64_t> judge_sequence(rt::Loop* loop, storage::Log* log,
   }
   // Another leader may have taken the batch meanwhile.
   if (inherited_namesake(*log, header) != namesake) co_return logstate::kNoGuard;
+  const bool unread =
+      read ? read->awaits_tier : read.error().code != storage::ErrorCode::kOffsetOutOfRange;
+  if (unread && header.max_timestamp != namesake->timestamp) co_return kUnreadGuard;
+  if (has_own_batches(*log) && !log->producers().find(header.producer_id)->inherited()) {
+    co_return likeness == Likeness::kOther ? kConflictGuard : logstate::kNoGuard;
+  }
   const bool is_first = header.base_sequence == base::Sequence(0);
   // A later batch must not overtake the first. An interceptor may add headers to a retry.
   if (likeness == Likeness::kOther && is_first) co_return kBeginsAnewGuard;
   if (likeness > Likeness::kSame) co_return kConflictGuard;
   const bool may_be_new =
-      likeness == Likeness::kUnknown && is_first &&
+      likeness == Likeness::kUnknown &&
       header.attributes.timestamp_type() == record::TimestampType::kCreateTime &&
       header.max_timestamp > namesake->timestamp;
   co_return may_be_new ? kConflictGuard : logstate::kNoGuard;

@@ -19,8 +19,10 @@ namespace moldau::broker {
 inline constexpr std::uint64_t kBeginsAnewGuard = logstate::kUnverifiedGuard - 1;
 // The batch may be neither appended nor acknowledged.
 inline constexpr std::uint64_t kConflictGuard = logstate::kUnverifiedGuard - 2;
+// The stored batch cannot be read now, so the producer has to ask again.
+inline constexpr std::uint64_t kUnreadGuard = logstate::kUnverifiedGuard - 3;
 
-// The batch from before a promotion or a restore that begins with the same sequence.
+// The batch that begins with the same sequence, if it may be from before a promotion or a restore.
 [[nodiscard]] std::optional<logstate::BatchMetadata> inherited_namesake(
     const storage::Log& log, const record::BatchHeader& header);
 

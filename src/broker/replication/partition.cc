@@ -595,6 +595,11 @@ rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
   note_judgement(input.records, false);
   if (*validation && inherited_namesake(*log_, (*validation)->batch.header)) {
     terms.guard = co_await judge_sequence(&replicas_->loop(), log_, (*validation)->batch);
+    if (terms.guard == kUnreadGuard) {
+      parked.outcome->error = wire::ErrorCode::kNotEnoughReplicas;
+      parked.outcome->message = "an earlier batch has this sequence, and cannot be read now";
+      co_return;
+    }
   }
   append(*std::move(validation), terms, parked);
 }
