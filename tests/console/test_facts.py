@@ -58,6 +58,14 @@ def test_produce_goes_by_the_schemas(folder):
         produce("foreign", "encoded otherwise", key="a", value=None)
         api.call("POST", "/v1/topics/foreign/produce", {"value": "1", "encode_value": True}, 400)
 
+        def doubt(test):
+            return api.get("/v1/topics/proto/records", field=test)["schema_warning"]
+
+        expect(doubt("id=5") is None, doubt("id=5"))
+        register("proto-value", "protobuf", 'syntax = "proto3"; message P { int64 number = 1; }')
+        produce("proto", value='{"number":5}')
+        expect("renamed" in (doubt("number=5") or ""), "the older record is missed in silence")
+
 
 def check_tier(cluster, api):
     cluster.create_topic("history", 2, "-c", "remote.storage.enable=true")

@@ -48,6 +48,7 @@ class RecordScan {
   [[nodiscard]] const std::string& undecoded() const { return choice_.undecoded(); }
   [[nodiscard]] bool met_unrated() const { return choice_.met_unrated(); }
   [[nodiscard]] const logformat::FieldFilter& fields() const { return options().fields; }
+  [[nodiscard]] std::string doubt_of_fields() const { return choice_.doubt_of_fields(); }
   // Retention has passed the range's beginning. False when that explains nothing.
   bool begins_at(std::size_t lane, base::Offset start);
   void fail(std::size_t lane, std::string why);

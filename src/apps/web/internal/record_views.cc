@@ -434,7 +434,8 @@ rt::Task<Reply> read_records(Call* call, const RecordsWish* wish) {
       co_await rt::run_work(call->loop(), [&records] { return records_document(records); });
   document["partitions"] = partitions;
   document["undecoded"] = scan.undecoded().empty() ? json::value() : json::value(scan.undecoded());
-  const std::string doubt = co_await kept.decoder->doubt_about(call->name);
+  std::string doubt = co_await kept.decoder->doubt_about(call->name);
+  if (doubt.empty()) doubt = scan.doubt_of_fields();
   document["schema_warning"] = doubt.empty() ? json::value() : json::value(doubt);
   document["field_tests"] = field_tests_document(scan.fields());
   document["continued"] = continued;

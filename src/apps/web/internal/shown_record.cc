@@ -6,12 +6,15 @@
 #include <tuple>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "base/utf8.h"
 
 namespace moldau::web {
 namespace {
 
 constexpr std::size_t kShownNameBytesMax = 256;
+constexpr std::size_t kTestedSchemasMax = 128;
 
 std::optional<ShownBytes> shown_bytes(std::optional<base::Bytes> bytes, std::size_t bytes_max) {
   if (!bytes) return std::nullopt;
@@ -57,6 +60,7 @@ std::optional<ShownBytes> RecordChoice::Part::shown(std::size_t bytes_max) const
 
 RecordChoice::RecordChoice(ScanOptions options)
     : options_(std::move(options)),
+      unused_fields_(options_.fields),
       search_(options_.text),
       key_(options_.key.value_or(""), logformat::WholeMatch::Stars::kAreStars) {}
 
@@ -135,6 +139,31 @@ bool RecordChoice::read_lines(std::string_view value, std::optional<ShownLog>& l
   return passing > 0;
 }
 
+void RecordChoice::note_fields(const Part& value) {
+  if (unused_fields_.test_count() == 0 || fields_by_schema_.size() == kTestedSchemasMax) return;
+  if (!value.decoding || !value.is(Decoding::State::kDone)) return;
+  auto& fields =
+      fields_by_schema_.try_emplace(value.decoding->schema, unused_fields_).first->second;
+  if (!fields.is_understood()) std::ignore = fields.passes(value.text());
+}
+
+std::string RecordChoice::doubt_of_fields() const {
+  constexpr auto kNoField = logformat::FieldEvidence::kNoField;
+  const auto all = options_.fields.findings("value");
+  for (const auto& [schema, fields] : fields_by_schema_) {
+    const auto own = fields.findings("value");
+    for (std::size_t i = 0; i < own.size(); ++i) {
+      if (own[i].evidence != kNoField || all[i].evidence <= kNoField) continue;
+      return fmt::format(
+          "the searched values of the schema with the {} lack {}; if it was renamed, test both "
+          "names, as in `old=1 or new=1`",
+          serde::describe(schema),
+          own.size() == 1 ? "the filter's field" : fmt::format("the field of test {}", i + 1));
+    }
+  }
+  return "";
+}
+
 std::optional<ShownRecord> RecordChoice::take(base::PartitionIndex partition,
                                               const record::RecordView& record) {
   const auto passed_over = [this](const Part& part) {
@@ -149,6 +178,7 @@ std::optional<ShownRecord> RecordChoice::take(base::PartitionIndex partition,
   if (!has_key(key)) return passed_over(key);
   const Part value = part_of(record, false);
   if (awaited_) return std::nullopt;
+  note_fields(value);
   if (!has_text(record, key, value)) {
     if (!options_.fields.is_understood()) std::ignore = options_.fields.passes(value.text());
     return passed_over(value.is(Decoding::State::kFailed) ? value : key);

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -97,6 +98,8 @@ class RecordChoice {
   [[nodiscard]] const std::string& undecoded() const { return undecoded_; }
   // Whether a line was passed over only because it has no severity.
   [[nodiscard]] bool met_unrated() const { return met_unrated_; }
+  // Names a tested field that the values of one schema lack and others have; else empty.
+  [[nodiscard]] std::string doubt_of_fields() const;
 
  private:
   struct Part {
@@ -116,8 +119,11 @@ class RecordChoice {
   [[nodiscard]] bool has_text(const record::RecordView& record, const Part& key, const Part& value);
   // False when no line passes.
   [[nodiscard]] bool read_lines(std::string_view value, std::optional<ShownLog>& log);
+  void note_fields(const Part& value);
 
   ScanOptions options_;
+  logformat::FieldFilter unused_fields_;
+  std::map<serde::SchemaName, logformat::FieldFilter> fields_by_schema_;  // for their evidence
   logformat::TextSearch search_;
   logformat::WholeMatch key_;
   std::optional<serde::SchemaName> awaited_;
