@@ -73,7 +73,9 @@ def test_a_refused_row_is_a_dead_letter(folder):
         for odd in (framed(99, b""), b'{"at":"x","path":"$.a"}', b'{"path":"a"}',
                     framed(number, b"\2")):
             put(cluster, "odd", odd)
-            expect_in("1 set aside", into(cluster, "even", query, "--dead-letter", "bad"))
+            said = into(cluster, "even", query, "--dead-letter", "bad")
+            expect_in("1 set aside", said)
+            expect_in("nothing but dead letters", said)
 
 
 @guards("copies")

@@ -158,6 +158,14 @@ sql::Result<void> write_into_topic(sql::BlockingClient& client, sql::Source& sou
   }
   sql::Result<void> done = sql::enrich(client, source, screen, query, options, screen.committed);
   if (!quiet && (done || screen.committed.read > 0)) screen.notice(screen.summary());
+  if (screen.committed.dead > 0 && screen.committed.written == 0) {
+    screen.notice(
+        "warning: the query has written nothing but dead letters, so it is probably wrong; "
+        "group " +
+        options.group.value() +
+        " has passed those records, so after a correction "
+        "move it back with `moldau group reset`");
+  }
   return done;
 }
 
