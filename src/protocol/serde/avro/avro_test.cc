@@ -263,6 +263,7 @@ TEST(Avro, ParsesABrokenLogicalTypeAndNamesIt) {
        "must hold"},
       {R"({"type":"int","logicalType":"timestamp-millis"})", "needs the type long"},
       {R"({"type":"long","logicalType":"timestamp_millis"})", "as timestamp-millis"},
+      {R"({"type":"bytes","logicaltype":"decimal","precision":4})", "as logicalType"},
       {R"("bytes","logicalType":"decimal","precision":4)", "no effect on a field"},
       {R"({"type":"string","logicalType":"varchar"})", ""},
       {R"({"type":"string","logicalType":"uuid"})", ""},

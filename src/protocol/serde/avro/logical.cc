@@ -217,6 +217,14 @@ Result<void> read_decimal(Type& type) {
 
 Result<void> read_logical(Type& type) {
   const json::Value* given = type.source->find("logicalType");
+  for (const std::string_view key :
+       {"logicaltype", "LogicalType", "logical_type", "logical-type"}) {
+    const json::Value* misspelt = given == nullptr ? type.source->find(key) : nullptr;
+    // The amount would be taken for base64.
+    if (misspelt != nullptr && misspelt->text == "decimal") {
+      return refuse("Write the key {} as logicalType.", cited(key));
+    }
+  }
   if (given == nullptr || given->is(json::Kind::kNull)) return {};
   if (!given->is(json::Kind::kString)) return refuse("\"logicalType\" must be a string.");
   std::string name(given->text);
