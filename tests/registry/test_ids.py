@@ -1,5 +1,6 @@
 """No id is given twice: not after a kill, an unclean election, a failover or a restore."""
 
+import concurrent.futures
 import shutil
 import sys
 
@@ -231,4 +232,9 @@ def test_a_frozen_leader_gives_no_old_response_and_a_copy_outlasts_an_outage(fol
         old.kill()
         new.kill()
         expect_equal(ok(third, "GET", "/schemas/ids/2"), known)
-        expect_equal(call(third, "GET", "/schemas/ids/3")[0], 503)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            patient = pool.submit(call, third, "GET", "/schemas/ids/3")
+            for _ in range(2):
+                expect_equal(call(third, "GET", "/subjects?noWait=true")[0], 503)
+            expect(not patient.done(), "two reads with noWait have outlasted one that waits")
+            expect_equal(patient.result()[0], 503)
