@@ -296,7 +296,7 @@ Result<void> Query::State::open() {
   TRY(tables.install(database.get()));
   sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, database.get(), kBloomFilter);
   TRY(arithmetic.install());
-  arithmetic.at_first_remainder = [this] { fields.note_text(internal::kRemainderField, "1"); };
+  functions.at_first_remainder = [this] { fields.note_text(internal::kRemainderField, "1"); };
   TRY(internal::install_null_order(functions));
   TRY(fields.install());
   TRY(decoding.install());
@@ -304,6 +304,7 @@ Result<void> Query::State::open() {
   TRY(internal::install_text_functions(functions));
   TRY(internal::install_time_functions(functions));
   TRY(internal::install_statistics(functions));
+  TRY(internal::install_distinct_lists(functions));
   return internal::execute(database.get(), "ATTACH ':memory:' AS latest");
 }
 

@@ -24,6 +24,10 @@ int places_in(sqlite3_value* value) {
       std::clamp<std::int64_t>(sqlite3_value_int64(value), -kDecimalDigitsMax, kDecimalDigitsMax));
 }
 
+char division_to_round(sqlite3_value* places) {
+  return static_cast<char>(kDivideToRound + std::clamp(places_in(places), 0, kQuotientPlacesMax));
+}
+
 }  // namespace
 
 bool Number::is_guarded() const {
@@ -69,8 +73,8 @@ Number Arithmetic::divided(const Number& left, char operation, const Number& rig
   const Number::Type type = std::max(left.type, right.type);
   if (operation == '%') return {type, left.exact % right.exact};
   if (type == Number::Type::kInteger) {
-    if (at_first_remainder && (left.exact % right.exact).sign() != 0)
-      std::exchange(at_first_remainder, {})();
+    if (functions_->at_first_remainder && (left.exact % right.exact).sign() != 0)
+      std::exchange(functions_->at_first_remainder, {})();
     return {type, left.exact.quotient_to_round(right.exact, 0).rounded(0, Rounding::kTowardZero)};
   }
   if (operation >= kDivideToRound) {
@@ -109,12 +113,14 @@ std::optional<Number> Arithmetic::computed(Number left, char operation, const Nu
   return real_number(left.nearest());
 }
 
-bool Arithmetic::compute_short(ShortNumber& left, char operation, const ShortNumber& right) {
+[[gnu::always_inline]] inline bool Arithmetic::compute_short(ShortNumber& left, char operation,
+                                                             const ShortNumber& right) {
   const Number::Type type = std::max(left.type, right.type);
   if (type == Number::Type::kInteger && (operation == '/' || operation >= kDivideToRound)) {
     const std::int64_t divisor = right.exact.units;
     // divided() tells of the first remainder.
-    if (divisor <= 0 || (at_first_remainder && left.exact.units % divisor != 0)) return false;
+    if (divisor <= 0 || (functions_->at_first_remainder && left.exact.units % divisor != 0))
+      return false;
     left.exact.units /= divisor;
     return true;
   }
@@ -135,36 +141,77 @@ void Arithmetic::give_short(const Call& call, const ShortNumber& number) {
                   : Typed{kind, number.exact.text(letters, kind == Kind::kFraction)});
 }
 
+// The query agrees to rounding, but an amount that a double can spell still adds up exactly.
+Number Arithmetic::cast_to_real(const Number& number) {
+  if (number.is_real()) return number;
+  const Number real = real_number(number.nearest());
+  const Number spelled = real.made_exact();
+  if ((spelled.exact - number.exact).sign() != 0) {
+    warn(number, "loses digits in a CAST to a double; CAST(... AS DECIMAL) keeps them");
+  }
+  return Digits::of(number.exact.text(0)).fits_double() ? spelled : real;
+}
+
+Arithmetic::Outcome Arithmetic::chain(const Typed& first, std::span<sqlite3_value*> rest) {
+  const std::optional<ShortNumber> few = ShortNumber::of(first);
+  if (!few)
+    return Call{.arguments = rest}.has_null() ? Outcome() : long_chain(number_of(first), rest);
+  ShortNumber so_far = *few;
+  for (; rest.size() >= 2; rest = rest.subspan(2)) {
+    auto operation = static_cast<char>(sqlite3_value_int(rest[1]));
+    if (operation == kCastToReal) {
+      if (std::abs(static_cast<double>(so_far.exact.units)) >= 1e15) break;
+      so_far.type = Number::Type::kFraction;
+      continue;
+    }
+    const std::optional<ShortNumber> right = ShortNumber::of(Typed::unboxed(rest[0]));
+    if (!right) break;
+    if (operation == '/' && rest.size() == 3) operation = division_to_round(rest[2]);
+    // A ratio of integers, as in 1.0 * a / b, needs no warning.
+    if (operation == '/' && rest.size() == 2 &&
+        std::max(so_far.type, right->type) == Number::Type::kFraction) {
+      if (const auto real = so_far.exact.endless_quotient(right->exact)) return real_number(*real);
+    }
+    if (!compute_short(so_far, operation, *right)) break;
+  }
+  if (rest.size() < 2) return so_far;
+  if (Call{.arguments = rest}.has_null()) return {};
+  return long_chain({so_far.type, Decimal(so_far.exact)}, rest);
+}
+
+// If the query rounds the result, all divisions wait until the end, where one is exact enough.
+Arithmetic::Outcome Arithmetic::long_chain(Number number, std::span<sqlite3_value*> rest) {
+  const bool rounds = rest.size() % 2 == 1;
+  std::optional<Number> divisor;
+  for (; rest.size() >= 2; rest = rest.subspan(2)) {
+    const auto operation = static_cast<char>(sqlite3_value_int(rest[1]));
+    Number right = number_of(Typed::unboxed(rest[0]));
+    const Number::Type type = std::max(number.type, right.type);
+    if (operation == kCastToReal) {
+      number = cast_to_real(number);
+    } else if (operation == '/' && rounds && type != Number::Type::kInteger &&
+               type != Number::Type::kReal) {
+      number.type = type;
+      divisor = divisor ? computed(*divisor, '*', right) : right;
+    } else {
+      if (divisor && operation != '*' && operation != '/')
+        right = computed(right, '*', *divisor).value_or(right);
+      std::optional<Number> next = computed(std::move(number), operation, right);
+      if (!next) return {};
+      number = *std::move(next);
+    }
+  }
+  if (!divisor) return number;
+  const std::optional<Number> quotient = computed(number, division_to_round(rest[0]), *divisor);
+  return quotient ? *quotient : Outcome();
+}
+
 // --- The functions: each takes a form, a loose value and more, none of them NULL -----------------
 
-// Pairs of an operand and its operator follow, to be applied from left to right.
 void Arithmetic::compute(const Call& call) {
-  const auto operation = [&](std::size_t at) {
-    return static_cast<char>(sqlite3_value_int(call.arguments[at]));
-  };
-  const Typed first = Typed::unboxed(call.arguments[1]);
-  std::size_t at = 3;
-  std::optional<ShortNumber> so_far = ShortNumber::of(first);
-  for (; so_far; at += 2) {
-    if (at >= call.arguments.size()) return give_short(call, *so_far);
-    const std::optional<ShortNumber> right =
-        ShortNumber::of(Typed::unboxed(call.arguments[at - 1]));
-    if (!right) break;
-    // A ratio of integers, as in 1.0 * a / b, needs no warning.
-    if (operation(at) == '/' && at + 1 == call.arguments.size() &&
-        std::max(so_far->type, right->type) == Number::Type::kFraction) {
-      if (const std::optional<double> real = so_far->exact.endless_quotient(right->exact)) {
-        return forms_.give(call.result, form_in(call), {.kind = Kind::kReal, .real = *real});
-      }
-    }
-    if (!compute_short(*so_far, operation(at), *right)) break;
-  }
-  std::optional number = so_far ? Number{so_far->type, Decimal(so_far->exact)} : number_of(first);
-  for (; number && at < call.arguments.size(); at += 2) {
-    number = computed(*std::move(number), operation(at),
-                      number_of(Typed::unboxed(call.arguments[at - 1])));
-  }
-  if (number) give(call.result, form_in(call), *number);
+  const Outcome outcome = chain(Typed::unboxed(call.arguments[1]), call.arguments.subspan(2));
+  if (const auto* few = std::get_if<ShortNumber>(&outcome)) give_short(call, *few);
+  if (const auto* number = std::get_if<Number>(&outcome)) give(call.result, form_in(call), *number);
 }
 
 // The places and the Rounding follow.
@@ -198,28 +245,6 @@ void Arithmetic::absolute(const Call& call) {
   give(call.result, form_in(call), number);
 }
 
-// The query agrees to rounding, but an amount that a double can spell still adds up exactly.
-void Arithmetic::cast_to_real(const Call& call) {
-  const Typed value = Typed::unboxed(call.arguments[1]);
-  if (value.kind == Kind::kReal) return forms_.give(call.result, form_in(call), value);
-  if (const auto few = ShortNumber::of(value);
-      few && std::abs(static_cast<double>(few->exact.units)) < 1e15) {
-    return give_short(call, {Number::Type::kFraction, few->exact});
-  }
-  const std::string text =
-      value.is_integer() ? std::to_string(value.integer) : std::string(value.text);
-  const Digits digits = Digits::of(text);
-  if (!digits.complete) forms_.warn_of_no_number(value);
-  if (!digits.fits_double()) {
-    const Number real = real_number(digits.nearest());
-    if ((real.made_exact().exact - number_of(value).exact).sign() != 0) {
-      forms_.warn(value, "loses digits in a CAST to a double; CAST(... AS DECIMAL) keeps them");
-    }
-    return give(call.result, form_in(call), real);
-  }
-  forms_.give(call.result, form_in(call), {Kind::kFraction, text_of_real(digits.nearest())});
-}
-
 // The precision and the scale may follow.
 void Arithmetic::cast_to_decimal(const Call& call) {
   const Number number = number_of(Typed::unboxed(call.arguments[1])).made_exact();
@@ -244,7 +269,6 @@ Result<void> Arithmetic::install() {
   TRY(define("moldau_compute", -1, &Arithmetic::compute));
   TRY(define("moldau_round", 4, &Arithmetic::round));
   TRY(define("moldau_abs", 2, &Arithmetic::absolute));
-  TRY(define("moldau_real", 2, &Arithmetic::cast_to_real));
   TRY(define("moldau_decimal", -1, &Arithmetic::cast_to_decimal));
   // It gets the arguments of a call that has given NULL.
   TRY(functions_->define("moldau_undefined", -1, [this](const Call& call) -> Result<void> {

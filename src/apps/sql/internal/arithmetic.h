@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <variant>
 
 #include "sql/internal/decimal.h"
 #include "sql/internal/typed.h"
@@ -11,6 +12,8 @@ namespace moldau::sql::internal {
 // In place of '/' where the query itself rounds the quotient. The places are added to it.
 inline constexpr char kDivideToRound = '0';
 inline constexpr int kQuotientPlacesMax = 38;
+// A CAST as the first operator of a chain. It ignores its operand.
+inline constexpr char kCastToReal = '!';
 
 struct Number {
   // A result has the greater type of its operands. They are those of Kind, but for long integers.
@@ -58,19 +61,22 @@ class Arithmetic {
   [[nodiscard]] std::optional<Number> computed(Number left, char operation, const Number& right);
   void give(sqlite3_context* result, Form form, const Number& number);
 
-  // Called when a division of whole numbers first drops a fraction.
-  std::function<void()> at_first_remainder;
+  // Behind `first`, `rest` has pairs of a loose operand and its operator, to be applied from left
+  // to right. The places to which the query rounds the result may follow. A monostate is NULL.
+  using Outcome = std::variant<std::monostate, ShortNumber, Number>;
+  [[nodiscard]] Outcome chain(const Typed& first, std::span<sqlite3_value*> rest);
 
  private:
   [[nodiscard]] Number divided(const Number& left, char operation, const Number& right);
   // False, with `left` unchanged, where computed() is needed.
   [[nodiscard]] bool compute_short(ShortNumber& left, char operation, const ShortNumber& right);
+  [[nodiscard]] Outcome long_chain(Number number, std::span<sqlite3_value*> rest);
+  [[nodiscard]] Number cast_to_real(const Number& number);
   void give_short(const Call& call, const ShortNumber& number);
   void warn(const Number& number, std::string_view what);
   void compute(const Call& call);
   void round(const Call& call);
   void absolute(const Call& call);
-  void cast_to_real(const Call& call);
   void cast_to_decimal(const Call& call);
 
   Functions* functions_;

@@ -126,6 +126,15 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
     as_number(a);
     return {.sort = Sort::kFraction};
   }
+  if (among(name, {"floor", "ceil", "ceiling", "trunc", "sign", "percentile_disc", "row_number",
+                   "rank", "dense_rank", "ntile"})) {
+    return {.sort = Sort::kWhole};
+  }
+  if (name.starts_with("stddev") || name.starts_with("var") || name.starts_with("log") ||
+      among(name, {"mod", "median", "percentile", "percentile_cont", "sqrt", "pow", "power", "exp",
+                   "ln", "percent_rank", "cume_dist"})) {
+    return {.sort = Sort::kFraction};
+  }
   if (name == "min" || name == "max") {
     // The greatest of cut times is the greatest time, cut.
     if (!a.cut_field) comparisons_->order(a);

@@ -106,7 +106,6 @@ Result<void> Decoding::forget() {
   return headers_ != nullptr ? execute(headers_.get(), "DELETE FROM h") : Result<void>();
 }
 
-// At least one; the empty one stands for none.
 Result<std::vector<std::string>> Decoding::headers_of(std::string_view bytes, unsigned subtype) {
   std::vector<std::string> headers;
   const std::size_t at = subtype - kFirstSlotSubtype;
@@ -118,17 +117,20 @@ Result<std::vector<std::string>> Decoding::headers_of(std::string_view bytes, un
     while (sqlite3_step(select) == SQLITE_ROW) headers.emplace_back(column_text(select, 0));
     if (sqlite3_reset(select) != SQLITE_OK) return last_error(headers_.get(), ErrorKind::kFailed);
   }
-  if (headers.empty()) headers.emplace_back();
   return headers;
 }
 
 // Into json_. False for bytes that name no schema.
 Result<bool> Decoding::to_json(std::string_view bytes, unsigned subtype) {
-  const std::vector<std::string> headers = TRY(headers_of(bytes, subtype));
+  // Most records have no header, and allocate nothing here.
+  const std::vector<std::string> found = TRY(headers_of(bytes, subtype));
+  const std::string none;
+  const auto headers = found.empty() ? std::span(&none, 1) : std::span(found);
   if (headers.size() == 1 && decoded_ && decoded_->bytes == bytes &&
       decoded_->header == headers.front()) {
     return true;
   }
+  std::string kept = decoded_ ? std::move(decoded_->bytes) : std::string();
   decoded_.reset();
   std::string other;
   for (const std::string& header : headers) {
@@ -143,7 +145,7 @@ Result<bool> Decoding::to_json(std::string_view bytes, unsigned subtype) {
                 "sort decode() cannot tell them apart; decode them first: WITH d AS MATERIALIZED "
                 "(SELECT key, decode(value) AS value FROM ...)");
   }
-  decoded_ = {.bytes = std::string(bytes), .header = headers.front()};
+  decoded_ = {.bytes = std::move(kept.assign(bytes)), .header = headers.front()};
   return true;
 }
 
@@ -184,7 +186,8 @@ Result<void> Decoding::decode(const Call& call) {
     return {};
   }
   fields_->note_json(kDecodedField, json_);
-  give_text(call.result, json_);
+  // With its zero at the end, or the function that reads it would allocate to add one.
+  sqlite3_result_text(call.result, json_.c_str(), -1, SQLITE_TRANSIENT);
   sqlite3_result_subtype(call.result, kJsonSubtype);
   return {};
 }

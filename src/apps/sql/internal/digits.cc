@@ -12,6 +12,8 @@ namespace {
 
 // A greater exponent counts as this one.
 constexpr std::int64_t kExponentMax = 999'999'999;
+// From this one on, a magnitude takes more than one byte of a sort key.
+constexpr std::int64_t kFarMagnitude = 31;
 
 std::string_view take_digits(std::string_view& text) {
   std::size_t size = 0;
@@ -129,10 +131,10 @@ void Digits::append_sort_key(std::string& out) const {
   if (count() == 0) return;
   const std::size_t begin = out.size();
   // Digits of 6 bits, which are neither zero bytes nor letters that a collation folds.
-  constexpr std::int64_t kFar = 31;
-  out += static_cast<char>(1 + kFar + std::clamp(magnitude, -kFar, kFar));
+  out +=
+      static_cast<char>(1 + kFarMagnitude + std::clamp(magnitude, -kFarMagnitude, kFarMagnitude));
   const std::int64_t raised = magnitude + (std::int64_t{1} << 35);
-  for (int shift = 30; shift >= 0 && std::abs(magnitude) >= kFar; shift -= 6) {
+  for (int shift = 30; shift >= 0 && std::abs(magnitude) >= kFarMagnitude; shift -= 6) {
     out += static_cast<char>(1 + (raised >> shift & 63));
   }
   for (const char digit : high) out += digit;
@@ -140,6 +142,14 @@ void Digits::append_sort_key(std::string& out) const {
   if (!negative) return;
   for (std::size_t at = begin; at < out.size(); ++at) out[at] = static_cast<char>(65 - out[at]);
   out += '~';  // -1 is greater than -1.5
+}
+
+std::string_view sort_key_of_count(std::int64_t count, CountKey& key) {
+  const char* end = std::to_chars(&key[2], key.end(), count).ptr;
+  key[0] = '\3';
+  key[1] = static_cast<char>(1 + kFarMagnitude + (end - &key[2]));
+  while (end[-1] == '0') --end;
+  return {key.data(), end};
 }
 
 std::string text_of_real(double real) {

@@ -1,6 +1,7 @@
 // A number as it is written, of any length: its order, and its nearest integer or double. Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -43,6 +44,10 @@ struct Digits {
   // Bytes that sort as the numbers do. The first is below 4.
   void append_sort_key(std::string& out) const;
 };
+
+// What Digits::append_sort_key() makes of an integer above 0, within `key`, and faster.
+using CountKey = std::array<char, 24>;
+[[nodiscard]] std::string_view sort_key_of_count(std::int64_t count, CountKey& key);
 
 // The fewest digits that give the double back, spelled as by SQLite: 2.0, 1.0e+20.
 [[nodiscard]] std::string text_of_real(double real);

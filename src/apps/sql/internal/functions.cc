@@ -5,12 +5,11 @@
 
 #include "base/result.h"
 #include "base/utf8.h"
+#include "sql/internal/short_decimal.h"
 
 namespace moldau::sql::internal {
 namespace {
 
-// SQLITE_RESULT_SUBTYPE, which SQLite demands since 3.45 and ignored before.
-constexpr int kGivesSubtype = 0x1000000;
 constexpr std::size_t kBuiltinStatementsMax = 256;
 constexpr std::size_t kExcerptBytesMax = 60;
 
@@ -30,7 +29,7 @@ std::string excerpt_of(std::string_view text) {
 bool is_numeric(std::string_view text) {
   const std::size_t sign = text.starts_with('-') ? 1 : 0;
   if (text.size() == sign || text[sign] < '0' || text[sign] > '9') return false;
-  if (text.find_first_not_of("0123456789", sign) == text.npos) return true;
+  if (ShortDecimal::of(text)) return true;
   double number = 0;
   const char* end = text.data() + text.size();
   return std::from_chars(text.data(), end, number).ptr == end;

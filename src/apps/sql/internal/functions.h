@@ -19,6 +19,8 @@ namespace moldau::sql::internal {
 
 // The subtype by which SQLite's functions know JSON from text.
 inline constexpr unsigned kJsonSubtype = 'J';
+// SQLITE_RESULT_SUBTYPE, which SQLite demands since 3.45 and ignored before.
+inline constexpr int kGivesSubtype = 0x1000000;
 // Of one query.
 inline constexpr std::size_t kWarningsMax = 20;
 // Of a text that one of our functions makes.
@@ -75,6 +77,8 @@ class Functions {
   std::optional<Error> failure;
   // The bytes for which a function failed last. They tell the record, also behind a sort.
   std::optional<std::string> culprit;
+  // Called when a division of whole numbers first drops a fraction.
+  std::function<void()> at_first_remainder;
 
  private:
   struct Defined {
@@ -92,6 +96,8 @@ class Functions {
 
 // LIKE, GLOB, REGEXP and their kin, lower, upper and concat.
 [[nodiscard]] Result<void> install_text_functions(Functions& functions);
+// group_concat(DISTINCT x) and json_group_array(DISTINCT x) of a rewritten query.
+[[nodiscard]] Result<void> install_distinct_lists(Functions& functions);
 // SQLite's functions of dates, for milliseconds too, and time_bucket.
 [[nodiscard]] Result<void> install_time_functions(Functions& functions);
 

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/result.h"
 #include "sql/internal/tokens.h"
 
 namespace moldau::sql::internal {
@@ -11,31 +12,34 @@ bool leaves_null_order_open(std::string_view direction) {
                               [](const Token& word) { return word.is_one_of({"DESC", "NULLS"}); });
 }
 
-// Not a counter: SQLite sorts once for windows that are spelled alike.
-std::string watched_for_null(std::string_view key, std::string_view sort) {
-  return fmt::format("moldau_sorted({}, {})", key,
-                     static_cast<std::uint16_t>(std::hash<std::string_view>()(sort)));
+// SQLite calls these only for a NULL, so other rows cost nothing.
+std::string watched_for_null(std::string_view key) {
+  return fmt::format("coalesce({}, moldau_null_sorted())", key);
+}
+
+std::string watched_extreme(std::string_view call) {
+  return fmt::format("coalesce({}, moldau_null_extreme())", call);
 }
 
 std::string ordering_by(const std::string& key, const std::string& direction) {
-  return (leaves_null_order_open(direction) ? watched_for_null(key, key) : key) + direction;
+  const bool watched =
+      leaves_null_order_open(direction) && sqlite3_stricmp(key.c_str(), "NULL") != 0;
+  return (watched ? watched_for_null(key) : key) + direction;
 }
 
 Result<void> install_null_order(Functions& functions) {
-  auto watch = [&functions, began_with_null = std::map<std::uint16_t, bool>()](
-                   const Call& call) mutable -> Result<void> {
-    sqlite3_result_value(call.result, call.arguments[0]);
-    const bool null = sqlite3_value_type(call.arguments[0]) == SQLITE_NULL;
-    const auto sort = static_cast<std::uint16_t>(sqlite3_value_int(call.arguments[1]));
-    if (began_with_null.try_emplace(sort, null).first->second != null &&
-        !functions.has_warned("null order")) {
-      functions.warn("null order",
-                     "ORDER BY puts NULL before all values, where DuckDB and "
-                     "PostgreSQL put it last; write NULLS LAST or NULLS FIRST");
-    }
-    return {};
+  const auto define = [&functions](const char* name, const std::string& warning) {
+    return functions.define(name, 0, [&functions, name, warning](const Call&) -> Result<void> {
+      functions.warn(name, warning);
+      return {};
+    });
   };
-  return functions.define("moldau_sorted", 2, std::move(watch));
+  TRY(define("moldau_null_sorted",
+             "ORDER BY puts NULL before all values, where DuckDB and "
+             "PostgreSQL put it last; write NULLS LAST or NULLS FIRST"));
+  return define("moldau_null_extreme",
+                "max(a, b) and min(a, b) are NULL if one argument is, where greatest() and least() "
+                "pass over it; give it a default with coalesce(), or leave such rows out");
 }
 
 }  // namespace moldau::sql::internal

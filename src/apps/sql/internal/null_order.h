@@ -1,5 +1,5 @@
 // SQLite sorts NULL before all values, and DuckDB and PostgreSQL behind them. A sort that does not
-// say which it wants gets a warning once it meets both.
+// say which it wants gets a warning once it meets a NULL.
 #pragma once
 
 #include <string>
@@ -11,8 +11,10 @@ namespace moldau::sql::internal {
 
 // `direction` has the words behind a term of ORDER BY.
 [[nodiscard]] bool leaves_null_order_open(std::string_view direction);
-// An expression with the value of `key`. Keys with one `sort` are sorted among each other.
-[[nodiscard]] std::string watched_for_null(std::string_view key, std::string_view sort);
+// An expression with the value of `key`, which warns if that is NULL.
+[[nodiscard]] std::string watched_for_null(std::string_view key);
+// The same for max(a, b) or min(a, b).
+[[nodiscard]] std::string watched_extreme(std::string_view call);
 // A whole term of ORDER BY.
 [[nodiscard]] std::string ordering_by(const std::string& key, const std::string& direction);
 

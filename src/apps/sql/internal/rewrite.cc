@@ -354,7 +354,7 @@ Result<Rewriter::Select> Rewriter::select(CommonTable* defined, bool outermost) 
       std::string value = stored(item.term, found.columns[i]);
       // A call would take the affinity from a column that an outer query compares as it is.
       if (item.watched && (outermost || found.columns[i].boxed)) {
-        value = watched_for_null(value, cores[0].items[i].label);
+        value = watched_for_null(value);
       }
       append_listed(list, value + " AS " + item.label);
     }

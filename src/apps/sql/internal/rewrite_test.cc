@@ -54,6 +54,11 @@ TEST(Rewrite, KeepsWhatIsOnlyCopied) {
        R"({"a":0.10,"b":true}|[0.10])"},
       {"json_group_array(coalesce(ok, false)), group_concat(a) FROM v",
        "[true,false,false]|0.10,0.20,-0.30"},
+      {"json_array(json_group_array(DISTINCT x)), group_concat(DISTINCT x) FROM (SELECT j.value AS "
+       "x FROM "
+       "json_each('[1.50,1.5,\"1.5\",2.00,2,null,[3]]') j)",
+       R"([[1.50,"1.5",2.00,null,[3]]]|1.50,1.5,2.00,[3])"},
+      {"json_group_array(DISTINCT a), group_concat(DISTINCT a) FROM v WHERE n > 9", "[]|NULL"},
       {"json_array(lag(a) OVER (ORDER BY n)) FROM v", "[null];[0.10];[0.20]"},
       {"json_array(j.value) FROM v, json_each(l) j", R"([1.50];["x"])"},
       {"json_array(j) FROM (SELECT value -> 'l' AS j FROM t ORDER BY offset LIMIT 1)",
@@ -85,6 +90,12 @@ TEST(Rewrite, ComputesDecimalsExactly) {
        "LIMIT 1",
        "0.20 EUR|0.0100|0.100|0.10|0.1"},
       {"median(a), percentile_disc(a, 1), round(avg(a), 3) FROM v", "0.10|0.20|0.000"},
+      {"round(a / 3 * 100, 2), round(100 * (a / 3 / 7 - 1), 2), floor(a / 3 * 30), round(7 / 2 * "
+       "c, 1) FROM v LIMIT 1",
+       "3.33|-99.52|1.0|3.0"},
+      {"CAST(7 AS DECIMAL) / 2, 7 / CAST(2 AS DECIMAL(9, 0))", "3.5|3.5"},
+      {"sum(a * ok), avg(c * ok), sum(id * 2), sum(n / 100.0) FROM v",
+       "0.10|0.500000000000000001|55340232221128654836|0.03"},
       {"sqrt(4), sqrt(NULL), pow(2, NULL)", "2.0|NULL|NULL"},
       {"sum(CAST(a AS REAL)), round(avg(a * a), 3) FROM v", "0.0|0.047"},
       {"sum(id), max(id) + 1, percentile_disc(id, 0.5) FROM v",
@@ -130,9 +141,9 @@ TEST(Rewrite, ComputesAndOrdersShortAndLongDecimalsAlike) {
         source, fmt::format("SELECT {} FROM (SELECT value ->> {} AS a, value ->> {} AS b FROM t)",
                             columns, at, at + 1));
   };
-  for (const char* columns :
-       {"a + b", "a - b", "a * b", "a / b", "a / 12.5", "a % b", "round(a, 2)", "round(a / b, 2)",
-        "floor(a / b)", "abs(a)", "sum(a)"}) {
+  for (const char* columns : {"a + b", "a - b", "a * b", "a / b", "a / 12.5", "a % b",
+                              "round(a, 2)", "round(a / b, 2)", "floor(a / b)", "a / 100",
+                              "a / 0.1", "sum(a * b)", "CAST(a AS REAL)", "abs(a)", "sum(a)"}) {
     EXPECT_TRUE(rows(columns, 0) == rows(columns, 2)) << columns;
   }
   EXPECT_EQ(rows("sum((a < b) = (a - b < 0) AND (a * b / b = a OR b = 0))", 4), "1000");
@@ -154,6 +165,15 @@ TEST(Rewrite, ComparesInstants) {
       {"'2026-01-01T00:30+0100' = '2025-12-31T23:30Z[UTC]', '2026-01-01' = '2026-01-01 00:00'",
        "1|1"},
   });
+}
+
+TEST(Rewrite, KeepsKeysApartThatSpellOneInstant) {
+  auto source = testing::with_values({});
+  for (const char* key : {"2026-01-31", "2026-01-31 00:00"}) source.add("t", 0, key, "{}");
+  EXPECT_EQ(testing::answer(source,
+                            "SELECT count(DISTINCT lower(key)), count(DISTINCT coalesce(key, '')), "
+                            "sum(trim(key) = '2026-01-31') FROM t"),
+            "2|2|1");
 }
 
 TEST(Rewrite, KeepsTheOrderOfTextsThatBeginWithATime) {
@@ -178,6 +198,7 @@ TEST(Rewrite, KeepsIndexesAndLookups) {
            {"t LEFT JOIN " + sums + " ON x.id = +key", "SEARCH x USING AUTOMATIC"},
            {counts + " LEFT JOIN " + sums + " USING (id)", "SEARCH x USING AUTOMATIC"},
            {sums + " LEFT JOIN " + counts + " USING (id)", "SEARCH y USING AUTOMATIC"},
+           {"v LEFT JOIN " + sums + " ON x.id = v.id COLLATE NOCASE", "SEARCH x USING AUTOMATIC"},
            {"t WHERE key = lower(nullif('A', ''))", "3="},
            {"(SELECT key FROM t UNION ALL SELECT NULL FROM t) WHERE key = 'a'", "3="},
        }) {
@@ -227,6 +248,11 @@ TEST(Rewrite, WarnsOfAllElse) {
            {"printf('%.18f', c)", "more digits than a double"},
            {"max(c COLLATE NOCASE)", "more digits than a double"},
            {"a * 1e300 * 1e300", "over 400 digits"},
+           {"max(a, ok)", "are NULL if one argument is"},
+           {"floor(a) < '5'", "compared with text"},
+           {"median(a) < '5'", "compared with text"},
+           {"datetime(at, '+1 hour')", "drops the fraction of its second"},
+           {"time('2026-01-31', '+0.5 seconds')", "drops the fraction of its second"},
            {"at + 1", "is a time"},
            {"substr(at, 1, 10)", "in its own zone"},
            {"at < '2026-03-30 01:00 CET'", "is compared as text"},
@@ -312,6 +338,8 @@ constexpr std::array kShapesOfQueries{
     "SELECT n IS NOT DISTINCT FROM NOT f IN (2), n IS NOT NOT f FROM v",
     "SELECT -n AS m, k, 0x2 FROM v GROUP BY 1, 2, 3 ORDER BY 0x2, - -1, -m",
     "SELECT * FROM (SELECT NULL AS k UNION SELECT k FROM v) ORDER BY 1",
+    "SELECT n, c FROM v LEFT JOIN (SELECT f AS g, min(n) AS c FROM v GROUP BY 1) ON g = f COLLATE "
+    "NOCASE ORDER BY 1, 2",
     "SELECT n, max(f) FROM v GROUP BY k",
     "SELECT (SELECT max(f) FROM v WHERE n < o.n) m FROM v o ORDER BY m, n",
     "SELECT sum(n) FILTER (WHERE f) OVER w, lead(f, 2, 0.5) OVER w FROM v WINDOW p AS (PARTITION "

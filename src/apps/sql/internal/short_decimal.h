@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -38,12 +39,17 @@ struct ShortDecimal {
   }
 
   // One of + - * %, or else a division whose digits end.
-  [[nodiscard]] std::optional<ShortDecimal> computed(char operation, ShortDecimal other) const {
+  [[nodiscard, gnu::always_inline]] std::optional<ShortDecimal> computed(char operation,
+                                                                         ShortDecimal other) const {
     ShortDecimal result = *this;
     bool fits = true;
     if (operation == '*') {
       result.places += other.places;
       fits = !__builtin_mul_overflow(units, other.units, &result.units);
+    } else if (const int zeros = operation == '/' ? other.zeros_behind_one() : -1;
+               zeros >= other.places) {
+      result.places += zeros - other.places;
+      for (; result.places > 0 && result.units % 10 == 0; --result.places) result.units /= 10;
     } else if (!result.widen(other.places) || !other.widen(places)) {
       fits = false;
     } else if (operation == '+') {
@@ -67,8 +73,8 @@ struct ShortDecimal {
     ShortDecimal above = *this;
     if (divisor.units <= 0 || !above.widen(divisor.places) || !divisor.widen(places))
       return std::nullopt;
-    std::int64_t rest = divisor.units;
-    while (rest % 2 == 0) rest /= 2;
+    std::int64_t rest =
+        divisor.units >> std::countr_zero(static_cast<std::uint64_t>(divisor.units));
     while (rest % 5 == 0) rest /= 5;
     const auto a = static_cast<double>(above.units);
     const auto b = static_cast<double>(divisor.units);
@@ -116,6 +122,14 @@ struct ShortDecimal {
   }
 
  private:
+  // -1 unless the units are a power of ten, by which it divides without the processor's division.
+  [[nodiscard]] int zeros_behind_one() const {
+    int zeros = 0;
+    std::int64_t rest = units;
+    for (; rest >= 10 && rest % 10 == 0; rest /= 10) ++zeros;
+    return rest == 1 ? zeros : -1;
+  }
+
   bool widen(int wanted) {
     for (; places < wanted; ++places) {
       if (__builtin_mul_overflow(units, 10, &units)) return false;

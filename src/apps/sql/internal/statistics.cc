@@ -52,8 +52,15 @@ class Sum {
  public:
   explicit Sum(const Statistic& what) : what_(&what) {}
 
-  Result<void> add(const Typed& value, const Call&) {
-    change(value, 1);
+  // Outside a window the arguments may be a chain, whose result then needs no box.
+  Result<void> add(const Typed& value, const Call& call) {
+    if (call.arguments.size() == 1) {
+      change(value, 1);
+      return {};
+    }
+    const Arithmetic::Outcome outcome = what_->arithmetic->chain(value, call.arguments.subspan(1));
+    if (const auto* few = std::get_if<ShortNumber>(&outcome)) change(*few, 1);
+    if (const auto* number = std::get_if<Number>(&outcome)) change(*number, 1);
     return {};
   }
 
@@ -89,15 +96,21 @@ class Sum {
 
   void change(const Typed& value, int sign) {
     const std::optional<ShortNumber> few = ShortNumber::of(value);
-    const auto next = few ? short_.computed(sign > 0 ? '+' : '-', few->exact) : std::nullopt;
-    if (few && next) {
-      short_ = *next;
-      return count(few->type, sign);
-    }
-    const Number number = what_->arithmetic->number_of(value);
+    few ? change(*few, sign) : change(what_->arithmetic->number_of(value), sign);
+  }
+
+  void change(const ShortNumber& few, int sign) {
+    const auto next = short_.computed(sign > 0 ? '+' : '-', few.exact);
+    if (!next) return change(Number{few.type, Decimal(few.exact)}, sign);
+    short_ = *next;
+    count(few.type, sign);
+  }
+
+  void change(const Number& number, int sign) {
+    if (std::isnan(number.real)) return;
     count(number.type, sign);
     real_ = reals_ > 0 ? real_ + sign * number.real : 0;
-    exact_ += sign > 0 ? number.exact : -number.exact;
+    if (!number.is_real()) exact_ += sign > 0 ? number.exact : -number.exact;
   }
 
   const Statistic* what_;
@@ -294,7 +307,7 @@ struct Aggregate {
   static void step(sqlite3_context* context, int count, sqlite3_value** arguments) {
     const auto& what = *static_cast<Statistic*>(sqlite3_user_data(context));
     const Call call{context, {arguments, static_cast<std::size_t>(count)}};
-    const Typed given = Typed::unboxed(arguments[0]);
+    const Typed given = count > 0 ? Typed::unboxed(arguments[0]) : Typed();
     if (given.kind == Kind::kNull) return;
     auto* slot = static_cast<State**>(sqlite3_aggregate_context(context, sizeof(void*)));
     if (slot == nullptr) return sqlite3_result_error_nomem(context);
@@ -325,8 +338,9 @@ struct Aggregate {
       const std::unique_ptr<Statistic> owner(static_cast<Statistic*>(owned));
     };
     const std::string name = (what.form == Form::kLoose ? "moldau_" : "") + std::string(what.name);
+    const int count = std::is_same_v<State, Sum> ? -1 : what.whole > 0 ? 2 : 1;
     const int code = sqlite3_create_window_function(
-        database, name.c_str(), what.whole > 0 ? 2 : 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
+        database, name.c_str(), count, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
         std::make_unique<Statistic>(what).release(), &step, &finish, &value, &inverse, destroy);
     if (code != SQLITE_OK) return last_error(database, ErrorKind::kFailed);
     return {};

@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "sql/internal/arithmetic.h"
+#include "sql/internal/null_order.h"
 #include "sql/internal/probes.h"
 #include "sql/internal/terms.h"
 
@@ -14,6 +15,7 @@ namespace moldau::sql::internal {
 namespace {
 
 constexpr std::string_view kCompute = "moldau_compute";
+constexpr std::string_view kCastToDecimal = "moldau_decimal";
 // Each operator takes two of the 127 arguments that SQLite allows a function.
 constexpr int kChainedMax = 60;
 
@@ -36,7 +38,7 @@ std::string call_text(std::string_view name, const TermCall& call, const auto& s
 std::string call_in(Form form, const TermCall& call) {
   return call_text(call.name, call, [&](const Term& one, std::size_t) {
     if (!call.distinct || !one.is_typed()) return one.in(form);
-    return fmt::format("{} COLLATE {}", Term::loose(one.in(Form::kShortest)).in(form),
+    return fmt::format("{} COLLATE {}", one.in(form),
                        one.collation.empty() ? kBoxCollation : one.collation);
   });
 }
@@ -49,7 +51,7 @@ Term before_rounding(const Term& value, const Term& places) {
     return value;
   if (value.maker != kCompute) return Term::loose(value.to_round);
   const auto count = static_cast<int>(std::max(digits.nearest(), 0.0));
-  return made_by(kCompute, fmt::format("{}, {}", value.to_round, kDivideToRound + count));
+  return made_by(kCompute, fmt::format("{}, {}", value.to_round, count));
 }
 
 Term rounded_term(const Term& value, const Term& places, Rounding rounding) {
@@ -74,7 +76,10 @@ std::optional<Term> arithmetic_call(const TermCall& call) {
                        "percentile_disc"})) {
     return std::nullopt;
   }
+  const bool takes_chain = first.maker == kCompute && is_named(call, {"sum", "total", "avg"}) &&
+                           !call.distinct && !call.end.contains(" OVER ");
   const auto spell = [&](const Term& one, std::size_t i) {
+    if (takes_chain) return one.sql;
     return i > 0 ? one.in(Form::kPlain) : call.distinct ? one.in_box() : one.in(Form::kLoose);
   };
   Term term = Term::loose(call_text("moldau_" + call.name, call, spell));
@@ -97,7 +102,11 @@ Term comparing_call(const TermCall& call) {
 }
 
 std::optional<Term> choosing_call(const TermCall& call) {
-  if (is_named(call, {"min", "max", "nullif"})) return comparing_call(call);
+  if (is_named(call, {"min", "max", "nullif"})) {
+    Term term = comparing_call(call);
+    if (call.name != "nullif" && call.arguments.size() > 1) term.sql = watched_extreme(term.sql);
+    return term;
+  }
   // Hints to the planner, which leave the affinity behind.
   if (is_named(call, {"likely", "unlikely", "likelihood"})) {
     return chosen_term(std::span(call.arguments).first(1), std::array<std::string, 2>{"(+(", "))"});
@@ -170,9 +179,13 @@ std::optional<Term> text_call(const TermCall& call) {
     const bool canonical = call.name != "datetime" || call.arguments.size() == 1;
     return Term{.sql = call_in(Form::kText, call), .canonical = canonical};
   }
+  if (is_named(call, {"lower", "upper", "trim", "ltrim", "rtrim"})) {
+    const bool bytes = call.arguments[0].holds == Term::Holds::kBytes;
+    return Term{.holds = bytes ? Term::Holds::kBytes : Term::Holds::kPlain,
+                .sql = call_in(Form::kText, call)};
+  }
   if (is_named(call, {"strftime", "unixepoch", "julianday", "concat", "concat_ws", "group_concat",
-                      "string_agg", "lower", "upper", "trim", "ltrim", "rtrim", "replace", "hex",
-                      "unhex"})) {
+                      "string_agg", "replace", "hex", "unhex"})) {
     return Term::plain(call_in(Form::kText, call));
   }
   if (is_named(call, {"length", "octet_length", "unicode"}))
@@ -197,13 +210,22 @@ Term computed_term(const Term& left, char operation, const Term& right) {
       Digits::of(right.sql).nearest() > 0) {
     return Term::integer(fmt::format("{} {} {}", left.sql, operation, right.sql));
   }
+  // A chain grows only at its end, and round(100 * (a / b), 2) is exact only as one.
+  if ((operation == '*' || operation == '+') && left.maker != kCompute && right.maker == kCompute) {
+    return computed_term(right, operation, left);
+  }
+  // A CAST to DECIMAL asks for the fraction, also of whole numbers.
+  if (operation == '/' && (left.maker == kCastToDecimal || right.maker == kCastToDecimal)) {
+    return computed_term(computed_term(left, '+', Term::literal("0.0")), '/',
+                         Term::loose(right.in(Form::kLoose)));
+  }
   // One call for a chain, which is faster, and spares the short stack of SQLite's parser.
   const bool goes_on = left.maker == kCompute && left.chained < kChainedMax;
   const std::string operands =
       (goes_on ? left.sql : left.in(Form::kLoose)) + ", " + right.in(Form::kLoose);
   Term term = made_by(kCompute, fmt::format("{}, {}", operands, int{operation}));
   term.chained = goes_on ? left.chained + 1 : 1;
-  if (operation == '/') term.to_round = operands;
+  if (operation == '/' || (goes_on && !left.to_round.empty())) term.to_round = term.sql;
   return term;
 }
 
@@ -227,14 +249,14 @@ Term cast_term(const Term& value, const std::string& type, std::span<const Term>
             .affinity = text ? Term::Affinity::kText : Term::Affinity::kBlob,
             .collation = value.collation};
   } else if (has({"real", "floa", "doub"})) {
-    term = made_by("moldau_real", value.in(Form::kLoose));
+    term = computed_term(Term::loose(value.in(Form::kLoose)), kCastToReal, Term::literal("0"));
   } else if (!has({"dec", "num"})) {
     term = Term::plain("CAST(" + value.inexact("a CAST") + " AS NUMERIC)");
   } else if (sizes.empty()) {
-    term = made_by("moldau_decimal", value.in(Form::kLoose));
+    term = made_by(kCastToDecimal, value.in(Form::kLoose));
   } else {
     const Term places = sizes.size() > 1 ? sizes[1] : Term::literal("0");
-    term = made_by("moldau_decimal",
+    term = made_by(kCastToDecimal,
                    fmt::format("{}, {}, {}", before_rounding(value, places).in(Form::kLoose),
                                sizes[0].in(Form::kPlain), places.in(Form::kPlain)));
   }
@@ -245,7 +267,11 @@ Term cast_term(const Term& value, const std::string& type, std::span<const Term>
 Term chosen_term(std::span<const Term> choices, std::span<const std::string> around) {
   Term term = Term::integer(around[0]);
   for (const Term& choice : choices) term.holds = std::max(term.holds, choice.holds);
-  if (term.holds == Term::Holds::kBytes) term.holds = Term::Holds::kPlain;
+  const auto is_number = [](const Term& one) {
+    return one.holds == Term::Holds::kInteger && one.sql != "null";
+  };
+  if (term.holds == Term::Holds::kBytes && std::ranges::any_of(choices, is_number))
+    term.holds = Term::Holds::kPlain;
   for (std::size_t i = 0; i < choices.size(); ++i) {
     const std::string& sql = choices[i].sql;
     if (term.is_typed() && (sql == "true" || sql == "false")) {
@@ -265,6 +291,12 @@ Term called_term(const TermCall& call) {
     return Term::integer(call_text(call.name, call, [&](const Term& one, std::size_t) {
       return call.distinct && call.name == "count" ? one.grouped() : one.in(Form::kPlain);
     }));
+  }
+  if (call.distinct && is_named(call, {"group_concat", "json_group_array"}) &&
+      call.arguments.size() == 1 && call.arguments[0].is_typed() &&
+      call.arguments[0].collation.empty()) {
+    return Term::plain(call_text("moldau_" + call.name, call,
+                                 [](const Term& one, std::size_t) { return one.in_box(); }));
   }
   if (call.name.starts_with("json")) return json_call(call);
   if (!call.arguments.empty()) {

@@ -191,7 +191,16 @@ std::string equality_of(const Term& left, const Term& right) {
                         (own.affinity == Affinity::kNumeric && box.affinity != own.affinity);
   const bool literal = own.small || own.sql.starts_with('\'');
   const bool collates = !box.collation.empty() || !own.collation.empty();
-  if (!box.boxed || own.holds > Holds::kBytes || literal || converts || collates) return plain;
+  if (!box.boxed || literal || converts) return plain;
+  // What NOCASE or BINARY take for equal is equal under this collation too.
+  const auto trims = [](const Term& one) {
+    return sqlite3_strlike("%rtrim%", one.collation.c_str(), 0) == 0;
+  };
+  if (collates && !trims(box) && !trims(own) && box.affinity != Affinity::kNumeric) {
+    return fmt::format("({} COLLATE {} = {} AND {})", box.sql, kCaselessBoxCollation,
+                       own.in(Form::kBoxed), plain);
+  }
+  if (own.holds > Holds::kBytes || collates) return plain;
   const std::string boxes = left.in_box() + " = " + right.in_box();
   if (own.holds == Holds::kInteger && own.name.empty()) return boxes;
   return fmt::format("({} AND {})", boxes, plain);

@@ -27,7 +27,7 @@ struct Term {
   // SQLite's own expression; for kTyped, the arguments of `maker` behind the form.
   std::string sql;
   std::string_view maker;  // empty if `sql` is the loose value itself
-  std::string to_round;    // in place of `sql` if the query rounds this quotient; without operator
+  std::string to_round;    // in place of `sql` if the query rounds this, and it has a quotient
   int chained = 0;         // operators in `sql`, if `maker` computes
   bool boxed = false;      // the loose value has Form::kBoxed
   bool small = false;      // a literal: NULL, a truth, or an integer below 2^52

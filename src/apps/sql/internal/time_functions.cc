@@ -149,6 +149,12 @@ class DateFunction {
       warn("digits", call,
            "drops what is finer than a millisecond; compare and order the times themselves");
     }
+    if (shifts_and_cuts(call)) {
+      warn("shift", call,
+           "drops the fraction of its second; strftime('%Y-%m-%d %H:%M:%f', ...) keeps "
+           "milliseconds, and "
+           "date_trunc('second', ...) around the time says that this is meant");
+    }
     if (unknown_zone_ && (has_any_word("localtime") || has_any_word("utc"))) {
       warn("zone", call,
            "is in UTC: the zone in TZ is unknown; check its name, and install tzdata");
@@ -233,6 +239,20 @@ class DateFunction {
   [[nodiscard]] bool shows_fraction(const Call& call) const {
     return name_ == "julianday" || has_any_word("subsec%") ||
            (time_at_ > 0 && (call.text(0).contains("%f") || call.text(0).contains("%J")));
+  }
+
+  // Who adds an hour to an instant does not ask for whole seconds.
+  [[nodiscard]] bool shifts_and_cuts(const Call& call) const {
+    if (!format_.ends_with("%S") || words_.size() < 2 || shows_fraction(call)) return false;
+    bool fraction = !Instant::of(call.text(0)).value_or(Instant()).fraction.empty();
+    bool shifts = false;
+    for (std::size_t at = 1; at < words_.size(); ++at) {
+      const double count = std::strtod(words_[at].c_str(), nullptr);
+      shifts = shifts || count != 0 || words_[at].contains(':');
+      if (fraction && has_word(at, "start of%")) fraction = false;
+      if (count != std::floor(count) && has_word(at, "% second%")) fraction = true;
+    }
+    return shifts && fraction;
   }
 
   [[nodiscard]] bool shifts_too_finely() const {

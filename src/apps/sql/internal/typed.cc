@@ -36,6 +36,19 @@ void give_as_json(sqlite3_context* result, std::string_view json) {
   sqlite3_result_subtype(result, kJsonSubtype);
 }
 
+template <auto kCompare>
+Result<void> define_collation(sqlite3* database, std::string_view name, Forms* forms) {
+  const auto compare = [](void* own, int a_size, const void* a, int b_size, const void* b) {
+    return (static_cast<Forms*>(own)->*kCompare)(
+        {static_cast<const char*>(a), static_cast<std::size_t>(a_size)},
+        {static_cast<const char*>(b), static_cast<std::size_t>(b_size)});
+  };
+  const int code =
+      sqlite3_create_collation(database, std::string(name).c_str(), SQLITE_UTF8, forms, compare);
+  if (code != SQLITE_OK) return last_error(database, ErrorKind::kFailed);
+  return {};
+}
+
 }  // namespace
 
 // --- Reading ------------------------------------------------------------------------------------
@@ -117,6 +130,12 @@ int Forms::compare_boxed(std::string_view left, std::string_view right) {
   return last_left_key_.compare(made_);
 }
 
+int Forms::compare_caseless(std::string_view left, std::string_view right) {
+  make_sort_key(made_, Typed::unboxed(left));
+  make_sort_key(other_, Typed::unboxed(right));
+  return sqlite3_stricmp(made_.c_str(), other_.c_str());
+}
+
 // --- Giving -------------------------------------------------------------------------------------
 
 void Forms::warn(const Typed& value, std::string_view what) {
@@ -154,6 +173,9 @@ void Forms::give(sqlite3_context* result, Form form, const Typed& value) {
     return sqlite3_result_blob64(result, value.text.data(), value.text.size(), SQLITE_TRANSIENT);
   }
   if (form == Form::kSortKey) {
+    if (CountKey key; value.kind == Kind::kInteger && value.integer > 0) {
+      return give_text(result, sort_key_of_count(value.integer, key));
+    }
     make_sort_key(made_, value);
     return give_text(result, made_);
   }
@@ -175,7 +197,7 @@ void Forms::give_number(sqlite3_context* result, Form form, const Typed& value) 
 }
 
 void Forms::give_decimal(sqlite3_context* result, Form form, const Typed& value) {
-  if (form < Form::kShortest) return give_box(result, value);
+  if (form < Form::kSortKey) return give_box(result, value);
   if (form == Form::kJson) return give_as_json(result, value.text);
   if (form == Form::kText || form == Form::kSearched || form == Form::kBesideBytes) {
     return give_text(result, value.text);
@@ -183,18 +205,11 @@ void Forms::give_decimal(sqlite3_context* result, Form form, const Typed& value)
   const Digits digits = Digits::of(value.text);
   const std::optional<std::int64_t> whole = digits.truncated();
   // For typeof(), 5.0 stays a real.
-  const bool stays_real = form <= Form::kDouble && form != Form::kShortest && !digits.integer &&
-                          digits.magnitude <= kDoubleDigits;
+  const bool stays_real =
+      form <= Form::kDouble && !digits.integer && digits.magnitude <= kDoubleDigits;
   if (whole && form == Form::kTruncated && digits.rounds_away()) warn(value, kIsCut);
   if (whole && (form == Form::kTruncated || (digits.is_whole() && !stays_real))) {
     return sqlite3_result_int64(result, *whole);
-  }
-  if (form == Form::kShortest) {
-    std::string text = digits.fits_double() ? text_of_real(digits.nearest()) : spelling_of(value);
-    const bool trims = text.contains('.') && text.find_first_of("eE") == text.npos;
-    while (trims && text.ends_with('0')) text.pop_back();
-    if (text.ends_with('.')) text.pop_back();
-    return give_box(result, {value.kind, text});
   }
   const double real = digits.beside_integers();
   const bool among_integers = std::abs(real) >= 0x1p52 && std::abs(real) <= 0x1p63;
@@ -278,17 +293,9 @@ Result<void> Forms::install() {
     give_inexact(call);
     return {};
   }));
-  const auto compare = [](void* forms, int a_size, const void* a, int b_size, const void* b) {
-    return static_cast<Forms*>(forms)->compare_boxed(
-        {static_cast<const char*>(a), static_cast<std::size_t>(a_size)},
-        {static_cast<const char*>(b), static_cast<std::size_t>(b_size)});
-  };
-  sqlite3* database = functions_->database();
-  if (sqlite3_create_collation(database, kBoxCollation.data(), SQLITE_UTF8, this, compare) !=
-      SQLITE_OK) {
-    return last_error(database, ErrorKind::kFailed);
-  }
-  return {};
+  TRY(define_collation<&Forms::compare_boxed>(functions_->database(), kBoxCollation, this));
+  return define_collation<&Forms::compare_caseless>(functions_->database(), kCaselessBoxCollation,
+                                                    this);
 }
 
 }  // namespace moldau::sql::internal

@@ -15,6 +15,8 @@ namespace moldau::sql::internal {
 inline constexpr char kBoxMark = '\xff';
 // Compares values of Form::kBoxed as their sort keys.
 inline constexpr std::string_view kBoxCollation = "moldau_boxed";
+// The same, but for the case of ASCII's letters.
+inline constexpr std::string_view kCaselessBoxCollation = "moldau_boxed_nocase";
 
 enum class Kind : char {
   kNull = 0,
@@ -31,10 +33,9 @@ enum class Kind : char {
 
 enum class Form : std::uint8_t {
   // Typed::unboxed() reads these.
-  kLoose,     // in a box only if SQLite has no such type
-  kBoxed,     // each number in a box, since a collation sees only text
-  kNumeric,   // as kLoose, and text that is a number as that number
-  kShortest,  // as kLoose, and equal numbers are spelled alike
+  kLoose,    // in a box only if SQLite has no such type
+  kBoxed,    // each number in a box, since a collation sees only text
+  kNumeric,  // as kLoose, and text that is a number as that number
   // These are SQLite's own values.
   kSortKey,  // equal and ordered as the values are
   kPlain,    // right as a truth, for typeof(), and beside an integer below 2^52
@@ -82,7 +83,7 @@ class Forms {
  public:
   explicit Forms(Functions& functions) : functions_(&functions) {}
 
-  // The collation, moldau_as(form, loose), moldau_from(form, plain), moldau_text(plain) and
+  // The collations, moldau_as(form, loose), moldau_from(form, plain), moldau_text(plain) and
   // moldau_inexact(operation, loose). It then has to outlive the connection.
   [[nodiscard]] Result<void> install();
   void give(sqlite3_context* result, Form form, const Typed& value);
@@ -99,6 +100,7 @@ class Forms {
   void give_inexact(const Call& call);
   void make_sort_key(std::string& out, const Typed& value);
   [[nodiscard]] int compare_boxed(std::string_view left, std::string_view right);
+  [[nodiscard]] int compare_caseless(std::string_view left, std::string_view right);
 
   Functions* functions_;
   // Kept for their memory.
