@@ -31,10 +31,14 @@ bool may_have_foreign_ids(const metadata::Image& image, std::string_view cluster
   const auto local = links::LocalTopic::find(image, topic);
   if (!local) return false;
   std::set<std::string> writers = writing_clusters(*local, cluster_id);
+  int absent = 0;
   for (const base::TopicId& id : local->stored().forked_ids) {
     const metadata::Topic* original = image.topic(id);
     if (original) writers.merge(writing_clusters(links::LocalTopic(image, *original), cluster_id));
+    absent += original == nullptr ? 1 : 0;
   }
+  // A deleted original is one absent topic. If it was a mirror, its source is another.
+  if (absent > 1 || !local->stored().forked_peers.empty()) writers.emplace();
   std::set<std::string> sharing;
   if (const auto schemas = links::LocalTopic::find(image, metadata::kSchemasTopic)) {
     sharing = writing_clusters(*schemas, cluster_id);
