@@ -6,6 +6,7 @@ import sys
 
 from harness import ROOT, Cluster, expect, guards
 from registries import call, expect_equal, expect_in, ok, register, registry_cluster, with_registry
+from share_wire import ask
 
 sys.path.append(str(ROOT / "tests" / "links"))
 from regions import Region  # noqa: E402
@@ -235,6 +236,7 @@ def test_a_frozen_leader_gives_no_old_response_and_a_copy_outlasts_an_outage(fol
         with concurrent.futures.ThreadPoolExecutor() as pool:
             patient = pool.submit(call, third, "GET", "/schemas/ids/3")
             for _ in range(2):
-                expect_equal(call(third, "GET", "/subjects?noWait=true")[0], 503)
+                said = ask(third, "ReadSchemas", 0, method="GET", target="/subjects?noWait=true")
+                expect_equal(said["status"], 503)
             expect(not patient.done(), "two reads with noWait have outlasted one that waits")
             expect_equal(patient.result()[0], 503)
