@@ -167,6 +167,15 @@ Arithmetic::Outcome Arithmetic::chain(const Typed& first, std::span<sqlite3_valu
     const std::optional<ShortNumber> right = ShortNumber::of(Typed::unboxed(rest[0]));
     if (!right) break;
     if (operation == '/' && rest.size() == 3) operation = division_to_round(rest[2]);
+    if (operation == '/' && rest.size() == 5 && sqlite3_value_int(rest[3]) == '*' &&
+        std::max(so_far.type, right->type) != Number::Type::kInteger) {
+      // A percentage, as in round(a / b * 100, 2), is too common for the long way.
+      std::optional<ShortNumber> product = ShortNumber::of(Typed::unboxed(rest[2]));
+      if (product && compute_short(*product, '*', so_far) &&
+          compute_short(*product, division_to_round(rest[4]), *right)) {
+        return *product;
+      }
+    }
     // A ratio of integers, as in 1.0 * a / b, needs no warning.
     if (operation == '/' && rest.size() == 2 &&
         std::max(so_far.type, right->type) == Number::Type::kFraction) {

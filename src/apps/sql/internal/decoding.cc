@@ -126,12 +126,11 @@ Result<bool> Decoding::to_json(std::string_view bytes, unsigned subtype) {
   const std::vector<std::string> found = TRY(headers_of(bytes, subtype));
   const std::string none;
   const auto headers = found.empty() ? std::span(&none, 1) : std::span(found);
-  if (headers.size() == 1 && decoded_ && decoded_->bytes == bytes &&
-      decoded_->header == headers.front()) {
+  if (headers.size() == 1 && has_decoded_ && decoded_.bytes == bytes &&
+      decoded_.header == headers.front()) {
     return true;
   }
-  std::string kept = decoded_ ? std::move(decoded_->bytes) : std::string();
-  decoded_.reset();
+  has_decoded_ = false;
   std::string other;
   for (const std::string& header : headers) {
     const bool first = &header == headers.data();
@@ -145,7 +144,9 @@ Result<bool> Decoding::to_json(std::string_view bytes, unsigned subtype) {
                 "sort decode() cannot tell them apart; decode them first: WITH d AS MATERIALIZED "
                 "(SELECT key, decode(value) AS value FROM ...)");
   }
-  decoded_ = {.bytes = std::move(kept.assign(bytes)), .header = headers.front()};
+  decoded_.bytes = bytes;
+  decoded_.header = headers.front();
+  has_decoded_ = true;
   return true;
 }
 
@@ -185,7 +186,8 @@ Result<void> Decoding::decode(const Call& call) {
     sqlite3_result_value(call.result, argument);
     return {};
   }
-  fields_->note_json(kDecodedField, json_);
+  // No doubt is about an object.
+  if (!json_.starts_with('{')) fields_->note_json(kDecodedField, json_);
   // With its zero at the end, or the function that reads it would allocate to add one.
   sqlite3_result_text(call.result, json_.c_str(), -1, SQLITE_TRANSIENT);
   sqlite3_result_subtype(call.result, kJsonSubtype);

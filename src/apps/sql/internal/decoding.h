@@ -55,7 +55,8 @@ class Decoding {
   Statement insert_;
   Statement select_;
   // A row mostly takes several fields from one value.
-  std::optional<Slot> decoded_;
+  Slot decoded_;
+  bool has_decoded_ = false;  // an optional would give up its memory
   std::string json_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <cstring>
 
 #include "base/json_escapes.h"
 #include "base/json_text.h"
@@ -22,7 +23,8 @@ bool is_json_integer(std::string_view json) {
 // Of an integer.
 unsigned likeness_to_time(std::string_view digits) {
   std::int64_t number = 0;
-  if (digits.size() > 8) std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  if (digits.size() <= 8) return 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number);
   const auto time = static_cast<double>(number);
   if (time >= 1e14) return kLikeMicroseconds;
   return like_seconds(time) ? kLikeSeconds : like_milliseconds(time) ? kLikeMilliseconds : 0;
@@ -49,6 +51,18 @@ unsigned kind_of_json(std::string_view json) {
   if (json[0] == '[') return kArray;
   if (json[0] > '9') return 0;
   return is_json_integer(json) ? kInteger | likeness_to_time(json) : unsigned{kReal};
+}
+
+// Tells most records apart. Their sizes alone are equal too often for the processor to predict.
+std::uint64_t sample_of(std::string_view bytes) {
+  std::uint64_t sample = bytes.size();
+  if (bytes.size() < sizeof sample) return sample;
+  for (std::size_t quarter = 1; quarter <= 4; ++quarter) {
+    std::uint64_t eight = 0;
+    std::memcpy(&eight, bytes.data() + (bytes.size() - sizeof eight) * quarter / 4, sizeof eight);
+    sample = sample * 3 + eight;
+  }
+  return sample;
 }
 
 // SQLite makes of these bytes what we would.
@@ -108,11 +122,14 @@ const char* json_type_of(std::string_view json) {
 // --- Documents and fields -----------------------------------------------------------------------
 
 const JsonFields::Document* JsonFields::walked(std::string_view bytes) {
+  const std::uint64_t sample = sample_of(bytes);
   for (const Document& known : documents_) {
-    if (known.bytes == bytes) return &known;
+    if (known.sample == sample && known.bytes == bytes) return &known;
   }
   Document& document = documents_[next_++ % documents_.size()];
-  document.bytes = bytes;
+  document.sample = sample;
+  document.bytes.clear();
+  document.bytes.append(bytes);
   document.root = json_text_in(document.bytes);
   if (document.root.empty() || walk_json(document.root, &document.members)) return &document;
   document.bytes.clear();

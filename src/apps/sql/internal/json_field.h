@@ -56,6 +56,7 @@ class JsonFields {
     std::string bytes;
     std::string_view root;  // within them; empty for a value that is
     JsonMembers members;
+    std::uint64_t sample = 0;  // of the bytes
   };
 
   // A field counts as sought in so many documents.

@@ -97,7 +97,7 @@ const char* after_container(const char* at, int depth, JsonMembers* members) {
     }
     const char* end = after_value(at, depth + 1, nullptr);
     if (end == nullptr) return nullptr;
-    if (members != nullptr) members->emplace_back(name, std::string_view(at, end), escaped);
+    if (members != nullptr) members->emplace_back() = {name, {at, end}, escaped};
     at = after_space(end);
     if (*at != ',') return *at == close ? at + 1 : nullptr;
     at = after_space(at + 1);
@@ -255,17 +255,22 @@ std::optional<JsonPath> JsonPath::parse(std::string_view text) {
   return path;
 }
 
-JsonPath::Found JsonPath::Step::find(std::string_view parent, const JsonMembers& members) const {
+[[gnu::always_inline]] inline JsonPath::Found JsonPath::Step::find(
+    std::string_view parent, const JsonMembers& members) const {
   if (parent[0] != (name ? '{' : '[')) return {};
   if (!name) {
     const std::size_t at = from_end && index <= members.size() ? members.size() - index : index;
     return at < members.size() ? Found{.value = members[at].value} : Found();
   }
   Found found;
+  const std::string_view sought = *name;
+  // Names are too short to be worth a call of memcmp.
+  const auto is_sought = [&](std::string_view one) {
+    return one.size() == sought.size() &&
+           std::mismatch(one.begin(), one.end(), sought.begin()).first == one.end();
+  };
   for (const JsonMember& member : members) {
-    // The first letter spares most calls of memcmp.
-    if (!member.escaped && !member.name.empty() && member.name[0] != *name->c_str()) continue;
-    if (member.name != *name && (!member.escaped || unescaped(member.name) != *name)) continue;
+    if (!is_sought(member.name) && (!member.escaped || unescaped(member.name) != sought)) continue;
     if (found.value.empty()) {
       found.value = member.value;
     } else if (found.value != member.value) {

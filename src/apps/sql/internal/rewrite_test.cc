@@ -90,9 +90,9 @@ TEST(Rewrite, ComputesDecimalsExactly) {
        "LIMIT 1",
        "0.20 EUR|0.0100|0.100|0.10|0.1"},
       {"median(a), percentile_disc(a, 1), round(avg(a), 3) FROM v", "0.10|0.20|0.000"},
-      {"round(a / 3 * 100, 2), round(100 * (a / 3 / 7 - 1), 2), floor(a / 3 * 30), round(7 / 2 * "
-       "c, 1) FROM v LIMIT 1",
-       "3.33|-99.52|1.0|3.0"},
+      {"round(a / 3 * 100, 2), round(100 * (a / 3 / 7 - 1), 2), floor(a / 3 * 30) FROM v LIMIT 1",
+       "3.33|-99.52|1.0"},
+      {"round(7 / 2 * c, 1) FROM v LIMIT 1", "3.0"},
       {"CAST(7 AS DECIMAL) / 2, 7 / CAST(2 AS DECIMAL(9, 0))", "3.5|3.5"},
       {"sum(a * ok), avg(c * ok), sum(id * 2), sum(n / 100.0) FROM v",
        "0.10|0.500000000000000001|55340232221128654836|0.03"},
@@ -141,9 +141,10 @@ TEST(Rewrite, ComputesAndOrdersShortAndLongDecimalsAlike) {
         source, fmt::format("SELECT {} FROM (SELECT value ->> {} AS a, value ->> {} AS b FROM t)",
                             columns, at, at + 1));
   };
-  for (const char* columns : {"a + b", "a - b", "a * b", "a / b", "a / 12.5", "a % b",
-                              "round(a, 2)", "round(a / b, 2)", "floor(a / b)", "a / 100",
-                              "a / 0.1", "sum(a * b)", "CAST(a AS REAL)", "abs(a)", "sum(a)"}) {
+  for (const char* columns :
+       {"a + b", "a - b", "a * b", "a / b", "a / 12.5", "a % b", "round(a, 2)", "round(a / b, 2)",
+        "floor(a / b)", "round(a / b * 100, 2)", "a / 100", "a / 0.1", "sum(a * b)",
+        "CAST(a AS REAL)", "abs(a)", "sum(a)"}) {
     EXPECT_TRUE(rows(columns, 0) == rows(columns, 2)) << columns;
   }
   EXPECT_EQ(rows("sum((a < b) = (a - b < 0) AND (a * b / b = a OR b = 0))", 4), "1000");

@@ -67,9 +67,10 @@ Typed Typed::plain(sqlite3_value* value) {
   return {sqlite3_value_subtype(value) == kJsonSubtype ? Kind::kJson : Kind::kText, text};
 }
 
-Typed Typed::unboxed(sqlite3_value* value) {
-  const Typed found = plain(value);
-  return found.kind == Kind::kText ? unboxed(found.text) : found;
+[[gnu::flatten]] Typed Typed::unboxed(sqlite3_value* value) {
+  Typed found = plain(value);
+  if (found.kind == Kind::kText) found = unboxed(found.text);
+  return found;
 }
 
 Typed Typed::unboxed(std::string_view text) {

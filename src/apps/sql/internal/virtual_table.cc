@@ -328,7 +328,8 @@ int give_bytes(TableHandle& owner, const Row& row, Column column, sqlite3_contex
   if (!bytes) return SQLITE_OK;
   if (is_text(*bytes)) {
     // With its zero at the end, or each function that reads it would allocate to add one.
-    owner.all->scratch.assign(base::as_text(*bytes));
+    owner.all->scratch.clear();
+    owner.all->scratch.append(base::as_text(*bytes));
     sqlite3_result_text(result, owner.all->scratch.c_str(), -1, SQLITE_TRANSIENT);
   } else {
     sqlite3_result_blob64(result, bytes->data(), bytes->size(), SQLITE_TRANSIENT);
