@@ -122,3 +122,7 @@ def test_readers_of_a_linked_topic_are_warned_unless_the_registry_is_shared(fold
         expect_sum(us, "owed", "owed", 7)
         expect_sum(standby, "paid", "paid", 7)
         expect_sum(standby, "owed", "paid", 7, warning=warning)
+        us.run("topic", "fork", "paid", "kept")
+        us.run("link", "delete", "eu")
+        us.run("topic", "delete", "paid")
+        expect_in(warning, consume(us, "kept", "--decode").stderr)
