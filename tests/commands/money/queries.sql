@@ -187,3 +187,10 @@ SELECT round(b.cents, -2) FROM bets b ORDER BY b.id;
 SELECT (b.stake * 2) || ' EUR', CAST(round(b.odds, 2) AS TEXT) FROM bets b ORDER BY b.id;
 SELECT CAST(sum(p.amount) AS TEXT), CAST(sum(p.coins) AS TEXT) FROM payments p GROUP BY p.player
   ORDER BY p.player;
+SELECT group_concat(DISTINCT p.amount) FROM payments p WHERE p.amount = 5;
+SELECT CAST(b.cents AS DECIMAL(18, 0)) / 4 * 4 FROM bets b ORDER BY b.id;
+SELECT round(b.stake / b.odds * 100, 2) FROM bets b ORDER BY b.id;
+SELECT sum(p.coins * 3 - p.fee), avg(p.fee * 0) FROM payments p;
+SELECT count(*) FROM payments p WHERE floor(p.amount) < '5';  -- compared with text
+SELECT sum({min ~ least}(p.fee, 1)) FROM payments p;  -- NULL if one argument is
+SELECT {datetime(o.paid, '+1 hour') ~ o.paid + INTERVAL 1 HOUR} FROM payouts o;  -- the fraction
