@@ -33,9 +33,9 @@ def recipe_from_database_to_analytics(site):
     expect_equal(host.query("topic describe jobs")[0]["configs"], {"retention.ms": "259200000"})
 
     enriched = []
-    for order, country in (("2 books", "CZ"), ("a pen", None)):
+    for order, country in (({"item": "2 books"}, "CZ"), ({"item": "a pen"}, None)):
         if enriched:
-            host.run(f"echo 'bob:{order}' | moldau produce orders -K :")
+            host.run(f"echo 'bob:{json.dumps(order)}' | moldau produce orders -K :")
         enriched.append({"order": order, "country": country})
         query = host.start(pattern("Enrichment"))
         query.wait_until(lambda: len(host.values("rich-orders")) >= len(enriched))
