@@ -15,4 +15,5 @@ add_module(web DEPS base config rt wire record security metadata serde client sc
 add_fuzzer(web_text_fuzz
   SOURCES text_fuzz.cc internal/record_scan.cc internal/shown_record.cc internal/sessions.cc
           ${PROJECT_SOURCE_DIR}/src/broker/apis/activity.cc
+          ${PROJECT_SOURCE_DIR}/src/protocol/serde/framing.cc
   DEPS base wire record security logformat)
