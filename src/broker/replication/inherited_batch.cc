@@ -98,11 +98,12 @@ std::optional<logstate::BatchMetadata> inherited_namesake(const storage::Log& lo
   return namesake_in(next.find_binding(header.producer_id), header);
 }
 
-rt::Task<std::uint64_t> judge_sequence(rt::Loop* loop, storage::Log* log,
-                                       record::StoredBatch batch) {
+rt::Task<SequenceVerdict> judge_sequence(rt::Loop* loop, storage::Log* log,
+                                         record::StoredBatch batch) {
+  using enum SequenceVerdict;
   const record::BatchHeader header = batch.header;
   const auto namesake = inherited_namesake(*log, header);
-  if (!namesake) co_return logstate::kNoGuard;
+  if (!namesake) co_return kNone;
   const auto read = co_await read_namesake(loop, log, namesake->last_offset);
   Likeness likeness = Likeness::kUnknown;
   if (read) {
@@ -112,22 +113,22 @@ rt::Task<std::uint64_t> judge_sequence(rt::Loop* loop, storage::Log* log,
         });
   }
   // Another leader may have taken the batch meanwhile.
-  if (inherited_namesake(*log, header) != namesake) co_return logstate::kNoGuard;
+  if (inherited_namesake(*log, header) != namesake) co_return kNone;
   const bool unread =
       read ? read->awaits_tier : read.error().code != storage::ErrorCode::kOffsetOutOfRange;
-  if (unread && header.max_timestamp != namesake->timestamp) co_return kUnreadGuard;
+  if (unread && header.max_timestamp != namesake->timestamp) co_return kUnread;
   if (has_own_batches(*log) && !log->producers().find(header.producer_id)->inherited()) {
-    co_return likeness == Likeness::kOther ? kConflictGuard : logstate::kNoGuard;
+    co_return likeness == Likeness::kOther ? kConflict : kNone;
   }
   const bool is_first = header.base_sequence == base::Sequence(0);
   // A later batch must not overtake the first. An interceptor may add headers to a retry.
-  if (likeness == Likeness::kOther && is_first) co_return kBeginsAnewGuard;
-  if (likeness > Likeness::kSame) co_return kConflictGuard;
+  if (likeness == Likeness::kOther && is_first) co_return kBeginsAnew;
+  if (likeness > Likeness::kSame) co_return kConflict;
   const bool may_be_new =
       likeness == Likeness::kUnknown &&
       header.attributes.timestamp_type() == record::TimestampType::kCreateTime &&
       header.max_timestamp > namesake->timestamp;
-  co_return may_be_new ? kConflictGuard : logstate::kNoGuard;
+  co_return may_be_new ? kConflict : kNone;
 }
 
 }  // namespace moldau::broker

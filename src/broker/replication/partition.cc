@@ -548,7 +548,7 @@ bool Partition::try_produce(std::uint64_t ticket, const base::SharedBytes& recor
     if (is_for_worker(validation, check.get()) || (check && check->undecided())) return false;
     if (validation && inherited_namesake(*log_, validation->batch.header)) return false;
     note_judgement(records, false);
-    append(std::move(validation), terms, parked);
+    append(std::move(validation), SequenceVerdict::kNone, terms, parked);
   }
   next_turn();
   return true;
@@ -593,18 +593,20 @@ rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
     }
   }
   note_judgement(input.records, false);
+  SequenceVerdict verdict = SequenceVerdict::kNone;
   if (*validation && inherited_namesake(*log_, (*validation)->batch.header)) {
-    terms.guard = co_await judge_sequence(&replicas_->loop(), log_, (*validation)->batch);
-    if (terms.guard == kUnreadGuard) {
+    verdict = co_await judge_sequence(&replicas_->loop(), log_, (*validation)->batch);
+    if (verdict == SequenceVerdict::kUnread) {
       parked.outcome->error = wire::ErrorCode::kNotEnoughReplicas;
       parked.outcome->message = "an earlier batch has this sequence, and cannot be read now";
       co_return;
     }
   }
-  append(*std::move(validation), terms, parked);
+  append(*std::move(validation), verdict, terms, parked);
 }
 
-void Partition::append(Validation validation, const ProduceTerms& terms, ParkedProduce& parked) {
+void Partition::append(Validation validation, SequenceVerdict verdict, const ProduceTerms& terms,
+                       ParkedProduce& parked) {
   ProduceOutcome& outcome = *parked.outcome;
   if (!validation) {
     record::Refusal& refusal = validation.error();
@@ -630,7 +632,7 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     return;
   }
   const bool verified = is_verified(validation->batch.header, terms.guard);
-  const bool conflicts = terms.guard == kConflictGuard;
+  const bool conflicts = verdict == SequenceVerdict::kConflict;
   if (conflicts || (verified && overtakes_unverified(validation->batch.header))) {
     outcome.error = wire::ErrorCode::kOutOfOrderSequenceNumber;
     outcome.message = conflicts ? "an earlier batch has this sequence, and may have other records"
@@ -644,8 +646,8 @@ void Partition::append(Validation validation, const ProduceTerms& terms, ParkedP
     tell_core_of_unshared();
   }
   // As for a coordinator, the log does not look at the sequence then.
-  const auto origin = terms.guard == kBeginsAnewGuard ? logstate::AppendOrigin::kCoordinator
-                                                      : logstate::AppendOrigin::kClient;
+  const auto origin = verdict == SequenceVerdict::kBeginsAnew ? logstate::AppendOrigin::kCoordinator
+                                                              : logstate::AppendOrigin::kClient;
   const auto info = log_->append_as_leader(std::move(validation->batch), replica_->leader_epoch(),
                                            origin, verified);
   if (!info) {

@@ -67,6 +67,8 @@ struct ProduceOutcome {
   base::LeaderEpoch leader_epoch{-1};
 };
 
+enum class SequenceVerdict : std::uint8_t;
+
 struct ProduceTerms {
   std::int16_t acks = -1;
   base::Instant deadline = base::kNever;
@@ -531,7 +533,8 @@ class Partition final : public storage::LogListener {
   // False, with the outcome filled in, when nothing may be appended.
   rt::Task<bool> ready_to_append(const ProduceTerms& terms, ProduceOutcome& outcome);
   [[nodiscard]] bool may_append(const ProduceTerms& terms, ProduceOutcome& outcome) const;
-  void append(Validation validation, const ProduceTerms& terms, ParkedProduce& parked);
+  void append(Validation validation, SequenceVerdict verdict, const ProduceTerms& terms,
+              ParkedProduce& parked);
   void park(const storage::AppendInfo& info, const ProduceTerms& terms, ParkedProduce& parked);
   void next_turn();
   void count(const ReadTerms& terms, const ReadOutcome& outcome);
