@@ -3,6 +3,7 @@
 
 #include "links/cut_plan.h"
 #include "links/trim_plan.h"
+#include "links/unreadable.h"
 #include "metadata/delta.h"
 #include "record/control.h"
 
@@ -105,6 +106,23 @@ TEST_F(StoredCuts, ReadersGetBackTheTimeForWhichACutHasHiddenRecords) {
   for (const auto& [time, from] : {std::pair(760, 710), std::pair(860, 860)}) {
     store(store_cuts(delta_.image(), link_, cuts_, at(time)).value_or(Change()));
     EXPECT_EQ(retention_pause_of(delta_.image(), local("a")).first, at(from));
+  }
+}
+
+TEST_F(StoredCuts, ADamagedPauseStopsTheTopicAndKeepsItsRecords) {
+  const base::Timestamp never(INT64_MAX);
+  const base::Timestamp now(500'000);
+  for (const std::string_view text : {"10", "x,20", "10,2o", "10,20,x"}) {
+    Change damage = local("a").change();
+    set(damage, "moldau.link.retention.pause", text);
+    store(damage);
+    EXPECT_TRUE(unreadable_problem(local("a")).contains("moldau.link.retention.pause")) << text;
+    EXPECT_EQ(retention_pause_of(delta_.image(), local("a")), std::pair(base::Timestamp(0), never));
+    EXPECT_FALSE(make_up_for_hold(local("a"), base::Milliseconds64(1), base::Timestamp(1), now));
+    for (const Change& change : plan_forgetting_unreadable(delta_.image(), local("a"))) {
+      store(change);
+    }
+    EXPECT_EQ(retention_pause_of(delta_.image(), local("a")), std::pair(never, never));
   }
 }
 

@@ -214,6 +214,19 @@ bool parse(std::string_view text, TailOf& value) {
 
 std::string print(const TailOf& value) { return value.name + ";" + print(value.id); }
 
+bool parse(std::string_view text, RetentionPause& value) {
+  const auto [from, until, lapses] = first_fields<3>(text, ',');
+  // A very long retention lapses at the largest number.
+  std::int64_t time = 0;
+  if (!lapses.empty() && !parse_natural(lapses, time)) return false;
+  value.lapses = base::Timestamp(time);
+  return parse(from, value.from) && parse(until, value.until);
+}
+
+std::string print(const RetentionPause& value) {
+  return print(value.from) + "," + print(value.until) + "," + print(value.lapses);
+}
+
 bool parse(std::string_view text, Inherited& value) {
   const auto [term, held] = first_fields<2>(text);
   value.term = term;

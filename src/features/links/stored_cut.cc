@@ -13,7 +13,6 @@ namespace {
 constexpr std::string_view kLedgerCutPrefix = "ledger.cut.";
 constexpr std::string_view kBequeathedPrefix = "moldau.link.last.cut.";
 constexpr std::string_view kCutSerialKey = "ledger.cuts";
-constexpr std::string_view kRetentionPauseKey = "moldau.link.retention.pause";
 constexpr std::int64_t kHoldIgnoredMs = 2'000;
 constexpr std::size_t kCutPartitionsInPage = 64;
 constexpr std::size_t kCutOffsetsPageBytes = 8'000;
@@ -43,25 +42,11 @@ std::optional<base::Timestamp> read_cut_time(std::string_view text) {
       [](std::int64_t time) { return base::Timestamp(time); });
 }
 
-// A pause of retention that has ended.
-struct NotedPause {
-  explicit NotedPause(const LocalTopic& topic) {
-    auto fields = config::fields_of(config::text_at(topic.settings(), kRetentionPauseKey), ',');
-    fields.resize(3);
-    from = read_cut_time(fields[0]).value_or(from);
-    until = read_cut_time(fields[1]).value_or(from);
-    lapses = read_cut_time(fields[2]).value_or(lapses);
-  }
-
-  // A log knows one pause, so the next one begins earlier by this one while readers need it.
-  [[nodiscard]] base::Timestamp set_back(base::Timestamp time) const {
-    return time < lapses ? std::max(time - (until - from), base::Timestamp(0)) : time;
-  }
-
-  base::Timestamp from{INT64_MAX};
-  base::Timestamp until{INT64_MAX};
-  base::Timestamp lapses{0};
-};
+// A log knows one pause, so the next one begins earlier by this one while readers need it.
+base::Timestamp set_back(base::Timestamp time, const RetentionPause& pause) {
+  if (time >= pause.lapses) return time;
+  return std::max(time - (pause.until - pause.from), base::Timestamp(0));
+}
 
 std::optional<TopicCut> read_cut_head(std::string_view text) {
   std::vector<std::string_view> fields = config::fields_of(text, ';');
@@ -232,19 +217,21 @@ bool fits_other_mirrors(const metadata::Image& image, const LocalTopic& topic,
 
 std::pair<base::Timestamp, base::Timestamp> retention_pause_of(const metadata::Image& image,
                                                                const LocalTopic& topic) {
-  const NotedPause noted(topic);
+  const auto noted = pause_of(topic.settings());
+  // A damaged pause may have had any length, so no record expires until an operator forgets it.
+  if (!noted) return {base::Timestamp(0), base::Timestamp(INT64_MAX)};
   if (const auto time = input_cut_time(image, topic)) {
-    return {noted.set_back(*time), base::Timestamp(INT64_MAX)};
+    return {set_back(*time, *noted), base::Timestamp(INT64_MAX)};
   }
-  return {noted.from, noted.until};
+  return {noted->from, noted->until};
 }
 
 void end_retention_pause(Change& change, const metadata::Image& image, const LocalTopic& topic,
                          base::Timestamp now) {
   if (const auto time = cut_time_of(image, topic)) {
-    const base::Timestamp from = NotedPause(topic).set_back(*time);
-    set(change, kRetentionPauseKey,
-        std::to_string(from.value()) + "," + std::to_string(now.value()));
+    TopicState next = topic.stored();
+    next.pause = {.from = set_back(*time, next.pause), .until = now};
+    topic.write(change, next);
   }
 }
 
@@ -253,15 +240,14 @@ std::optional<Change> make_up_for_hold(const LocalTopic& topic, base::Millisecon
   // Each cut hides records for a moment, and a link that always lags must not note each.
   const std::int64_t slack = std::max(retention.count() / 10, kHoldIgnoredMs);
   if (retention.count() < 0 || now - since <= slack) return std::nullopt;
-  const NotedPause noted(topic);
-  const base::Timestamp covered = noted.set_back(now);
-  if (covered - since <= slack && now - noted.until <= slack) return std::nullopt;
+  const auto noted = pause_of(topic.settings());
+  if (!noted) return std::nullopt;
+  const base::Timestamp covered = set_back(now, *noted);
+  if (covered - since <= slack && now - noted->until <= slack) return std::nullopt;
   const base::Timestamp lapses = now + std::min(retention.count(), INT64_MAX - now.value());
-  Change change = topic.change();
-  set(change, kRetentionPauseKey,
-      std::to_string(std::min(since, covered).value()) + "," + std::to_string(now.value()) + "," +
-          std::to_string(lapses.value()));
-  return change;
+  TopicState next = topic.stored();
+  next.pause = {.from = std::min(since, covered), .until = now, .lapses = lapses};
+  return topic.change_to(next);
 }
 
 Change pin_cut(const metadata::Image& image, const LinkSpec& link) {

@@ -50,6 +50,7 @@ void for_each_field(Row row) {
   row(config::kCompactedKey, &TopicState::compacted);
   row(texts::kDisputedFromKey, &TopicState::disputed_from);
   row(texts::kDisputedUptoKey, &TopicState::disputed_upto);
+  row(texts::kRetentionPauseKey, &TopicState::pause);
   row(texts::kForkEpochPrefix, &TopicState::fork_epochs);
   row(texts::kMergedForksKey, &TopicState::merged_forks);
   row(config::kLinkMergedKey, &TopicState::merged);
@@ -346,6 +347,12 @@ std::vector<Peer> peers_of(const config::Values& settings) {
     peers.push_back(std::move(peer));
   }
   return peers;
+}
+
+std::optional<RetentionPause> pause_of(const config::Values& settings) {
+  FieldReader reader{.settings = &settings};
+  const auto pause = reader.get<RetentionPause>(texts::kRetentionPauseKey);
+  return reader.unreadable.empty() ? std::optional(pause) : std::nullopt;
 }
 
 bool has_peer(const config::Values& settings, std::string_view link) {

@@ -182,6 +182,15 @@ struct Compacted {
   friend bool operator==(const Compacted&, const Compacted&) = default;
 };
 
+// A time for which a cut has hidden records, and which retention does not count.
+struct RetentionPause {
+  base::Timestamp from{INT64_MAX};
+  base::Timestamp until{INT64_MAX};
+  base::Timestamp lapses{0};  // until then a later pause includes this one
+
+  friend bool operator==(const RetentionPause&, const RetentionPause&) = default;
+};
+
 enum class Filling : std::uint8_t { kNo, kAwaitsWholeSource, kCopiesWholeSource };
 // Release 0.3.0 does not note the kind.
 enum class Merged : std::uint8_t { kNo, kAsEither, kAsTable, kAsUnion };
@@ -243,6 +252,7 @@ struct TopicState {
   // Between these a writer has lost records, so an offset does not tell one record (disputes.h).
   Offsets disputed_from;
   Offsets disputed_upto;
+  RetentionPause pause;
 
   // Of a merged topic.
   Merged merged = Merged::kNo;
@@ -302,6 +312,8 @@ void expect_step(Change& change, const config::Values& settings);
 [[nodiscard]] std::optional<base::TopicId> source_of(const config::Values& settings);
 [[nodiscard]] std::optional<TailOf> tail_of(const config::Values& settings);
 [[nodiscard]] std::vector<Peer> peers_of(const config::Values& settings);
+// Nothing when it cannot be read.
+[[nodiscard]] std::optional<RetentionPause> pause_of(const config::Values& settings);
 // Also one that cannot be read.
 [[nodiscard]] bool has_peer(const config::Values& settings, std::string_view link);
 
