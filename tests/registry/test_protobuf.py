@@ -1,6 +1,7 @@
 """One Protobuf id means the same messages to every client, and so does a copy of its records."""
 
 import contextlib
+import itertools
 import json
 import re
 
@@ -59,7 +60,7 @@ def test_a_new_id_numbers_messages_as_its_writer_does(folder):
 
         expect_equal(post(node, "t-value?normalize=true", BY_JAVA).get("error_code"), 40403)
         expect_in("maps moved behind", post(node, "t-value?normalize=true", BY_JAVA)["message"])
-        expect_in("without normalize", post(node, "n/versions?normalize=true", FILE)["warning"])
+        expect_in("maps behind", post(node, "n/versions?normalize=true", FILE)["warning"])
         normal = post(node, "t-value/versions?normalize=true", BY_JAVA)["id"]
         expect_equal(second_for_java(served(node, normal)), "Refunded")
         put(cluster, "t", framed(usual, SECOND_NESTED), framed(normal, SECOND_NESTED))
@@ -71,6 +72,60 @@ def test_a_new_id_numbers_messages_as_its_writer_does(folder):
         expect_equal(post(node, "u-value", FILE).get("id"), normal)
         expect_equal(post(node, "u-value", descriptor).get("error_code"), 40403)
         expect("Event.Paid" not in cluster.run("check", status=None).stdout, "a clear id is named")
+
+
+def by_go(node, target):
+    """The id for confluent-kafka-go 2.15.0, which sends FILE wherever its file has the map."""
+    return call(node, "POST", f"/subjects/{target}", {"schema": FILE, "schemaType": "PROTOBUF"},
+                {"User-Agent": "Go-http-client/1.1"})[1].get("id")
+
+
+def file_with_map_at(place):
+    """The file, and the indexes that Go gives Paid and Refunded."""
+    parts = re.findall(r"  message .*?}", FILE, re.S)
+    parts.insert(place, "map<string, string> labels = 1;")
+    return (f'syntax = "proto3"; message Event {{ {" ".join(parts)} }}',
+            [index for index in range(3) if index != place])
+
+
+@guards("schema-ids")
+def test_go_gets_the_numbering_of_its_file_or_an_unclear_id(folder):
+    queries = "?normalize=false", "?normalize=true"
+    with registry_cluster(folder) as cluster:
+        [node] = cluster
+        records = []
+        for n, (place, query) in enumerate(itertools.product(range(3), queries)):
+            text, indexes = file_with_map_at(place)
+            own = post(node, f"s{n}-value/versions{query}", text)["id"]
+            register(node, f"s{n}-value", file_with_map_at(2)[0], "PROTOBUF")  # for Java
+            for route, asked in itertools.product(("", "/versions"), queries):
+                expect_equal(by_go(node, f"s{n}-value{route}{asked}"), own)
+            names = re.findall(r"  message (\w+)", served(node, own))
+            expect_equal([names[index] for index in indexes], ["Paid", "Refunded"])
+            records += [framed(own, bytes([4, 0, 2 * index, 8, 7])) for index in indexes]
+        put(cluster, "t", *records)
+        expect_equal([one["value"] for one in decoded(cluster, "t")],
+                     [{"paid": 7}, {"refunded": 7}] * 6)
+
+        # Java's normalized text does not tell the file's order either.
+        post(node, "java-value/versions?normalize=true", BY_JAVA)
+        expect_equal(by_go(node, "java-value"), None)
+        for subject, query in ("a", queries[0]), ("b", queries[1]), ("java", queries[1]):
+            unclear = by_go(node, f"{subject}-value/versions{query}")
+            expect_equal(served(node, unclear), FILE)
+        put(cluster, "a", framed(unclear, SECOND_NESTED))
+        expect_in("Event.Refunded", consume(cluster, "a", "--decode").stderr)
+        ok(node, "DELETE", "/subjects/a-value/versions/1")
+        clear = register(node, "a-value", FILE, "PROTOBUF")
+        expect_equal(by_go(node, "a-value/versions"), clear)
+        expect_equal(second_for_java(served(node, clear)), "Paid")
+
+        # Writers of top-level messages find a normalized file, however they count.
+        file, by_java = (text.replace("{\n", "{ Paid p = 2; Refunded r = 3;", 1)
+                         for text in (FILE, BY_JAVA))
+        shared = post(node, "top-value/versions?normalize=true", file)["id"]
+        for text, query in itertools.product((file, by_java), queries):
+            expect_equal(post(node, f"top-value{query}", text).get("id"), shared)
 
 
 @contextlib.contextmanager

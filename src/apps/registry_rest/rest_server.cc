@@ -31,11 +31,20 @@ std::string origin_form(std::string_view target) {
   return std::string(console::target_path(target)).append(query);
 }
 
+// Confluent's client leaves Go's own agent in place. Its older releases lack the second header.
+bool is_from_go(const console::HttpRequest& request) {
+  return request.header("user-agent").starts_with("Go-http-client/") ||
+         request.header("confluent-client-version").starts_with("go/");
+}
+
 rt::Task<console::Outcome> relay(console::Exchange* exchange) {
   CO_TRY(co_await exchange->admit({}));
   const console::HttpRequest& request = exchange->request();
   schema_client::Call call{.method = request.method == "HEAD" ? "GET" : request.method,
                            .target = origin_form(request.target)};
+  if (call.method == "POST" && is_from_go(request)) {
+    call.target += call.target.contains('?') ? "&fieldsFirst=true" : "?fieldsFirst=true";
+  }
   if (call.target.size() > schema_client::kTargetBytesMax) {
     co_return refusal(414, "The path and the query have more than " +
                                std::to_string(schema_client::kTargetBytesMax) + " bytes.");

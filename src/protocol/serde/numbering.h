@@ -23,9 +23,11 @@ struct Sent {
   const Schema* schema = nullptr;
   // The client itself asks for it. Java then counts no entries, whatever its text declares.
   bool normalizes = false;
+  // Go prints all fields before the nested messages, and counts as protoc has counted its file.
+  bool prints_fields_first = false;
 };
 
-// As Schema::text(), with a numbering that is clear.
+// As Schema::text(), with a numbering that is clear if the request tells how its writers count.
 [[nodiscard]] std::string text_for_new_id(Sent sent, TextForm form);
 // Whether that text numbers a message otherwise than protoc numbers the one that was sent.
 [[nodiscard]] bool moves_maps_last(Sent sent);
@@ -35,6 +37,9 @@ struct Sent {
 enum class NumberingFit : std::uint8_t {
   kNone,
   kReader,  // Java prints the stored text so, with its fields before its messages
+  // The sender's text hides where its maps stand, and the stored one tells.
+  kMapsLast,  // which may be a second version, for Java alone
+  kMapsBetween,
   kWriter,
 };
 

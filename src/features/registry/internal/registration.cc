@@ -88,6 +88,7 @@ Result<Candidate> candidate_of(Turn& turn) {
   const Version* latest = latest_of(turn.state, turn.call.subject, false).version;
   const Definition* before = latest == nullptr ? nullptr : &latest->schema->definition;
   candidate.sent.normalizes = turn.call.flag("normalize") && !given.text.empty();
+  candidate.sent.prints_fields_first = turn.call.flag("fieldsFirst") && !given.text.empty();
   if (given.text.empty()) {
     // Such a request changes only the metadata or the rules.
     if (before == nullptr || (given.metadata.empty() && given.rule_set.empty())) {
@@ -267,10 +268,11 @@ Result<std::optional<Place>> find_same(Turn& turn, const Candidate& candidate, C
   }
   const std::vector<Place> alike =
       TRY(versions_like(turn, Sought(candidate, serde::TextForm::kIdentity), counts));
-  for (const auto fit : {serde::NumberingFit::kWriter, serde::NumberingFit::kReader}) {
+  using enum serde::NumberingFit;
+  for (const auto fit : {kWriter, kMapsBetween, kMapsLast, kReader}) {
+    if (fit == kReader && turn.call.route != Route::kLookUp) break;
     const std::vector<Place> places = TRY(numbered_for(turn, candidate, alike, fit));
     if (const Place* place = same_version(places, candidate)) return *place;
-    if (turn.call.route != Route::kLookUp) break;
   }
   return std::nullopt;
 }
@@ -512,6 +514,22 @@ std::string registered(const Candidate& candidate, std::int32_t id, const base::
   return json::serialize(out);
 }
 
+// Of a new version whose text came with a map before a nested message. It may be empty.
+std::string numbering_warning(const Candidate& candidate) {
+  const std::string manual = " See 'Message indexes' in docs/using/schemas.md.";
+  if (candidate.given.text == old_text_respelled(candidate)) {
+    return "The request does not tell how its writers number the nested messages beside a map. If "
+           "records have such a type, delete this version and add the .proto file with `moldau "
+           "schema add`." +
+           manual;
+  }
+  if (!candidate.sent.normalizes) return {};
+  return "Java with normalize.schemas=true numbers the nested messages otherwise, and does not "
+         "find "
+         "this version. For it, also register the file with its maps behind them." +
+         manual;
+}
+
 Body add_version(Turn& turn, const Candidate& candidate, std::string warning) {
   TRY(check_writable(turn));
   const bool imports = mode_in_force(turn) == "IMPORT";
@@ -535,12 +553,8 @@ Body add_version(Turn& turn, const Candidate& candidate, std::string warning) {
   turn.outcome.change =
       fmt::format("{} version {} of subject {} with id {}", imports ? "imported" : "registered",
                   number, key.subject, value.id);
-  if (!imports && value.definition.text == candidate.given.text &&
-      serde::moves_maps_last(candidate.sent) && serde::may_count_by_text(*candidate.schema)) {
-    warning =
-        "With normalize, nested messages behind a map are numbered as Java numbers them with "
-        "normalize.schemas=true. For other serializers, register the file without normalize. See "
-        "'Message indexes' in docs/using/schemas.md.";
+  if (!imports && serde::unclear_numbering(*candidate.schema)) {
+    warning = numbering_warning(candidate);
   }
   turn.outcome.warning = warning;
   return registered(candidate, value.id, value.guid, number, value.definition, warning);
@@ -565,7 +579,7 @@ Body look_up(Turn& turn) {
                               other->number, turn.call.subject,
                               serde::moves_maps_last(candidate.sent)
                                   ? "with the maps moved behind the nested messages"
-                                  : "without normalize"));
+                                  : "as it is"));
   }
   return refuse(Code::kNoSchema, fmt::format("Schema not found: it is no version of subject '{}'.",
                                              turn.call.subject));

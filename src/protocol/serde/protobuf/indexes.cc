@@ -70,6 +70,7 @@ Result<void> fill_places_of(pb::DescriptorProto& message, Origin& origin) {
       counted_twice = counted_twice || !is_made || !origin.is_text;
     } else if (is_made && origin.is_text) {
       uncounted.push_back(i);
+      origin.has_late_map |= !order.empty();
     } else {
       order.push_back(places.contains(i) ? places.at(i) : i);
       if (of_field) continue;

@@ -18,11 +18,16 @@ namespace pb = google::protobuf;
 // A place is an empty message that holds the index of an entry or a group, and has its name with
 // this end. Only texts have places.
 inline constexpr std::string_view kPlaceSuffix = "_Place";
+// Ends a text whose order is not that of its file.
+inline constexpr std::string_view kMovedComment =
+    "// The maps are moved last, as Java counts with normalize.schemas=true.\n";
 
 // What a source says about the way in which its sender counts.
 struct Origin {
   bool is_text = false;
   bool has_places = false;
+  bool is_moved = false;          // it has kMovedComment
+  bool has_late_map = false;      // a `map<>` or a group stands behind a declared message
   bool unclear = false;           // a `map<>` or a group stands before a declared message
   std::vector<int> by_text = {};  // as MessageIndexes::all(), counted as Java counts this source
 };

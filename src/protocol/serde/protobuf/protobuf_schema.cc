@@ -106,6 +106,7 @@ class ProtobufSchema final : public Schema {
     read.file.set_name(kOwnFileName);
     file_ = TRY(add_file(read.file, 0));
     origin_ = read.origin;
+    origin_.is_moved = source.ends_with(kMovedComment);
     if (passes_on() && imports_.contains(messages_file().name())) {
       origin_.unclear = sources_.at(messages_file().name())->origin_.unclear;
     }
@@ -120,7 +121,9 @@ class ProtobufSchema final : public Schema {
   [[nodiscard]] const MessageIndexes& indexes() const { return indexes_; }
   [[nodiscard]] bool passes_on() const { return &messages_file() != file_; }
   [[nodiscard]] std::string text_as(TextForm form, Layout layout) const {
-    return respelled(proto_text(*file_, form, layout));
+    std::string text = respelled(proto_text(*file_, form, layout));
+    if (origin_.is_moved && form != TextForm::kIdentity) text += kMovedComment;
+    return text;
   }
   [[nodiscard]] std::string old_text(TextForm form) const {
     return proto_text(*file_, form, Layout::kInOrder);
@@ -317,8 +320,25 @@ const ProtobufSchema* as_protobuf(const Schema& schema) {
 }
 
 // Clients that send a descriptor count by it even when they normalize, and Java counts places.
+// Java's serializer declares its entries, so an unclear text is a file, or comes from Go.
 bool skips_entries(const ProtobufSchema& sent, bool normalizes) {
-  return normalizes && sent.origin().is_text && !sent.origin().has_places && !sent.passes_on();
+  const Origin& origin = sent.origin();
+  return normalizes && origin.is_text && !origin.has_places && !origin.unclear && !sent.passes_on();
+}
+
+// Whether files with different numberings give this text.
+bool hides_order(const ProtobufSchema& schema, Sent sent) {
+  const Origin& origin = schema.origin();
+  return sent.prints_fields_first && origin.unclear && !origin.has_late_map && !origin.has_places;
+}
+
+Layout layout_for_new_id(const ProtobufSchema& schema, Sent sent) {
+  if (skips_entries(schema, sent.normalizes)) return Layout::kLast;
+  if (hides_order(schema, sent)) return Layout::kInOrder;
+  // Java and the others count a normalized file differently, and only an unclear id serves both.
+  const bool serves_both = sent.normalizes && schema.origin().unclear &&
+                           !schema.origin().has_places && !schema.indexes().shifts_a_record_type();
+  return serves_both ? Layout::kInOrder : Layout::kDeclared;
 }
 
 bool may_mean_declared_order(const ProtobufSchema& schema) {
@@ -360,8 +380,9 @@ bool moves_maps_last(Sent sent) {
 std::string text_for_new_id(Sent sent, TextForm form) {
   const auto* schema = protobuf::as_protobuf(*sent.schema);
   if (schema == nullptr) return sent.schema->text(form);
-  const bool skips = protobuf::skips_entries(*schema, sent.normalizes);
-  return schema->text_as(form, skips ? protobuf::Layout::kLast : protobuf::Layout::kDeclared);
+  std::string text = schema->text_as(form, protobuf::layout_for_new_id(*schema, sent));
+  if (moves_maps_last(sent) && !schema->origin().is_moved) text += protobuf::kMovedComment;
+  return text;
 }
 
 std::string text_of_old_id(const Schema& sent, TextForm form) {
@@ -376,13 +397,16 @@ NumberingFit numbering_fit(Sent sent, const Schema& stored) {
   if (asked == nullptr || known == nullptr) return NumberingFit::kWriter;
   const bool by_text = protobuf::may_mean_declared_order(*known);
   if (protobuf::skips_entries(*asked, sent.normalizes)) {
-    if (by_text) return NumberingFit::kWriter;
-    // A text with `map<>` is a file, or comes from Go. Java declares its entries.
-    if (!asked->origin().unclear) return NumberingFit::kNone;
+    return by_text ? NumberingFit::kWriter : NumberingFit::kNone;
   }
   if (asked->indexes().all() == known->indexes().all()) {
     return asked->indexes().groups() == known->indexes().groups() ? NumberingFit::kWriter
                                                                   : NumberingFit::kReader;
+  }
+  if (protobuf::hides_order(*asked, sent)) {
+    if (known->origin().is_moved) return NumberingFit::kNone;
+    return known->indexes().first_shifted() == nullptr ? NumberingFit::kMapsLast
+                                                       : NumberingFit::kMapsBetween;
   }
   const bool reprinted =
       known->origin().unclear
