@@ -126,3 +126,10 @@ def test_readers_of_a_linked_topic_are_warned_unless_the_registry_is_shared(fold
         us.run("link", "delete", "eu")
         us.run("topic", "delete", "paid")
         expect_in(warning, consume(us, "kept", "--decode").stderr)
+        # This cluster shares a registry, but not with the writer of "owed".
+        for topic in "paid", "owed":
+            standby.run("topic", "fork", topic, f"{topic}_kept")
+        standby.run("link", "delete", "us")
+        standby.run("topic", "delete", "owed")
+        expect_sum(standby, "paid_kept", "paid", 7)
+        expect_sum(standby, "owed_kept", "paid", 7, warning=warning)

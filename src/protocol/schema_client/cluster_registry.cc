@@ -65,8 +65,8 @@ rt::Task<Result<void>> ClusterRegistry::check_ids_of(std::string topic) {
   co_return fail(
       ErrorKind::kRefused,
       "topic " + topic +
-          " has records of a cluster with which no link shares _schemas, so they may be decoded by "
-          "the wrong schema; the commands take its registry as --registry URL");
+          " may have records of a cluster with which no link shares _schemas, so they may be "
+          "decoded by the wrong schema; the commands take its registry as --registry URL");
 }
 
 rt::Task<Result<Response>> ClusterRegistry::call_once(const Call* call, base::Instant deadline) {
