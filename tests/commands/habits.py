@@ -39,14 +39,17 @@ def lines_as_editors_save_them(client):
     wide = client.run("produce", "saved-raw", text="a\n".encode("utf-32"), status=2)
     expect(b"UTF-32" in wide.stderr, f"{wide}")
 
-    for words in text, "Привет\nмир\n", "一丁七万丈三上下不与\n日本語の文字列\n", "one line":
-        for encoding in "utf-16-le", "utf-16-be":
+    for words in (text, "Привет\nмир\n", "一丁七万丈三上下不与\n日本語の文字列\n", "one line",
+                  "\U0001f60a\n", "\U0001f600\U0001f60a" * 2, "你好\r\n"):
+        for encoding in "UTF-16-LE", "UTF-16-BE", "UTF-32-LE", "UTF-32-BE":
             done = client.run("produce", "saved-empty", text=words.encode(encoding), status=2)
-            expect(b"UTF-16 without" in done.stderr, f"{done}")
+            expect(f"is {encoding[:6]}".encode() in done.stderr, f"{done}")
+    client.run("produce", "saved-empty", text="你好\n".encode("utf-16-le"), status=2)
     for command, content in (("produce", "saved-empty"), b"a\rb\r"), (("sql",), b"-- a\rSELECT 1"):
         done = client.run(*command, text=content, status=2)
         expect(b"CR alone" in done.stderr, f"{done}")
-    for n, binary in enumerate(("\0\0\0\0\1\ra", "abcd\0\nefgh\0\n", "\x08\1\x10\0\n")):
+    for n, binary in enumerate(("\0\0\0\0\1\ra", "abcd\0\nefgh\0\n", "\x08\1\x10\0\n",
+                                "\0\0\0d", "d\0\0\0e\0\0\0", "\0\0N " * 4, "abcd\0\n")):
         got = sent(client, f"binary-{n}", binary.encode())
         expect(got == ([(None, line) for line in binary.split("\n") if line], b""), f"{got}")
 

@@ -75,14 +75,15 @@ std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
     if (start.size() < base::kByteOrderMarkBytesMax && !start.contains('\n') && !ended_) return {};
     sniffed_ = true;
     const base::ByteOrderMark mark = base::byte_order_mark(start);
-    if (mark.encoding == base::TextEncoding::kUtf32) {
+    const bool guesses = mark.bytes == 0 && !options_.has_zeros;
+    if (mark.encoding == base::TextEncoding::kUtf32 || (guesses && looks_like_utf32(start))) {
       return std::unexpected(path_ + " is UTF-32; save it as UTF-8, or send its bytes with --raw");
     }
     if (mark.encoding == base::TextEncoding::kUtf16Little ||
         mark.encoding == base::TextEncoding::kUtf16Big) {
       utf16_.emplace(mark.encoding);
     }
-    if (mark.bytes == 0 && !options_.has_zeros && looks_like_utf16(start)) {
+    if (guesses && looks_like_utf16(start)) {
       return std::unexpected(
           path_ +
           " is UTF-16 without a byte order mark; save it as UTF-8, or send its bytes with --raw");

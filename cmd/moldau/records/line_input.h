@@ -1,7 +1,7 @@
 // LineInput reads a file or standard input in large pieces off the loop, so that what was read is
 // sent while a terminal or a pipe is slow, and cuts it into lines. Input that begins with a byte
 // order mark loses it, and is converted to UTF-8 if the mark says UTF-16. Text in UTF-16 without a
-// mark, or with CR alone as its line end, is refused before its first line.
+// mark, in UTF-32, or with CR alone as its line end, is refused before its first line.
 #pragma once
 
 #include <cstddef>
