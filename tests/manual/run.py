@@ -18,6 +18,7 @@ sys.path += [str(TESTS / folder) for folder in ("", "cluster", "network")]
 
 import pages
 import recipes_cluster
+import recipes_data
 import recipes_disks
 import recipes_patterns
 import recipes_recovery
@@ -28,7 +29,7 @@ from machines import MemoryDisk
 
 RECIPES = {name.removeprefix("recipe_"): recipe
            for module in (recipes_security, recipes_cluster, recipes_disks,
-                          recipes_recovery, recipes_patterns)
+                          recipes_recovery, recipes_patterns, recipes_data)
            for name, recipe in vars(module).items() if name.startswith("recipe_")}
 AT_ONCE = 2
 RECIPE_SECONDS_MAX = 400

@@ -1,0 +1,24 @@
+"""The examples of the pages on schemas, records and the console, which bring their own input."""
+
+import json
+
+from hosts import expect_equal
+from pages import block_with, section
+
+
+def recipe_schemas_and_records(site):
+    host = site.host("laptop")
+    host.launch("moldau start --with-registry --override moldau.console.write=true")
+    host.wait_until_started()
+    printed = [host.run(section("using/schemas.md", heading)[0])
+               for heading in ("Schemas", "Read decoded records", "Demand valid records")]
+    expect_equal(printed[1].splitlines()[-1], "gold")
+
+    # The last line follows events until Ctrl-C.
+    printed = [host.run(line) for line in block_with("using/console.md", "/v1/groups").lines()[:-1]]
+    expect_equal([len(json.loads(page)["items"]) for page in printed[-2:]], [1, 1])
+    host.run("moldau topic delete orders")
+
+    for words in "--file-names", "orders.json", "topic trim", "--commit-every":
+        host.run(block_with("using/cli-data.md", words))
+    expect_equal(len(host.values("copy")), 200)
