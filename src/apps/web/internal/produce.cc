@@ -32,7 +32,8 @@ std::optional<base::Bytes> bytes_if_given(const std::optional<std::string>& text
   return text ? std::optional(base::as_bytes(*text)) : std::nullopt;
 }
 
-Refusable<ProducedPart> produced_part(const Call& call, bool is_key, const Call::Pairs& headers) {
+Refusable<ProducedPart> produced_part(const Call& call, bool is_key,
+                                      std::span<const record::NewHeader> headers) {
   ProducedPart part;
   part.is_key = is_key;
   part.text = TRY(call.member_text(part.name()));
@@ -41,12 +42,8 @@ Refusable<ProducedPart> produced_part(const Call& call, bool is_key, const Call:
   if (const auto* given = call.body.if_contains(flag); given != nullptr && !given->is_null()) {
     part.encode = TRY(call.member_flag(flag));
   }
-  std::optional<base::Bytes> header;
-  for (const auto& [name, text] : headers) {
-    if (name == (is_key ? serde::kKeySchemaHeader : serde::kValueSchemaHeader)) {
-      header = bytes_if_given(text);
-    }
-  }
+  const auto header = schema_client::last_header(
+      {.headers = headers}, is_key ? serde::kKeySchemaHeader : serde::kValueSchemaHeader);
   if (!part.text || serde::unframe(base::as_bytes(*part.text), header)) part.encode = false;
   return part;
 }
@@ -162,8 +159,12 @@ rt::Task<Reply> produce_record(Call* call) {
   CO_TRY(call->only_members({"key", "value", "headers", "partition", "encode_key", "encode_value",
                              "key_message", "value_message"}));
   const Call::Pairs pairs = CO_TRY(call->member_pairs("headers"));
-  ProducedPart key = CO_TRY(produced_part(*call, true, pairs));
-  ProducedPart value = CO_TRY(produced_part(*call, false, pairs));
+  std::vector<record::NewHeader> headers;
+  for (const auto& [name, text] : pairs) {
+    headers.push_back({.key = name, .value = bytes_if_given(text)});
+  }
+  ProducedPart key = CO_TRY(produced_part(*call, true, headers));
+  ProducedPart value = CO_TRY(produced_part(*call, false, headers));
   const TopicMetadata topic = CO_TRY(co_await ask_topic(call, call->name));
   const auto index = CO_TRY(call->member_number("partition", 0, std::ssize(topic.partitions) - 1));
   // Compaction removes a key without a value, so a forgotten value must not pass for null.
@@ -176,10 +177,6 @@ rt::Task<Reply> produce_record(Call* call) {
       co_await schema_client::ask_target(call->cluster, base::TopicName(call->name), &registry)));
   CO_TRY(co_await encode_part(call, &target, &key));
   CO_TRY(co_await encode_part(call, &target, &value));
-  std::vector<record::NewHeader> headers;
-  for (const auto& [name, text] : pairs) {
-    headers.push_back({.key = name, .value = bytes_if_given(text)});
-  }
   const record::NewRecord record{.timestamp = call->admin->stamp_time(call->loop()),
                                  .key = bytes_if_given(key.text),
                                  .value = bytes_if_given(value.text),
