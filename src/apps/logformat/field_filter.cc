@@ -23,7 +23,7 @@ FieldFit fit_if(bool fits) { return fits ? FieldFit::kFits : FieldFit::kDiffers;
 // Also of strings: Protobuf's JSON has large integers so, and journald all numbers.
 std::partial_ordering field_order(std::string_view text, const FieldTest& test) {
   if (!test.number && !test.time) return std::partial_ordering::unordered;
-  const auto number = ExactNumber::parse(text);
+  const auto number = parse_exact_number(text);
   if (number && test.number) return *number <=> *test.number;
   const auto time = number ? ExactTime::since_epoch(*number) : ExactTime::parse(text);
   if (time && test.time) return *time <=> *test.time;
@@ -49,7 +49,7 @@ FieldFit equality_fit(const JsonField& field, const FieldTest& test) {
   }
   // A date may mean its midnight or the whole day.
   if (test.time && !wanted.contains(':')) {
-    const bool is_instant = field.text.starts_with(wanted) || ExactNumber::parse(field.text);
+    const bool is_instant = field.text.starts_with(wanted) || parse_exact_number(field.text);
     return is_instant ? FieldFit::kNotComparable : FieldFit::kDiffers;
   }
   if (field_order(field.text, test) != 0) return FieldFit::kDiffers;

@@ -154,6 +154,11 @@ TEST(FieldFilterTest, ComparesTimesAsInstants) {
   EXPECT_EQ(filtered_values("a>=2026-03-01", times), "011111");
   EXPECT_EQ(filtered_values("a>'2026-03-01 00:00' and a<2026-03-02", times), "000110");
   EXPECT_EQ(filtered_values("a=2026-02-28T19:00:00.0-0500", times), "011000");
+  for (const std::string time :
+       {"2026-03-01Z", "2026-03-01 01:00  +01 ", "2026-02-28T23:59:60Z[UTC][u-ca=iso8601]"}) {
+    EXPECT_EQ(filtered_values("a>='" + time + "'", times), "011111") << time;
+  }
+  EXPECT_TRUE(filtered_values("a>'2026-03-01T00:00:1 2Z'", times).starts_with("error: "));
 }
 
 }  // namespace

@@ -140,7 +140,7 @@ std::expected<FieldTest, std::string> field_test_of(const TestText& text) {
   const auto plain = within_quotes(text.value);
   test.quoted = plain.has_value();
   test.wanted = plain.value_or(std::string(text.value));
-  test.number = ExactNumber::parse(test.wanted);
+  test.number = parse_exact_number(test.wanted);
   test.time = ExactTime::parse(test.wanted);
   if (test.number || test.time || test.comparison.empty()) return test;
   if (test.orders()) {

@@ -15,7 +15,7 @@ struct FieldTest {
   std::string name;        // see JsonField::is_named()
   std::string comparison;  // =, !=, <, <=, > or >=; empty if the field only has to be there
   std::string wanted;      // without its quotes
-  std::optional<ExactNumber> number;
+  std::optional<base::Decimal> number;
   std::optional<ExactTime> time;
   bool quoted = false;
   // `wanted` is taken as one value, but may have been meant as more, like "won or void".

@@ -8,18 +8,12 @@
 #include <string>
 #include <string_view>
 
+#include "base/digits.h"
+
 namespace moldau::logformat {
 
-// sign * 0.DIGITS * 10^exponent
-struct ExactNumber {
-  int sign = 0;
-  std::int64_t exponent = 0;
-  std::string digits;  // no zero at either end
-
-  [[nodiscard]] static std::optional<ExactNumber> parse(std::string_view text);
-  [[nodiscard]] std::strong_ordering operator<=>(const ExactNumber& other) const;
-  bool operator==(const ExactNumber&) const = default;
-};
+// Also Infinity and inf, which lie beyond all others.
+[[nodiscard]] std::optional<base::Decimal> parse_exact_number(std::string_view text);
 
 struct ExactTime {
   std::int64_t seconds = 0;  // since 1970
@@ -28,7 +22,7 @@ struct ExactTime {
   // ISO 8601, from a date alone to any number of decimals. Without a zone it is UTC.
   [[nodiscard]] static std::optional<ExactTime> parse(std::string_view text);
   // Seconds, milliseconds, microseconds or nanoseconds, whichever give a time from 1973 to 5138.
-  [[nodiscard]] static std::optional<ExactTime> since_epoch(const ExactNumber& number);
+  [[nodiscard]] static std::optional<ExactTime> since_epoch(const base::Decimal& number);
   auto operator<=>(const ExactTime&) const = default;
 };
 

@@ -8,6 +8,7 @@
 #include <cmath>
 #include <utility>
 
+#include "base/iso_time.h"
 #include "base/json_text.h"
 
 namespace moldau::logformat {
@@ -38,24 +39,10 @@ void put_digits(char* first, int count, std::int64_t number) {
     first[i] = static_cast<char>('0' + number % 10);
 }
 
-// -1 unless all are digits.
-int number_at(std::string_view text, std::size_t from, std::size_t count) {
-  int number = 0;
-  for (const char c : text.substr(from, count)) {
-    if (c < '0' || c > '9') return -1;
-    number = number * 10 + (c - '0');
-  }
-  return number;
-}
-
-// "Z" or "+01:00".
-std::optional<Microseconds> zone_offset(std::string_view text) {
-  if (text == "Z" || text == "z") return 0;
-  if (text.size() != 6 || (text[0] != '+' && text[0] != '-') || text[3] != ':') return std::nullopt;
-  const Microseconds hours = number_at(text, 1, 2);
-  const Microseconds minutes = number_at(text, 4, 2);
-  if (hours < 0 || hours > 23 || minutes < 0 || minutes > 59) return std::nullopt;
-  return (text[0] == '-' ? -1 : 1) * (hours * 60 + minutes) * 60 * kSecond;
+std::optional<Microseconds> microseconds_of(std::string_view text, unsigned forms) {
+  const auto time = base::IsoTime::of(text, forms | base::IsoTime::kLeapSecond);
+  if (!time) return std::nullopt;
+  return time->seconds * kSecond + time->ticks(6);
 }
 
 }  // namespace
@@ -116,27 +103,7 @@ int year_of(Microseconds time) {
 }
 
 std::optional<Microseconds> parse_rfc3339(std::string_view text) {
-  constexpr std::size_t kToSeconds = 19;
-  if (text.size() <= kToSeconds || text[4] != '-' || text[7] != '-' ||
-      (text[10] != 'T' && text[10] != 't') || text[13] != ':' || text[16] != ':') {
-    return std::nullopt;
-  }
-  const auto whole =
-      time_of({number_at(text, 0, 4), number_at(text, 5, 2), number_at(text, 8, 2),
-               number_at(text, 11, 2), number_at(text, 14, 2), number_at(text, 17, 2)});
-  std::size_t at = kToSeconds;
-  Microseconds fraction = 0;
-  if (text[at] == '.') {
-    Microseconds unit = kSecond;
-    for (++at; at < text.size() && text[at] >= '0' && text[at] <= '9'; ++at) {
-      unit /= 10;
-      fraction += unit * (text[at] - '0');
-    }
-    if (at == kToSeconds + 1) return std::nullopt;
-  }
-  const auto offset = zone_offset(text.substr(at));
-  if (!whole || !offset) return std::nullopt;
-  return *whole + fraction - *offset;
+  return microseconds_of(text, 0);
 }
 
 std::optional<Microseconds> parse_zoned_time(std::string_view text) {
@@ -144,13 +111,8 @@ std::optional<Microseconds> parse_zoned_time(std::string_view text) {
   if (text.size() < 20 || text.size() > 40) return std::nullopt;
   std::string mended(text);
   if (mended[10] == ' ') mended[10] = 'T';
-  if (mended[19] == ',') mended[19] = '.';
   std::erase(mended, ' ');
-  if (mended.ends_with("UTC")) mended.replace(mended.size() - 3, 3, "Z");
-  const std::size_t sign = mended.find_first_of("+-", 19);
-  if (sign != std::string::npos && mended.size() == sign + 3) mended += "00";
-  if (sign != std::string::npos && mended.size() == sign + 5) mended.insert(sign + 3, ":");
-  return parse_rfc3339(mended);
+  return microseconds_of(mended, base::IsoTime::kRelaxed | base::IsoTime::kLoose);
 }
 
 std::optional<Microseconds> parse_epoch_time(std::string_view text) {

@@ -11,7 +11,7 @@ namespace {
 
 // As '2026-4-1' or 'now'. The start of a date has its place in an order, and = may look for a word.
 bool is_misspelled_time(const std::string& text, bool ordered) {
-  if (Instant::of(text) || Instant::resembles(text)) return false;
+  if (instant_of(text) || resembles_instant(text)) return false;
   if (!ordered) return !text.empty() && text.find_first_not_of("0123456789-/.:T ") == text.npos;
   return text.size() > 11 ||
          !begins_with_day(text + std::string("0000-00-00T").substr(text.size()));

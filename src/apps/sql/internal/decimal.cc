@@ -39,7 +39,7 @@ std::optional<Decimal> Decimal::of(const Digits& digits) {
   units = units.is_zero() ? Units(word) : units * factor + word;
   if (digits.negative) units = -units;
   const auto places = static_cast<int>(digits.count() - digits.magnitude);
-  const int scale = std::max(places, digits.scale());
+  const int scale = std::max(places, scale_of(digits.text));
   return Decimal(with_zeros(std::move(units), scale - places), scale);
 }
 

@@ -125,11 +125,11 @@ std::string spelling_for_mark(const Typed& value) {
   if (value.kind == Kind::kInteger) return std::to_string(value.integer);
   if (value.kind == Kind::kReal) return spelling_for_mark(value.real);
   std::string key;
-  if (const auto instant = Instant::of(value.text)) instant->append_sort_key(key);
+  if (const auto instant = instant_of(value.text)) append_sort_key(key, *instant);
   const Digits digits = Digits::of(value.text);
   if (!digits.complete) return key;
   const auto integer = digits.is_whole() ? digits.truncated() : std::nullopt;
-  return integer ? std::to_string(*integer) : spelling_for_mark(digits.beside_integers());
+  return integer ? std::to_string(*integer) : spelling_for_mark(beside_integers(digits));
 }
 
 }  // namespace

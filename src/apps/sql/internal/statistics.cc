@@ -144,7 +144,7 @@ class Percentile {
     }
     ++what_->budget->held;
     values_.push_back(double_of(value));
-    if (!value.is_integer()) scale_ = std::max(scale_, Digits{.text = value.text}.scale());
+    if (!value.is_integer()) scale_ = std::max(scale_, scale_of(value.text));
     if (std::optional<Decimal> exact = unless_spelled(value)) {
       long_.push_back({values_.back(), *std::move(exact)});
       what_->budget->held += kLongNumberCost;

@@ -87,7 +87,7 @@ bool cut_to_milliseconds(std::string& time) {
 
 // Spells a time so that SQLite reads it as comparisons do. True if digits are lost.
 bool respell_time(Functions& functions, std::string& time) {
-  const std::optional<Instant> instant = Instant::of(time);
+  const std::optional<Instant> instant = instant_of(time);
   const bool plain = time.ends_with('Z') || time.find_first_of("+-U,", 10) == time.npos;
   if (instant && !plain && instant->seconds >= 0 &&
       instant->seconds < static_cast<std::int64_t>(kSecondsEnd)) {
@@ -95,7 +95,7 @@ bool respell_time(Functions& functions, std::string& time) {
     append_time(in_utc, "%Y-%m-%d %H:%M:%S.", instant->seconds);
     time = in_utc.append(instant->fraction).append("0Z");
   } else if (!instant && begins_with_day(time) &&
-             !Instant::of(std::string_view(time).substr(0, 10))) {
+             !instant_of(std::string_view(time).substr(0, 10))) {
     // SQLite lets each month have 31 days.
     functions.warn("no such day", "the calendar has no day " + excerpt_of(time) +
                                       ", and it may count for the next month");
@@ -244,7 +244,7 @@ class DateFunction {
   // Who adds an hour to an instant does not ask for whole seconds.
   [[nodiscard]] bool shifts_and_cuts(const Call& call) const {
     if (!format_.ends_with("%S") || words_.size() < 2 || shows_fraction(call)) return false;
-    bool fraction = !Instant::of(call.text(0)).value_or(Instant()).fraction.empty();
+    bool fraction = !instant_of(call.text(0)).value_or(Instant()).fraction.empty();
     bool shifts = false;
     for (std::size_t at = 1; at < words_.size(); ++at) {
       const double count = std::strtod(words_[at].c_str(), nullptr);

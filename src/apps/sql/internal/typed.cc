@@ -96,14 +96,14 @@ void Forms::make_sort_key(std::string& out, const Typed& value) {
   out.clear();
   if (value.is_number()) {
     if (value.text.empty() || value.kind == Kind::kBoolean) {
-      return Digits::of(spelling_of(value)).append_sort_key(out);
+      return append_sort_key(out, Digits::of(spelling_of(value)));
     }
-    return Digits::of(value.text).append_sort_key(out);
+    return append_sort_key(out, Digits::of(value.text));
   }
   out += '\4';
   if (may_be_instant(value.text)) {
-    if (const auto instant = Instant::of(value.text)) return instant->append_sort_key(out);
-    if (Instant::resembles(value.text)) {
+    if (const auto instant = instant_of(value.text)) return append_sort_key(out, *instant);
+    if (resembles_instant(value.text)) {
       warn(value, "is no time like 2026-01-31T12:00:00+01:00, and is compared as text");
     }
     // A line of a log keeps its place among instants, whose keys have a T for the space.
@@ -145,7 +145,7 @@ void Forms::warn(const Typed& value, std::string_view what) {
 }
 
 void Forms::warn_of_no_number(const Typed& value) {
-  warn(value, Instant::of(value.text)
+  warn(value, instant_of(value.text)
                   ? "is a time, and counts as the number of its year; unixepoch() gives its seconds"
                   : "is text that is no number, and counts as 0 or as the digits at its start");
 }
@@ -212,7 +212,7 @@ void Forms::give_decimal(sqlite3_context* result, Form form, const Typed& value)
   if (whole && (form == Form::kTruncated || (digits.is_whole() && !stays_real))) {
     return sqlite3_result_int64(result, *whole);
   }
-  const double real = digits.beside_integers();
+  const double real = beside_integers(digits);
   const bool among_integers = std::abs(real) >= 0x1p52 && std::abs(real) <= 0x1p63;
   if ((form == Form::kBesideInteger && among_integers) ||
       (form == Form::kDouble && !digits.fits_double())) {
@@ -236,7 +236,7 @@ void Forms::give_other(sqlite3_context* result, Form form, const Typed& value) {
   if (form == Form::kJson && value.kind != Kind::kText) return give_as_json(result, value.text);
   const bool as_text = form == Form::kDouble || form == Form::kBesideBytes;
   if (const auto instant =
-          as_text || form == Form::kSearched ? Instant::of(value.text) : std::nullopt) {
+          as_text || form == Form::kSearched ? instant_of(value.text) : std::nullopt) {
     if (as_text && instant->has_time) {
       warn(value, "is a time, and counts as text here; CAST(... AS TEXT) says that this is meant");
     } else if (instant->shifted) {
@@ -249,7 +249,7 @@ void Forms::give_other(sqlite3_context* result, Form form, const Typed& value) {
 }
 
 void Forms::give_distance(sqlite3_context* result, const Typed& value) {
-  const std::optional<Instant> instant = Instant::of(value.text);
+  const std::optional<Instant> instant = instant_of(value.text);
   if (!instant || !instant->has_time) {
     warn(value, kHasNoDistance);
     return give_text(result, value.text);
@@ -266,7 +266,7 @@ void Forms::give_inexact(const Call& call) {
   const Typed meant =
       !value.is_number() && Digits::of(value.text).complete ? Typed::number(value.text) : value;
   const bool number = meant.kind == Kind::kDecimal || is_beyond_double(meant);
-  if (number || Instant::resembles(value.text)) {
+  if (number || resembles_instant(value.text)) {
     other_.assign("goes into ").append(call.text(0));
     warn(value, other_ += number ? " as a double, so the result may not be exact; CAST(... AS "
                                    "REAL) says that this is meant"

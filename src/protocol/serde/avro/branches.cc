@@ -4,10 +4,10 @@
 #include <set>
 #include <vector>
 
+#include "base/digits.h"
 #include "base/hash.h"
 #include "serde/avro/logical.h"
 #include "serde/avro/reals.h"
-#include "serde/internal/decimal.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -21,7 +21,7 @@ Fit fit_of_real(const json::Value& value, Notation notation) {
   if (!value.is(json::Kind::kNumber)) return Fit::kNone;
   const std::optional<Real> number = real_in<Real>(value);
   if (number &&
-      json::Decimal::parse(fmt::format("{}", *number)) == json::Decimal::parse(value.text)) {
+      base::Decimal::parse(fmt::format("{}", *number)) == base::Decimal::parse(value.text)) {
     return Fit::kGood;
   }
   return Fit::kPossible;

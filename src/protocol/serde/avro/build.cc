@@ -6,11 +6,11 @@
 #include <set>
 #include <utility>
 
+#include "base/digits.h"
 #include "base/result.h"
 #include "serde/avro/branches.h"
 #include "serde/avro/logical.h"
 #include "serde/avro/model.h"
-#include "serde/internal/decimal.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -81,7 +81,7 @@ Result<void> read_symbols(Type& type) {
 
 Result<void> read_size(Type& type) {
   const json::Value* text = TRY(member(*type.source, "size", json::Kind::kNumber));
-  const std::int64_t size = json::Decimal::parse(text->text).as_integer().value_or(-1);
+  const std::int64_t size = base::Decimal::parse(text->text).as_integer().value_or(-1);
   if (size < 0 || size > INT32_MAX) {
     return refuse("The size of {} must be a whole number from 0 to {}.", type.name, INT32_MAX);
   }

@@ -8,10 +8,11 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/digits.h"
 #include "base/endian.h"
+#include "base/iso_time.h"
 #include "base/result.h"
 #include "serde/framing.h"
-#include "serde/internal/decimal.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -46,65 +47,8 @@ std::int64_t ticks_per_second(const Type& type) {
 std::int64_t integer_in(const json::Value* value, std::int64_t if_absent) {
   if (value == nullptr) return if_absent;
   if (!value->is(json::Kind::kNumber)) return -1;
-  return json::Decimal::parse(value->text).as_integer().value_or(-1);
+  return base::Decimal::parse(value->text).as_integer().value_or(-1);
 }
-
-// Takes the parts of a time off the front of a text. It fails once and stays failed.
-struct TimeText {
-  std::string_view rest;
-  bool ok = true;
-
-  bool skip(std::string_view any_of) {
-    if (rest.empty() || !any_of.contains(rest.front())) return false;
-    rest.remove_prefix(1);
-    return true;
-  }
-
-  void expect(std::string_view any_of) { ok = skip(any_of) && ok; }
-  [[nodiscard]] bool at_digit() const { return !rest.empty() && rest[0] >= '0' && rest[0] <= '9'; }
-
-  int number(int digits, int most) {
-    int value = 0;
-    for (; digits > 0 && at_digit(); --digits, rest.remove_prefix(1)) {
-      value = value * 10 + (rest[0] - '0');
-    }
-    ok = ok && digits == 0 && value <= most;
-    return value;
-  }
-
-  std::int64_t days() {
-    const std::chrono::year year(number(4, 9999));
-    expect("-");
-    const int month = number(2, 12);
-    expect("-");
-    const std::chrono::year_month_day date = year / month / number(2, 31);
-    ok = ok && date.ok();
-    return ok ? std::chrono::sys_days(date).time_since_epoch().count() : 0;
-  }
-
-  std::int64_t ticks(const Type& type) {
-    std::int64_t value = number(2, 23);
-    for (int i = 0; i < 2; ++i) {
-      expect(":");
-      value = value * 60 + number(2, 59);
-    }
-    const bool has_fraction = skip(".");
-    for (int i = 0; i < type.scale; ++i) {
-      value = value * 10 + (has_fraction && at_digit() ? number(1, 9) : 0);
-    }
-    while (has_fraction && skip("0")) continue;
-    return value;
-  }
-
-  std::int64_t zone_seconds() {
-    if (skip("Zz")) return 0;
-    const int sign = rest.starts_with('-') ? -1 : 1;
-    expect("+-");
-    const int hours = number(2, 23);
-    skip(":");
-    return sign * (hours * 3600 + number(2, 59) * 60);
-  }
-};
 
 void negate(std::string& bytes) {
   unsigned carry = 1;
@@ -139,7 +83,7 @@ void append_decimal(std::string& out, std::string bytes, std::size_t scale) {
 }
 
 // Two's complement, in as few bytes as hold it.
-std::string unscaled_bytes(const json::Decimal& number, std::size_t zeros) {
+std::string unscaled_bytes(const base::Decimal& number, std::size_t zeros) {
   std::string bytes(2 + (number.digits.size() + zeros) / 2, '\0');
   for (const char digit : number.digits + std::string(zeros, '0')) {
     auto carry = static_cast<unsigned>(digit - '0');
@@ -161,7 +105,7 @@ Result<std::string> parse_decimal(const Type& type, const json::Value& value) {
   // Writers of JSON often quote a decimal, to keep it from becoming a double.
   const auto inner = json::Document::parse(value.text, json::Source::kRecord);
   if (!inner || !inner->root().is(json::Kind::kNumber)) return refuse("A decimal is a number.");
-  const json::Decimal number = json::Decimal::parse(inner->root().text);
+  const base::Decimal number = base::Decimal::parse(inner->root().text);
   const std::int64_t zeros = number.exponent + type.scale;
   if (zeros < 0 || (!number.digits.empty() && number.magnitude() + type.scale > type.precision)) {
     return refuse("The number does not fit {} digits, of which {} follow the point.",
@@ -280,21 +224,26 @@ void append_integer(std::string& out, const Type& type, std::int64_t value) {
 }
 
 std::optional<std::int64_t> parse_time(const Type& type, std::string_view text) {
-  TimeText time{.rest = text};
-  __int128_t value = type.logical == Logical::kTime ? time.ticks(type) : time.days();
-  if (type.logical == Logical::kTimestamp || type.logical == Logical::kLocalTimestamp) {
-    time.expect("Tt ");
-    value = value * kSecondsPerDay * ticks_per_second(type) + time.ticks(type);
+  using enum base::IsoTime::Form;
+  if (type.logical == Logical::kTime) {
+    return parse_time({.logical = Logical::kLocalTimestamp, .scale = type.scale},
+                      std::string("1970-01-01T").append(text));
   }
-  if (type.logical == Logical::kTimestamp) value -= time.zone_seconds() * ticks_per_second(type);
-  if (!time.ok || !time.rest.empty() || value < INT64_MIN || value > INT64_MAX) return std::nullopt;
+  const bool zoned = type.logical == Logical::kTimestamp;
+  const bool timed = zoned || type.logical == Logical::kLocalTimestamp;
+  const auto time = base::IsoTime::of(text, timed ? kRelaxed | kBarePoint | kNoZone : kNoSeconds);
+  if (!time || time->has_time != timed || time->has_zone != zoned) return std::nullopt;
+  if (!timed) return time->seconds / kSecondsPerDay;
+  const auto places = static_cast<std::size_t>(type.scale);
+  const __int128_t value = __int128_t{time->seconds} * ticks_per_second(type) + time->ticks(places);
+  if (time->fraction.size() > places || value < INT64_MIN || value > INT64_MAX) return std::nullopt;
   return static_cast<std::int64_t>(value);
 }
 
 std::optional<std::int64_t> parse_integer(const Type& type, const json::Value& value) {
   const std::optional<std::int64_t> number = value.is(json::Kind::kString)
                                                  ? parse_time(type, value.text)
-                                                 : json::Decimal::parse(value.text).as_integer();
+                                                 : base::Decimal::parse(value.text).as_integer();
   if (number && type.kind == Kind::kInt && !std::in_range<std::int32_t>(*number))
     return std::nullopt;
   return number;

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/digits.h"
 #include "serde/avro/model.h"
 #include "serde/avro/reals.h"
-#include "serde/internal/decimal.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -20,7 +20,7 @@ void append_by_value(std::string& out, const json::Value& value) {
   if (value.is(json::Kind::kNumber)) {
     std::string stored;
     json::append(stored, value, {.java_doubles = true});
-    const json::Decimal number = json::Decimal::parse(stored);
+    const base::Decimal number = base::Decimal::parse(stored);
     out += fmt::format("{}0{}e{}", number.negative ? "-" : "", number.digits, number.exponent);
     return;
   }

@@ -8,8 +8,8 @@
 
 #include <boost/json/basic_parser_impl.hpp>
 
+#include "base/digits.h"
 #include "base/json_text.h"
-#include "serde/internal/decimal.h"
 #include "serde/internal/errors.h"
 
 namespace moldau::serde::json {
@@ -191,7 +191,7 @@ namespace {
 std::string as_java_double(std::string_view text) {
   double value = 0;
   if (std::from_chars(text.begin(), text.end(), value).ec != std::errc()) return std::string(text);
-  const Decimal number = Decimal::parse(fmt::format("{}", value));
+  const base::Decimal number = base::Decimal::parse(fmt::format("{}", value));
   const std::int64_t power = number.magnitude() - 1;
   if (number.digits.empty() || (power >= -3 && power < 7)) {
     return fmt::format("{:.{}f}", value, std::max<std::int64_t>(1, -number.exponent));

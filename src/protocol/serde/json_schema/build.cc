@@ -83,7 +83,7 @@ std::size_t* count_named(Node& node, std::string_view key) {
 
 Result<void> read_count(std::size_t& count, const Value& value) {
   TRY(expect(value, Kind::kNumber));
-  const json::Decimal number = json::Decimal::parse(value.text);
+  const base::Decimal number = base::Decimal::parse(value.text);
   if (number.negative || !number.is_integer()) return refuse("A count is a whole number from 0.");
   count = static_cast<std::size_t>(number.as_integer().value_or(INT64_MAX));
   return {};
@@ -421,9 +421,9 @@ class Builder {
       rule.exclusive = flag != nullptr && flag->is_true();
     }
     TRY(expect(value, Kind::kNumber));
-    rule.number = json::Decimal::parse(value.text);
-    if (key == "multipleOf" && rule.number <= json::Decimal{}) return refuse("It must be over 0.");
-    if (key == "multipleOf" && rule.number.digits.size() > json::kDivisorDigitsMax) {
+    rule.number = base::Decimal::parse(value.text);
+    if (key == "multipleOf" && rule.number <= base::Decimal{}) return refuse("It must be over 0.");
+    if (key == "multipleOf" && rule.number.digits.size() > base::kDivisorDigitsMax) {
       mark_opaque(node, "multipleOf with more than 18 digits");
     } else {
       node.number_rules.push_back(std::move(rule));

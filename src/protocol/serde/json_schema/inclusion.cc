@@ -33,7 +33,7 @@ bool implies(const NumberRule& given, const NumberRule& wanted, bool integers) {
     return given.number == wanted.number;
   }
   const std::int64_t nearest = *whole + (given.kind == NumberRule::Kind::kLower ? 1 : -1);
-  return wanted.allows(json::Decimal::parse(std::to_string(nearest)));
+  return wanted.allows(base::Decimal::parse(std::to_string(nearest)));
 }
 
 const Node* under_pattern(const Node& node, const Regex& regex) {

@@ -30,7 +30,7 @@ void append_identity(std::string& out, const json::Value& value, const Unordered
   }
   out += static_cast<char>('a' + std::to_underlying(value.kind));
   if (value.is(json::Kind::kNumber)) {
-    const json::Decimal number = json::Decimal::parse(value.text);
+    const base::Decimal number = base::Decimal::parse(value.text);
     out.append(number.negative ? "-" : "").append(number.digits).append("e");
     out += std::to_string(number.exponent);
   } else {
@@ -79,7 +79,7 @@ std::string shown(const json::Value& value) {
          (value.text.size() > kBytesMax ? "..." : "");
 }
 
-bool NumberRule::allows(const json::Decimal& value) const {
+bool NumberRule::allows(const base::Decimal& value) const {
   if (kind == Kind::kMultiple) return value.is_multiple_of(number);
   if (value == number) return !exclusive;
   return (value > number) == (kind == Kind::kLower);

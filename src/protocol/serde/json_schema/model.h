@@ -14,8 +14,8 @@
 #include <variant>
 #include <vector>
 
+#include "base/digits.h"
 #include "pattern/compact.h"
-#include "serde/internal/decimal.h"
 #include "serde/internal/errors.h"
 #include "serde/internal/json.h"
 #include "serde/json_schema/lookahead.h"
@@ -73,10 +73,10 @@ struct NumberRule {
 
   Kind kind = Kind::kLower;
   bool exclusive = false;
-  json::Decimal number;
+  base::Decimal number;
   const json::Value* source = nullptr;
 
-  [[nodiscard]] bool allows(const json::Decimal& value) const;
+  [[nodiscard]] bool allows(const base::Decimal& value) const;
   // "at least 5"
   [[nodiscard]] std::string text() const;
 };

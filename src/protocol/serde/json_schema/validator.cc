@@ -16,7 +16,7 @@ Types type_of(const json::Value& value) {
       return kBoolean;
     case json::Kind::kNumber:
       if (value.text.find_first_of(".eE") == std::string_view::npos) return kInteger;
-      return json::Decimal::parse(value.text).is_integer() ? kInteger : kFraction;
+      return base::Decimal::parse(value.text).is_integer() ? kInteger : kFraction;
     case json::Kind::kString:
       return kString;
     case json::Kind::kArray:
@@ -169,7 +169,7 @@ bool Validator::fits_count(Range range, std::size_t count, std::string_view what
 
 bool Validator::fits_number(const Node& node, const json::Value& value) {
   if (node.number_rules.empty()) return true;
-  const json::Decimal number = json::Decimal::parse(value.text);
+  const base::Decimal number = base::Decimal::parse(value.text);
   for (const NumberRule& rule : node.number_rules) {
     if (spend(1 + value.text.size() / 4) && rule.allows(number)) continue;
     return fail(

@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/digits.h"
 #include "base/result.h"
 #include "base/varint.h"
 #include "serde/avro/logical.h"
-#include "serde/internal/decimal.h"
 #include "serde/internal/errors.h"
 #include "serde/protobuf/builtin.h"
 #include "serde/protobuf/encoding.h"
@@ -49,7 +49,7 @@ template <class Integer>
 Result<Integer> integer_of(const Field& field, const json::Value& value) {
   if (const auto plain = whole_text_as<Integer>(value.text)) return *plain;
   if (value.is(JsonKind::kNumber)) {
-    const auto exact = json::Decimal::parse(value.text).as_integer();
+    const auto exact = base::Decimal::parse(value.text).as_integer();
     if (exact && std::in_range<Integer>(*exact)) return static_cast<Integer>(*exact);
   }
   return wrong_number(field, value);
@@ -154,7 +154,7 @@ Result<void> put_decimal(const json::Value& value, std::uint32_t precision, std:
   std::int64_t scale =
       point == std::string_view::npos ? 0 : std::ssize(value.text.substr(point + 1));
   if (value.is(JsonKind::kNumber) && value.text.find_first_of("eE") != std::string_view::npos) {
-    scale = -json::Decimal::parse(value.text).exponent;
+    scale = -base::Decimal::parse(value.text).exponent;
   }
   const avro::Type type{
       .logical = avro::Logical::kDecimal,
