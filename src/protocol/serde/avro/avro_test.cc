@@ -265,6 +265,11 @@ TEST(Avro, ParsesABrokenLogicalTypeAndNamesIt) {
       {R"({"type":"long","logicalType":"timestamp_millis"})", "as timestamp-millis"},
       {R"({"type":"bytes","logicaltype":"decimal","precision":4})", "as logicalType"},
       {R"("bytes","logicalType":"decimal","precision":4)", "no effect on a field"},
+      {R"("long","logicalType":"timestamp-millis")", "no effect on a field"},
+      {R"(["null","int"],"logicalType":"date")", "no effect on a field"},
+      {R"({"type":"long","logical_type":"timestamp-micros"})", "as logicalType"},
+      {R"({"type":"int","logicalType":"date"},"logicalType":"date")", ""},
+      {R"("string","logicalType":"date")", ""},
       {R"({"type":"string","logicalType":"varchar"})", ""},
       {R"({"type":"string","logicalType":"uuid"})", ""},
   };

@@ -112,17 +112,6 @@ std::string essence_of(const json::Value& source) {
   return text;
 }
 
-// Readers ignore it there, and the amount would be taken for base64.
-bool has_misplaced_decimal(const Field& field) {
-  const json::Value* logical = field.source->find("logicalType");
-  const auto is_binary = [](const Type* type) {
-    return (type->kind == Kind::kBytes || type->kind == Kind::kFixed) &&
-           type->logical == Logical::kNone;
-  };
-  return logical != nullptr && logical->text == "decimal" &&
-         (is_binary(field.type) || std::ranges::any_of(field.type->inner, is_binary));
-}
-
 class Builder {
  public:
   Builder(Model& model, std::span<const Model* const> references)
@@ -280,9 +269,8 @@ class Builder {
       const std::size_t flaws = model_.flaws.size();
       const Type* type = TRY(in_field(read_field(source, record.space(), depth), name));
       record.fields.push_back({.type = type, .name = name, .source = &source});
-      if (has_misplaced_decimal(record.fields.back())) {
-        note_flaw({.message = "\"logicalType\" has no effect on a field. Move it into the field's "
-                              "type, with \"precision\" and \"scale\"."});
+      if (auto placed = check_logical_place(record.fields.back()); !placed) {
+        note_flaw(std::move(placed).error());
       }
       for (Error& flaw : std::span(model_.flaws).subspan(flaws)) in_field(flaw, name);
     }

@@ -157,15 +157,32 @@ Result<void> read_decimal(Type& type) {
   return {};
 }
 
+// Whether the type lacks that logical type, and so shows an amount as base64 or a time as a number.
+bool lacks_logical(const Type& type, std::string_view name) {
+  if (type.logical != Logical::kNone) return false;
+  if (name == "decimal") return type.kind == Kind::kBytes || type.kind == Kind::kFixed;
+  if (name == "uuid" || name == "duration") return type.kind == Kind::kFixed;
+  const auto time = std::ranges::find(kTimeTypes, name, &TimeType::name);
+  return time != kTimeTypes.end() && time->kind == type.kind;
+}
+
 }  // namespace
+
+Result<void> check_logical_place(const Field& field) {
+  const json::Value* given = field.source->find("logicalType");
+  if (given == nullptr) return {};
+  const auto lacks = [given](const Type* type) { return lacks_logical(*type, given->text); };
+  if (!lacks(field.type) && std::ranges::none_of(field.type->inner, lacks)) return {};
+  return refuse("\"logicalType\" has no effect on a field. Move it into the field's type{}.",
+                given->text == "decimal" ? R"(, with "precision" and "scale")" : "");
+}
 
 Result<void> read_logical(Type& type) {
   const json::Value* given = type.source->find("logicalType");
   for (const std::string_view key :
        {"logicaltype", "LogicalType", "logical_type", "logical-type"}) {
     const json::Value* misspelt = given == nullptr ? type.source->find(key) : nullptr;
-    // The amount would be taken for base64.
-    if (misspelt != nullptr && misspelt->text == "decimal") {
+    if (misspelt != nullptr && lacks_logical(type, misspelt->text)) {
       return refuse("Write the key {} as logicalType.", cited(key));
     }
   }

@@ -18,6 +18,8 @@ inline constexpr std::size_t kDecimalBytesMax = 416;
 // A logical type that is unknown or does not fit is ignored, as the specification demands. The
 // error tells of one that is known and broken.
 [[nodiscard]] Result<void> read_logical(Type& type);
+// Fails for a logical type that stands on the field and is meant for its type.
+[[nodiscard]] Result<void> check_logical_place(const Field& field);
 
 // An int or a long. A time that ISO 8601 cannot write with a year of four digits stays a number.
 void append_integer(std::string& out, const Type& type, std::int64_t value);
