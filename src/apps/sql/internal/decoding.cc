@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "record/record_check.h"
 #include "schema_client/decoder.h"
 
 namespace moldau::sql::internal {
@@ -11,24 +12,8 @@ namespace {
 constexpr unsigned kNoHeaderSubtype = 127;
 constexpr unsigned kFirstSlotSubtype = 128;
 
-std::optional<base::Bytes> schema_header_of(const Row& row, Column part) {
-  std::optional<base::Bytes> last;
-  if (row.record.header_count == 0) return last;
-  for (const record::HeaderView& header : row.record.headers()) {
-    const bool key = part == kKey;
-    if (header.key == (key ? serde::kKeySchemaHeader : serde::kValueSchemaHeader)) {
-      last = header.value;
-    }
-  }
-  return last;
-}
-
 base::Bytes bytes_of(const Row& row, Column part) {
   return (part == kKey ? row.record.key : row.record.value).value_or(base::Bytes());
-}
-
-std::int64_t hash_of_bytes(std::string_view bytes) {
-  return static_cast<std::int64_t>(std::hash<std::string_view>()(bytes));
 }
 
 schema_client::Encoded encoded_of(const Row& row, Column part) {
@@ -43,6 +28,12 @@ std::optional<std::string> schema_unless_json(const schema_client::Encoded& enco
 }
 
 }  // namespace
+
+std::optional<base::Bytes> schema_header_of(const Row& row, Column part) {
+  const record::CheckedRecord checked{.header_count = row.record.header_count,
+                                      .encoded_headers = row.record.header_bytes};
+  return checked.last_header(part == kKey ? serde::kKeySchemaHeader : serde::kValueSchemaHeader);
+}
 
 std::optional<std::string> schema_to_decode(const Row& row, Column part) {
   const schema_client::Encoded encoded = encoded_of(row, part);

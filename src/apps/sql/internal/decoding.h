@@ -15,6 +15,11 @@
 
 namespace moldau::sql::internal {
 
+[[nodiscard]] inline std::int64_t hash_of_bytes(std::string_view bytes) {
+  return static_cast<std::int64_t>(std::hash<std::string_view>()(bytes));
+}
+
+[[nodiscard]] std::optional<base::Bytes> schema_header_of(const Row& row, Column part);
 // "id 7", if the key or value names a schema and is not JSON by itself.
 [[nodiscard]] std::optional<std::string> schema_to_decode(const Row& row, Column part);
 

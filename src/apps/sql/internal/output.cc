@@ -148,8 +148,8 @@ Result<void> Output::carry_schema_header(const Row& source, Column part,
   if (const auto given = schema_client::last_header({.headers = headers}, name)) {
     if (own == base::as_text(*given)) return {};
     // The query may have read the headers alone.
-    copied.note(query_->stream(), source, part);
-    if (!copied.describes_binary(base::as_text(*given))) return {};
+    TRY(copied.note(query_->stream(), source, part));
+    if (!TRY(copied.describes_binary(base::as_text(*given)))) return {};
     std::erase_if(headers, [name](const record::NewHeader& one) { return one.key == name; });
   }
   if (!own) return {};

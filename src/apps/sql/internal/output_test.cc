@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "sql/internal/copied_headers.h"
 #include "sql/internal/refusal_search.h"
 #include "sql/testing/memory_source.h"
 
@@ -98,6 +99,31 @@ TEST(Output, KeepsASchemaHeaderWithItsBytes) {
   EXPECT_EQ(made("SELECT '{}' AS value, headers FROM s"), "[0 0 NULL {}]");
   EXPECT_EQ(made("SELECT value, json_object('__value_schema_id', 'X') AS headers FROM s"),
             "[0 0 NULL P __value_schema_id=X]");
+}
+
+TEST(Output, KeepsSchemaHeadersBeyondThoseInMemory) {
+  testing::MemorySource source;
+  source.add_topic("s", 1);
+  source.add_topic("t", 1);
+  const auto add = [&](const char* topic, const std::string& text, std::string_view header) {
+    return source.add(topic, 0, text, text, 0,
+                      {{.key = "__value_schema_id", .value = base::as_bytes(header)}});
+  };
+  add("t", "a", "A");
+  for (std::size_t i = 0; i < kCopiedHeadersMax; ++i) add("t", fmt::format("m{}", i), "M");
+  add("t", "z", "Z");
+  const Row row = add("s", "P", "S");
+  const auto query =
+      Query::prepare(source, source, "SELECT (SELECT min(value) FROM t) AS value, headers FROM s",
+                     Query::Mode::kContinuous);
+  ASSERT_TRUE(query && (*query)->prepare_for({.rows = {row}}));
+  auto output = Output::create(**query, {});
+  ASSERT_TRUE(output->add_rows_of(row));
+  EXPECT_EQ(described(*output), "[0 0 NULL a __value_schema_id=A]");
+  CopiedHeaders& copied = (*query)->copied_headers();
+  EXPECT_EQ(*copied.header_of(0, kValue, base::as_bytes("z")), "Z");
+  copied.begin_record();
+  EXPECT_FALSE(*copied.describes_binary("Z"));
 }
 
 TEST(Output, BlamesTheQueryOnlyForWhatNoRecordCouldAvoid) {

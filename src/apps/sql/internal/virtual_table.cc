@@ -338,7 +338,8 @@ int give_bytes(TableHandle& owner, const Row& row, Column column, sqlite3_contex
     fields->note_text(column == kKey ? kKeyField : kValueField, base::as_text(*bytes));
   }
   if (CopiedHeaders* copied = owner.all->copied_headers) {
-    copied->note(owner.table->topic(), row, column);
+    const Result<void> noted = copied->note(owner.table->topic(), row, column);
+    if (!noted) return report(owner, noted.error());
   }
   const Result<unsigned> subtype = owner.all->decoding->note(owner.table->topic(), row, column);
   if (!subtype) return report(owner, subtype.error());
