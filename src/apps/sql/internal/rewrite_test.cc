@@ -199,6 +199,7 @@ TEST(Rewrite, KeepsIndexesAndLookups) {
            {counts + " LEFT JOIN " + sums + " USING (id)", "SEARCH x USING AUTOMATIC"},
            {sums + " LEFT JOIN " + counts + " USING (id)", "SEARCH y USING AUTOMATIC"},
            {"v LEFT JOIN " + sums + " ON x.id = v.id COLLATE NOCASE", "SEARCH x USING AUTOMATIC"},
+           {"v LEFT JOIN " + sums + " ON x.id = v.id COLLATE RTRIM", "SEARCH x USING AUTOMATIC"},
            {"t WHERE key = lower(nullif('A', ''))", "3="},
            {"(SELECT key FROM t UNION ALL SELECT NULL FROM t) WHERE key = 'a'", "3="},
        }) {
@@ -208,6 +209,18 @@ TEST(Rewrite, KeepsIndexesAndLookups) {
                                     tables),
                 part);
   }
+}
+
+TEST(Rewrite, JoinsByTheCollationThatTheQueryNames) {
+  auto source = testing::with_values({R"("a")", R"("a  ")", R"("A")", R"("")", R"(" ")", "1",
+                                      R"("1 ")", R"("2026-01-31")", R"("2026-01-31 ")",
+                                      R"("2026-01-31Tx")", R"("2026-01-31tx")"});
+  const std::string join =
+      "SELECT count(f) FROM t LEFT JOIN (SELECT value ->> '$' AS f FROM t GROUP BY 1) ON f = "
+      "(value ->> '$') COLLATE ";
+  EXPECT_EQ(testing::answer(source, join + "RTRIM"), "17");
+  EXPECT_EQ(testing::answer(source, join + "NOCASE"), "15");
+  EXPECT_EQ(testing::answer(source, join + "BINARY"), "11");
 }
 
 TEST(Rewrite, ComputesALongChainExactly) {

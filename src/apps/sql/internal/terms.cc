@@ -192,12 +192,8 @@ std::string equality_of(const Term& left, const Term& right) {
   const bool literal = own.small || own.sql.starts_with('\'');
   const bool collates = !box.collation.empty() || !own.collation.empty();
   if (!box.boxed || literal || converts) return plain;
-  // What NOCASE or BINARY take for equal is equal under this collation too.
-  const auto trims = [](const Term& one) {
-    return sqlite3_strlike("%rtrim%", one.collation.c_str(), 0) == 0;
-  };
-  if (collates && !trims(box) && !trims(own) && box.affinity != Affinity::kNumeric) {
-    return fmt::format("({} COLLATE {} = {} AND {})", box.sql, kCaselessBoxCollation,
+  if (collates && box.affinity != Affinity::kNumeric) {
+    return fmt::format("({} COLLATE {} = {} AND {})", box.sql, kCoarseBoxCollation,
                        own.in(Form::kBoxed), plain);
   }
   if (own.holds > Holds::kBytes || collates) return plain;

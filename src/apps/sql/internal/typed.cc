@@ -131,9 +131,14 @@ int Forms::compare_boxed(std::string_view left, std::string_view right) {
   return last_left_key_.compare(made_);
 }
 
-int Forms::compare_caseless(std::string_view left, std::string_view right) {
-  make_sort_key(made_, Typed::unboxed(left));
-  make_sort_key(other_, Typed::unboxed(right));
+int Forms::compare_coarsely(std::string_view left, std::string_view right) {
+  const auto make_key = [this](std::string& out, const Typed& value) {
+    if (value.is_number()) return make_sort_key(out, value);
+    // Under a collation an instant is text.
+    out.assign("\4").append(value.text.substr(0, value.text.find_last_not_of(' ') + 1));
+  };
+  make_key(made_, Typed::unboxed(left));
+  make_key(other_, Typed::unboxed(right));
   return sqlite3_stricmp(made_.c_str(), other_.c_str());
 }
 
@@ -295,7 +300,7 @@ Result<void> Forms::install() {
     return {};
   }));
   TRY(define_collation<&Forms::compare_boxed>(functions_->database(), kBoxCollation, this));
-  return define_collation<&Forms::compare_caseless>(functions_->database(), kCaselessBoxCollation,
+  return define_collation<&Forms::compare_coarsely>(functions_->database(), kCoarseBoxCollation,
                                                     this);
 }
 

@@ -15,8 +15,8 @@ namespace moldau::sql::internal {
 inline constexpr char kBoxMark = '\xff';
 // Compares values of Form::kBoxed as their sort keys.
 inline constexpr std::string_view kBoxCollation = "moldau_boxed";
-// The same, but for the case of ASCII's letters.
-inline constexpr std::string_view kCaselessBoxCollation = "moldau_boxed_nocase";
+// Takes for equal all boxes whose values BINARY, NOCASE or RTRIM take for equal.
+inline constexpr std::string_view kCoarseBoxCollation = "moldau_boxed_coarse";
 
 enum class Kind : char {
   kNull = 0,
@@ -100,7 +100,7 @@ class Forms {
   void give_inexact(const Call& call);
   void make_sort_key(std::string& out, const Typed& value);
   [[nodiscard]] int compare_boxed(std::string_view left, std::string_view right);
-  [[nodiscard]] int compare_caseless(std::string_view left, std::string_view right);
+  [[nodiscard]] int compare_coarsely(std::string_view left, std::string_view right);
 
   Functions* functions_;
   // Kept for their memory.
