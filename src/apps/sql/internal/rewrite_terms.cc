@@ -102,6 +102,7 @@ Result<Term> Rewriter::operation(Term left, int strength) {
     case kBindsAsProduct:
       return computed_term(left, sign[0], right);
     case kBindsAsArrow:
+      if (sign == "||") return text_term(both_in(Form::kText), std::array{left, right});
       return sign == "->>" ? field_term(left, right) : Term::plain(both_in(Form::kText));
     default:
       return Term::integer(both_in(Form::kPlain));

@@ -174,6 +174,18 @@ TEST(Rewrite, KeepsKeysApartThatSpellOneInstant) {
                             "SELECT count(DISTINCT lower(key)), count(DISTINCT coalesce(key, '')), "
                             "sum(trim(key) = '2026-01-31') FROM t"),
             "2|2|1");
+  for (const char* text : {"key || ''", "'' || key", "key || max(value ->> 'no' IS NULL, '')",
+                           "concat('', key)", "substr(key, 1)", "replace(key, 'x', '')",
+                           "printf('%s', key)", "nullif(key, '')", "regexp_extract(key, '.*')"}) {
+    EXPECT_EQ(testing::answer(
+                  source, fmt::format("SELECT count(DISTINCT {0}), sum({0} = '2026-01-31'), "
+                                      "(SELECT count(*) FROM (SELECT DISTINCT {0} FROM t)) FROM t",
+                                      text)),
+              "2|1|2")
+        << text;
+  }
+  EXPECT_SAYS(from_ledger("1 FROM t, v WHERE value || 'Z' = at"), "counts as text here");
+  EXPECT_EQ(from_ledger("n FROM v WHERE date(at) || 'T23:00Z' = at"), "0;2");
 }
 
 TEST(Rewrite, KeepsTheOrderOfTextsThatBeginWithATime) {
@@ -200,6 +212,7 @@ TEST(Rewrite, KeepsIndexesAndLookups) {
            {sums + " LEFT JOIN " + counts + " USING (id)", "SEARCH y USING AUTOMATIC"},
            {"v LEFT JOIN " + sums + " ON x.id = v.id COLLATE NOCASE", "SEARCH x USING AUTOMATIC"},
            {"v LEFT JOIN " + sums + " ON x.id = v.id COLLATE RTRIM", "SEARCH x USING AUTOMATIC"},
+           {"t LEFT JOIN " + sums + " ON x.id = 'p' || key", "SEARCH x USING AUTOMATIC"},
            {"t WHERE key = lower(nullif('A', ''))", "3="},
            {"(SELECT key FROM t UNION ALL SELECT NULL FROM t) WHERE key = 'a'", "3="},
        }) {

@@ -97,6 +97,11 @@ Term comparing_call(const TermCall& call) {
     return Term::plain(
         call_text(call.name, call, [](const Term& one, std::size_t) { return one.collated(); }));
   }
+  if (call.name == "nullif" &&
+      all([](const Term& one) { return one.holds == Term::Holds::kBytes || one.quoted; }) &&
+      !call.arguments[0].quoted) {
+    return text_term(call_in(Form::kPlain, call), call.arguments);
+  }
   return Term::loose(
       call_text(call.name, call, [](const Term& one, std::size_t) { return one.in_box(); }));
 }
@@ -148,11 +153,8 @@ Term json_call(const TermCall& call) {
 // Each argument in the form that its conversion needs, if the query spells the format out.
 Term printf_call(const TermCall& call) {
   std::string_view format = call.arguments[0].sql;
-  if (call.arguments[0].holds != Term::Holds::kBytes || !format.starts_with('\'') ||
-      format.contains('*')) {
-    format = {};
-  }
-  return Term::plain(call_text(call.name, call, [&](const Term& one, std::size_t i) {
+  if (!call.arguments[0].quoted || format.contains('*')) format = {};
+  std::string sql = call_text(call.name, call, [&](const Term& one, std::size_t i) {
     if (i == 0) return one.in(Form::kText);
     std::string_view conversion = "%";
     while (conversion.ends_with('%')) {
@@ -169,7 +171,8 @@ Term printf_call(const TermCall& call) {
     const Term places = Term::literal(
         point == conversion.npos ? "6" : Digits::of(conversion.substr(point + 1)).text);
     return rounded_term(one, places, Rounding::kHalfAway).in(Form::kDouble);
-  }));
+  });
+  return text_term(std::move(sql), call.arguments);
 }
 
 // Those that see a number as its digits, or need no more of it than its sign.
@@ -179,13 +182,14 @@ std::optional<Term> text_call(const TermCall& call) {
     const bool canonical = call.name != "datetime" || call.arguments.size() == 1;
     return Term{.sql = call_in(Form::kText, call), .canonical = canonical};
   }
-  if (is_named(call, {"lower", "upper", "trim", "ltrim", "rtrim"})) {
-    const bool bytes = call.arguments[0].holds == Term::Holds::kBytes;
-    return Term{.holds = bytes ? Term::Holds::kBytes : Term::Holds::kPlain,
-                .sql = call_in(Form::kText, call)};
+  const std::span<const Term> first = std::span(call.arguments).first(1);
+  if (is_named(call, {"lower", "upper", "trim", "ltrim", "rtrim", "replace", "group_concat",
+                      "string_agg"})) {
+    return text_term(call_in(Form::kText, call), first);
   }
-  if (is_named(call, {"strftime", "unixepoch", "julianday", "concat", "concat_ws", "group_concat",
-                      "string_agg", "replace", "hex", "unhex"})) {
+  if (is_named(call, {"concat", "concat_ws"}))
+    return text_term(call_in(Form::kText, call), call.arguments);
+  if (is_named(call, {"strftime", "unixepoch", "julianday", "hex", "unhex"})) {
     return Term::plain(call_in(Form::kText, call));
   }
   if (is_named(call, {"length", "octet_length", "unicode"}))
@@ -193,7 +197,7 @@ std::optional<Term> text_call(const TermCall& call) {
   if (is_named(call, {"like", "glob", "regexp", "instr"}))
     return Term::integer(call_in(Form::kSearched, call));
   if (is_named(call, {"substr", "substring", "regexp_extract", "regexp_replace"})) {
-    return Term::plain(call_in(Form::kSearched, call));
+    return text_term(call_in(Form::kSearched, call), first);
   }
   if (is_named(call, {"typeof", "decode"})) return Term::plain(call_in(Form::kPlain, call));
   if (call.name == "quote") return Term::plain(call_in(Form::kDouble, call));
@@ -227,6 +231,16 @@ Term computed_term(const Term& left, char operation, const Term& right) {
   term.chained = goes_on ? left.chained + 1 : 1;
   if (operation == '/' || (goes_on && !left.to_round.empty())) term.to_round = term.sql;
   return term;
+}
+
+Term text_term(std::string sql, std::span<const Term> sources) {
+  const auto is_bytes = [](const Term& one) {
+    return one.holds == Term::Holds::kBytes && !one.quoted;
+  };
+  if (std::ranges::none_of(sources, is_bytes)) return Term::plain(std::move(sql));
+  // A collation within an expression holds for all of it.
+  if (sql.contains(kBoxCollation)) sql = "(" + sql + ") COLLATE BINARY";
+  return {.holds = Term::Holds::kBytes, .sql = std::move(sql)};
 }
 
 Term field_term(const Term& document, const Term& path) {

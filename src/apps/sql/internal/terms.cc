@@ -57,7 +57,9 @@ std::string beside_own(const Term& own, const Term& other, Asked asked) {
   };
   if (!other.is_typed()) return by_bytes(other.sql);
   if (other.affinity == Affinity::kNumeric) return {};
-  if (own.affinity != Affinity::kText) return other.in(Form::kPlain);
+  // Form::kDouble warns that an instant counts as text.
+  if (own.affinity != Affinity::kText)
+    return by_bytes(other.in(own.quoted ? Form::kPlain : Form::kDouble));
   // No text equals a number of json_each(), and none its box.
   if (other.affinity == Affinity::kBlob)
     return Term::plain(other.in(Form::kPlain)).in(Form::kBoxed);
@@ -117,7 +119,9 @@ void append_listed(std::string& list, std::string_view element) {
 Term Term::literal(std::string_view text) {
   std::string sql(text);
   if (text.ends_with('\'') || text.ends_with('"')) {
-    return {.holds = may_be_instant(text.substr(1)) ? Holds::kPlain : Holds::kBytes, .sql = sql};
+    return {.holds = may_be_instant(text.substr(1)) ? Holds::kPlain : Holds::kBytes,
+            .sql = sql,
+            .quoted = true};
   }
   std::erase(sql, '_');
   const Digits digits = Digits::of(sql);
@@ -189,7 +193,7 @@ std::string equality_of(const Term& left, const Term& right) {
   const Term& own = left.boxed ? right : left;
   const bool converts = box.affinity == Affinity::kText || own.affinity == Affinity::kText ||
                         (own.affinity == Affinity::kNumeric && box.affinity != own.affinity);
-  const bool literal = own.small || own.sql.starts_with('\'');
+  const bool literal = own.small || own.quoted;
   const bool collates = !box.collation.empty() || !own.collation.empty();
   if (!box.boxed || literal || converts) return plain;
   if (collates && box.affinity != Affinity::kNumeric) {

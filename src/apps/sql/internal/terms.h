@@ -31,6 +31,7 @@ struct Term {
   int chained = 0;         // operators in `sql`, if `maker` computes
   bool boxed = false;      // the loose value has Form::kBoxed
   bool small = false;      // a literal: NULL, a truth, or an integer below 2^52
+  bool quoted = false;     // a literal: text or a blob
   bool canonical = false;  // equal values have equal bytes, which sort as the values do
   Affinity affinity = Affinity::kNone;
   std::string collation;  // that the query names
@@ -92,6 +93,8 @@ struct TermCall {
 };
 
 [[nodiscard]] Term computed_term(const Term& left, char operation, const Term& right);
+// Text that `sql` makes of `sources`. If one of them equals only the same bytes, so does this.
+[[nodiscard]] Term text_term(std::string sql, std::span<const Term> sources);
 [[nodiscard]] Term field_term(const Term& document, const Term& path);
 // `type` is in lower case, and `sizes` are the numbers in brackets behind it.
 [[nodiscard]] Term cast_term(const Term& value, const std::string& type,
