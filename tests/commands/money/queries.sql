@@ -103,7 +103,8 @@ SELECT date(b.placed), count(*) FROM bets b GROUP BY 1 ORDER BY 1;
 SELECT count(*) FROM bets b WHERE date(b.placed) = '2026-03-31';
 SELECT count(*) FROM bets b WHERE date_trunc('day', b.placed) = '2026-03-31';
 SELECT strftime('%Y-%m %H:%M:%S %j %w', b.placed) FROM bets b ORDER BY b.id;
-SELECT {unixepoch(b.placed) ~ epoch_us(b.placed) // 1000000} FROM bets b ORDER BY b.id;
+SELECT {unixepoch(date_trunc('second', b.placed)) ~ epoch_us(b.placed) // 1000000} FROM bets b
+  ORDER BY b.id;
 SELECT date(p.booked{, '+1 day' ~ + INTERVAL 1 DAY}) FROM payments p ORDER BY p.id;
 SELECT date(p.due{, '+1 month' ~ + INTERVAL 1 MONTH}) FROM payments p ORDER BY p.id;
 SELECT date(p.due{, '+1 year' ~ + INTERVAL 1 YEAR}) FROM payments p ORDER BY p.id;
@@ -116,10 +117,10 @@ SELECT {julianday(p.due) - julianday('2024-01-01') ~ date_diff('day', '2024-01-0
 SELECT date({u.born ~ epoch_ms(u.born)}) FROM users u ORDER BY u.name;
 SELECT count(*) FROM bets b WHERE {datetime(b.placed) ~ b.placed} >= '2026-04-01 00:00:00';
 SELECT count(*) FROM bets b WHERE {datetime(b.placed) ~ b.placed} > '2026-04-01 00:00:00';
-  -- fractions of a second
-SELECT b.id FROM bets b ORDER BY {unixepoch ~ epoch}(b.placed), 1;  -- fractions of a second
+  -- fraction of its second
+SELECT b.id FROM bets b ORDER BY {unixepoch ~ epoch}(b.placed), 1;  -- fraction of its second
 SELECT {unixepoch(p.booked) - unixepoch(p.sent) ~ epoch(p.booked - p.sent)} FROM payments p
-  ORDER BY p.id;  -- fractions of a second
+  ORDER BY p.id;  -- fraction of its second
 SELECT strftime({'%f' ~ '%S.%f'}, p.booked) FROM payments p ORDER BY p.id;  -- finer than
 SELECT p.booked - p.sent FROM payments p ORDER BY p.id;  -- is a time
 SELECT {substr(b.placed, 1, 10) ~ date(b.placed)} FROM bets b ORDER BY b.id;  -- zone
@@ -193,4 +194,5 @@ SELECT round(b.stake / b.odds * 100, 2) FROM bets b ORDER BY b.id;
 SELECT sum(p.coins * 3 - p.fee), avg(p.fee * 0) FROM payments p;
 SELECT count(*) FROM payments p WHERE floor(p.amount) < '5';  -- compared with text
 SELECT sum({min ~ least}(p.fee, 1)) FROM payments p;  -- NULL if one argument is
+SELECT {datetime(b.placed) ~ b.placed} FROM bets b ORDER BY b.id;  -- fraction of its second
 SELECT {datetime(o.paid, '+1 hour') ~ o.paid + INTERVAL 1 HOUR} FROM payouts o;  -- the fraction

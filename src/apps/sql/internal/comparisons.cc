@@ -28,9 +28,8 @@ void Comparisons::note_key(const Origin& origin, int affinity) {
 void Comparisons::compare(const Origin& left, const Origin& right, int affinity,
                           Relation relation) {
   const bool ordered = relation != Relation::kEqual;
-  const Relation mirrored = relation == Relation::kLess ? Relation::kGreater : Relation::kLess;
   for (const auto& [a, b] : {std::pair(&left, &right), std::pair(&right, &left)}) {
-    compare_instants(*a, *b, a == &left || !ordered ? relation : mirrored);
+    compare_instants(*a, *b, relation);
     if (a->is_text_of_time() && affinity < kTextAffinity) compare_time_text(*a, *b);
     compare_types(*a, *b, affinity, ordered);
     if (!ordered) note_key(*a, affinity);
@@ -83,22 +82,8 @@ void Comparisons::compare_time_text(const Origin& time, const Origin& other) {
   }
 }
 
-void Comparisons::miss_fraction(const Origin& time) {
-  if (!time.cut_field) return;
-  findings_->doubt_field(
-      {.text = *time.cut_field}, kTimeWithFraction,
-      "has fractions of a second, which time(), datetime() and unixepoch() drop; compare "
-      "and order the field itself, or write date_trunc('second', ...) around it "
-      "to say that this is meant");
-}
-
 void Comparisons::compare_instants(const Origin& time, const Origin& other, Relation relation) {
   const bool literal = other.sort == Sort::kStringLiteral;
-  // Against a whole second, < and >= come out the same with the fraction and without.
-  if (relation != Relation::kLess || other.sort == Sort::kField ||
-      (literal && other.text.contains('.'))) {
-    miss_fraction(time);
-  }
   if (literal && is_misspelled_time(other.text, relation != Relation::kEqual)) {
     const std::string warning = excerpt_of(other.text) +
                                 " is compared with times as text; write a time like "
@@ -194,7 +179,6 @@ void Comparisons::compare_field(const Origin& field, const Origin& other, bool o
 }
 
 void Comparisons::order(const Origin& origin, unsigned any) {
-  miss_fraction(origin);
   // Keys are names, whose order mostly only has to be the same each time.
   if (origin.sort == Sort::kBytes && origin.text == "value") {
     findings_->doubt_bytes(

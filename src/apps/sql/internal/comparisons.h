@@ -5,8 +5,7 @@
 
 namespace moldau::sql::internal {
 
-// Of a comparison, whichever way its jump goes: < and >= part the same pairs, as do > and <=.
-enum class Relation : std::uint8_t { kEqual, kLess, kGreater };
+enum class Relation : std::uint8_t { kEqual, kOrder };
 
 class Comparisons {
  public:
@@ -17,8 +16,6 @@ class Comparisons {
   void compare_time(const Origin& other, bool with_text);
   void mix_units(const Origin& field, unsigned like);
   void order(const Origin& origin, unsigned any = kUnevenStrings);
-  // For a use of a time in which the fraction of its second counts.
-  void miss_fraction(const Origin& time);
   void group(const Origin& origin);
   void note_key(const Origin& origin, int affinity);
 

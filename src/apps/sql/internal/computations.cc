@@ -13,7 +13,7 @@ Origin Computations::as_number(const Origin& origin) {
   }
   if (origin.sort == Sort::kJson)
     findings_->doubt(json_hint(origin), {{origin.text, kAnyString | kBoolean}});
-  if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds, .cut_field = origin.cut_field};
+  if (origin.sort == Sort::kSeconds) return {.sort = Sort::kSeconds};
   if (origin.sort != Sort::kField) return origin.is_number() ? origin : Origin();
   return {.sort = Sort::kWhole, .of_fields = true};
 }
@@ -26,7 +26,6 @@ void Computations::doubt_duration(const Origin& left, const Origin& right) {
   for (const auto& [time, other] : {std::pair(&left, &right), std::pair(&right, &left)}) {
     // The present is no exact time to begin with, and a number only shifts one.
     if (other->is_now || other->number) continue;
-    comparisons_->miss_fraction(*time);
     if (!time->julian_field) continue;
     findings_->doubt_field({.text = *time->julian_field}, kTimeOfDay | kLikeMilliseconds,
                            "holds times of day, whose julianday() is a double, so an hour may come "
@@ -50,8 +49,6 @@ Origin Computations::computed(char operation, const Origin& left, const Origin& 
         divisions_[*x->quotient].divisor == y->number) {
       mean_division(*x);
     }
-    if (operation == 'M' && y->number >= 1000 && x->sort == Sort::kSeconds)
-      comparisons_->miss_fraction(*x);
     if (operation != 'S') continue;
     if (x->sort == Sort::kMilliseconds && !y->number) comparisons_->compare_time(*y, false);
     if (x->sort == Sort::kSeconds && y->sort == Sort::kField)
@@ -79,7 +76,7 @@ Origin Computations::computed_time(char operation, const Origin& a, const Origin
   const Origin& other = a.sort >= Sort::kSeconds ? b : a;
   const bool shifts = other.sort == Sort::kWhole && !other.of_fields &&
                       (operation == 'A' || (operation == 'S' && &time == &a));
-  if (shifts && !other.is_seconds()) return {.sort = time.sort, .cut_field = time.cut_field};
+  if (shifts && !other.is_seconds()) return {.sort = time.sort};
   if (other.number == 1000 && operation == (time.sort == Sort::kSeconds ? 'M' : 'D')) {
     return {.sort = operation == 'M' ? Sort::kMilliseconds : Sort::kSeconds};
   }
@@ -136,8 +133,7 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
     return {.sort = Sort::kFraction};
   }
   if (name == "min" || name == "max") {
-    // The greatest of cut times is the greatest time, cut.
-    if (!a.cut_field) comparisons_->order(a);
+    comparisons_->order(a);
     return a.number ? Origin() : a;
   }
   return called_for_time(name, a, b);
@@ -145,16 +141,12 @@ Origin Computations::called(const std::string& whole_name, const Origin& a, cons
 
 Origin Computations::called_for_time(const std::string& name, const Origin& a, const Origin& b) {
   const Origin& time = name == "strftime" ? b : a;
-  const bool cuts =
-      among(name, {"unixepoch", "datetime", "time"}) || (name == "strftime" && a.text == "%s");
-  const auto cut_field =
-      cuts && time.sort == Sort::kField ? std::optional(time.text) : std::nullopt;
   if (among(name, {"unixepoch", "julianday"}) || (name == "strftime" && a.text == "%s")) {
     return {.sort = Sort::kSeconds,
             .text = name == "strftime" ? a.text : "",
-            .cut_field = cut_field,
-            .julian_field =
-                !cuts && time.sort == Sort::kField ? std::optional(time.text) : std::nullopt,
+            .julian_field = name == "julianday" && time.sort == Sort::kField
+                                ? std::optional(time.text)
+                                : std::nullopt,
             .is_now = time.sort == Sort::kNull || time.text == "now"};
   }
   if (!among(name, {"date", "time", "datetime", "strftime", "time_bucket", "date_trunc",
@@ -162,7 +154,7 @@ Origin Computations::called_for_time(const std::string& name, const Origin& a, c
     return {};
   }
   if (!name.starts_with("current")) mean_division(time);
-  return {.sort = Sort::kDateText, .text = name, .cut_field = cut_field};
+  return {.sort = Sort::kDateText, .text = name};
 }
 
 void Computations::as_text(const Origin& origin) {

@@ -160,9 +160,7 @@ class Reviewer {
       // Only those that find the edges of a window have not even the affinity "none".
       if ((one.p5 & kAffinityMask) == 0) return;
       comparisons_.compare(registers_[one.p3], registers_[one.p1], one.p5 & kAffinityMask,
-                           among(code, {"Eq", "Ne"})   ? Relation::kEqual
-                           : among(code, {"Lt", "Ge"}) ? Relation::kLess
-                                                       : Relation::kGreater);
+                           among(code, {"Eq", "Ne"}) ? Relation::kEqual : Relation::kOrder);
     } else if (among(code, {"Add", "Subtract", "Multiply", "Divide", "Remainder"})) {
       put(one.p3, computations_.computed(code[0], registers_[one.p2], registers_[one.p1]));
     } else if (among(code, {"Function", "PureFunc", "AggStep"})) {

@@ -52,7 +52,7 @@ TEST(Doubts, AreRaisedForWhatMisleads) {
       {"SELECT 1 FROM t WHERE value ->> 'sql' < '2026-01-31 7:00'", "with times as text"},
       {"SELECT json_array(date(timestamp)) ->> '$[0]' < 'now' FROM t", "with times as text"},
       {"SELECT 1 FROM t WHERE date(timestamp) = '31.01.2026'", "with times as text"},
-      {"SELECT 1 FROM t WHERE time(value ->> 'local') > '13:00:00'", "fractions of a second"},
+      {"SELECT 1 FROM t WHERE time(value ->> 'local') > '13:00:00'", "fraction of its second"},
       {"SELECT sum(value) FROM t", "value ->> 'name'"},
       {"SELECT max(value) FROM bare", "the column value is ordered as text"},
       {"SELECT 1 FROM t, json_each(t.value, '$.legs')", "has the field '$.legs'"},
@@ -102,7 +102,7 @@ TEST(Doubts, AreRaisedWhereOtherDialectsDiffer) {
       {"SELECT lag(value ->> 's') OVER (ORDER BY offset) > 5 FROM t", "'s' holds text"},
       {"SELECT 1 FROM t, json_each(t.value, '$.tags') j WHERE j.value > 5", "holds text"},
       {"SELECT coalesce(value ->> 'n', 0.0) / 2 FROM t", "drops the fraction"},
-      {"SELECT unixepoch(value ->> 'local') * 1000 FROM t", "fractions of a second"},
+      {"SELECT unixepoch(value ->> 'local') * 1000 FROM t", "fraction of its second"},
       {"SELECT julianday(value ->> 'iso') - julianday('2026-01-01') FROM t", "is a double"},
       {"SELECT key, count(*) FROM t", "the column key is neither grouped"},
       {"SELECT * FROM t GROUP BY key", "neither grouped"},
@@ -175,9 +175,9 @@ TEST(Doubts, RefuseAnOperatorThatTakesTheDocumentOfAField) {
 TEST(Doubts, AreRaisedForTimesInUnlikeForms) {
   const std::initializer_list<std::pair<const char*, const char*>> cases{
       {"value ->> 'iso' = '2026-01-31'", "a bare date"},
-      {"datetime(value ->> 'local') > '2026-01-31 13:00:00'", "fractions of a second"},
-      {"unixepoch(value ->> 'local') - unixepoch(value ->> 'iso') > 5", "fractions of a second"},
-      {"1 ORDER BY unixepoch(value ->> 'local')", "fractions of a second"},
+      {"datetime(value ->> 'local') > '2026-01-31 13:00:00'", "fraction of its second"},
+      {"unixepoch(value ->> 'local') - unixepoch(value ->> 'iso') > 5", "fraction of its second"},
+      {"1 ORDER BY unixepoch(value ->> 'local')", "fraction of its second"},
       {"strftime('%H', timestamp) = 8", "gives text"},
       {"strftime('%H', timestamp) IN (8, 9, 10)", "gives text"},
       {"strftime('%s', value ->> 'iso') > 1769864000", "gives text"},
@@ -203,6 +203,29 @@ TEST(Doubts, AreRaisedForTimesInUnlikeForms) {
        }) {
     EXPECT_EQ(warnings_of(std::string("SELECT 1 FROM t WHERE ") + condition), "") << condition;
   }
+}
+
+TEST(Doubts, AreRaisedWhereverTheFractionOfASecondIsDropped) {
+  const auto said_of = [](const std::string& columns) {
+    return warnings_of("SELECT " + columns + " FROM (SELECT *, value ->> 'local' AS at FROM t)");
+  };
+  for (const char* columns :
+       {"datetime(at)", "time(at)", "unixepoch(at)", "strftime('%s', at)",
+        "json_object('at', datetime(at, 'localtime'))", "count(DISTINCT datetime(trim(at)))",
+        "datetime(value ->> 'ms')", "datetime(1.5, 'unixepoch')", "datetime(julianday(at) + 1)",
+        "time('12:00:00.000001')", "datetime(at) < '2026-01-31 13:00:00.2'",
+        "datetime(at) < datetime(at)", "'2026-01-31' < datetime(at)"}) {
+    EXPECT_SAYS(said_of(columns) + columns, "drops the fraction of its second");
+  }
+  for (const char* columns :
+       {"datetime(value ->> 'iso'), time('12:00:00.000'), unixepoch(1769860801000)",
+        "datetime(timestamp), datetime('now'), time()",
+        "date(at), date(datetime(at)), strftime('%H:%M:%S', at)",
+        "datetime(at, 'start of day'), datetime(date_trunc('second', at))",
+        "(unixepoch(at)) >= unixepoch() - 60 * 60, '2026-01-31' <= datetime(at)"}) {
+    EXPECT_EQ(said_of(columns), "") << columns;
+  }
+  EXPECT_EQ(warnings_of("SELECT datetime(max(timestamp)) FROM t"), "");
 }
 
 TEST(Doubts, AreRaisedOnceWhileAContinuousQueryRuns) {

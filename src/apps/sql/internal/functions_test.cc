@@ -57,10 +57,10 @@ TEST(Functions, SearchText) {
 
 TEST(Functions, TakeMillisecondsForDates) {
   expect_results({
-      {"date(1769860801500), datetime(1769860801500, 'unixepoch'), time('1769860801500', '+1 "
+      {"date(1769860801500), datetime(1769860801000, 'unixepoch'), time('1769860801000', '+1 "
        "hour')",
        "2026-01-31|2026-01-31 12:00:01|13:00:01"},
-      {"strftime('%H %f', 1769860801500), unixepoch(1769860801500)", "12 01.500|1769860801"},
+      {"strftime('%H %f', 1769860801500), unixepoch(1769860801000)", "12 01.500|1769860801"},
       {"date(1769860801, 'unixepoch'), date(2461072.0), date(NULL), date() = date('now')",
        "2026-01-31|2026-01-31|NULL|1"},
       {"time_bucket('5 minutes', 1769861399999), time_bucket('5m', '2026-01-31T12:10:00Z')",
@@ -71,6 +71,8 @@ TEST(Functions, TakeMillisecondsForDates) {
        "2026-01-31 12:00:01.250|1969-12-31 00:00:00|NULL"},
   });
   expect_complaints({
+      {"datetime(1769860801500), unixepoch(1769860801500)",
+       "2026-01-31 12:00:01|1769860801 warning: "},
       {"date(1769860801)", "NULL warning: date('1769860801') is NULL; seconds since 1970 need"},
       {"date('31.1.2026')", "is NULL; SQLite does not know"},
       {"datetime('now', '-1 hr')", "is NULL"},
@@ -87,10 +89,10 @@ TEST(Functions, CutFractionsOff) {
        {"'2026-03-31T23:59:59.999999Z'", "'2026-03-31T18:59:59.9995-05:00'",
         "'2026-04-01T01:59:59.9999+0200'", "'2026-04-01T01:59:59.9999+02:00[Europe/Prague]'",
         "1775001599999.9", "'1775001599999.999999'"}) {
-    expect_results({{"datetime(" + time + ", '+0 days')", "2026-03-31 23:59:59"},
-                    {"unixepoch(" + time + ")", "1775001599"},
-                    {"date_trunc('month', " + time + ")", "2026-03-01 00:00:00"}});
-    expect_complaints({{"strftime('%f', " + time + ")", "59.999 warning: "},
+    expect_results({{"date_trunc('month', " + time + ")", "2026-03-01 00:00:00"}});
+    expect_complaints({{"datetime(" + time + ", '+0 days')", "2026-03-31 23:59:59 warning: "},
+                       {"unixepoch(" + time + ")", "1775001599 warning: "},
+                       {"strftime('%f', " + time + ")", "59.999 warning: "},
                        {"julianday(" + time + ")", "finer than a millisecond"}});
   }
   expect_results({
@@ -105,7 +107,7 @@ TEST(Functions, AddMonthsWithoutRunningOver) {
   expect_results({
       {"date('2026-01-31', '+1 month'), date('2024-03-31', '-1 MONTHS')", "2026-02-28|2024-02-29"},
       {"date('2024-02-29', '1 year'), date('2026-01-31', '+2 months')", "2025-02-28|2026-03-31"},
-      {"datetime(1769860801500, '+1 month', '+1 month')", "2026-03-28 12:00:01"},
+      {"datetime(1769860801000, '+1 month', '+1 month')", "2026-03-28 12:00:01"},
       {"date('2026-02-01T01:00+02:00', '+1 month'), date('2026-02-01', '-1 day', '+3 months')",
        "2026-02-28|2026-04-30"},
   });

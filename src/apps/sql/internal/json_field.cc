@@ -31,13 +31,10 @@ unsigned likeness_to_time(std::string_view digits) {
 }
 
 unsigned form_of_time(std::string_view text) {
-  constexpr std::size_t kPoint = std::string_view("2026-01-31T12:00:00").size();
+  constexpr std::size_t kShortest = std::string_view("2026-01-31T12:00").size();
   if (text.size() == 10 && begins_with_day(text)) return kBareDay;
-  if (text.size() < kPoint - 3 || !resembles_instant(text)) return 0;
-  if (text.size() <= kPoint || text[kPoint] != '.') return kTimeOfDay;
-  const std::size_t at = text.find_first_not_of('0', kPoint + 1);
-  return kTimeOfDay |
-         (at != text.npos && text[at] > '0' && text[at] <= '9' ? kTimeWithFraction : 0);
+  if (text.size() < kShortest || !resembles_instant(text)) return 0;
+  return kTimeOfDay;
 }
 
 unsigned kind_of_text(std::string_view text) {

@@ -34,8 +34,7 @@ enum Held : std::uint16_t {
   kLikeMicroseconds = 1 << 11,  // or nanoseconds
   kArray = 1 << 12,
   kTimeOfDay = 1 << 13,  // text that is a date with a time
-  kTimeWithFraction = 1 << 14,
-  kBareDay = 1 << 15,
+  kBareDay = 1 << 14,
 };
 
 // Whether it begins as 2026-01-31 does.

@@ -46,8 +46,7 @@ struct Origin {
   std::string text;  // a literal, a path, or the column's name
   std::optional<double> number;
   bool of_fields = false;
-  std::optional<std::size_t> quotient;   // of that division
-  std::optional<std::string> cut_field;  // whose time this is, without the fraction of its second
+  std::optional<std::size_t> quotient;      // of that division
   std::optional<std::string> julian_field;  // whose time this is, in days
   bool is_now = false;
 

@@ -44,6 +44,14 @@ Term comparison_term(const Sides& sides, std::string_view sign) {
   return Term::integer(fmt::format("{} {} {}", sides.left, sign, sides.right));
 }
 
+// Against a whole second, < and >= come out the same with the fraction and without.
+Term order_term(const Term& left, std::string_view sign, const Term& right) {
+  const bool less = sign == "<" || sign == ">=";
+  const Term a = less && right.has_whole_seconds() ? left.cut_as_meant() : left;
+  const Term b = !less && left.has_whole_seconds() ? right.cut_as_meant() : right;
+  return comparison_term(sides_of(a, b, Asked::kOrder), sign);
+}
+
 }  // namespace
 
 Result<void> Rewriter::afford(const Term& term, std::size_t copies) {
@@ -95,7 +103,7 @@ Result<Term> Rewriter::operation(Term left, int strength) {
   };
   switch (strength) {
     case kBindsAsLess:
-      return comparison_term(sides_of(left, right, Asked::kOrder), sign);
+      return order_term(left, sign, right);
     case kBindsAsBits:
       return Term::integer(both_in(Form::kWhole));
     case kBindsAsSum:

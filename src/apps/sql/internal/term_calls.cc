@@ -175,12 +175,28 @@ Term printf_call(const TermCall& call) {
   return text_term(std::move(sql), call.arguments);
 }
 
+Term date_call(TermCall call) {
+  const bool bare = call.arguments.size() <= 1;
+  if (call.name == "date" && call.arguments.size() == 1)
+    call.arguments[0] = call.arguments[0].cut_as_meant();
+  // With a modifier, a time may have a fraction or none.
+  Term term{.sql = call_in(Form::kText, call),
+            .canonical = is_named(call, {"date", "time"}) || (call.name == "datetime" && bare),
+            .cuts = call.name != "date"};
+  term.whole_time =
+      call.name != "strftime" && sqlite3_strlike("%subsec%", term.sql.c_str(), 0) != 0;
+  // Of this column whole seconds are meant, as a whole quotient is.
+  const auto is_timestamp = [](const Term& one) {
+    return one.holds == Term::Holds::kInteger &&
+           (one.name == "timestamp" || one.sql.contains("`timestamp`"));
+  };
+  return std::ranges::any_of(call.arguments, is_timestamp) ? term.cut_as_meant() : term;
+}
+
 // Those that see a number as its digits, or need no more of it than its sign.
 std::optional<Term> text_call(const TermCall& call) {
-  if (is_named(call, {"date", "time", "datetime", "time_bucket", "date_trunc"})) {
-    // With a modifier, a time may have a fraction or none.
-    const bool canonical = call.name != "datetime" || call.arguments.size() == 1;
-    return Term{.sql = call_in(Form::kText, call), .canonical = canonical};
+  if (is_named(call, {"time_bucket", "date_trunc"})) {
+    return Term{.sql = call_in(Form::kText, call), .canonical = true};
   }
   const std::span<const Term> first = std::span(call.arguments).first(1);
   if (is_named(call, {"lower", "upper", "trim", "ltrim", "rtrim", "replace", "group_concat",
@@ -189,7 +205,7 @@ std::optional<Term> text_call(const TermCall& call) {
   }
   if (is_named(call, {"concat", "concat_ws"}))
     return text_term(call_in(Form::kText, call), call.arguments);
-  if (is_named(call, {"strftime", "unixepoch", "julianday", "hex", "unhex"})) {
+  if (is_named(call, {"julianday", "hex", "unhex"})) {
     return Term::plain(call_in(Form::kText, call));
   }
   if (is_named(call, {"length", "octet_length", "unicode"}))
@@ -214,6 +230,11 @@ Term computed_term(const Term& left, char operation, const Term& right) {
       Digits::of(right.sql).nearest() > 0) {
     return Term::integer(fmt::format("{} {} {}", left.sql, operation, right.sql));
   }
+  // The present is no exact time to begin with.
+  if (operation == '-' && right.cuts &&
+      (left.sql == "unixepoch()" || left.sql == "unixepoch('now')")) {
+    return computed_term(left, operation, right.cut_as_meant());
+  }
   // A chain grows only at its end, and round(100 * (a / b), 2) is exact only as one.
   if ((operation == '*' || operation == '+') && left.maker != kCompute && right.maker == kCompute) {
     return computed_term(right, operation, left);
@@ -228,6 +249,8 @@ Term computed_term(const Term& left, char operation, const Term& right) {
   const std::string operands =
       (goes_on ? left.sql : left.in(Form::kLoose)) + ", " + right.in(Form::kLoose);
   Term term = made_by(kCompute, fmt::format("{}, {}", operands, int{operation}));
+  term.whole_time = std::string_view("+-*").contains(operation) && left.has_whole_seconds() &&
+                    right.has_whole_seconds();
   term.chained = goes_on ? left.chained + 1 : 1;
   if (operation == '/' || (goes_on && !left.to_round.empty())) term.to_round = term.sql;
   return term;
@@ -312,6 +335,7 @@ Term called_term(const TermCall& call) {
     return Term::plain(call_text("moldau_" + call.name, call,
                                  [](const Term& one, std::size_t) { return one.in_box(); }));
   }
+  if (is_named(call, {"date", "time", "datetime", "unixepoch", "strftime"})) return date_call(call);
   if (call.name.starts_with("json")) return json_call(call);
   if (!call.arguments.empty()) {
     for (const auto known : {&arithmetic_call, &choosing_call, &text_call}) {

@@ -181,6 +181,17 @@ Term Term::bracketed() const {
   return term;
 }
 
+Term Term::cut_as_meant() const {
+  Term term = *this;
+  if (cuts) term.sql.insert(sql.find_first_not_of("( +"), "moldau_");
+  term.cuts = false;
+  return term;
+}
+
+bool Term::has_whole_seconds() const {
+  return whole_time || holds == Holds::kInteger || (quoted && sql.find_first_of(".,") == sql.npos);
+}
+
 Sides sides_of(const Term& left, const Term& right, Asked asked) {
   return compared(left, right, asked, false);
 }

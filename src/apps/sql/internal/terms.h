@@ -26,13 +26,15 @@ struct Term {
   Holds holds = Holds::kPlain;
   // SQLite's own expression; for kTyped, the arguments of `maker` behind the form.
   std::string sql;
-  std::string_view maker;  // empty if `sql` is the loose value itself
-  std::string to_round;    // in place of `sql` if the query rounds this, and it has a quotient
-  int chained = 0;         // operators in `sql`, if `maker` computes
-  bool boxed = false;      // the loose value has Form::kBoxed
-  bool small = false;      // a literal: NULL, a truth, or an integer below 2^52
-  bool quoted = false;     // a literal: text or a blob
-  bool canonical = false;  // equal values have equal bytes, which sort as the values do
+  std::string_view maker;   // empty if `sql` is the loose value itself
+  std::string to_round;     // in place of `sql` if the query rounds this, and it has a quotient
+  int chained = 0;          // operators in `sql`, if `maker` computes
+  bool boxed = false;       // the loose value has Form::kBoxed
+  bool small = false;       // a literal: NULL, a truth, or an integer below 2^52
+  bool quoted = false;      // a literal: text or a blob
+  bool canonical = false;   // equal values have equal bytes, which sort as the values do
+  bool cuts = false;        // a call that warns if it drops the fraction of a second
+  bool whole_time = false;  // a time without the fraction of a second
   Affinity affinity = Affinity::kNone;
   std::string collation;  // that the query names
   bool collates = false;  // in this expression, and not in a subquery that it comes from
@@ -62,6 +64,9 @@ struct Term {
   [[nodiscard]] std::string in_box() const;
   [[nodiscard]] std::string collated() const;
   [[nodiscard]] Term bracketed() const;
+  // Without the warning of `cuts`, for a use in which the fraction does not count.
+  [[nodiscard]] Term cut_as_meant() const;
+  [[nodiscard]] bool has_whole_seconds() const;
 };
 
 // Adds an element to a list with commas.

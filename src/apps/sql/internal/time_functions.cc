@@ -124,14 +124,15 @@ bool adds_whole_months(const std::string& modifier) {
 
 class DateFunction {
  public:
-  DateFunction(Functions& functions, std::string name)
+  DateFunction(Functions& functions, std::string name, bool warns_of_cut)
       : functions_(&functions),
         name_(std::move(name)),
         time_at_(name_ == "strftime" ? 1 : 0),
         format_(name_ == "date"       ? "%Y-%m-%d"
                 : name_ == "time"     ? "%H:%M:%S"
                 : name_ == "datetime" ? "%Y-%m-%d %H:%M:%S"
-                                      : "") {}
+                                      : ""),
+        warns_of_cut_(warns_of_cut) {}
 
   Result<void> operator()(const Call& call) {
     if (give_plain(call) || call.has_null()) return {};
@@ -149,12 +150,8 @@ class DateFunction {
       warn("digits", call,
            "drops what is finer than a millisecond; compare and order the times themselves");
     }
-    if (shifts_and_cuts(call)) {
-      warn("shift", call,
-           "drops the fraction of its second; strftime('%Y-%m-%d %H:%M:%f', ...) keeps "
-           "milliseconds, and "
-           "date_trunc('second', ...) around the time says that this is meant");
-    }
+    const bool cuts =
+        would_warn_of_cut(call) && has_fraction(number.has_value(), lost) && !shows_fraction(call);
     if (unknown_zone_ && (has_any_word("localtime") || has_any_word("utc"))) {
       warn("zone", call,
            "is in UTC: the zone in TZ is unknown; check its name, and install tzdata");
@@ -164,6 +161,12 @@ class DateFunction {
     sqlite3_stmt* own = TRY(bound(name_ + "(", words_.size()));
     if (!TRY(functions_->give_builtin(own, call.result))) {
       warn(name_, call, why_null(call, number.value_or(0)));
+    } else if (cuts) {
+      warns_of_cut_ = false;
+      warn("cut", call,
+           "drops the fraction of its second; compare and order the time itself, print it with "
+           "strftime('%Y-%m-%d %H:%M:%f', ...), or write date_trunc('second', ...) around it to "
+           "say that this is meant");
     }
     return {};
   }
@@ -241,18 +244,23 @@ class DateFunction {
            (time_at_ > 0 && (call.text(0).contains("%f") || call.text(0).contains("%J")));
   }
 
-  // Who adds an hour to an instant does not ask for whole seconds.
-  [[nodiscard]] bool shifts_and_cuts(const Call& call) const {
-    if (!format_.ends_with("%S") || words_.size() < 2 || shows_fraction(call)) return false;
-    bool fraction = !instant_of(call.text(0)).value_or(Instant()).fraction.empty();
-    bool shifts = false;
+  // A format that spells out its parts says what is meant.
+  [[nodiscard]] bool would_warn_of_cut(const Call& call) const {
+    if (!warns_of_cut_ || call.arguments.size() <= time_at_) return false;
+    return time_at_ > 0 ? call.text(0) == "%s" : format_.ends_with("%S") || name_ == "unixepoch";
+  }
+
+  // Of the respelled time after its modifiers. `lost`: respelling has dropped digits.
+  [[nodiscard]] bool has_fraction(bool in_days, bool lost) const {
+    const std::size_t point = words_[0].find('.');
+    const double part = point == std::string::npos ? 0 : std::strtod(&words_[0][point], nullptr);
+    bool fraction = lost || (in_days ? std::fmod(std::round(part * kDayMs), 1000) : part) != 0;
     for (std::size_t at = 1; at < words_.size(); ++at) {
       const double count = std::strtod(words_[at].c_str(), nullptr);
-      shifts = shifts || count != 0 || words_[at].contains(':');
       if (fraction && has_word(at, "start of%")) fraction = false;
       if (count != std::floor(count) && has_word(at, "% second%")) fraction = true;
     }
-    return shifts && fraction;
+    return fraction;
   }
 
   [[nodiscard]] bool shifts_too_finely() const {
@@ -277,6 +285,7 @@ class DateFunction {
     const std::int64_t number = sqlite3_value_int64(call.arguments[time_at_]);
     if (number < (modified ? 0 : kEnd) || number >= kEnd * 1000) return false;
     if (number < kEnd && like_milliseconds(static_cast<double>(number))) return false;
+    if (number >= kEnd && number % 1000 != 0 && would_warn_of_cut(call)) return false;
     const std::string_view format = time_at_ > 0 ? call.text(0) : format_;
     text_.clear();
     if (format.empty() || !append_time(text_, format, number < kEnd ? number : number / 1000)) {
@@ -318,6 +327,7 @@ class DateFunction {
   std::string name_;
   std::size_t time_at_;
   std::string_view format_;  // if it has one of its own
+  bool warns_of_cut_;        // until it has done so
   bool unknown_zone_ = local_zone_is_unknown();
   std::string text_;
   std::vector<std::string> words_;  // the time and its modifiers, as SQLite gets them
@@ -408,7 +418,11 @@ Result<void> time_bucket(Functions& functions, const Call& call) {
 
 Result<void> install_time_functions(Functions& functions) {
   for (const char* name : {"date", "time", "datetime", "julianday", "unixepoch", "strftime"}) {
-    TRY(functions.define(name, -1, DateFunction(functions, name)));
+    TRY(functions.define(name, -1, DateFunction(functions, name, true)));
+  }
+  // For Term::cut_as_meant().
+  for (const std::string name : {"time", "datetime", "unixepoch", "strftime"}) {
+    TRY(functions.define(("moldau_" + name).c_str(), -1, DateFunction(functions, name, false)));
   }
   for (const char* name : {"time_bucket", "date_trunc"}) {
     TRY(functions.define(name, 2, std::bind_front(&time_bucket, std::ref(functions))));
