@@ -1,5 +1,7 @@
 #include "sql/internal/instant.h"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 
 namespace moldau::sql::internal {
@@ -17,30 +19,36 @@ bool resembles_instant(std::string_view text) {
 
 void append_sort_key(std::string& out, const Instant& instant) {
   const std::int64_t seconds = instant.seconds;
-  const std::string_view fraction = instant.fraction;
-  const std::int64_t of_day = (seconds % kSecondsOfDay + kSecondsOfDay) % kSecondsOfDay;
+  const auto of_day =
+      static_cast<unsigned>((seconds % kSecondsOfDay + kSecondsOfDay) % kSecondsOfDay);
+  auto text = std::to_array("0000-00-00T00:00:00.");
   // The "digit" 10 sorts behind 9, for the year 10000.
-  const auto tens = [](std::int64_t number) { return static_cast<char>('0' + number / 10); };
-  const auto ones = [](std::int64_t number) { return static_cast<char>('0' + number % 10); };
+  const auto put = [&text](std::size_t at, auto number) {
+    text[at] = static_cast<char>('0' + number / 10);
+    text[at + 1] = static_cast<char>('0' + number % 10);
+  };
   if (instant.shifted) {
     const std::chrono::year_month_day utc =
         std::chrono::sys_days(std::chrono::days((seconds - of_day) / kSecondsOfDay));
-    const int year = int{utc.year()};
-    const unsigned month{utc.month()};
-    const unsigned date{utc.day()};
-    out += {tens(year / 100), ones(year / 100), tens(year % 100), ones(year), '-'};
-    out += {tens(month), ones(month), '-', tens(date), ones(date)};
+    put(0, int{utc.year()} / 100);
+    put(2, int{utc.year()} % 100);
+    put(5, unsigned{utc.month()});
+    put(8, unsigned{utc.day()});
   } else {
-    out += instant.day;
+    std::copy_n(instant.day.begin(), 10, text.begin());
   }
-  if (of_day == 0 && fraction.empty()) return;
-  const std::int64_t hour = of_day / 3600;
-  const std::int64_t minute = of_day / 60 % 60;
-  out += {'T',          tens(hour), ones(hour),        ':',          tens(minute),
-          ones(minute), ':',        tens(of_day % 60), ones(of_day), '.'};
-  out += fraction;
-  // Without its last zeros it sorts before any text that begins with this time.
-  if (fraction.empty()) out.resize(out.size() - (of_day % 60 != 0 ? 1 : minute != 0 ? 4 : 7));
+  put(11, of_day / 3600);
+  put(14, of_day / 60 % 60);
+  put(17, of_day % 60);
+  if (instant.fraction.empty()) {
+    // Without its last zeros it sorts before any text that begins with this time.
+    out.append(text.data(), of_day == 0          ? 10
+                            : of_day % 3600 == 0 ? 13
+                            : of_day % 60 == 0   ? 16
+                                                 : 19);
+  } else {
+    out.append(text.data(), text.size() - 1).append(instant.fraction);
+  }
 }
 
 }  // namespace moldau::sql::internal
