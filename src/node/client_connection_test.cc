@@ -61,6 +61,25 @@ rt::Task<> use_up_frames(Shard& shard, base::Duration time) {
   co_await waiting.stop_and_join();
 }
 
+// Holds all memory of responses, and waits for more until it is stopped.
+rt::Task<> use_up_responses(AnswerBudget* budget, rt::StopToken token) {
+  AnswerBudget::Hold held(*budget);
+  held.set(2 * budget->bytes_max());
+  AnswerBudget::Hold wanted(*budget);
+  EXPECT_FALSE(co_await budget->wait_for_batch(&wanted, 900'000, token));
+}
+
+// False when the connection ends first.
+rt::Task<bool> skip_bytes(rt::Connection* connection, std::size_t count) {
+  while (count > 0) {
+    base::ByteBuffer buffer;
+    const auto got = co_await connection->receive(buffer.extend(count));
+    if (!got) co_return false;
+    count -= *got;
+  }
+  co_return true;
+}
+
 class ClientConnectionTest : public ::testing::Test {
  protected:
   explicit ClientConnectionTest(const std::map<std::string, std::string>& settings = {})
@@ -77,6 +96,9 @@ class ClientConnectionTest : public ::testing::Test {
   }
   [[nodiscard]] std::vector<std::int32_t> answers(std::size_t count) {
     return sim::run_task(node.world, client_, receive(*connection, count));
+  }
+  [[nodiscard]] bool takes_bytes(std::size_t count) {
+    return sim::run_task(node.world, client_, skip_bytes(connection.get(), count));
   }
   // A poll for what will never be there.
   [[nodiscard]] static base::SharedBytes poll(std::int32_t id, std::int32_t wait_ms) {
@@ -229,6 +251,28 @@ TEST_F(ClientConnectionTest, ASlowConsumerMayStayWhenOnlyFramesAreShort) {
   send_all({poll(1, 0)});
   run_without_frames(6s);
   EXPECT_EQ(answers(1), std::vector{1});
+}
+
+// Progress counts by the piece, and a large one would take this follower several seconds.
+TEST_F(ClientConnectionTest, ASlowFollowerMayStayWhileOthersWaitForMemory) {
+  node.produce("t", 0, batch_of({.value_bytes = 900'000}));
+  auto as_follower = TestNode::fetch_request("t", {{1, 0}});
+  as_follower.replica_id = base::BrokerId(1);
+  send_all({wire::request_frame(as_follower, kTestedFetchVersion, base::CorrelationId(1), "test")
+                ->flatten()});
+  ASSERT_EQ(answers(1), std::vector{1});
+  send_all({poll(2, 0)});
+  ASSERT_TRUE(takes_bytes(1));
+  const std::size_t before = connections();
+  std::deque<rt::Scope> others;
+  for (const std::size_t loop : {0U, 1U}) {
+    rt::Scope& other = others.emplace_back(node.node->loop(loop));
+    other.spawn(use_up_responses(&node.broker->shard(loop).answer_budget(), other.token()));
+  }
+  for (int piece = 0; piece < 30 && takes_bytes(30'000); ++piece) node.world.run_for(250ms);
+  EXPECT_EQ(connections(), before);
+  for (rt::Scope& other : others) other.stop();
+  node.world.run_for(1s);
 }
 
 // Regression: each connection got one request through, and each fetch one batch.
