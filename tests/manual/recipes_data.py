@@ -10,9 +10,11 @@ def recipe_schemas_and_records(site):
     host = site.host("laptop")
     host.launch("moldau start --with-registry --override moldau.console.write=true")
     host.wait_until_started()
-    printed = [host.run(section("using/schemas.md", heading)[0])
-               for heading in ("Schemas", "Read decoded records", "Demand valid records")]
-    expect_equal(printed[1].splitlines()[-1], "gold")
+    host.run(section("using/schemas.md", "Schemas")[0])
+    # The first line needs jq.
+    printed = [host.run(line) for line in block_with("using/schemas.md", "players").lines()[1:]]
+    expect_equal(printed[-1].strip(), "gold")
+    host.run(section("using/schemas.md", "Demand valid records")[0])
 
     # The last line follows events until Ctrl-C.
     printed = [host.run(line) for line in block_with("using/console.md", "/v1/groups").lines()[:-1]]
