@@ -184,7 +184,8 @@ TEST(Rewrite, KeepsKeysApartThatSpellOneInstant) {
               "2|1|2")
         << text;
   }
-  EXPECT_SAYS(from_ledger("1 FROM t, v WHERE value || 'Z' = at"), "counts as text here");
+  EXPECT_SAYS(from_ledger("1 FROM t, v WHERE coalesce(key, '2026-03') || '-29T23:00Z' = at"),
+              "counts as text here");
   EXPECT_EQ(from_ledger("n FROM v WHERE date(at) || 'T23:00Z' = at"), "0;2");
 }
 
