@@ -103,8 +103,7 @@ SELECT date(b.placed), count(*) FROM bets b GROUP BY 1 ORDER BY 1;
 SELECT count(*) FROM bets b WHERE date(b.placed) = '2026-03-31';
 SELECT count(*) FROM bets b WHERE date_trunc('day', b.placed) = '2026-03-31';
 SELECT strftime('%Y-%m %H:%M:%S %j %w', b.placed) FROM bets b ORDER BY b.id;
-SELECT {unixepoch(date_trunc('second', b.placed)) ~ epoch_us(b.placed) // 1000000} FROM bets b
-  ORDER BY b.id;
+SELECT {unixepoch(b.placed) ~ epoch_us(b.placed) // 1000000} FROM bets b ORDER BY b.id;
 SELECT date(p.booked{, '+1 day' ~ + INTERVAL 1 DAY}) FROM payments p ORDER BY p.id;
 SELECT date(p.due{, '+1 month' ~ + INTERVAL 1 MONTH}) FROM payments p ORDER BY p.id;
 SELECT date(p.due{, '+1 year' ~ + INTERVAL 1 YEAR}) FROM payments p ORDER BY p.id;

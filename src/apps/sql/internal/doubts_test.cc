@@ -210,7 +210,7 @@ TEST(Doubts, AreRaisedWhereverTheFractionOfASecondIsDropped) {
     return warnings_of("SELECT " + columns + " FROM (SELECT *, value ->> 'local' AS at FROM t)");
   };
   for (const char* columns :
-       {"datetime(at)", "time(at)", "unixepoch(at)", "strftime('%s', at)",
+       {"datetime(at)", "time(at)", "DISTINCT unixepoch(at)", "strftime('%s', at)",
         "json_object('at', datetime(at, 'localtime'))", "count(DISTINCT datetime(trim(at)))",
         "datetime(value ->> 'ms')", "datetime(1.5, 'unixepoch')", "datetime(julianday(at) + 1)",
         "time('12:00:00.000001')", "datetime(at) < '2026-01-31 13:00:00.2'",
@@ -219,12 +219,13 @@ TEST(Doubts, AreRaisedWhereverTheFractionOfASecondIsDropped) {
   }
   for (const char* columns :
        {"datetime(value ->> 'iso'), time('12:00:00.000'), unixepoch(1769860801000)",
-        "datetime(timestamp), datetime('now'), time()",
+        "datetime(timestamp), datetime('now'), time(), unixepoch(at)",
         "date(at), date(datetime(at)), strftime('%H:%M:%S', at)",
         "datetime(at, 'start of day'), datetime(date_trunc('second', at))",
         "(unixepoch(at)) >= unixepoch() - 60 * 60, '2026-01-31' <= datetime(at)"}) {
     EXPECT_EQ(said_of(columns), "") << columns;
   }
+  EXPECT_SAYS(warnings_of("SELECT unixepoch(value ->> 'local') FROM t ORDER BY 1"), "fraction");
   EXPECT_EQ(warnings_of("SELECT datetime(max(timestamp)) FROM t"), "");
 }
 

@@ -60,7 +60,7 @@ TEST(Functions, TakeMillisecondsForDates) {
       {"date(1769860801500), datetime(1769860801000, 'unixepoch'), time('1769860801000', '+1 "
        "hour')",
        "2026-01-31|2026-01-31 12:00:01|13:00:01"},
-      {"strftime('%H %f', 1769860801500), unixepoch(1769860801000)", "12 01.500|1769860801"},
+      {"strftime('%H %f', 1769860801500), unixepoch(1769860801500)", "12 01.500|1769860801"},
       {"date(1769860801, 'unixepoch'), date(2461072.0), date(NULL), date() = date('now')",
        "2026-01-31|2026-01-31|NULL|1"},
       {"time_bucket('5 minutes', 1769861399999), time_bucket('5m', '2026-01-31T12:10:00Z')",
@@ -89,9 +89,9 @@ TEST(Functions, CutFractionsOff) {
        {"'2026-03-31T23:59:59.999999Z'", "'2026-03-31T18:59:59.9995-05:00'",
         "'2026-04-01T01:59:59.9999+0200'", "'2026-04-01T01:59:59.9999+02:00[Europe/Prague]'",
         "1775001599999.9", "'1775001599999.999999'"}) {
-    expect_results({{"date_trunc('month', " + time + ")", "2026-03-01 00:00:00"}});
+    expect_results({{"unixepoch(" + time + ")", "1775001599"},
+                    {"date_trunc('month', " + time + ")", "2026-03-01 00:00:00"}});
     expect_complaints({{"datetime(" + time + ", '+0 days')", "2026-03-31 23:59:59 warning: "},
-                       {"unixepoch(" + time + ")", "1775001599 warning: "},
                        {"strftime('%f', " + time + ")", "59.999 warning: "},
                        {"julianday(" + time + ")", "finer than a millisecond"}});
   }

@@ -351,7 +351,9 @@ Result<Rewriter::Select> Rewriter::select(CommonTable* defined, bool outermost) 
     for (std::size_t i = 0; i < core.items.size(); ++i) {
       const Item& item = core.items[i];
       if (only_read && !item.named) found.columns[i] = {.holds = item.term.holds};
-      std::string value = stored(item.term, found.columns[i]);
+      // Its name asks for whole seconds, and nothing compares or computes with them.
+      const bool is_epoch = only_read && !item.named && item.term.sql.starts_with("unixepoch(");
+      std::string value = stored(is_epoch ? item.term.cut_as_meant() : item.term, found.columns[i]);
       // A call would take the affinity from a column that an outer query compares as it is.
       if (item.watched && (outermost || found.columns[i].boxed)) {
         value = watched_for_null(value);
