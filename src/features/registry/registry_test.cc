@@ -356,6 +356,18 @@ TEST_F(RegistryTest, ABrokenLogicalTypeIsRefusedUnlessItIsStored) {
   EXPECT_TRUE(last_.warning.contains("precision"));
 }
 
+TEST_F(RegistryTest, AMisplacedTimeIsWarnedOfAndAMisplacedDecimalIsRefused) {
+  std::string times = R"({"name":"at","type":{"type":"int","logical_type":"date"}})";
+  for (int i = 0; i < 200; ++i) {
+    times +=
+        R"(,{"type":"long","logicalType":"timestamp-millis","name":"t)" + std::to_string(i) + "\"}";
+  }
+  EXPECT_EQ(add("a", record_with(times)), "1");
+  EXPECT_TRUE(last_.warning.contains("no effect on a field"));
+  const std::string stake = R"(,{"name":"s","type":"bytes","logicalType":"decimal"})";
+  EXPECT_EQ(add("b", record_with(times + stake)), "42201");
+}
+
 TEST_F(RegistryTest, AnOptionHasItsEffectOrIsRefused) {
   add("a", kOne, R"("ruleSet":{"domainRules":[{"name":"ENCRYPT","type":"CEL"}]})");
   for (const char* line : {"DELETE /subjects/a?permanant=true", "DELETE /subjects/a?permanent=1",

@@ -32,6 +32,8 @@ enum class Format : std::uint8_t { kAvro, kProtobuf, kJson };
 struct Error {
   std::string path;     // of the field, such as "legs[2].odds"; empty for the whole
   std::string message;  // a sentence
+  // Of Schema::unchecked(): other registries take the flaw, and no reader gets a wrong amount.
+  bool is_tolerated = false;
 
   [[nodiscard]] std::string text() const;  // both
 };

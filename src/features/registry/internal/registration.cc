@@ -334,7 +334,7 @@ Result<void> check_understood(Turn& turn, const Candidate& candidate) {
     for (const serde::Error& flaw : old->unchecked()) inherited.insert(flaw.text());
   }
   for (const serde::Error& flaw : flaws) {
-    if (inherited.contains(flaw.text())) continue;
+    if (flaw.is_tolerated || inherited.contains(flaw.text())) continue;
     return refuse(Code::kInvalidSchema, "The AVRO schema is invalid. " + flaw.text());
   }
   return {};
@@ -525,8 +525,7 @@ std::string numbering_warning(const Candidate& candidate) {
   }
   if (!candidate.sent.normalizes) return {};
   return "Java with normalize.schemas=true numbers the nested messages otherwise, and does not "
-         "find "
-         "this version. For it, also register the file with its maps behind them." +
+         "find this version. For it, also register the file with its maps behind them." +
          manual;
 }
 

@@ -194,7 +194,9 @@ class Builder {
   }
 
   void note_flaw(Error flaw) {
-    if (model_.flaws.size() < errors::kReportedMax) model_.flaws.push_back(std::move(flaw));
+    // Tolerated flaws must not crowd out one that is refused.
+    const auto alike = std::ranges::count(model_.flaws, flaw.is_tolerated, &Error::is_tolerated);
+    if (std::cmp_less(alike, errors::kReportedMax)) model_.flaws.push_back(std::move(flaw));
   }
 
   Type& add(Kind kind, const json::Value* source) {
