@@ -23,6 +23,8 @@ SETTINGS = {"group.consumer.min.session.timeout.ms": 6000,
             "group.consumer.min.heartbeat.interval.ms": 1000,
             "group.consumer.heartbeat.interval.ms": 1000,
             "group.streams.initial.rebalance.delay.ms": 0,
+            "group.streams.min.session.timeout.ms": 6000,
+            "group.streams.session.timeout.ms": 10000,
             "group.streams.min.heartbeat.interval.ms": 500,
             "group.streams.heartbeat.interval.ms": 500}
 

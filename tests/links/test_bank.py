@@ -69,12 +69,11 @@ def test_a_producer_leaves_the_former_writer_although_the_balancer_keeps_connect
         expect(len(set(values)) == len(values) > count, values)
 
 
-@guards("running-clients")
-def test_kafka_streams_counts_exactly_there_and_back(folder):
+def count_there_and_back(folder, *protocol):
     with TwoRegions(folder) as both:
         both.start("input", "counts")
-        streams = both.client("streams", JAVA, "ExactCounts", both.address, folder / "state",
-                              "streams")
+        streams = both.client("streams", "env", "KAFKA_LOG_LEVEL=INFO", JAVA, "ExactCounts",
+                              both.address, folder / "state", *protocol)
 
         def counts():
             streams.check_alive()
@@ -88,6 +87,21 @@ def test_kafka_streams_counts_exactly_there_and_back(folder):
             both.writer.write("input", numbered("", 0, 10), "-K", ":")
             both.writer.wait("the counts", lambda step=step: len(counts()) >= 10 * step)
         expect(counts() == sorted([1, 2, 3] * 10), counts())
+        # Only a member of a streams group that was fenced while it left may lose its thread:
+        # see the limits in docs/operating/running-clients.md.
+        *ended, _ = streams.log.read_text(errors="replace").split("replacing the thread")
+        expect(all("from PREPARE_LEAVING to UNSUBSCRIBED" in life for life in ended),
+               f"a thread has ended for another reason: see {streams.log}")
+
+
+@guards("running-clients")
+def test_kafka_streams_counts_exactly_there_and_back(folder):
+    count_there_and_back(folder, "streams")
+
+
+@guards("running-clients")
+def test_kafka_streams_counts_exactly_in_a_classic_group(folder):
+    count_there_and_back(folder)
 
 
 def test_the_example_of_a_switchover(folder):

@@ -7,6 +7,7 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler;
 /**
  * Kafka Streams with exactly_once_v2: ExactCounts BOOTSTRAP STATE_FOLDER [PROTOCOL]. It counts the
  * records of "input" by the last digit of their key, and writes each new count to "counts".
+ * With PROTOCOL it replaces a thread that fails, and says so. Otherwise it exits.
  */
 public final class ExactCounts {
   private ExactCounts() {}
@@ -32,6 +33,10 @@ public final class ExactCounts {
     KafkaStreams streams = new KafkaStreams(builder.build(), settings);
     streams.setUncaughtExceptionHandler(error -> {
       error.printStackTrace();
+      if (args.length > 2) {
+        System.err.println("replacing the thread");
+        return StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD;
+      }
       Runtime.getRuntime().halt(1);
       return StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
     });
