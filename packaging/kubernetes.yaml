@@ -66,7 +66,7 @@ spec:
                   matchLabels: {app: moldau}
       containers:
         - name: moldau
-          image: moldau:0.10.0
+          image: moldau:0.11.0
           env:
             - name: NAMESPACE
               valueFrom:

@@ -100,3 +100,8 @@ def test_a_cluster_of_0d8c2718_opens(folder):
 @guards("upgrade")
 def test_a_cluster_of_81278e51_opens(folder):
     expect_it_opens(folder, "81278e51", has_schemas=True)
+
+
+@guards("upgrade")
+def test_a_cluster_of_2a15de8c_opens(folder):
+    expect_it_opens(folder, "2a15de8c", has_schemas=True)

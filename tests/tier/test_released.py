@@ -92,3 +92,13 @@ def test_a_node_of_81278e51_opens_with_its_store(folder):
 @guards("upgrade", "restore")
 def test_a_store_of_81278e51_is_restored(folder):
     expect_it_is_restored(folder, "81278e51")
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_2a15de8c_opens_with_its_store(folder):
+    expect_it_opens(folder, "2a15de8c", "--take-over")
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_2a15de8c_is_restored(folder):
+    expect_it_is_restored(folder, "2a15de8c")
