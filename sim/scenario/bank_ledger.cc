@@ -2,10 +2,11 @@
 #include "sim/scenario/bank_ledger.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include <fmt/core.h>
+
+#include "base/number_text.h"
 
 namespace moldau::sim {
 
@@ -40,8 +41,7 @@ std::optional<std::int64_t> BankLedger::see(const Posting& posting) {
     problems_->add(fmt::format("offset {} of account {} has \"{}\": {}", posting.offset.value(),
                                posting.account.value(), posting.value, what));
   };
-  std::int64_t number = -1;
-  std::from_chars(posting.value.data(), posting.value.data() + posting.value.size(), number);
+  const std::int64_t number = base::leading_integer(posting.value).value_or(-1);
   Transfer* transfer = find(number);
   if (transfer == nullptr || !transfer->amounts.contains(posting.account) ||
       posting.value != value_of(number, posting.account)) {

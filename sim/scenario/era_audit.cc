@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "client/tier_admin.h"
 #include "config/link_settings.h"
 #include "tier/names.h"
@@ -51,7 +52,7 @@ class EraAudit {
       if (!from.empty()) place = {.from = from.front()};
       if (!topic.empty()) place.topic = topic.front();
       if (!life.empty()) {
-        place.life = static_cast<std::int32_t>(config::whole_number_of(life.front()).value_or(-1));
+        place.life = static_cast<std::int32_t>(base::parse_integer(life.front()).value_or(-1));
       }
       if (place != given) add_place(place);
     }

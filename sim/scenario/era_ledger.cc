@@ -1,10 +1,11 @@
 #include "sim/scenario/era_ledger.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include <fmt/core.h>
+
+#include "base/number_text.h"
 
 namespace moldau::sim {
 namespace {
@@ -20,10 +21,8 @@ RecordSet records_in(std::string_view bytes) {
   RecordSet found;
   for (auto at = bytes.find(kRecordTagBegin); at != bytes.npos; at = bytes.find(kRecordTagBegin)) {
     bytes.remove_prefix(at + kRecordTagBegin.size());
-    std::size_t number = 0;
-    const char* end = bytes.data() + bytes.size();
-    const char* behind = std::from_chars(bytes.data(), end, number).ptr;
-    if (behind != end && *behind == '>') found.insert(number);
+    const auto number = base::take_integer<std::size_t>(bytes);
+    if (number && bytes.starts_with('>')) found.insert(*number);
   }
   return found;
 }

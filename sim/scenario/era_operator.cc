@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "client/reassignment_admin.h"
 #include "client/tier_admin.h"
@@ -227,8 +228,8 @@ bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& re
     auto words = words_behind(finding.text, "the records below offset ");
     if (words.empty()) words = words_behind(finding.text, "has only the offsets from ");
     const std::size_t dash = finding.subject.rfind('-');
-    const auto index = config::whole_number_of(finding.subject.substr(dash + 1));
-    const auto below = config::whole_number_of(words.empty() ? "" : words.front());
+    const auto index = base::parse_integer(finding.subject.substr(dash + 1));
+    const auto below = base::parse_integer(words.empty() ? "" : words.front());
     if (!index || !below) continue;
     world_->mark("trimmed as a finding advises");
     if (!saved) {

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "client/producer.h"
 #include "config/link_settings.h"
 #include "sim/scenario/linked_regions.h"
@@ -151,7 +152,7 @@ class MergeWorld {
              logs.empty() ? std::vector<LoggedRecord>() : logs[0].records) {
           const std::string value = one.value.value_or("");
           const std::size_t colon = value.rfind(':');
-          const std::int64_t number = config::whole_number_of(value.substr(colon + 1)).value_or(-1);
+          const std::int64_t number = base::parse_integer(value.substr(colon + 1)).value_or(-1);
           const auto [before, is_first] = last.try_emplace(value.substr(0, colon), number);
           if (!seen.insert(value).second) return world_.fail(value + " has arrived twice");
           if (!is_first && std::exchange(before->second, number) > number) {

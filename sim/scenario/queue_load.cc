@@ -2,12 +2,12 @@
 #include "sim/scenario/queue_load.h"
 
 #include <algorithm>
-#include <charconv>
 #include <tuple>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/group_admin.h"
@@ -39,10 +39,7 @@ std::string job_header(const record::RecordView& letter, std::string_view name) 
 
 // -1 without one.
 std::int32_t job_header_number(const record::RecordView& letter, std::string_view name) {
-  const std::string text = job_header(letter, name);
-  std::int32_t number = -1;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return base::leading_integer<std::int32_t>(job_header(letter, name)).value_or(-1);
 }
 
 client::ProducerOptions job_producer(base::Rng& rng) {

@@ -2,10 +2,10 @@
 #include "sim/scenario/table_load.h"
 
 #include <algorithm>
-#include <charconv>
 #include <tuple>
 #include <utility>
 
+#include "base/number_text.h"
 #include "client/admin.h"
 #include "client/key_lookup.h"
 #include "client/settings_admin.h"
@@ -51,7 +51,7 @@ std::optional<LookupLedger::Seen> seen_in(const client::KeyAnswer& answer) {
   if (version->value) seen.value = version->value->text();
   for (const auto& header : version->headers) {
     const base::SharedBytes text = header.value.value_or(base::SharedBytes());
-    std::from_chars(text.text().data(), text.text().data() + text.size(), seen.number);
+    seen.number = base::leading_integer<std::size_t>(text.text()).value_or(seen.number);
   }
   return seen;
 }

@@ -2,11 +2,11 @@
 #include "cmd/moldau/cluster/feature_upgrade.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iostream>
 #include <memory>
 #include <optional>
 
+#include "base/number_text.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "metadata/metadata_version.h"
@@ -38,9 +38,10 @@ std::optional<WantedLevel> wanted_level(std::string_view text) {
   WantedLevel wanted;
   wanted.feature = text.substr(0, sign);
   const std::string_view level = text.substr(sign + 1);
-  const char* end = level.data() + level.size();
-  const auto read = std::from_chars(level.data(), end, wanted.max_version_level);
-  if (read.ec == std::errc() && read.ptr == end) return wanted;
+  if (const auto number = base::parse_integer<std::int16_t>(level)) {
+    wanted.max_version_level = *number;
+    return wanted;
+  }
   const auto release = metadata::MetadataVersion::from_name(level);
   if (!release || wanted.feature != metadata::kMetadataVersionFeature) return std::nullopt;
   wanted.max_version_level = release->level();

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/result.h"
 
 namespace moldau::cmd {
@@ -139,9 +139,7 @@ std::expected<base::Timestamp, std::string> parse_instant(std::string_view what,
                                                           std::string_view text,
                                                           base::Timestamp now) {
   const std::string_view digits = text.substr(text.starts_with('@') ? 1 : 0);
-  const char* end = digits.data() + digits.size();
-  std::int64_t number = -1;
-  if (std::from_chars(digits.data(), end, number).ptr == end && number >= 0) {
+  if (const std::int64_t number = base::parse_integer(digits).value_or(-1); number >= 0) {
     // `date +%s` gives seconds.
     if (!text.starts_with('@')) return number_as_time(number).value_or(base::Timestamp(number));
     return base::Timestamp(number);

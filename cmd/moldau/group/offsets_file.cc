@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <initializer_list>
 #include <optional>
 #include <vector>
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "base/text_file.h"
 
@@ -68,14 +68,6 @@ CsvRow take_csv_row(std::string_view& text, std::optional<char> separator) {
   return fields;
 }
 
-template <class Number>
-std::optional<Number> csv_digits(std::string_view field) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(field.data(), field.data() + field.size(), number);
-  if (error != std::errc() || end != field.data() + field.size() || number < 0) return std::nullopt;
-  return number;
-}
-
 // Also 12.0 and 1.234E+03, which have all their digits.
 template <class Number>
 std::expected<Number, std::string> csv_number(std::string_view what, std::string_view field) {
@@ -84,9 +76,9 @@ std::expected<Number, std::string> csv_number(std::string_view what, std::string
   const std::string_view fraction = mantissa.substr(std::min(whole.size() + 1, mantissa.size()));
   std::string_view exponent = mantissa == field ? "0" : field.substr(mantissa.size() + 1);
   if (exponent.starts_with('+')) exponent.remove_prefix(1);
-  const auto shift = csv_digits<std::size_t>(exponent);
-  const auto number =
-      csv_digits<Number>(std::string(whole).append(fraction.substr(0, shift.value_or(0))));
+  const auto shift = base::parse_integer<std::size_t>(exponent);
+  const auto number = base::parse_integer<Number>(
+      std::string(whole).append(fraction.substr(0, shift.value_or(0))), 0);
   if (number && shift && *shift > fraction.size()) {
     return std::unexpected(fmt::format(
         "the {} {} lacks its last digits, so a spreadsheet may have rounded it; write all digits",
@@ -124,7 +116,8 @@ std::vector<std::size_t> partition_columns(const CsvRow& header) {
 // A topic may be called "partition" too.
 bool is_offsets_header(const CsvRow& row) {
   const auto named = partition_columns(row);
-  return !named.empty() && (named.back() > 0 || (row.size() > 1 && !csv_digits<int>(row[1])));
+  return !named.empty() &&
+         (named.back() > 0 || (row.size() > 1 && !base::parse_integer<int>(row[1], 0)));
 }
 
 std::expected<OffsetColumns, std::string> take_offsets_header(std::string_view& text) {

@@ -1,8 +1,8 @@
 // moldau get: the values of keys, from a topic's key index.
-#include <charconv>
 #include <memory>
 #include <unistd.h>
 
+#include "base/hex_text.h"
 #include "client/key_lookup.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_options.h"
@@ -34,22 +34,12 @@ struct GetOptions {
   bool decode = false;
 };
 
-std::optional<std::string> bytes_of_hex(std::string_view text) {
-  std::string bytes;
-  for (; text.size() >= 2; text.remove_prefix(2)) {
-    std::uint8_t byte = 0;
-    if (std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2) break;
-    bytes.push_back(static_cast<char>(byte));
-  }
-  return text.empty() ? std::optional(bytes) : std::nullopt;
-}
-
 std::expected<client::KeyQuery, std::string> key_query_of(const GetOptions& options,
                                                           SchemaEncoding* encoding,
                                                           base::Timestamp now) {
   client::KeyQuery query{.topic = base::TopicName(options.topic), .keys = {}};
   for (const std::string& text : options.keys) {
-    const std::optional<std::string> key = options.hex ? bytes_of_hex(text) : text;
+    const std::optional<std::string> key = options.hex ? base::bytes_of_hex(text) : text;
     if (!key) return std::unexpected(text + ": with --hex, a key is pairs of hexadecimal digits");
     const auto bytes = encoding != nullptr ? encoding->encode(*key) : base::as_bytes(*key);
     if (!bytes) return std::unexpected("key " + text + " " + bytes.error());

@@ -1,9 +1,9 @@
 #include "cmd/moldau/schema/schema_file.h"
 
-#include <charconv>
 #include <iostream>
 #include <optional>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "base/text_file.h"
 #include "cmd/moldau/common/client_security.h"
@@ -70,11 +70,10 @@ std::expected<serde::Format, std::string> format_of_schema(std::string_view path
 std::expected<boost::json::object, std::string> schema_reference_of(std::string_view text) {
   const std::size_t equals = text.find('=');
   const std::size_t colon = text.rfind(':');
-  std::int32_t version = 0;
-  const char* end = text.data() + text.size();
+  const std::int32_t version =
+      base::parse_integer<std::int32_t>(text.substr(colon + 1)).value_or(0);
   if (equals == 0 || equals == std::string_view::npos || colon == std::string_view::npos ||
-      colon <= equals + 1 || std::from_chars(text.data() + colon + 1, end, version).ptr != end ||
-      version < 1) {
+      colon <= equals + 1 || version < 1) {
     return std::unexpected("--reference " + std::string(text) +
                            ": write NAME=SUBJECT:VERSION, for example money.proto=money:1");
   }

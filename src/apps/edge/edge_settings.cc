@@ -3,11 +3,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <utility>
 
+#include "base/number_text.h"
 #include "config/memory_budget.h"
 #include "config/table.h"
 #include "config/value.h"
@@ -53,18 +53,10 @@ void refuse_key(Problems& problems, const config::Properties& file, std::string_
                       .line = found == file.entries().end() ? 0 : found->second.line});
 }
 
-std::optional<std::size_t> whole_number(std::string_view text, std::size_t least,
-                                        std::size_t most) {
-  std::size_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool whole = error == std::errc() && end == text.data() + text.size();
-  return whole && number >= least && number <= most ? std::optional(number) : std::nullopt;
-}
-
 std::optional<rt::Endpoint> server_of(std::string_view text) {
   const std::size_t colon = text.rfind(':');
   if (colon == std::string_view::npos || text.contains('/')) return std::nullopt;
-  const auto port = whole_number(text.substr(colon + 1), 1, UINT16_MAX);
+  const auto port = base::parse_integer<std::size_t>(text.substr(colon + 1), 1, UINT16_MAX);
   std::string_view host = text.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   if (!port || host.empty()) return std::nullopt;
@@ -77,7 +69,8 @@ UplinkSettings take_uplinks(config::Properties& file, Problems& problems) {
   const auto take_number = [&](std::string_view key, std::size_t least, std::size_t most,
                                std::size_t unset) {
     const std::optional<std::string_view> text = file.get(key);
-    const auto number = text ? whole_number(config::trim(*text), least, most) : unset;
+    const auto number =
+        text ? base::parse_integer<std::size_t>(config::trim(*text), least, most) : unset;
     if (!number) {
       refuse_key(problems, file, key,
                  std::string(key) + " has to be a whole number from " + std::to_string(least) +

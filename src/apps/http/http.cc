@@ -9,6 +9,8 @@
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/status.hpp>
 
+#include "base/hex_text.h"
+
 namespace moldau::console {
 namespace {
 
@@ -17,23 +19,6 @@ std::string_view take_until(std::string_view& text, char separator) {
   const std::string_view first = text.substr(0, text.find(separator));
   text.remove_prefix(std::min(text.size(), first.size() + 1));
   return first;
-}
-
-// A percent sign without two hexadecimal digits stands for itself.
-std::string percent_decoded(std::string_view text, bool plus_is_space) {
-  std::string decoded;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char* digits = text.data() + i + 1;
-    unsigned char byte = 0;
-    if (text[i] == '%' && i + 2 < text.size() &&
-        std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2) {
-      decoded += static_cast<char>(byte);
-      i += 2;
-    } else {
-      decoded += plus_is_space && text[i] == '+' ? ' ' : text[i];
-    }
-  }
-  return decoded;
 }
 
 void append_header(std::string& head, std::string_view name, std::string_view value) {
@@ -74,7 +59,8 @@ std::vector<HttpHeader> query_pairs(std::string_view target) {
     std::string_view pair = take_until(target, '&');
     if (pair.empty()) continue;
     const std::string_view name = take_until(pair, '=');
-    pairs.push_back({percent_decoded(name, true), percent_decoded(pair, true)});
+    pairs.push_back({base::percent_decode(name, base::Plus::kIsSpace).text,
+                     base::percent_decode(pair, base::Plus::kIsSpace).text});
   }
   return pairs;
 }
@@ -87,12 +73,12 @@ std::optional<std::vector<HttpHeader>> match_path(std::string_view pattern, std:
     const std::string_view given = path.substr(1, path.find('/', 1) - 1);
     if (wanted.ends_with(kRest)) {
       parameters.push_back({std::string(wanted.substr(1, wanted.size() - 1 - kRest.size())),
-                            percent_decoded(path.substr(1), false)});
+                            base::percent_decode(path.substr(1)).text});
       return parameters;
     }
     if (wanted.starts_with('{') && !given.empty()) {
       parameters.push_back(
-          {std::string(wanted.substr(1, wanted.size() - 2)), percent_decoded(given, false)});
+          {std::string(wanted.substr(1, wanted.size() - 2)), base::percent_decode(given).text});
     } else if (wanted != given) {
       return std::nullopt;
     }

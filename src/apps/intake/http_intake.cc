@@ -2,12 +2,12 @@
 #include "intake/http_intake.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include <boost/json.hpp>
 
 #include "base/json_text.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "client/partitioner.h"
 #include "intake/internal/posting.h"
@@ -49,15 +49,12 @@ struct RecordOptions {
 Refusable<RecordOptions> record_options(std::string_view target) {
   RecordOptions options;
   for (auto& [name, value] : console::query_pairs(target)) {
-    const char* end = value.data() + value.size();
     if (name == "key" && !options.key) {
       options.key = std::move(value);
     } else if (name == "partition" && !options.partition) {
-      std::int32_t index = -1;
-      if (std::from_chars(value.data(), end, index).ptr != end || index < 0) {
-        return refusal(400, "The option partition is a number from 0 on.");
-      }
-      options.partition = base::PartitionIndex(index);
+      const auto index = base::parse_integer<std::int32_t>(value, 0);
+      if (!index) return refusal(400, "The option partition is a number from 0 on.");
+      options.partition = base::PartitionIndex(*index);
     } else if (name == "header") {
       const std::size_t equals = value.find('=');
       if (equals == 0 || equals == std::string::npos) {

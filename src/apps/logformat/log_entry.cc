@@ -10,6 +10,7 @@
 
 #include "base/iso_time.h"
 #include "base/json_text.h"
+#include "base/number_text.h"
 
 namespace moldau::logformat {
 namespace {
@@ -122,9 +123,10 @@ std::optional<Microseconds> parse_epoch_time(std::string_view text) {
     return std::nullopt;
   }
   // A double does not hold all digits of nanoseconds.
-  std::uint64_t whole = 0;
-  if (number >= 1e17 && number < 1e19 && std::from_chars(text.data(), end, whole).ptr == end) {
-    return static_cast<Microseconds>(whole / 1000);
+  if (number >= 1e17 && number < 1e19) {
+    if (const auto whole = base::parse_integer<std::uint64_t>(text)) {
+      return static_cast<Microseconds>(*whole / 1000);
+    }
   }
   const double unit = number < 1e11 ? 1e6 : number < 1e14 ? 1e3 : number < 1e17 ? 1 : 1e-3;
   return std::llround(number * unit);

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 #include <unordered_map>
 #include <utility>
 
+#include "base/number_text.h"
 #include "logformat/otlp.h"
 #include "logformat/search.h"
 
@@ -85,10 +85,9 @@ std::optional<Severity> severity_of_word(std::string_view word) {
 }
 
 std::optional<Severity> severity_of_level(std::string_view name, std::string_view digits) {
-  std::uint64_t number = 0;
-  const char* end = digits.data() + digits.size();
-  const auto read = std::from_chars(digits.data(), end, number);
-  if (read.ec != std::errc() || read.ptr != end) return std::nullopt;
+  const auto parsed = base::parse_integer<std::uint64_t>(digits);
+  if (!parsed) return std::nullopt;
+  const std::uint64_t number = *parsed;
   if (name.ends_with("number")) return severity_of_otlp(number);
   if (number < 8) return static_cast<Severity>(number);
   if (name == "severity") return severity_of_otlp(number);
@@ -103,12 +102,9 @@ std::optional<std::string> bytes_in_array(std::string_view array) {
   bool all = true;
   visit_json(array, [&](const JsonField& element) {
     if (element.path.empty()) return;
-    unsigned char byte = 0;
-    const char* end = element.text.data() + element.text.size();
-    const auto read = std::from_chars(element.text.data(), end, byte);
-    all =
-        all && element.kind == JsonField::Kind::kAtom && read.ec == std::errc() && read.ptr == end;
-    bytes += static_cast<char>(byte);
+    const auto byte = base::parse_integer<std::uint8_t>(element.text);
+    all = all && element.kind == JsonField::Kind::kAtom && byte.has_value();
+    bytes += static_cast<char>(byte.value_or(0));
   });
   return all ? std::optional(bytes) : std::nullopt;
 }

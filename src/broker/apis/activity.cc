@@ -3,13 +3,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <initializer_list>
 #include <string>
 #include <string_view>
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/number_text.h"
 
 namespace moldau::broker {
 namespace {
@@ -30,9 +30,7 @@ class ActivityLine {
     return word.starts_with(':') ? base::from_base64(word.substr(1)).value_or("") : "";
   }
   [[nodiscard]] std::int64_t number(std::size_t index) const {
-    const std::string_view word = words_.at(3 + index);
-    std::int64_t value = 0;
-    std::from_chars(word.data(), word.data() + word.size(), value);
+    const std::int64_t value = base::leading_integer(words_.at(3 + index)).value_or(0);
     // Readers add them up, and multiply them by a thousand.
     constexpr std::int64_t kLargest = std::int64_t{1} << 48;
     return std::clamp<std::int64_t>(value, -1, kLargest);

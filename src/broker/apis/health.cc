@@ -1,9 +1,9 @@
 #include "apis/health.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "base/number_text.h"
 #include "base/utf8.h"
 
 namespace moldau::broker {
@@ -91,7 +91,7 @@ Health Health::decode(std::string_view text) {
     if (info == kHealthKinds.end()) continue;
     HealthFinding& finding = health.findings_.at(static_cast<std::size_t>(info->kind));
     const std::string_view count = take_health_field(line, '\t');
-    std::from_chars(count.data(), count.data() + count.size(), finding.count);
+    finding.count = base::leading_integer<decltype(finding.count)>(count).value_or(finding.count);
     finding.cause = health_text(take_health_field(line, '\t'));
     while (!line.empty() && finding.examples.size() < kHealthExamplesMax) {
       finding.examples.push_back(health_text(take_health_field(line, '\t')));

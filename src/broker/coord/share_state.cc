@@ -1,11 +1,11 @@
 #include "coord/share_state.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <utility>
 
+#include "base/number_text.h"
 #include "coord/group_partition.h"
 
 namespace moldau::coord {
@@ -31,13 +31,11 @@ std::string canonical_share_key(std::string_view text) {
   const std::string_view group = text.substr(0, first);
   const std::optional<base::Uuid> topic =
       base::Uuid::parse(text.substr(first + 1, second - first - 1));
-  std::int32_t index = 0;
-  const char* const end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data() + second + 1, end, index);
+  const auto index = base::parse_integer<std::int32_t>(text.substr(second + 1));
   const bool blank =
       std::ranges::all_of(group, [](char c) { return static_cast<unsigned char>(c) <= ' '; });
-  if (blank || !topic || parsed.ec != std::errc() || parsed.ptr != end) return {};
-  return share_key_text(group, *topic, index);
+  if (blank || !topic || !index) return {};
+  return share_key_text(group, *topic, *index);
 }
 
 std::vector<StateBatch> combine_batches(const std::vector<StateBatch>& batches,

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "links/linked_topic.h"
@@ -155,7 +156,7 @@ std::optional<base::Offset> TailCutter::end_in_cut() const {
     return std::nullopt;
   // It is newer than the cut, but for the records that it has from a fork or a restore.
   const std::int64_t own =
-      config::whole_number_of(config::text_at(topic.settings, links::kForkEpochKey)).value_or(0);
+      base::parse_integer(config::text_at(topic.settings, links::kForkEpochKey)).value_or(0);
   for (const logstate::EpochEntry& entry : whole_.epochs) {
     if (entry.epoch.value() >= own) return entry.start_offset;
   }

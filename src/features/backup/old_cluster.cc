@@ -11,6 +11,7 @@
 #include "backup/backup_file.h"
 #include "backup/restore_cut.h"
 #include "backup/tiered.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "metadata/deletion_debts.h"
@@ -164,7 +165,7 @@ rt::Task<Outcome<void>> OldClusterReader::find_candidates() {
     if (at == found.end()) continue;
     const config::Values values = values_of(note.settings);
     at->second.stored.switches =
-        config::whole_number_of(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
+        base::parse_integer(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
   }
   for (auto& [id, candidate] : found) candidates_.push_back(std::move(candidate));
   co_return Outcome<void>();
@@ -202,7 +203,7 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
     const std::string folder = prefix_ + topic.id.to_string() + "/";
     for (const std::string& one :
          CO_TRY(co_await list_all(job_->store(), folder, true, job_->limit())).folders) {
-      const std::int64_t index = config::whole_number_of(folder_name(one)).value_or(-1);
+      const std::int64_t index = base::parse_integer(folder_name(one)).value_or(-1);
       if (index < 0 || index >= kOldPartitionsMax) continue;
       topic.partitions = std::max(topic.partitions, static_cast<std::int32_t>(index) + 1);
     }

@@ -9,6 +9,7 @@
 #include "backup/backup_file.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "metadata/deletion_debts.h"
@@ -88,7 +89,7 @@ rt::Task<Outcome<void>> OrphanGathering::learn_from_store() {
       if (at == known_.end()) continue;
       const config::Values values = values_of(note.settings);
       at->second.switches =
-          config::whole_number_of(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
+          base::parse_integer(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
     }
     deleted_.insert(found.backup->deleted_topics.begin(), found.backup->deleted_topics.end());
   }
@@ -126,7 +127,7 @@ rt::Task<Outcome<void>> OrphanGathering::find_partitions() {
     if (id.is_zero() || deleted_.contains(id)) continue;
     const objects::Page all = CO_TRY(co_await list_all(job_->store(), folder, true, job_->limit()));
     for (const std::string& one : all.folders) {
-      const std::int64_t index = config::whole_number_of(folder_name(one)).value_or(-1);
+      const std::int64_t index = base::parse_integer(folder_name(one)).value_or(-1);
       if (index < 0 || index > INT32_MAX) continue;
       partitions_.push_back({id, base::PartitionIndex(static_cast<std::int32_t>(index))});
     }

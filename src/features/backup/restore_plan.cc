@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "backup/backup_file.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_history.h"
 #include "config/link_settings.h"
@@ -96,7 +97,7 @@ void plan_term_epochs(TopicPlan& plan, const OldTopic& old, const links::Offsets
   const base::LeaderEpoch lowest =
       std::max(config::term_epoch_of(old.settings),
                base::LeaderEpoch(static_cast<std::int32_t>(
-                   std::min<std::int64_t>(config::whole_number_of(epoch).value_or(0), INT32_MAX))));
+                   std::min<std::int64_t>(base::parse_integer(epoch).value_or(0), INT32_MAX))));
   const std::optional<base::LeaderEpoch> of_promotion = config::first_epoch_after(lowest);
   if (!of_promotion) return;
   const base::LeaderEpoch first(lowest.value() +
@@ -146,7 +147,7 @@ std::expected<void, std::string> plan_replicas(TopicPlan& plan, const OldTopic& 
     plan.changes.push_back(
         fmt::format("it has {} of its {} replicas, for lack of brokers", brokers, old.replicas));
   }
-  if (config::whole_number_of(config::text_at(plan.settings, kMinIsrKey)).value_or(0) > brokers) {
+  if (base::parse_integer(config::text_at(plan.settings, kMinIsrKey)).value_or(0) > brokers) {
     plan.settings[std::string(kMinIsrKey)] = std::to_string(brokers);
     plan.changes.push_back(fmt::format("it has {}={}, for lack of brokers", kMinIsrKey, brokers));
   }
@@ -229,7 +230,7 @@ std::string why_not_for_all_brokers(std::string_view key, std::string_view value
                                     const metadata::Image& image, bool has_topics) {
   if (key.starts_with("moldau.tier.")) return "it is about the old cluster's store";
   const bool counts_brokers = key == kMinIsrKey || key.contains("replication.factor");
-  if (counts_brokers && config::whole_number_of(value).value_or(0) > brokers_in(image, {})) {
+  if (counts_brokers && base::parse_integer(value).value_or(0) > brokers_in(image, {})) {
     return "this cluster has too few brokers";
   }
   if (has_topics && key.starts_with("log.")) {

@@ -15,6 +15,7 @@
 #include "backup/restore.h"
 #include "backup/tiered.h"
 #include "base/endian.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "controller/controller.h"
@@ -58,7 +59,7 @@ struct Restoration {
 // The mirrors of a restored fork need it, and its leader epochs will not tell them.
 void note_fork_point(links::Offsets& points, const OldTopic& old, std::size_t place,
                      const tier::Manifest& kept) {
-  const auto epoch = config::whole_number_of(config::text_at(old.settings, links::kForkEpochKey));
+  const auto epoch = base::parse_integer(config::text_at(old.settings, links::kForkEpochKey));
   if (!epoch || links::read_state(old.settings).restored) return;
   const auto own = std::ranges::find_if(
       kept.epochs, [first = *epoch](const auto& one) { return one.epoch.value() >= first; });
@@ -258,7 +259,7 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
   if (!noted.open.empty()) end_mirroring(topic->plan);
   // The old cluster may have elected a leader since its manifests were read.
   std::string& epoch = topic->plan.settings[std::string(links::kForkEpochKey)];
-  epoch = std::to_string(std::max(config::whole_number_of(epoch).value_or(0),
+  epoch = std::to_string(std::max(base::parse_integer(epoch).value_or(0),
                                   std::int64_t{manifest->highest_epoch().value()} + 1));
 }
 

@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "backup/backup_file.h"
+#include "base/number_text.h"
 #include "config/link_settings.h"
 #include "config/residency.h"
 
@@ -27,7 +28,7 @@ bool has_policy(const config::Values& settings, std::string_view policy) {
 std::int64_t kept_by(const config::Values& settings, std::string_view policy,
                      std::string_view key) {
   if (!has_policy(settings, policy)) return -1;
-  return config::whole_number_of(config::text_at(settings, key)).value_or(-1);
+  return base::parse_integer(config::text_at(settings, key)).value_or(-1);
 }
 
 // The ACLs that decide one operation on one resource.
@@ -113,7 +114,7 @@ const wire::UserScramCredentialRecord* credential_in(const Rules& rules,
 // 0 for a token that is not there.
 base::Timestamp expiry_in(const config::Values& tokens, std::string_view id) {
   return base::Timestamp(
-      config::whole_number_of(config::text_at(tokens, token_digest(id))).value_or(0));
+      base::parse_integer(config::text_at(tokens, token_digest(id))).value_or(0));
 }
 
 void compare_logins(const RuleSides& sides, const std::vector<Grants>& ways, Steps& steps) {

@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 
 #include "backup/backup_file.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "rt/work.h"
@@ -74,8 +75,8 @@ rt::Task<Outcome<void>> Shelf::list() {
   for (const objects::Entry& entry : page.entries) {
     const auto fields = config::fields_of(std::string_view(entry.key).substr(prefix_.size()), '-');
     if (fields.size() != 2 && fields.size() != 3) continue;
-    const std::int64_t life = config::whole_number_of(fields[0]).value_or(0);
-    const std::int64_t number = config::whole_number_of(fields[1]).value_or(0);
+    const std::int64_t life = base::parse_integer(fields[0]).value_or(0);
+    const std::int64_t number = base::parse_integer(fields[1]).value_or(0);
     if (life <= 0 || life >= INT32_MAX || number <= 0 || number == INT64_MAX) continue;
     if (fields.size() == 2) {
       lives_[static_cast<std::int32_t>(life)].push_back(number);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/number_text.h"
 #include "wire/offset_for_leader_epoch_response.h"
 
 namespace moldau::linker {
@@ -31,7 +32,7 @@ rt::Task<EpochEnds> ask_epoch_ends(client::Cluster* cluster, base::BrokerId lead
 
 rt::Task<links::Offsets> ask_fork_point(client::Cluster* cluster, const links::SourceTopic* topic) {
   const std::int64_t first_own =
-      config::whole_number_of(config::text_at(topic->linked, links::kForkEpochKey)).value_or(0);
+      base::parse_integer(config::text_at(topic->linked, links::kForkEpochKey)).value_or(0);
   // In a later term the source would tell where that term began.
   if (first_own <= 0 || first_own > INT32_MAX || topic->state.restored ||
       !topic->state.term.empty()) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/number_text.h"
 #include "links/description.h"
 #include "links/link_spec.h"
 #include "wire/link_commands.h"
@@ -32,7 +33,7 @@ void update_rates(LinkRates& rates, const metadata::Image& image, base::BrokerId
   LinkRates before = std::exchange(rates, {});
   for (const links::LinkSpec& link : links::links_in(image)) {
     const std::int64_t limit =
-        config::whole_number_of(link.get(wire::link_setting::kBytesPerSecond)).value_or(0);
+        base::parse_integer(link.get(wire::link_setting::kBytesPerSecond)).value_or(0);
     if (limit <= 0) continue;
     auto& throttle = rates[link.name] = std::move(before[link.name]);
     if (throttle == nullptr) throttle = std::make_shared<broker::ReplicationThrottle>();

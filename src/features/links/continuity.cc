@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/number_text.h"
 #include "config/link_settings.h"
 #include "record/linked.h"
 
@@ -111,7 +112,7 @@ Mark Mark::from(std::span<const std::int64_t> numbers) {
 std::vector<std::int64_t> numbers_in(std::string_view text) {
   std::vector<std::int64_t> numbers;
   for (const std::string_view field : config::fields_of(text, ':')) {
-    numbers.push_back(config::whole_number_of(field).value_or(-2));
+    numbers.push_back(base::parse_integer(field).value_or(-2));
     if (numbers.back() < -1 || numbers.back() > kStoredNumberMax) return {};
   }
   return numbers;

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/number_text.h"
 #include "config/residency.h"
 #include "links/link_keys.h"
 #include "links/plan.h"
@@ -269,7 +270,7 @@ ToldLink describe_link(const metadata::Image& image, const LinkSpec& link, const
   told.pattern = link.get(wire::link_setting::kTopics);
   told.groups = link.get(wire::link_setting::kGroups);
   told.bytes_per_second =
-      config::whole_number_of(link.get(wire::link_setting::kBytesPerSecond)).value_or(0);
+      base::parse_integer(link.get(wire::link_setting::kBytesPerSecond)).value_or(0);
   told.region = declared_region(link, image);
   told.security = security_of(link);
   const LinkNote* note = reports.note_of(link.name, link.get(kLinkIdSetting));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/number_text.h"
 #include "links/topic_state.h"
 #include "metadata/moldau_version.h"
 
@@ -27,7 +28,7 @@ std::string term_text(const Term& term) {
 std::optional<Term> parse_term(std::string_view text) {
   std::vector<std::string_view> fields = config::fields_of(text, ';');
   fields.resize(4);
-  const std::int64_t began = config::whole_number_of(fields[2]).value_or(-1);
+  const std::int64_t began = base::parse_integer(fields[2]).value_or(-1);
   if (fields[0].empty() || !is_term_word(fields[0]) || !is_term_word(fields[1]) || began < 0 ||
       began > kTermTimeMax) {
     return std::nullopt;

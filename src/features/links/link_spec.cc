@@ -5,6 +5,7 @@
 #include <array>
 #include <set>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "config/providers.h"
@@ -46,7 +47,7 @@ std::optional<Address> address_of(std::string_view text) {
   if (colon == std::string_view::npos) return std::nullopt;
   std::string_view host = text.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  const std::int64_t port = config::whole_number_of(text.substr(colon + 1)).value_or(0);
+  const std::int64_t port = base::parse_integer(text.substr(colon + 1)).value_or(0);
   const bool printable = std::ranges::all_of(host, [](char c) { return c > ' ' && c <= '~'; });
   if (host.empty() || !printable || port < 1 || port > 65'535) return std::nullopt;
   return Address{.host = std::string(host), .port = static_cast<std::uint16_t>(port)};
@@ -176,7 +177,7 @@ std::expected<void, std::string> LinkSpec::check() const {
     return std::unexpected("Only a link that merges has conflicts.");
   }
   if (const std::string_view limit = get(setting::kBytesPerSecond);
-      !limit.empty() && config::whole_number_of(limit).value_or(0) < 1) {
+      !limit.empty() && base::parse_integer(limit).value_or(0) < 1) {
     return std::unexpected("'" + std::string(limit) +
                            "' is no limit in bytes a second. Write it like 500000 or 10MB.");
   }

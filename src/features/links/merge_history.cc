@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/number_text.h"
 #include "links/batches.h"
 #include "links/disputes.h"
 #include "links/succession.h"
@@ -121,7 +122,7 @@ void drop_notes_of_former_peers(TopicState& next) {
 
 // Releases before 0.9.0 note nothing in a fork, so only their batches tell what two forks share.
 void note_unknown_fork(TopicState& next, const LocalTopic& local, const SourceTopic& source) {
-  const auto epoch = config::whole_number_of(config::text_at(source.linked, kForkEpochKey));
+  const auto epoch = base::parse_integer(config::text_at(source.linked, kForkEpochKey));
   if (epoch && local.settings().contains(kForkEpochKey) && source.state.forked_ids.empty()) {
     next.fork_epochs[source.id.to_string()] = std::clamp<std::int64_t>(*epoch, 0, INT32_MAX);
   }
@@ -370,7 +371,7 @@ std::vector<base::ProducerId> kin_of(const LocalTopic& topic, const Peer& peer) 
   const auto noted = topic.stored().kin.find(peer.topic_id.to_string());
   if (noted == topic.stored().kin.end()) return origins;
   for (const std::string& text : noted->second) {
-    if (const auto origin = config::whole_number_of(text)) origins.emplace_back(*origin);
+    if (const auto origin = base::parse_integer(text)) origins.emplace_back(*origin);
   }
   return origins;
 }

@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "base/number_text.h"
 #include "config/link_filling.h"
 #include "links/epoch_plan.h"
 #include "links/filling_plan.h"
@@ -195,7 +196,7 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
 void note_synced(TopicState& next, const Situation& situation, const LocalTopic& local,
                  const SourceTopic& source) {
   const std::int64_t retention =
-      config::whole_number_of(text_at(source.settings, "delete.retention.ms")).value_or(0);
+      base::parse_integer(text_at(source.settings, "delete.retention.ms")).value_or(0);
   if (!source.compacted()) return;
   const base::Timestamp synced = local.stored().synced.value_or(base::Timestamp(0));
   if (const base::Timestamp older = no_newer_than(source, synced); older < synced) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/number_text.h"
 #include "links/state_texts.h"
 
 namespace moldau::links {
@@ -58,7 +59,7 @@ std::string_view take_field(std::string_view& text, char separator) {
 
 bool are_stored_numbers(std::string_view text) {
   do {
-    const std::int64_t number = config::whole_number_of(take_field(text, ':')).value_or(-2);
+    const std::int64_t number = base::parse_integer(take_field(text, ':')).value_or(-2);
     if (number < -1 || number > kStoredNumberMax) return false;
   } while (!text.empty());
   return true;
@@ -66,8 +67,7 @@ bool are_stored_numbers(std::string_view text) {
 
 bool is_note_text(std::string_view text) {
   constexpr std::string_view kKnownLetters = "oesrkf";
-  if (!config::whole_number_of(take_field(text, ' ')) ||
-      !base::Uuid::parse(take_field(text, ' '))) {
+  if (!base::parse_integer(take_field(text, ' ')) || !base::Uuid::parse(take_field(text, ' '))) {
     return false;
   }
   do {
@@ -184,8 +184,8 @@ StoredNote read_note(const config::Values& settings, base::TopicId source_id, st
   note =
       CopyNote::from(std::string_view(stored.text).substr(words[0].size() + words[1].size() + 2));
   const bool of_former_log =
-      config::whole_number_of(words[0]).value_or(0) <
-      config::whole_number_of(config::text_at(settings, texts::kNotesFromKey)).value_or(0);
+      base::parse_integer(words[0]).value_or(0) <
+      base::parse_integer(config::text_at(settings, texts::kNotesFromKey)).value_or(0);
   if (of_former_log) note.owed_from = base::kNoOffset;
   // Another copy of the source has the same offsets, and epochs of its own.
   if (of_former_log || words[1] != source_id.to_string()) {

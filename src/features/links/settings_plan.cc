@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/number_text.h"
 #include "config/table.h"
 #include "links/residency_plan.h"
 #include "wire/link_commands.h"
@@ -108,7 +109,7 @@ bool gains_policy(const Situation& situation, const LinkSpec& link, const LocalT
 void note_tombstones(TopicState& next, const SourceTopic& source, bool differs) {
   next.tombstones_ms.reset();
   if (!differs || !source.compacted()) return;
-  const auto told = config::whole_number_of(setting_in(source.settings, "delete.retention.ms"));
+  const auto told = base::parse_integer(setting_in(source.settings, "delete.retention.ms"));
   // The codec reads no higher number.
   if (told) next.tombstones_ms = std::clamp<std::int64_t>(*told, 0, INT64_MAX / 4);
 }

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/number_text.h"
 #include "config/lineage_settings.h"
 #include "config/link_history.h"
 
@@ -26,7 +27,7 @@ std::array<std::string_view, kCount> first_fields(std::string_view text, char se
 
 template <class Number>
 bool parse_natural(std::string_view text, Number& value) {
-  const std::int64_t number = config::whole_number_of(text).value_or(-1);
+  const std::int64_t number = base::parse_integer(text).value_or(-1);
   value = static_cast<Number>(number);
   return number >= 0 && std::in_range<Number>(number);
 }
@@ -66,7 +67,7 @@ bool parse(std::string_view text, std::int64_t& value) {
 std::string print(std::int64_t value) { return std::to_string(value); }
 
 bool parse(std::string_view text, base::Timestamp& value) {
-  value = base::Timestamp(config::whole_number_of(text).value_or(kCountMax + 1));
+  value = base::Timestamp(base::parse_integer(text).value_or(kCountMax + 1));
   return value.value() >= -kCountMax && value.value() <= kCountMax;
 }
 
@@ -105,7 +106,7 @@ bool parse(std::string_view text, Positions& value) {
   if (entries.empty() || entries[0] != "1" || text.size() > kLineageBytesMax) return false;
   return std::all_of(entries.begin() + 1, entries.end(), [&](std::string_view entry) {
     const auto [origin, offsets] = first_fields<2>(entry, ':');
-    const std::optional<std::int64_t> id = config::whole_number_of(origin);
+    const std::optional<std::int64_t> id = base::parse_integer(origin);
     return id && entry.contains(':') && parse(offsets, value[*id]);
   });
 }

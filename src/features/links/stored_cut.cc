@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/base64.h"
+#include "base/number_text.h"
 #include "links/description.h"
 
 namespace moldau::links {
@@ -38,7 +39,7 @@ CutPlace place_of_cut(const metadata::Image& image, const LocalTopic& topic) {
 }
 
 std::optional<base::Timestamp> read_cut_time(std::string_view text) {
-  return config::whole_number_of(text).transform(
+  return base::parse_integer(text).transform(
       [](std::int64_t time) { return base::Timestamp(time); });
 }
 
@@ -52,8 +53,8 @@ std::optional<TopicCut> read_cut_head(std::string_view text) {
   std::vector<std::string_view> fields = config::fields_of(text, ';');
   if (fields.size() < 4) return std::nullopt;
   fields.resize(7);
-  const std::int64_t kind = config::whole_number_of(fields[0]).value_or(-1);
-  const std::optional<std::int64_t> since = config::whole_number_of(fields[2]);
+  const std::int64_t kind = base::parse_integer(fields[0]).value_or(-1);
+  const std::optional<std::int64_t> since = base::parse_integer(fields[2]);
   if (kind < 0 || kind > std::to_underlying(CutKind::kComplete) || !since) return std::nullopt;
   const std::optional<base::Timestamp> stays_at = read_cut_time(fields[6]);
   return TopicCut{.kind = stays_at ? CutKind::kComplete : static_cast<CutKind>(kind),
@@ -91,8 +92,8 @@ bool read_cut_offsets(std::string_view text, CutOffsets& offsets) {
     std::vector<std::string_view> fields = config::fields_of(entry, ',');
     fields.resize(5);
     std::optional<std::string> name = base::from_base64(fields[0]);
-    const std::optional<std::int64_t> partition = config::whole_number_of(fields[1]);
-    const std::optional<std::int64_t> offset = config::whole_number_of(fields[2]);
+    const std::optional<std::int64_t> partition = base::parse_integer(fields[1]);
+    const std::optional<std::int64_t> offset = base::parse_integer(fields[2]);
     std::optional<std::string> metadata = base::from_base64(fields[3]);
     if (!name || !partition || !offset || !metadata) return false;
     if (!name->empty()) group = base::GroupId(std::move(*name));
@@ -261,7 +262,7 @@ Change pin_cut(const metadata::Image& image, const LinkSpec& link) {
       {.name = std::string(kLinkIdSetting), .value = std::string(link.get(kLinkIdSetting))},
       {.name = std::string(kCutSerialKey), .value = std::string(serial)}};
   set(change, kCutSerialKey,
-      std::to_string(config::whole_number_of(serial).value_or(kFirstSerial) + 1));
+      std::to_string(base::parse_integer(serial).value_or(kFirstSerial) + 1));
   return change;
 }
 

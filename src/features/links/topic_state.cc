@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/number_text.h"
 #include "config/lineage_settings.h"
 #include "config/link_filling.h"
 #include "config/link_history.h"
@@ -117,7 +118,7 @@ struct FieldReader {
 
 std::string read_switchover(FieldReader& reader, std::int64_t step) {
   const auto fields = config::fields_of(reader.text(texts::kSwitchoverKey), ';');
-  const auto of_step = config::whole_number_of(fields.size() < 2 ? "" : fields[1]);
+  const auto of_step = base::parse_integer(fields.size() < 2 ? "" : fields[1]);
   reader.check(texts::kSwitchoverKey, fields.empty() || of_step);
   return std::string(of_step == step ? fields[0] : "");
 }

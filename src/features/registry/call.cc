@@ -1,12 +1,13 @@
 #include "registry/call.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include <fmt/core.h>
 
+#include "base/hex_text.h"
 #include "base/json_text.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "base/utf8.h"
 #include "registry/internal/calls.h"
@@ -72,23 +73,10 @@ Parts split_at(std::string_view text, char separator) {
   return parts;
 }
 
-Result<std::string> unescaped(std::string_view text, bool plus_is_space) {
-  std::string out;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      out += plus_is_space && text[i] == '+' ? ' ' : text[i];
-      continue;
-    }
-    const std::string_view digits = text.substr(i + 1, 2);
-    std::uint8_t byte = 0;
-    const char* end = digits.data() + digits.size();
-    if (digits.size() != 2 || std::from_chars(digits.data(), end, byte, 16).ptr != end) {
-      return refuse(Code::kBadRequest, "The target has a % without two hexadecimal digits.");
-    }
-    out += static_cast<char>(byte);
-    i += 2;
-  }
-  return out;
+Result<std::string> unescaped(std::string_view text, base::Plus plus) {
+  base::PercentDecoded decoded = base::percent_decode(text, plus);
+  if (decoded.well_formed) return std::move(decoded.text);
+  return refuse(Code::kBadRequest, "The target has a % without two hexadecimal digits.");
 }
 
 Result<std::string> subject_named(std::string_view name) {
@@ -112,13 +100,13 @@ Result<void> read_part(char kind, const std::string& text, Call& call) {
   if (kind == 'S') {
     call.subject = TRY(subject_named(text));
   } else if (kind == 'V') {
-    call.version = text == "latest" ? kLatest : whole_number(text).value_or(0);
+    call.version = text == "latest" ? kLatest : base::parse_integer<std::int32_t>(text).value_or(0);
     if (call.version <= 0 && call.version != kLatest) {
       return refuse(
           Code::kInvalidVersion,
           fmt::format("The version '{}' is neither a number from 1 on nor latest.", text));
     }
-  } else if (const auto id = whole_number(text); id && kind == 'I') {
+  } else if (const auto id = base::parse_integer<std::int32_t>(text); id && kind == 'I') {
     call.schema = *id;
   } else if (const auto guid = serde::parse_guid(text); guid && kind == 'G') {
     call.schema = *guid;
@@ -130,13 +118,6 @@ Result<void> read_part(char kind, const std::string& text, Call& call) {
 }
 
 }  // namespace
-
-std::optional<std::int32_t> whole_number(std::string_view text) {
-  std::int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 std::string_view without_default_context(std::string_view subject) {
   return subject.starts_with(":.:") ? subject.substr(3) : subject;
@@ -176,12 +157,13 @@ Result<Call> Call::parse(std::string_view method, std::string_view target) {
     call.route = pattern.route;
     for (std::size_t i = 0; i < parts.size(); ++i) {
       if (wanted[i].size() != 1) continue;
-      const std::string part = TRY(unescaped(parts[i], false));
+      const std::string part = TRY(unescaped(parts[i], base::Plus::kStays));
       TRY(read_part(wanted[i][0], part, call));
     }
     for (const auto pair : split_at(target.substr(std::min(path_end + 1, target.size())), '&')) {
       const std::size_t end = std::min(pair.find('='), pair.size());
-      std::string value = TRY(unescaped(pair.substr(std::min(end + 1, pair.size())), true));
+      std::string value =
+          TRY(unescaped(pair.substr(std::min(end + 1, pair.size())), base::Plus::kIsSpace));
       call.query.emplace_back(pair.substr(0, end), std::move(value));
     }
     TRY(check_options(call));

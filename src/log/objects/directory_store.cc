@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "objects/internal/arguments.h"
 #include "rt/disk.h"
@@ -189,7 +190,7 @@ class DirectoryStore final : public Store {
         if (internal::check_prefix(folder)) count += CO_TRY(co_await sweep(folder, age, limit));
       } else if (name.starts_with(kTemporaryName) && loop_->may_expire()) {
         const auto parts = security::split_at(name, '-');
-        const auto began = security::whole_number(parts[1]);
+        const auto began = base::parse_integer(parts[1]);
         if (!began || *began >= loop_->wall_now().value() - age_ms) continue;
         if (co_await disk().remove(path_of(prefix + name))) ++count;
       }

@@ -2,11 +2,11 @@
 #include "storage/fork.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
 
 #include "base/crc32c.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "logstate/producer_snapshot.h"
 #include "record/control.h"
@@ -485,8 +485,9 @@ std::optional<base::TopicIdPartition> parse_staged_fork_name(std::string_view na
   if (name.size() != 2 * kHalfDigits) return std::nullopt;
   base::Uuid id;
   for (std::uint64_t* half : {&id.msb, &id.lsb}) {
-    const char* end = name.data() + kHalfDigits;
-    if (std::from_chars(name.data(), end, *half, 16).ptr != end) return std::nullopt;
+    const auto bits = base::parse_integer<std::uint64_t, 16>(name.substr(0, kHalfDigits));
+    if (!bits) return std::nullopt;
+    *half = *bits;
     name.remove_prefix(kHalfDigits);
   }
   return base::TopicIdPartition{.topic_id = base::TopicId(id),

@@ -1,8 +1,9 @@
 #include "tier/names.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
+
+#include "base/number_text.h"
 
 namespace moldau::tier {
 namespace {
@@ -21,9 +22,9 @@ bool is_plain_name(std::string_view name) {
 // Takes the number and the separator behind it off the text.
 template <class T>
 bool take_number(std::string_view& text, T& number, char separator) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  if (error != std::errc() || !text.starts_with(separator)) return false;
+  const auto taken = base::take_integer<T>(text);
+  if (!taken || !text.starts_with(separator)) return false;
+  number = *taken;
   text.remove_prefix(1);
   return true;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/number_text.h"
 #include "base/planted.h"
 #include "base/result.h"
 #include "config/link_settings.h"
@@ -15,7 +16,7 @@ namespace moldau::tiering {
 // there as they find it, and clear it in a restore.
 std::int64_t switches_of(const tier::Manifest& manifest) {
   if (manifest.state == tier::State::kTakenOver) return 0;
-  return config::whole_number_of(manifest.heir).value_or(0);
+  return base::parse_integer(manifest.heir).value_or(0);
 }
 
 void raise_switches(tier::Manifest& manifest, std::int64_t switches) {

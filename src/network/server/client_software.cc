@@ -2,8 +2,8 @@
 #include "server/client_software.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/number_text.h"
 #include "wire/api_versions_request.h"
 
 namespace moldau::broker {
@@ -12,12 +12,11 @@ namespace {
 // "v1.46.3" gives {1, 46}; what has no such form gives {0, 0}.
 std::pair<int, int> major_and_minor(std::string_view text) {
   if (text.starts_with('v')) text.remove_prefix(1);
-  std::pair<int, int> numbers;
-  const char* end = text.data() + text.size();
-  const auto major = std::from_chars(text.data(), end, numbers.first);
-  if (major.ec != std::errc() || major.ptr == end || *major.ptr != '.') return {};
-  if (std::from_chars(major.ptr + 1, end, numbers.second).ec != std::errc()) return {};
-  return numbers;
+  const auto major = base::take_integer<int>(text);
+  if (!major || !text.starts_with('.')) return {};
+  const auto minor = base::leading_integer<int>(text.substr(1));
+  if (!minor) return {};
+  return {*major, *minor};
 }
 
 // -1 when every version needs topic ids.

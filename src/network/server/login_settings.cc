@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "config/providers.h"
 #include "config/table.h"
@@ -47,7 +48,7 @@ class MechanismKeys {
     return std::string(security::without_blanks(value));
   }
   [[nodiscard]] std::int64_t number(std::string_view key) const {
-    return security::whole_number(text(key)).value_or(0);
+    return base::parse_integer(text(key)).value_or(0);
   }
   [[nodiscard]] base::Milliseconds64 time(std::string_view key) const {
     return std::clamp(base::Milliseconds64(number(key)), base::Milliseconds64(0), kLoginTimeMax);

@@ -2,12 +2,12 @@
 #include "server/proxy_header.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <vector>
 
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "base/number_text.h"
 #include "base/result.h"
 
 namespace moldau::broker {
@@ -37,13 +37,8 @@ using RawAddress = std::array<std::byte, kIpv6Bytes>;
 
 // Without a sign or leading zeros.
 std::optional<unsigned> plain_number(std::string_view text, unsigned most) {
-  unsigned number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number > most ||
-      (text.size() > 1 && text.front() == '0')) {
-    return std::nullopt;
-  }
-  return number;
+  if (text.size() > 1 && text.front() == '0') return std::nullopt;
+  return base::parse_integer<unsigned>(text, 0, most);
 }
 
 // 0 when the text is no address.

@@ -1,9 +1,9 @@
 #include "base/json_escapes.h"
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 
+#include "base/number_text.h"
 #include "base/utf8.h"
 
 namespace moldau::base {
@@ -14,10 +14,7 @@ constexpr std::size_t kUnitEscapeBytes = 6;
 // Of \uXXXX at the start of the text.
 std::optional<std::uint32_t> escaped_unit(std::string_view text) {
   if (text.size() < kUnitEscapeBytes || !text.starts_with("\\u")) return std::nullopt;
-  std::uint32_t unit = 0;
-  const char* end = text.data() + kUnitEscapeBytes;
-  if (std::from_chars(text.data() + 2, end, unit, 16).ptr != end) return std::nullopt;
-  return unit;
+  return parse_integer<std::uint32_t, 16>(text.substr(2, kUnitEscapeBytes - 2));
 }
 
 void append_code_point(std::string& out, std::uint32_t code) {

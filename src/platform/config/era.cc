@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "base/number_text.h"
 #include "config/link_settings.h"
 
 namespace moldau::config {
@@ -15,8 +16,8 @@ std::string Era::to_string() const {
 std::optional<Era> Era::parse(std::string_view text) {
   const std::vector<std::string_view> fields = fields_of(text, ';');
   if (fields.size() != 7) return std::nullopt;
-  const std::int64_t epoch = whole_number_of(fields[3]).value_or(-1);
-  const std::int64_t steps = whole_number_of(fields[4]).value_or(-1);
+  const std::int64_t epoch = base::parse_integer(fields[3]).value_or(-1);
+  const std::int64_t steps = base::parse_integer(fields[4]).value_or(-1);
   if (epoch < 0 || epoch > INT32_MAX || steps < 0 || steps == INT64_MAX) return std::nullopt;
   const Era era{.chain = base::Uuid::parse(fields[1]).value_or(base::Uuid()),
                 .id = base::Uuid::parse(fields[2]).value_or(base::Uuid()),

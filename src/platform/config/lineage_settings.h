@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/number_text.h"
 #include "config/link_settings.h"
 
 namespace moldau::config {
@@ -55,7 +56,7 @@ struct DeletionNote {
     std::vector<std::string_view> fields = fields_of(value, ';');
     fields.resize(3);
     notes.push_back({.topic_id = id,
-                     .number = whole_number_of(fields[0]).value_or(0),
+                     .number = base::parse_integer(fields[0]).value_or(0),
                      .term = std::string(fields[1]),
                      .earlier_terms = std::string(fields[2])});
   }

@@ -3,8 +3,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
+
+#include "base/number_text.h"
 
 namespace moldau::config {
 namespace {
@@ -36,7 +37,7 @@ TopicLink topic_link_of(const Values& topic) {
                      ? LinkState::kFenced
                      : static_cast<LinkState>(found - kLinkStateNames.begin());
   }
-  link.step = whole_number_of(text_at(topic, kLinkStepKey)).value_or(0);
+  link.step = base::parse_integer(text_at(topic, kLinkStepKey)).value_or(0);
   link.merged = topic.contains(kLinkMergedKey);
   if (!link.merged) return link;
   const auto peer = topic.lower_bound(kLinkPeerPrefix);
@@ -69,13 +70,6 @@ std::string_view text_at(const Values& values, std::string_view key) {
   return at == values.end() ? std::string_view() : std::string_view(at->second);
 }
 
-std::optional<std::int64_t> whole_number_of(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end()) return std::nullopt;
-  return number;
-}
-
 std::vector<std::string_view> fields_of(std::string_view text, char separator) {
   std::vector<std::string_view> fields;
   while (!text.empty()) {
@@ -88,7 +82,7 @@ std::vector<std::string_view> fields_of(std::string_view text, char separator) {
 std::vector<base::Offset> offsets_of(std::string_view text) {
   std::vector<base::Offset> offsets;
   for (const std::string_view field : fields_of(text, ',')) {
-    const std::int64_t number = whole_number_of(field).value_or(-1);
+    const std::int64_t number = base::parse_integer(field).value_or(-1);
     if (number < 0) return {};
     offsets.emplace_back(number);
   }

@@ -104,7 +104,6 @@ struct LinkReader {
 // Empty when it is not set.
 [[nodiscard]] std::string_view text_at(const Values& values [[clang::lifetimebound]],
                                        std::string_view key);
-[[nodiscard]] std::optional<std::int64_t> whole_number_of(std::string_view text);
 [[nodiscard]] std::vector<std::string_view> fields_of(std::string_view text, char separator);
 // Empty for a text that is not such a list.
 [[nodiscard]] std::vector<base::Offset> offsets_of(std::string_view text);

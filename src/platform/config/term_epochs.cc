@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/number_text.h"
 #include "config/link_settings.h"
 
 namespace moldau::config {
@@ -30,7 +31,7 @@ std::vector<TermText> term_texts_in(std::string_view text) {
   std::vector<TermText> terms;
   for (const std::string_view field : fields_of(text, '|')) {
     const std::size_t cut = field.find(';');
-    const std::int64_t first = whole_number_of(field.substr(0, cut)).value_or(0);
+    const std::int64_t first = base::parse_integer(field.substr(0, cut)).value_or(0);
     const std::int64_t before = terms.empty() ? 0 : terms.back().first_epoch.value();
     if (cut == std::string_view::npos || first <= before || first > kLinkedEpochMax.value()) {
       return {};
@@ -49,7 +50,7 @@ base::Offset term_offset_in(std::string_view offsets, base::PartitionIndex parti
     if (comma == std::string_view::npos) return base::Offset(0);
     offsets.remove_prefix(comma + 1);
   }
-  const auto number = whole_number_of(offsets.substr(0, offsets.find(',')));
+  const auto number = base::parse_integer(offsets.substr(0, offsets.find(',')));
   return std::max(base::Offset(number.value_or(-1)), base::kNoOffset);
 }
 

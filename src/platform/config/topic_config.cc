@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/number_text.h"
 #include "config/internal/known_values.h"
 #include "config/layers.h"
 #include "config/link_history.h"
@@ -212,7 +213,7 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
   values.read("moldau.lookup", topic.lookup);
   values.read("moldau.fork.epoch", topic.fork_epoch);
   topic.inherited_epoch = static_cast<std::int32_t>(std::clamp<std::int64_t>(
-      whole_number_of(text_at(overrides, kRestoredProducersKey)).value_or(-1), -1, INT32_MAX));
+      base::parse_integer(text_at(overrides, kRestoredProducersKey)).value_or(-1), -1, INT32_MAX));
   topic.link = topic_link_of(overrides);
   topic.unreadable_key = find_unreadable(broker, overrides);
   if (topic.unreadable_key.ends_with("cleanup.policy")) {

@@ -1,8 +1,8 @@
 #include "io/memory_limit.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/number_text.h"
 #include "io/internal/cores.h"
 #include "io/internal/heap.h"
 
@@ -15,8 +15,7 @@ std::optional<std::int64_t> memory_limit(const std::string& root,
   std::int64_t smallest = kNoLimitFrom;
   const auto read = [&](const std::string& folder, const char* file) {
     const std::string text = internal::file_text(root + folder + file);
-    std::int64_t bytes = 0;
-    std::from_chars(text.data(), text.data() + text.size(), bytes);
+    const std::int64_t bytes = base::leading_integer(text).value_or(0);
     if (bytes > 0) smallest = std::min(smallest, bytes);
   };
   const auto folders = internal::cgroup_folders(proc_self_cgroup, "memory");

@@ -1,11 +1,11 @@
 #include "pattern/pattern.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include <re2/re2.h>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "pattern/internal/compile.h"
 
@@ -20,11 +20,9 @@ constexpr std::size_t kRepeatCountMax = 1'000;
 
 // Of "n}", "n,}" or "n,m}" at the start of the text.
 std::size_t repeat_count(std::string_view text) {
-  const char* const end = text.data() + text.size();
-  std::size_t least = 0;
-  std::size_t most = 0;
-  const char* const next = std::from_chars(text.data(), end, least).ptr;
-  if (next != end && *next == ',') std::from_chars(next + 1, end, most);
+  const std::size_t least = base::take_integer<std::size_t>(text).value_or(0);
+  const std::size_t most =
+      text.starts_with(',') ? base::leading_integer<std::size_t>(text.substr(1)).value_or(0) : 0;
   return std::min(std::max(least, most), kRepeatCountMax);
 }
 

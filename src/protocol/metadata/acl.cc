@@ -2,11 +2,11 @@
 #include "metadata/acl.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <span>
-#include <system_error>
 #include <vector>
+
+#include "base/number_text.h"
 
 namespace moldau::metadata {
 namespace {
@@ -59,18 +59,15 @@ std::optional<Enum> acl_number(AclNames names, std::string_view text) {
 
 using AclAddress = std::vector<std::uint8_t>;  // 4 or 16 bytes
 
-std::optional<unsigned> acl_digits(std::string_view text, int base, std::size_t digits_max) {
-  unsigned value = 0;
-  if (text.empty() || text.size() > digits_max) return std::nullopt;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
+template <int kRadix>
+std::optional<unsigned> acl_digits(std::string_view text, std::size_t digits_max) {
+  return text.size() <= digits_max ? base::parse_integer<unsigned, kRadix>(text) : std::nullopt;
 }
 
 bool add_ipv4(std::string_view text, AclAddress& out) {
   for (int part = 0; part < 4; ++part) {
     const std::size_t dot = text.find('.');
-    const auto value = acl_digits(text.substr(0, dot), 10, 3);
+    const auto value = acl_digits<10>(text.substr(0, dot), 3);
     if (!value || *value > 255 || (part == 3) != (dot == std::string_view::npos)) return false;
     out.push_back(static_cast<std::uint8_t>(*value));
     text.remove_prefix(part == 3 ? text.size() : dot + 1);
@@ -82,7 +79,7 @@ bool add_ipv6_groups(std::string_view text, AclAddress& out) {
   while (!text.empty()) {
     const std::size_t colon = text.find(':');
     if (colon == std::string_view::npos && text.contains('.')) return add_ipv4(text, out);
-    const auto value = acl_digits(text.substr(0, colon), 16, 4);
+    const auto value = acl_digits<16>(text.substr(0, colon), 4);
     if (!value || colon == text.size() - 1) return false;
     out.push_back(static_cast<std::uint8_t>(*value >> 8));
     out.push_back(static_cast<std::uint8_t>(*value));
@@ -119,7 +116,7 @@ std::optional<AclNetwork> acl_network(std::string_view host) {
   network.bits = 8 * network.address.size();
   if (network.address.empty()) return std::nullopt;
   if (slash == std::string_view::npos) return network;
-  const auto bits = acl_digits(host.substr(slash + 1), 10, 3);
+  const auto bits = acl_digits<10>(host.substr(slash + 1), 3);
   if (!bits || *bits > network.bits) return std::nullopt;
   network.bits = *bits;
   return network;

@@ -1,8 +1,8 @@
 #include "metadata/deletion_debts.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/number_text.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/schemas_topic.h"
 
@@ -13,9 +13,7 @@ constexpr auto kDeletedTopicResource = static_cast<ResourceType>(kDeletedTopicRe
 
 // What cannot be read counts as 0.
 std::int64_t number_in_note(const std::string& text) {
-  std::int64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return std::clamp<std::int64_t>(number, 0, INT64_MAX / 2);
+  return std::clamp<std::int64_t>(base::leading_integer(text).value_or(0), 0, INT64_MAX / 2);
 }
 
 }  // namespace

@@ -1,11 +1,11 @@
 #include "schema_client/target.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "client/settings_admin.h"
 #include "serde/framing.h"
@@ -87,9 +87,8 @@ rt::Task<> refresh_settings(client::Cluster* cluster, Target* target) {
                                             [name](const auto& one) { return one.name == name; });
     return found != settings->configs.end() ? found->value.value_or("") : std::string();
   };
-  const auto read = [&text](std::string_view name, auto& number) {
-    const std::string digits = text(name);
-    std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  const auto read = [&text]<class Number>(std::string_view name, Number& number) {
+    number = base::leading_integer<Number>(text(name)).value_or(number);
   };
   const auto demands = [&text](std::string_view name) {
     return text(name) == "id" || text(name) == "full";

@@ -1,11 +1,11 @@
 // The text of a fork's ticket, and the topic id that follows from it.
 #include "security/fork_ticket.h"
 
-#include <charconv>
 #include <cstdint>
 
 #include "base/bytes.h"
 #include "base/endian.h"
+#include "base/number_text.h"
 #include "security/digest.h"
 
 namespace moldau::security {
@@ -14,10 +14,10 @@ namespace {
 // Takes the mark and the number behind it off the text.
 std::optional<std::int32_t> take_marked_number(std::string_view& text, char mark) {
   if (!text.starts_with(mark)) return std::nullopt;
-  std::int32_t number = 0;
-  const auto [end, failure] = std::from_chars(text.data() + 1, text.data() + text.size(), number);
-  if (failure != std::errc() || number < 0) return std::nullopt;
-  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+  std::string_view rest = text.substr(1);
+  const auto number = base::take_integer<std::int32_t>(rest);
+  if (!number || *number < 0) return std::nullopt;
+  text = rest;
   return number;
 }
 

@@ -11,6 +11,7 @@
 #include <boost/url/rfc/unreserved_chars.hpp>
 #include <boost/version.hpp>
 
+#include "base/number_text.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {
@@ -72,7 +73,7 @@ std::optional<UrlAuthority> parse_url_authority(std::string_view text, std::uint
   if (!parsed || parsed->has_userinfo()) return std::nullopt;
   // Its port_number() wraps around: 99999 becomes 34463.
   const std::int64_t port =
-      parsed->has_port() ? whole_number(parsed->port()).value_or(0) : default_port;
+      parsed->has_port() ? base::parse_integer(parsed->port()).value_or(0) : default_port;
   const auto address = parsed->encoded_host_address();
   const auto host = std::string_view(address.data(), address.size()).substr(prefix.size());
   if (host.empty() || port < 1 || port > 65'535) return std::nullopt;

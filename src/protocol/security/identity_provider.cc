@@ -3,21 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hex_text.h"
 #include "security/http_text.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {
 namespace {
 
-std::string percent_decoded(std::string_view text) {
-  std::string out;
-  while (!text.empty()) {
-    const std::int64_t value =
-        text.size() >= 3 && text[0] == '%' ? whole_number(text.substr(1, 2), 16).value_or(0) : 0;
-    out += value > 0 ? static_cast<char>(value) : text.front();
-    text.remove_prefix(value > 0 ? 3 : 1);
-  }
-  return out;
+// A zero byte would cut the path short, so its escape stays.
+std::string decoded_file_path(std::string_view text) {
+  std::string path = base::percent_decode(text).text;
+  while (path.contains('\0')) path.replace(path.find('\0'), 1, "%00");
+  return path;
 }
 
 std::string host_and_port(const ProviderUrl& url) {
@@ -45,7 +42,7 @@ std::optional<ProviderUrl> parse_provider_url(std::string_view text) {
     if (rest.starts_with("//localhost/")) rest.remove_prefix(11);
     if (rest.starts_with("///")) rest.remove_prefix(2);
     if (rest.empty() || rest.starts_with("//")) return std::nullopt;
-    url.path = percent_decoded(rest);
+    url.path = decoded_file_path(rest);
     return url;
   }
   const bool printable = std::ranges::all_of(rest, [](char c) { return c > ' ' && c <= '~'; });

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "security/http_text.h"
 #include "security/sasl_messages.h"
@@ -130,7 +131,7 @@ std::expected<ProviderRequest, std::string> provider_request_of(const SettingLoo
     request.tls["ssl.truststore.location"] = *authorities;
   }
   const auto read_time = [&](std::string_view name, base::Duration& time) {
-    const std::int64_t number = whole_number(get(name).value_or("")).value_or(0);
+    const std::int64_t number = base::parse_integer(get(name).value_or("")).value_or(0);
     if (number > 0) time = base::Milliseconds64(std::min<std::int64_t>(number, INT32_MAX));
   };
   read_time("sasl.login.connect.timeout.ms", request.connect_timeout);

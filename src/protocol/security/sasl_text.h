@@ -1,12 +1,8 @@
 // What the readers of SASL's and HTTP's text messages share. Pure; any loop.
 #pragma once
 
-#include <charconv>
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <vector>
 
 namespace moldau::security {
@@ -32,15 +28,6 @@ namespace moldau::security {
   const std::size_t first = text.find_first_not_of(" \t\r\n");
   if (first == std::string_view::npos) return {};
   return text.substr(first, text.find_last_not_of(" \t\r\n") + 1 - first);
-}
-
-[[nodiscard]] inline std::optional<std::int64_t> whole_number(std::string_view text,
-                                                              int radix = 10) {
-  std::int64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, number, radix);
-  if (text.empty() || read.ec != std::errc() || read.ptr != end) return std::nullopt;
-  return number;
 }
 
 }  // namespace moldau::security

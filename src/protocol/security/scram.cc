@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "base/text_file.h"
 #include "security/sasl_text.h"
@@ -126,7 +127,7 @@ std::expected<ScramCredential, std::string> parse_add_scram(std::string_view arg
     return std::unexpected("--add-scram needs name= with the user's name, in UTF-8");
   }
   const std::int64_t count = parts.contains("iterations")
-                                 ? whole_number(parts["iterations"]).value_or(0)
+                                 ? base::parse_integer(parts["iterations"]).value_or(0)
                                  : kScramIterationsMin;
   if (count < kScramIterationsMin || count > kScramIterationsMax) {
     return std::unexpected("--add-scram takes iterations= from 4096 to 16384");
@@ -239,7 +240,7 @@ std::expected<ScramClient::Stretching, std::string_view> ScramClient::read_chall
   }
   auto salt = base::from_base64(parts[1].substr(2));
   if (!salt) return std::unexpected(kMalformedScram);
-  const std::int64_t iterations = whole_number(parts[2].substr(2)).value_or(0);
+  const std::int64_t iterations = base::parse_integer(parts[2].substr(2)).value_or(0);
   if (iterations < kScramIterationsMin || iterations > kClientIterationsMax) {
     return std::unexpected("it asks for fewer than 4096 or more than 1000000 SCRAM iterations");
   }

@@ -1,11 +1,11 @@
 #include "serde/framing.h"
 
 #include <array>
-#include <charconv>
 
 #include <fmt/core.h>
 
 #include "base/endian.h"
+#include "base/number_text.h"
 
 namespace moldau::serde {
 namespace {
@@ -55,13 +55,10 @@ std::optional<base::Uuid> parse_guid(std::string_view text) {
     if (digits[at] != '-') return std::nullopt;
     digits.erase(at, 1);
   }
-  const auto read = [&digits](std::size_t from, std::uint64_t& into) {
-    const char* end = digits.data() + from + 16;
-    return std::from_chars(digits.data() + from, end, into, 16).ptr == end;
-  };
-  base::Uuid guid;
-  if (!read(0, guid.msb) || !read(16, guid.lsb)) return std::nullopt;
-  return guid;
+  const auto msb = base::parse_integer<std::uint64_t, 16>(digits.substr(0, 16));
+  const auto lsb = base::parse_integer<std::uint64_t, 16>(digits.substr(16));
+  if (!msb || !lsb) return std::nullopt;
+  return base::Uuid{.msb = *msb, .lsb = *lsb};
 }
 
 std::string describe(const SchemaName& name) {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -12,6 +11,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/number_text.h"
 #include "base/time.h"
 #include "wire/unknown_tag.h"
 
@@ -51,12 +51,9 @@ struct LastRebalance {
   if (found == tags.end()) return std::nullopt;
   const std::string_view text = base::as_text(found->bytes.span());
   const std::size_t blank = text.find(' ');
-  std::int64_t at = 0;
-  if (blank == std::string_view::npos ||
-      std::from_chars(text.data(), text.data() + blank, at).ec != std::errc()) {
-    return std::nullopt;
-  }
-  return LastRebalance(base::Timestamp(at), text.substr(blank + 1));
+  const auto at = base::leading_integer(text);
+  if (blank == std::string_view::npos || !at) return std::nullopt;
+  return LastRebalance(base::Timestamp(*at), text.substr(blank + 1));
 }
 
 }  // namespace moldau::wire

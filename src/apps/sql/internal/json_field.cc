@@ -1,12 +1,12 @@
 #include "sql/internal/json_field.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstring>
 
 #include "base/json_escapes.h"
 #include "base/json_text.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "sql/internal/instant.h"
 #include "sql/internal/json_edit.h"
@@ -22,10 +22,8 @@ bool is_json_integer(std::string_view json) {
 
 // Of an integer.
 unsigned likeness_to_time(std::string_view digits) {
-  std::int64_t number = 0;
   if (digits.size() <= 8) return 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  const auto time = static_cast<double>(number);
+  const auto time = static_cast<double>(base::leading_integer(digits).value_or(0));
   if (time >= 1e14) return kLikeMicroseconds;
   return like_seconds(time) ? kLikeSeconds : like_milliseconds(time) ? kLikeMilliseconds : 0;
 }
@@ -221,11 +219,8 @@ void JsonFields::give_json(sqlite3_context* result, std::string_view json) {
 }
 
 Result<void> JsonFields::give_number(sqlite3_context* result, std::string_view json) {
-  std::int64_t number = 0;
-  const char* end = json.data() + json.size();
-  const auto [next, error] = std::from_chars(json.data(), end, number);
-  if (next == end && error == std::errc()) {
-    sqlite3_result_int64(result, number);
+  if (const auto number = base::parse_integer(json)) {
+    sqlite3_result_int64(result, *number);
     return {};
   }
   // SQLite rounds in a way of its own, and the field has to equal the same digits in the query.

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstring>
 #include <utility>
 
 #include "base/json_escapes.h"
 #include "base/json_text.h"
+#include "base/number_text.h"
 #include "serde/framing.h"
 
 namespace moldau::sql::internal {
@@ -222,10 +222,10 @@ std::optional<JsonPath::Step> JsonPath::take_index(std::string_view& text) {
   text.remove_prefix(end + 1);
   if (digits == "#") return Step{.from_end = true};
   if (digits.starts_with("#-")) digits.remove_prefix(1);
-  Step step{.index = SIZE_MAX, .from_end = digits.starts_with('-')};
+  Step step{.from_end = digits.starts_with('-')};
   if (step.from_end) digits.remove_prefix(1);
   if (digits.empty() || !std::ranges::all_of(digits, is_digit)) return std::nullopt;
-  std::from_chars(digits.data(), digits.data() + digits.size(), step.index);
+  step.index = base::parse_integer<std::size_t>(digits).value_or(SIZE_MAX);
   return step;
 }
 

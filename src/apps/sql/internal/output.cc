@@ -1,11 +1,11 @@
 // From the columns of a row to a record, and what is checked on the way.
 #include "sql/internal/output.h"
 
-#include <charconv>
 #include <limits>
 
 #include <fmt/core.h>
 
+#include "base/hex_text.h"
 #include "base/json_escapes.h"
 #include "base/result.h"
 #include "serde/framing.h"
@@ -20,17 +20,6 @@ constexpr std::size_t kFramingBytes = 96;
 constexpr std::size_t kHeaderFramingBytes = 10;
 constexpr std::size_t kReasonBytesMax = 1000;
 
-std::optional<std::string> from_hex(std::string_view digits) {
-  if (digits.size() % 2 != 0) return std::nullopt;
-  std::string bytes;
-  for (const char* at = digits.data(); at != digits.data() + digits.size(); at += 2) {
-    unsigned char byte = 0;
-    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
-  return bytes;
-}
-
 // Nothing for null, and for an object that has no hex digits.
 std::optional<std::string> header_value_of(std::string_view json) {
   if (json == "null") return std::nullopt;
@@ -42,7 +31,7 @@ std::optional<std::string> header_value_of(std::string_view json) {
     const std::string_view digits = hex ? hex->find(json, members).value : "";
     if (digits.empty() || digits[0] == '{') return std::nullopt;
     const std::optional<std::string> text = header_value_of(digits);
-    return text ? from_hex(*text) : std::nullopt;
+    return text ? base::bytes_of_hex(*text) : std::nullopt;
   } else {
     append_plain_json(value, json, Respell::kNames);
   }

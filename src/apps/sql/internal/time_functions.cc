@@ -2,7 +2,6 @@
 // over into the next. These hand them arguments for which they are right, and warn of a guess, of
 // lost digits and of NULL.
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <cmath>
 #include <ctime>
@@ -10,6 +9,7 @@
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "sql/internal/functions.h"
 #include "sql/internal/instant.h"
@@ -352,10 +352,10 @@ std::optional<BucketWidth> bucket_width_of(std::string_view text) {
       Unit{"day", "d", {.ms = kDayMs}},     Unit{"week", "w", {.ms = 7 * kDayMs}},
       Unit{"month", "mon", {.months = 1}},  Unit{"quarter", "q", {.months = 3}},
       Unit{"year", "y", {.months = 12}}};
-  std::int32_t count = 1;
-  const auto [next, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (text.empty() || error == std::errc::result_out_of_range || count <= 0) return std::nullopt;
-  text = {next, text.data() + text.size()};
+  if (text.empty()) return std::nullopt;
+  // A count that is too large stays in the text, where it matches no unit.
+  const std::int32_t count = base::take_integer<std::int32_t>(text).value_or(1);
+  if (count <= 0) return std::nullopt;
   if (text.empty()) return BucketWidth{.ms = count};
   if (text.starts_with(' ')) text.remove_prefix(1);
   const std::string word(text.substr(0, text.size() - (text.ends_with('s') ? 1 : 0)));

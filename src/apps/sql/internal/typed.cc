@@ -1,11 +1,11 @@
 #include "sql/internal/typed.h"
 
 #include <array>
-#include <charconv>
 #include <cmath>
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "sql/internal/digits.h"
 #include "sql/internal/instant.h"
@@ -83,11 +83,9 @@ Typed Typed::unboxed(std::string_view text) {
 }
 
 Typed Typed::number(std::string_view text, Kind kind) {
-  std::int64_t integer = 0;
-  const char* end = text.data() + text.size();
-  const auto [next, error] = std::from_chars(text.data(), end, integer);
-  if (next != end || error != std::errc() || text == "-0") return {kind, text};
-  return {Kind::kInteger, text, integer};
+  const auto integer = base::parse_integer(text);
+  if (!integer || text == "-0") return {kind, text};
+  return {Kind::kInteger, text, *integer};
 }
 
 // --- Comparing ----------------------------------------------------------------------------------

@@ -2,10 +2,10 @@
 #include "web/internal/call.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/utf8.h"
 
 namespace moldau::web {
@@ -71,11 +71,9 @@ Refusable<std::optional<std::int64_t>> Call::number(std::string_view key, std::i
                                                     std::int64_t most) const {
   const std::string digits = text(key).value_or("");
   if (digits.empty()) return std::optional<std::int64_t>();
-  std::int64_t value = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  const bool whole = error == std::errc() && end == digits.data() + digits.size();
-  if (!whole || value < least || value > most) return not_in_range(key, least, most);
-  return std::optional(value);
+  const auto value = base::parse_integer(digits, least, most);
+  if (!value) return not_in_range(key, least, most);
+  return value;
 }
 
 Refusable<std::string> Call::choice(std::string_view key,

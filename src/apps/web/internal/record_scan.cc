@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "record/control.h"
 #include "record/piecewise_reader.h"
@@ -242,12 +243,9 @@ std::optional<ScanCursor> parse_cursor(std::string_view text) {
     text.remove_prefix(word.size() + (more ? 1 : 0));
     cursor.emplace_back();
     if (word == "_") continue;
-    std::int64_t offset = -1;
-    const char* end = word.data() + word.size();
-    if (std::from_chars(word.data(), end, offset, kCursorBase).ptr != end || offset < 0) {
-      return std::nullopt;
-    }
-    cursor.back() = base::Offset(offset);
+    const auto offset = base::parse_integer<std::int64_t, kCursorBase>(word, 0);
+    if (!offset) return std::nullopt;
+    cursor.back() = base::Offset(*offset);
   }
   return cursor;
 }

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "apis/api_context.h"
+#include "base/number_text.h"
 #include "config/lineage_settings.h"
 #include "config/residency.h"
 #include "config/term_epochs.h"
@@ -44,7 +45,7 @@ std::optional<config::LinkState> shared_state_of(const config::Values& settings)
 base::LeaderEpoch rewound_epoch_of(const config::Values& settings) {
   // A release before 0.9.0 has noted only that there was a truncation.
   const std::int64_t epoch =
-      config::whole_number_of(config::text_at(settings, config::kRewoundEpochKey))
+      base::parse_integer(config::text_at(settings, config::kRewoundEpochKey))
           .value_or(settings.contains(config::kLineageRewoundKey) ? INT32_MAX : -1);
   return base::LeaderEpoch(
       static_cast<std::int32_t>(std::clamp<std::int64_t>(epoch, -1, INT32_MAX)));

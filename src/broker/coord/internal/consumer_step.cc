@@ -2,10 +2,10 @@
 #include "coord/internal/consumer_step.h"
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <utility>
 
+#include "base/number_text.h"
 #include "coord/internal/conversion.h"
 #include "coord/internal/idle_times.h"
 #include "coord/internal/memory.h"
@@ -20,11 +20,7 @@ std::optional<std::int64_t> number_in(const metadata::ConfigValues& values, std:
   if (found == values.end()) return std::nullopt;
   const std::string& text = found->second;
   const std::size_t first = std::min(text.find_first_not_of(" \t+"), text.size());
-  std::int64_t number = 0;
-  if (std::from_chars(text.data() + first, text.data() + text.size(), number).ec != std::errc()) {
-    return std::nullopt;
-  }
-  return number;
+  return base::leading_integer(std::string_view(text).substr(first));
 }
 
 // The controller has checked the value against its own bounds, which may not be this broker's.

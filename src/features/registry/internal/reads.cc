@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "metadata/schemas_topic.h"
 #include "registry/bundle.h"
@@ -19,7 +20,8 @@ class Page {
  public:
   static Result<Page> of(const Call& call) {
     const auto number = [&call](std::string_view name, std::string_view unset) {
-      return whole_number(call.option(name).empty() ? unset : call.option(name));
+      return base::parse_integer<std::int32_t>(call.option(name).empty() ? unset
+                                                                         : call.option(name));
     };
     const auto offset = number("offset", "0");
     const auto limit = number("limit", "-1");

@@ -9,6 +9,7 @@
 #include <boost/json/value.hpp>
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "security/sasl_text.h"
 
 namespace moldau::objects::internal {
@@ -17,7 +18,7 @@ namespace {
 constexpr std::size_t kShownBytesMax = 200;
 
 std::optional<std::int64_t> count_of(std::string_view text) {
-  return text.starts_with('-') ? std::nullopt : security::whole_number(text);
+  return text.starts_with('-') ? std::nullopt : base::parse_integer(text);
 }
 
 // `clock` is "00:00:00".

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <cstdlib>
 #include <string>
-#include <system_error>
 
+#include "base/number_text.h"
 #include "base/utf8.h"
 
 namespace moldau::config::internal {
@@ -44,9 +44,7 @@ std::optional<std::int64_t> parse_java_long(std::string_view text) {
     if (!digit) return std::nullopt;
     ascii += *digit;
   }
-  std::int64_t number = 0;
-  const auto parsed = std::from_chars(ascii.data(), ascii.data() + ascii.size(), number);
-  return parsed.ec == std::errc() ? std::optional(number) : std::nullopt;
+  return base::parse_integer(ascii);
 }
 
 std::optional<double> parse_java_double(std::string_view text) {

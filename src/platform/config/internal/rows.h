@@ -12,7 +12,6 @@ namespace moldau::config::internal {
 
 inline constexpr std::string_view kNoJava = "this node loads no Java classes";
 inline constexpr std::string_view kOwnThreads = "the number of loops follows moldau.cores";
-inline constexpr std::string_view kNoTransactions = "transactions are not served yet";
 inline constexpr std::string_view kAssignsInPlace =
     "the coordinator computes an assignment within the heartbeat that needs it";
 inline constexpr std::string_view kNoWriteBuffer = "the coordinator keeps no write buffer";

@@ -1,10 +1,10 @@
 #include "serde/json_schema/lookahead.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <utility>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "base/utf8.h"
 #include "serde/schema.h"
@@ -77,11 +77,10 @@ class LookaheadPattern::Compiler {
   }
 
   std::optional<std::size_t> take_count() {
-    std::size_t count = SIZE_MAX;
-    const char* end = std::from_chars(rest_.begin(), rest_.end(), count).ptr;
-    if (end == rest_.begin()) return std::nullopt;
-    rest_ = {end, rest_.end()};
-    return count;
+    const std::string_view digits = rest_.substr(0, rest_.find_first_not_of("0123456789"));
+    if (digits.empty()) return std::nullopt;
+    rest_.remove_prefix(digits.size());
+    return base::parse_integer<std::size_t>(digits).value_or(SIZE_MAX);
   }
 
   Or<void> spend(std::size_t instructions) {

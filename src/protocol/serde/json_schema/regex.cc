@@ -1,7 +1,7 @@
 // From ECMA-262's regular expressions to RE2's, where the same text means something else.
 #include <algorithm>
-#include <charconv>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "serde/json_schema/model.h"
 
@@ -14,12 +14,9 @@ constexpr std::string_view kEverything = R"(\x00-\x{10ffff})";
 
 // Takes \uXXXX off the front, if it is there.
 std::optional<unsigned> take_unit(std::string_view& text) {
-  unsigned unit = 0;
-  if (text.size() < 6 || !text.starts_with("\\u") ||
-      std::from_chars(text.data() + 2, text.data() + 6, unit, 16).ptr != text.data() + 6) {
-    return std::nullopt;
-  }
-  text.remove_prefix(6);
+  if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
+  const auto unit = base::parse_integer<unsigned, 16>(text.substr(2, 4));
+  if (unit) text.remove_prefix(6);
   return unit;
 }
 

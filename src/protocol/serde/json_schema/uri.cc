@@ -1,8 +1,10 @@
 #include "serde/json_schema/uri.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
+
+#include "base/hex_text.h"
+#include "base/number_text.h"
 
 namespace moldau::serde::json_schema {
 namespace {
@@ -36,21 +38,6 @@ std::string without_dots(std::string_view path) {
   return out;
 }
 
-std::string percent_decoded(std::string_view text) {
-  std::string out;
-  for (; !text.empty(); text.remove_prefix(1)) {
-    unsigned char byte = 0;
-    if (text.size() >= 3 && text[0] == '%' &&
-        std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr == text.data() + 3) {
-      out += static_cast<char>(byte);
-      text.remove_prefix(2);
-    } else {
-      out += text[0];
-    }
-  }
-  return out;
-}
-
 }  // namespace
 
 std::string resolve_uri(std::string_view base, std::string_view relative) {
@@ -68,7 +55,7 @@ std::string resolve_uri(std::string_view base, std::string_view relative) {
 
 const json::Value* follow_pointer(const json::Value& root, std::string_view fragment) {
   if (fragment.empty()) return &root;
-  const std::string pointer = percent_decoded(fragment.substr(1));
+  const std::string pointer = base::percent_decode(fragment.substr(1)).text;
   const json::Value* value = &root;
   for (const std::string_view segment : segments_of(pointer)) {
     std::string key;
@@ -76,11 +63,10 @@ const json::Value* follow_pointer(const json::Value& root, std::string_view frag
       const std::string_view pair = segment.substr(i, 2);
       key += pair == "~0" || pair == "~1" ? (segment[++i] == '0' ? '~' : '/') : segment[i];
     }
-    std::size_t index = SIZE_MAX;
+    const std::size_t index = base::parse_integer<std::size_t>(segment).value_or(SIZE_MAX);
     if (!value->is(json::Kind::kArray)) {
       value = value->find(key);
-    } else if (std::from_chars(segment.begin(), segment.end(), index).ptr == segment.end() &&
-               index < value->items.size()) {
+    } else if (index < value->items.size()) {
       value = &value->items[index];
     } else {
       value = nullptr;

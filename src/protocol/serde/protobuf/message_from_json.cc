@@ -9,6 +9,7 @@
 
 #include "base/base64.h"
 #include "base/digits.h"
+#include "base/number_text.h"
 #include "base/result.h"
 #include "base/varint.h"
 #include "serde/avro/logical.h"
@@ -47,7 +48,7 @@ std::unexpected<Error> wrong_number(const Field& field, const json::Value& value
 // Protobuf's own JSON has long integers as strings.
 template <class Integer>
 Result<Integer> integer_of(const Field& field, const json::Value& value) {
-  if (const auto plain = whole_text_as<Integer>(value.text)) return *plain;
+  if (const auto plain = base::parse_integer<Integer>(value.text)) return *plain;
   if (value.is(JsonKind::kNumber)) {
     const auto exact = base::Decimal::parse(value.text).as_integer();
     if (exact && std::in_range<Integer>(*exact)) return static_cast<Integer>(*exact);
@@ -136,8 +137,8 @@ Result<void> put_duration(std::string_view text, std::string& out) {
   const std::size_t point = std::min(digits.find('.'), digits.size());
   std::string fraction(digits.substr(std::min(point + 1, digits.size())));
   if (fraction.size() < 9) fraction.resize(9, '0');
-  const auto seconds = whole_text_as<std::uint64_t>(digits.substr(0, point));
-  const auto nanos = whole_text_as<std::uint32_t>(fraction);
+  const auto seconds = base::parse_integer<std::uint64_t>(digits.substr(0, point));
+  const auto nanos = base::parse_integer<std::uint32_t>(fraction);
   if (!seconds || !nanos || fraction.size() > 9 || !std::in_range<std::int64_t>(*seconds)) {
     return refuse("{} is no duration such as \"1.5s\".", cited(text));
   }
@@ -289,7 +290,8 @@ class MessageWriter {
                                GivenFields& fields) {
     if (!note.is(JsonKind::kObject)) return wrong_kind("an object", note);
     for (const json::Value& one : note.items) {
-      const auto precision = whole_text_as<std::uint32_t>(one.text == kOwnDigits ? "1" : one.text);
+      const auto precision =
+          base::parse_integer<std::uint32_t>(one.text == kOwnDigits ? "1" : one.text);
       if (!precision) return refuse("{} is no precision.", cited(one.text));
       const Field* field = field_named(types_, type, one.key);
       const auto given = field != nullptr ? fields.find(field->number()) : fields.end();

@@ -1,12 +1,12 @@
 #include "serde/protobuf/spelling.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "base/number_text.h"
 #include "base/text_file.h"
 #include "serde/numbering.h"
 #include "serde/protobuf/indexes.h"
@@ -36,8 +36,8 @@ std::string in_utf8(std::string_view quoted) {
   std::string text;
   for (std::string_view rest = quoted; !rest.empty();) {
     const bool escape = rest.front() == '\\';
-    unsigned char byte = 0;
-    if (escape && rest.size() > 4) std::from_chars(&rest[1], &rest[4], byte, 8);
+    const std::string_view octal = escape && rest.size() > 4 ? rest.substr(1, 3) : "";
+    const std::uint8_t byte = base::parse_integer<std::uint8_t, 8>(octal).value_or(0);
     const std::string_view taken = rest.substr(0, byte >= 0x80 ? 4 : escape ? 2 : 1);
     if (byte >= 0x80) text += static_cast<char>(byte);
     if (byte < 0x80) text += taken;

@@ -1,8 +1,8 @@
 #include "storage/internal/dirs/file_times.h"
 
-#include <charconv>
 #include <chrono>
 
+#include "base/number_text.h"
 #include "rt/disk.h"
 #include "rt/sleep.h"
 
@@ -17,10 +17,7 @@ rt::Task<> FileTimes::load(std::string directory) {
   path_ = directory + "/moldau.clock-doubted";
   const auto content = co_await rt::read_file(loop_->disk(), path_);
   if (content || content.error().code != rt::IoErrorCode::kNotFound) {
-    const std::string text(content ? content->text() : "");
-    const char* const end = text.data() + text.size();
-    const auto parsed = std::from_chars(text.data(), end, stored_);
-    if (parsed.ec != std::errc() || parsed.ptr != end) stored_ = kStillDoubted;
+    stored_ = base::parse_integer(content ? content->text() : "").value_or(kStillDoubted);
   }
   if (stored_ == kStillDoubted) {
     lowest_ms_ = INT64_MIN;  // The last run has not found out.
