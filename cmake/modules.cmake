@@ -20,7 +20,11 @@
 # A header is included as "module/file.h", without its layer: every layer is an include root.
 file(GLOB LAYER_FOLDERS ${PROJECT_SOURCE_DIR}/src/*/*/CMakeLists.txt)
 list(TRANSFORM LAYER_FOLDERS REPLACE "/[^/]+/CMakeLists.txt$" "")
+foreach(feature cluster_links lookups queues schemas tiered_storage)
+  list(APPEND LAYER_FOLDERS ${PROJECT_SOURCE_DIR}/src/features/${feature})
+endforeach()
 list(REMOVE_DUPLICATES LAYER_FOLDERS)
+list(SORT LAYER_FOLDERS)
 include_directories(${LAYER_FOLDERS})
 
 function(link_modules target scope)
