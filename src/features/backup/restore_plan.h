@@ -11,7 +11,7 @@
 
 #include "base/ids.h"
 #include "config/layers.h"
-#include "links/restored_term.h"
+#include "links/restored_state.h"
 #include "metadata/image.h"
 #include "wire/tier_backup.h"
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "links/batches.h"
+#include "links/disputed_range.h"
 #include "links/linked_topic.h"
 
 namespace moldau::links {
@@ -16,23 +17,6 @@ namespace moldau::links {
 // Of one partition, besides those of one fetch. For more, the log is read again.
 inline constexpr std::size_t kHeldBatchesMax = 50'000;
 
-// All disputes of a partition, and what lies between them.
-struct Dispute {
-  base::Offset from{0};
-  base::Offset upto{0};
-  // Of a source that is a fork. What it began with has lower leader epochs, and is disputed too.
-  std::int64_t fork_epoch = INT64_MIN;
-
-  [[nodiscard]] base::Offset end() const { return fork_epoch > 0 ? base::Offset(INT64_MAX) : upto; }
-  [[nodiscard]] bool touches(const record::BatchHeader& header) const {
-    return (header.next_offset() > from && header.base_offset < upto) ||
-           header.partition_leader_epoch.value() < fork_epoch;
-  }
-};
-
-[[nodiscard]] Dispute dispute_of(const TopicState& state, std::size_t partition);
-// Adds those of another state, and the one that its promotion has ended in.
-void take_disputes(TopicState& next, const TopicState& other);
 // Adds the losses for which the link has stopped.
 void note_disputes(TopicState& next, const LocalTopic& topic, std::string_view link);
 
