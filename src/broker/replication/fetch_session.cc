@@ -35,8 +35,7 @@ std::vector<FetchTarget> targets_of(const wire::FetchRequest& request) {
                          .fetch_offset = partition.fetch_offset,
                          .last_fetched_epoch = partition.last_fetched_epoch,
                          .log_start_offset = partition.log_start_offset,
-                         .bytes_max = partition.partition_max_bytes,
-                         .known_high_watermark = partition.high_watermark});
+                         .bytes_max = partition.partition_max_bytes});
     }
   }
   return targets;

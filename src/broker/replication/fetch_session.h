@@ -43,7 +43,6 @@ struct FetchTarget {
   base::LeaderEpoch last_fetched_epoch{-1};
   base::Offset log_start_offset{-1};
   std::int32_t bytes_max = 0;
-  base::Offset known_high_watermark{0x7FFFFFFFFFFFFFFF};  // KIP-1166; the maximum: not told
 };
 
 // A partition as its session knows it.

@@ -19,7 +19,6 @@ namespace moldau::logstate {
 
 // Frozen.
 inline constexpr std::int16_t kProducerSnapshotVersion = 1;
-inline constexpr std::size_t kProducerSnapshotEntryBytes = 46;
 
 // Producers that have written since the last check are stored as idle since `now`.
 [[nodiscard]] base::SharedBytes encode_producer_snapshot(const ProducerState& state,

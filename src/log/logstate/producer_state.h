@@ -33,8 +33,6 @@ namespace moldau::logstate {
 
 inline constexpr std::size_t kBatchesRetained = 5;
 inline constexpr std::size_t kProducersMax = 1'000'000;
-// producer.id.expiration.ms
-inline constexpr std::int64_t kProducerIdExpirationMsDefault = 86'400'000;
 
 struct BatchMetadata {
   base::Sequence last_sequence{-1};

@@ -89,7 +89,6 @@ class KeyIndex {
   // The newest committed record of each key among all that were appended before the call.
   rt::Task<std::expected<Found, Failure>> find(Question question);
 
-  [[nodiscard]] base::Offset indexed_upto() const { return indexed_; }
   [[nodiscard]] std::size_t run_count() const { return runs_.size(); }
 
  private:

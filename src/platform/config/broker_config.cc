@@ -180,7 +180,6 @@ void read_quorum_timing(ValuesReader& values, QuorumSettings& quorum) {
   quorum.election_timeout = values.milliseconds("controller.quorum.election.timeout.ms");
   quorum.fetch_timeout = values.milliseconds("controller.quorum.fetch.timeout.ms");
   quorum.election_backoff_max = values.milliseconds("controller.quorum.election.backoff.max.ms");
-  quorum.append_linger = values.milliseconds("controller.quorum.append.linger.ms");
   quorum.request_timeout = values.milliseconds("controller.quorum.request.timeout.ms");
   quorum.retry_backoff = values.milliseconds("controller.quorum.retry.backoff.ms");
   quorum.fetch_bytes_max = values.int32("controller.quorum.fetch.max.bytes");
@@ -215,15 +214,12 @@ void read_log(ValuesReader& values, LogSettings& log) {
   log.disk_reserve_bytes = values.int64("moldau.disk.reserve.bytes");
   log.tail_cache_bytes = values.maybe_int64("moldau.tail.cache.bytes").value_or(32 << 20);
   log.page_cache_bytes = values.int64("moldau.page.cache.bytes");
-  log.recovery_threads = values.int32("num.recovery.threads.per.data.dir");
   log.retention_check_interval = values.milliseconds("log.retention.check.interval.ms");
-  log.initial_task_delay = values.milliseconds("log.initial.task.delay.ms");
   log.recovery_checkpoint_interval = values.milliseconds("log.flush.offset.checkpoint.interval.ms");
   log.start_offset_checkpoint_interval =
       values.milliseconds("log.flush.start.offset.checkpoint.interval.ms");
   log.high_watermark_checkpoint_interval =
       values.milliseconds("replica.high.watermark.checkpoint.interval.ms");
-  log.dir_failure_timeout = values.milliseconds("log.dir.failure.timeout.ms");
   log.producer_id_expiration_check_interval =
       values.milliseconds("producer.id.expiration.check.interval.ms");
   log.cleaner_enabled = values.boolean("log.cleaner.enable");

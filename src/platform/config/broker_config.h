@@ -130,7 +130,6 @@ struct QuorumSettings {
   Milliseconds64 election_timeout{0};
   Milliseconds64 fetch_timeout{0};
   Milliseconds64 election_backoff_max{0};
-  Milliseconds64 append_linger{0};
   Milliseconds64 request_timeout{0};
   Milliseconds64 retry_backoff{0};
   std::int32_t fetch_bytes_max = 0;
@@ -176,13 +175,10 @@ struct LogSettings {
       0;  // appended and not yet durable, for each core; 0: the store's own limit
   std::int64_t producer_bytes = 0;    // moldau.producer.state.bytes, all cores
   std::int64_t page_cache_bytes = 0;  // moldau.page.cache.bytes, all cores; -1 for no limit
-  std::int32_t recovery_threads = 0;  // for each data directory
   Milliseconds64 retention_check_interval{0};
-  Milliseconds64 initial_task_delay{0};
   Milliseconds64 recovery_checkpoint_interval{0};
   Milliseconds64 start_offset_checkpoint_interval{0};
   Milliseconds64 high_watermark_checkpoint_interval{0};
-  Milliseconds64 dir_failure_timeout{0};
   Milliseconds64 producer_id_expiration_check_interval{0};
   bool cleaner_enabled = true;
   TopicConfig topic_defaults;  // of topics without overrides
