@@ -184,6 +184,12 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   serving_.store(true, std::memory_order_release);
   scope_.spawn(watch_disks());
   if (config_.is_controller) scope_.spawn(keep_controller_registered());
+  // Testcontainers and scripts wait for these lines of Kafka, and then connect.
+  if (config_.is_broker) {
+    LOG_INFO(loop0().log(), "server",
+             "[BrokerLifecycleManager id={node_id}] Transitioning from RECOVERY to RUNNING",
+             config_.node_id);
+  }
   LOG_INFO(loop0().log(), "server", "[KafkaRaftServer nodeId={node_id}] Kafka Server started",
            config_.node_id);
   co_return {};
