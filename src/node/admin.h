@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -106,6 +107,8 @@ struct ShardSnapshot {
 struct NodeSnapshot {
   base::BrokerId node_id{-1};
   std::string cluster_id;
+  std::string address;                 // of a broker: the first that it has registered
+  std::optional<std::size_t> brokers;  // that are not fenced; unknown until the node serves
   std::string_view lifecycle;
   base::BrokerEpoch broker_epoch{-1};
   base::BrokerId quorum_leader{-1};
@@ -175,7 +178,8 @@ struct GroupLag {
 
 struct GroupLags {
   std::vector<GroupLag> lags;
-  std::size_t left_out = 0;  // beyond kGroupLagsMax
+  std::size_t left_out = 0;                      // beyond kGroupLagsMax
+  std::map<base::GroupId, std::size_t> members;  // of kGroupLagsMax groups at most
 };
 
 class Admin {

@@ -4,6 +4,8 @@
 #include <limits>
 #include <optional>
 
+#include <fmt/format.h>
+
 #include "apis/append.h"
 #include "node/http_access.h"
 #include "node/read_topics.h"
@@ -153,6 +155,29 @@ std::vector<LimitUse> limits_of(const Broker& broker, const NodeSnapshot& node) 
   return limits;
 }
 
+std::string first_address(const metadata::BrokerRegistration* broker) {
+  if (broker == nullptr || broker->endpoints.empty()) return {};
+  const metadata::Endpoint& first = broker->endpoints.front();
+  return first.host.contains(':') ? fmt::format("[{}]:{}", first.host, first.port)
+                                  : fmt::format("{}:{}", first.host, first.port);
+}
+
+std::size_t count_unfenced(const ImagePtr& image) {
+  std::size_t count = 0;
+  for (const auto& [id, broker] : image->brokers()) {
+    if (!broker.fenced) ++count;
+  }
+  return count;
+}
+
+rt::Task<std::vector<coord::GroupSize>> group_sizes_here(Shard* shard) {
+  std::vector<coord::GroupSize> sizes;
+  shard->groups().for_each([&](const GroupDriver& driver) {
+    append(sizes, driver.list_sizes(kGroupLagsMax - sizes.size()));
+  });
+  co_return sizes;
+}
+
 }  // namespace
 
 rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
@@ -173,6 +198,8 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   }
   node.metadata_offset = broker_->image_offset();
   const ImagePtr image = broker_->image();
+  node.address = first_address(image->broker(node.node_id));
+  if (broker_->serving()) node.brokers = count_unfenced(image);
   node.topics = image->topics().size();
   node.partitions = image->partition_count();
   node.metadata_bytes = image->memory_bytes();
@@ -245,7 +272,20 @@ std::size_t NodeAdmin::batch_bytes_max(const base::TopicName& topic) {
                        : config::resolve_topic(publisher.layers(), {}).message_bytes_max);
 }
 
-rt::Task<GroupLags> NodeAdmin::group_lags() { co_return co_await group_lag_.read(); }
+rt::Task<GroupLags> NodeAdmin::group_lags() {
+  if (!broker_->serving()) co_return GroupLags{};
+  GroupLags groups = co_await group_lag_.read();
+  rt::CallAll<std::vector<coord::GroupSize>> calls(broker_->loop0());
+  for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
+    calls.add(broker_->shard(i).loop(), group_sizes_here(&broker_->shard(i)));
+  }
+  for (const std::vector<coord::GroupSize>& sizes : co_await calls) {
+    for (const coord::GroupSize& size : sizes) {
+      if (groups.members.size() < kGroupLagsMax) groups.members.emplace(size.group, size.members);
+    }
+  }
+  co_return groups;
+}
 
 std::string_view NodeAdmin::api_name(std::int16_t key) const {
   const wire::ApiInfo* info = wire::find_api(key);

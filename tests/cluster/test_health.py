@@ -1,8 +1,9 @@
 """What /readyz, /metrics and `moldau check` show of a cluster while nodes fail."""
 
 import json
+import subprocess
 
-from harness import Cluster, expect
+from harness import MOLDAU, Cluster, expect
 
 
 def wait_for_text(cluster, nodes, page, *texts):
@@ -11,6 +12,33 @@ def wait_for_text(cluster, nodes, page, *texts):
         return all(text in shown for text in texts)
 
     cluster.wait(f"{page} shows {texts}", probe)
+
+
+def test_alerts_for_kafka_exporter_fire(folder):
+    with Cluster(folder, ["controller", "broker", "broker"]) as cluster:
+        def wait_for(*lines, nodes=cluster):
+            wait_for_text(cluster, nodes, "/metrics?names=kafka",
+                          *(f"\nkafka_{line}\n" for line in lines))
+
+        controller, first, second = cluster
+        cluster.run("topic", "create", "t", "-p", "2", "-r", "1")
+        for partition in 0, 1:
+            cluster.run("produce", "t", "--partition", partition, text="one\ntwo\n")
+        with subprocess.Popen([MOLDAU, "consume", "t", "--group", "g", "--from", "beginning",
+                               "-b", first.bootstrap], stdout=subprocess.DEVNULL) as member:
+            try:
+                wait_for('consumergroup_members{consumergroup="g"} 1',
+                         'consumergroup_current_offset_sum{consumergroup="g",topic="t"} 4')
+            finally:
+                member.terminate()
+        cluster.run("produce", "t", text="three\n")
+        wait_for('consumergroup_members{consumergroup="g"} 0', "brokers 2",
+                 'consumergroup_lag_sum{consumergroup="g",topic="t"} 1',
+                 f'broker_info{{id="{first.id}",address="{first.bootstrap}"}} 1',
+                 f'topic_partition_leader{{topic="t",partition="0"}} {cluster.leader("t").id}')
+        second.kill()
+        for node in controller, first:
+            wait_for("brokers 1", nodes=[node])
 
 
 def test_failures_show_and_leave_the_status_alone(folder):

@@ -164,6 +164,28 @@ TEST(KafkaDashboardsTest, TopicsAreToldAsKafkaExporterTellsThem) {
       << "its leader tells";
 }
 
+TEST(KafkaDashboardsTest, SumsAreByGroupAndTopic) {
+  NodeMetrics metrics = node_in_use();
+  auto& lags = metrics.groups.lags;
+  const broker::GroupLag first = lags.front();
+  lags.assign(4, first);
+  lags[1].group = base::GroupId("h");
+  lags[2].partition.topic = base::TopicName("u");
+  lags[3].partition.partition = base::PartitionIndex(1);
+  const std::string text = kafka_text(metrics);
+  for (const std::string_view line :
+       {"\nkafka_consumergroup_lag_sum{consumergroup=\"g\",topic=\"t\"} 4\n",
+        "\nkafka_consumergroup_lag_sum{consumergroup=\"g\",topic=\"u\"} 2\n",
+        "\nkafka_consumergroup_lag_sum{consumergroup=\"h\",topic=\"t\"} 2\n",
+        "\nkafka_consumergroup_current_offset_sum{consumergroup=\"g\",topic=\"t\"} 10\n"}) {
+    EXPECT_TRUE(text.contains(line)) << line << text;
+  }
+}
+
+TEST(KafkaDashboardsTest, ANodeThatStartsDoesNotClaimThatBrokersAreGone) {
+  EXPECT_FALSE(kafka_text(node_in_use()).contains("\nkafka_brokers "));
+}
+
 // Both configurations of the JMX exporter give one number.
 TEST(KafkaDashboardsTest, ConfluentsNamesSayTheSame) {
   NodeMetrics metrics = node_in_use();

@@ -1,7 +1,9 @@
 // The metrics of kafka_exporter, which sees topics and groups as a client does: once for the
 // cluster. Here each node tells of the partitions that it leads, so that sums over nodes are right.
 #include <algorithm>
+#include <map>
 #include <string>
+#include <utility>
 
 #include "metrics/metrics_parts.h"
 
@@ -45,16 +47,15 @@ constexpr PartitionMetric kPartitionMetrics[] = {
      [](const PartitionSnapshot& p) { return p.leader_is_preferred ? 1.0 : 0.0; }},
 };
 
-void exporter_partitions(MetricsText& text, const NodeMetrics& metrics,
-                         const PartitionMetric& metric) {
-  text.describe(metric.name, "gauge", metric.help);
+void exporter_partitions(MetricsText& text, const NodeMetrics& metrics, std::string_view name,
+                         std::string_view help, auto of) {
+  text.describe(name, "gauge", help);
   std::size_t told = 0;
   for (const TopicSnapshot& topic : metrics.topics.topics) {
     for (const PartitionSnapshot& partition : topic.partitions) {
       if (!partition.leads) continue;
       if (told++ == kPartitionsToldMax) return;
-      text.value(metric.name, {{"topic", topic.topic}, {"partition", partition.partition}},
-                 metric.of(partition));
+      text.value(name, {{"topic", topic.topic}, {"partition", partition.partition}}, of(partition));
     }
   }
 }
@@ -62,28 +63,47 @@ void exporter_partitions(MetricsText& text, const NodeMetrics& metrics,
 void exporter_groups(MetricsText& text, const NodeMetrics& metrics) {
   const auto tell = [&](std::string_view name, std::string_view help, auto of) {
     text.describe(name, "gauge", help);
+    std::map<std::pair<std::string_view, std::string_view>, double> sums;
     for (const GroupLag& lag : metrics.groups.lags) {
       text.value(name,
                  {{"consumergroup", lag.group},
                   {"topic", lag.partition.topic},
                   {"partition", lag.partition.partition}},
                  static_cast<double>(of(lag)));
+      sums[{lag.group.view(), lag.partition.topic.view()}] += static_cast<double>(of(lag));
+    }
+    const std::string sum_name = std::string(name) + "_sum";
+    text.describe(sum_name, "gauge", "The sum over the partitions of the topic.");
+    for (const auto& [key, sum] : sums) {
+      text.value(sum_name, {{"consumergroup", key.first}, {"topic", key.second}}, sum);
     }
   };
   tell("kafka_consumergroup_lag", "Records that the group has not read and that are still there.",
        [](const GroupLag& lag) { return lag.records; });
   tell("kafka_consumergroup_current_offset", "Committed offset.",
        [](const GroupLag& lag) { return lag.committed.value(); });
+  constexpr std::string_view kMembers = "kafka_consumergroup_members";
+  text.describe(kMembers, "gauge", "Members of the group.");
+  for (const auto& [group, members] : metrics.groups.members) {
+    text.value(kMembers, {{"consumergroup", group}}, static_cast<double>(members));
+  }
 }
 
 }  // namespace
 
 void add_kafka_exporter_metrics(MetricsText& text, const NodeMetrics& metrics) {
+  const broker::NodeSnapshot& node = metrics.node;
+  // Every node tells it, so that an alert keeps firing when the active controller dies too.
+  text.describe("kafka_brokers", "gauge", "Brokers of the cluster that are not fenced.");
+  if (node.brokers) text.value("kafka_brokers", {}, static_cast<double>(*node.brokers));
   text.describe("kafka_broker_info", "gauge", "This node: 1.");
-  text.value("kafka_broker_info", {{"id", metrics.node.node_id}}, 1);
+  text.value("kafka_broker_info", {{"id", node.node_id}, {"address", node.address}}, 1);
   exporter_topics(text, metrics);
   for (const PartitionMetric& metric : kPartitionMetrics)
-    exporter_partitions(text, metrics, metric);
+    exporter_partitions(text, metrics, metric.name, metric.help, metric.of);
+  exporter_partitions(
+      text, metrics, "kafka_topic_partition_leader", "Id of its leader.",
+      [&](const PartitionSnapshot&) { return static_cast<double>(node.node_id.value()); });
   exporter_groups(text, metrics);
 }
 

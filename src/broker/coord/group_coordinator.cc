@@ -274,6 +274,16 @@ std::vector<ListedOffset> GroupCoordinator::list_offsets(std::size_t count_max) 
   return coord::list_offsets(shard_->durable, count_max);
 }
 
+std::vector<GroupSize> GroupCoordinator::list_sizes(std::size_t count_max) const {
+  std::vector<GroupSize> sizes;
+  for (const auto& [id, entry] : shard_->durable.groups()) {
+    if (sizes.size() == count_max) break;
+    const GroupStatus status = status_of(*shard_, id);
+    if (status.exists) sizes.push_back({.group = id, .members = status.member_count()});
+  }
+  return sizes;
+}
+
 void GroupCoordinator::visit_offsets(const OffsetVisitor& visit) const {
   for (const auto& [group, entry] : shard_->durable.groups()) {
     for (const auto& [topic, partitions] : entry.topics) {

@@ -234,6 +234,11 @@ struct ListedOffset {
   base::Offset offset;
 };
 
+struct GroupSize {
+  base::GroupId group;
+  std::size_t members = 0;
+};
+
 // A committed offset. It points into the coordinator.
 struct VisitedOffset {
   const base::GroupId* group = nullptr;
@@ -366,6 +371,7 @@ class GroupCoordinator {
       const OffsetFetchRequestGroup& request) const;
   // Of all groups, `count_max` at most. Costs what it lists.
   [[nodiscard]] std::vector<ListedOffset> list_offsets(std::size_t count_max) const;
+  [[nodiscard]] std::vector<GroupSize> list_sizes(std::size_t count_max) const;
   // In the order of group, topic and partition.
   void visit_offsets(const OffsetVisitor& visit) const;
   [[nodiscard]] wire::ListGroupsResponse list_groups(const wire::ListGroupsRequest& request) const;

@@ -60,6 +60,11 @@ std::vector<coord::ListedOffset> GroupDriver::list_offsets(std::size_t count_max
   return core_->list_offsets(count_max);
 }
 
+std::vector<coord::GroupSize> GroupDriver::list_sizes(std::size_t count_max) const {
+  if (core_ == nullptr) return {};
+  return core_->list_sizes(count_max);
+}
+
 std::uint64_t GroupDriver::offset_count() const {
   return core_ == nullptr ? 0 : core_->offset_count();
 }

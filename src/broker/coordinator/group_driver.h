@@ -59,6 +59,7 @@ class GroupDriver final : public CoordinatorRuntime {
   // Committed offsets of its groups, `count_max` at most.
   [[nodiscard]] std::vector<coord::ListedOffset> list_offsets(std::size_t count_max) const;
   [[nodiscard]] std::uint64_t offset_count() const;
+  [[nodiscard]] std::vector<coord::GroupSize> list_sizes(std::size_t count_max) const;
   void topics_deleted(std::span<const coord::DeletedTopic> topics);
   // Nothing until the groups are loaded, or have failed to load.
   [[nodiscard]] std::optional<std::vector<coord::MovedOffsets>> misplaced(

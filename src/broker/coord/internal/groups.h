@@ -29,6 +29,12 @@ struct GroupStatus {
   const ConsumerGroup* shares = nullptr;     // of a share group
   const StreamsGroup* streams = nullptr;     // of a streams group
 
+  [[nodiscard]] std::size_t member_count() const {
+    if (streams != nullptr) return streams->members().size();
+    if (consumers != nullptr) return consumers->members().size();
+    if (shares != nullptr) return shares->members().size();
+    return live != nullptr ? live->members().size() : 0;
+  }
   // Without members.
   [[nodiscard]] bool is_empty() const {
     if (streams != nullptr) return streams->members().empty();
