@@ -8,7 +8,6 @@
 
 #include "apis/groups/streams_groups.h"
 #include "apis/handlers.h"
-#include "apis/response_sizes.h"
 #include "apis/share/share_members.h"
 #include "apis/share/share_offsets.h"
 #include "apis/share/share_state_calls.h"
@@ -144,17 +143,6 @@ using Apis = NodeTest;
 TEST_F(Apis, AreThoseWeMeanToAdvertise) {
   const Broker broker(node_.loops(), config());
   EXPECT_EQ(advertised(broker.apis()), kAdvertised);
-}
-
-TEST_F(Apis, EachSaysWhatItsResponseMayTake) {
-  const Broker broker(node_.loops(), config());
-  for (const Api& api : broker.apis().all()) {
-    Request request;
-    request.context.api_key = api.key;
-    request.context.api_version = api.max_version;
-    EXPECT_TRUE(estimate_of(broker.shard(0), request).has_value())
-        << wire::find_api(api.key)->name << " is missing in response_sizes.cc";
-  }
 }
 
 // A request with enough in it for an answer that has something in it. Most need nothing.

@@ -317,6 +317,8 @@ constexpr ApiMetric kApiMetrics[] = {
      [](const ApiStats& a) { return static_cast<double>(a.throttled); }},
     {"moldau_throttled_seconds_total", "Length of these pauses.",
      [](const ApiStats& a) { return seconds(a.throttle_time); }},
+    {"moldau_request_charged_bytes_total", "Memory that requests were charged before they ran.",
+     [](const ApiStats& a) { return static_cast<double>(a.charged_bytes); }},
 };
 
 void request_part(MetricsText& text, const broker::Admin& admin, const NodeSnapshot& node) {

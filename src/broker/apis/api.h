@@ -1,7 +1,7 @@
-// The APIs that a listener serves: one row per api key with the versions we advertise and the
-// function that serves it. What has no row is neither advertised nor answered. A handler is a
-// coroutine from a decoded request to a response; the glue around it (decode, header, encode) is
-// in serve.h. Handlers run on the loop of the connection.
+// The APIs that a listener serves: one row per api key with the versions we advertise, the
+// function that serves it and the memory that this takes. What has no row is neither advertised nor
+// answered. A handler is a coroutine from a decoded request to a response; the glue around it
+// (decode, header, encode) is in serve.h. Handlers run on the loop of the connection.
 #pragma once
 
 #include <algorithm>
@@ -75,6 +75,9 @@ class Serve {
   void* owner_ = nullptr;
 };
 
+// What the response takes of stored state, which the request does not name (response_sizes.h).
+using ResponseBytes = std::size_t (*)(ApiContext& shard, const Request& request);
+
 struct Api {
   wire::ApiKey key;
   std::int16_t min_version;
@@ -84,6 +87,11 @@ struct Api {
   // Later requests of the connection start before this one is answered; answers keep their order.
   bool pipelined = false;
   Routing routing = Routing::kUndecided;
+  // What the handler and the response take for each entry of the request's lists. Without a value
+  // it is kEntryBytes of api.cc. With 0 only the decoded size counts.
+  std::optional<std::size_t> entry_bytes = std::nullopt;
+  ResponseBytes response_bytes = nullptr;
+  bool awaits_nodes = false;  // while it holds response_bytes
 
   [[nodiscard]] const Serve& on(ListenerKind listener) const {
     return listener == ListenerKind::kBroker ? on_broker : on_controller;
@@ -121,9 +129,12 @@ inline constexpr std::size_t kDecodedBytesMin = std::size_t{64} << 10;
 [[nodiscard]] Answer refuse_unencodable(ApiContext& shard, const RequestContext& context,
                                         wire::WireError error);
 
-// Decodes the body; nothing, or the answer that refuses it when it is malformed. What it took
-// counts against the loop's budget like the frame, so that many connections cannot grow without
-// end. Bytes that are left over are ignored, as Kafka does.
+// Charges what serving the request takes, which `in` has decoded. Refuses one that cannot fit.
+[[nodiscard]] std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
+                                                   const wire::Reader& in);
+
+// Decodes and charges the body; nothing, or the answer that refuses it. Bytes that are left over
+// are ignored, as Kafka does.
 template <class RequestType>
 [[nodiscard]] std::optional<Answer> read_body(ApiContext& shard, const Request& request,
                                               RequestType& message) {
@@ -131,11 +142,7 @@ template <class RequestType>
   if (!decode(message, request.context.api_version, in)) {
     return refuse_malformed(shard, request.context, in);
   }
-  if (request.share != nullptr) {
-    request.share->add(in.decoded_bytes());
-    if (may_wait_for_others(request.context.api_key)) request.share->park();
-  }
-  return std::nullopt;
+  return charge_request(shard, request, in);
 }
 
 template <class Response>

@@ -59,7 +59,11 @@ std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind l
 }
 
 ResponseEstimate ApiContext::estimate_response(const Request& request) {
-  return estimate_of(*this, request).value_or(ResponseEstimate());
+  const RequestContext& context = request.context;
+  const Api* api = apis_->find(static_cast<std::int16_t>(context.api_key), context.listener->kind);
+  if (api == nullptr || api->response_bytes == nullptr) return {};
+  const std::size_t bytes = api->response_bytes(*this, request);
+  return {.bytes = bytes <= kUnchargedBytesMax ? 0 : bytes, .awaits_nodes = api->awaits_nodes};
 }
 
 [[clang::coro_wrapper]] rt::Task<Answer> ApiContext::serve_request(Request request) {

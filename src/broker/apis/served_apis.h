@@ -60,14 +60,32 @@ constexpr Api routed(Routing routing, Api api) {
   return api;
 }
 
+constexpr Api per_entry(std::size_t bytes, Api api) {
+  api.entry_bytes = bytes;
+  return api;
+}
+
+// The response holds what this node stores.
+constexpr Api listing(ResponseBytes bytes, Api api) {
+  api.response_bytes = bytes;
+  return api;
+}
+
+// The response holds what the handler asks of other nodes.
+constexpr Api gathering(ResponseBytes bytes, Api api) {
+  api.awaits_nodes = true;
+  return listing(bytes, api);
+}
+
 template <auto kHandle, class Types = HandlerTypes<decltype(kHandle)>>
 constexpr Api by_broker(typename Types::Owner* owner = nullptr) {
   return row<typename Types::Message>(serve<kHandle>(owner), {});
 }
 
+// Only nodes are served, and they cannot send their requests in parts.
 template <class Message>
 constexpr Api controller_only(Serve handler) {
-  return routed(Routing::kRefused, row<Message>({}, handler));
+  return per_entry(0, routed(Routing::kRefused, row<Message>({}, handler)));
 }
 
 }  // namespace moldau::broker

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "apis/may.h"
+#include "apis/response_sizes.h"
 #include "apis/security/residency_gate.h"
 #include "backup/job.h"
 #include "backup/older_rules.h"
@@ -271,7 +272,8 @@ rt::Task<wire::ReportTierResponse> report_tier(ApiContext* shard, RequestContext
 }
 
 void TierJobs::add_apis(broker::ApiTable& table) {
-  table.add(routed(broker::Routing::kNamedNode, broker::by_broker<&manage_tier>(this)));
+  table.add(gathering(&broker::sizes::of_topics,
+                      routed(broker::Routing::kNamedNode, broker::by_broker<&manage_tier>(this))));
   table.add(routed(broker::Routing::kEntry, broker::by_broker<&report_tier>()));
 }
 

@@ -8,6 +8,7 @@
 
 #include "apis/match_names.h"
 #include "apis/may.h"
+#include "apis/response_sizes.h"
 #include "apis/security/residency_gate.h"
 #include "base/hash.h"
 #include "base/result.h"
@@ -169,7 +170,11 @@ rt::Task<Report> handle_step_cut(broker::ApiContext* shard, broker::RequestConte
 }
 
 void NodeCuts::add_apis(broker::ApiTable& table) {
-  table.add(routed(broker::Routing::kEntry, broker::by_broker<&handle_take_cut>(this)));
+  const auto cut_bytes = [](broker::ApiContext& shard, const broker::Request& request) {
+    return broker::sizes::of_topics(shard, request) + broker::sizes::of_groups(shard, request);
+  };
+  table.add(gathering(cut_bytes,
+                      routed(broker::Routing::kEntry, broker::by_broker<&handle_take_cut>(this))));
   table.add(routed(broker::Routing::kEntry, broker::by_broker<&handle_step_cut>()));
 }
 

@@ -193,7 +193,8 @@ class KeyLookups final : public Feature {
   explicit KeyLookups(lookup::IndexLimits limits) : limits_(limits) {}
 
   void add_apis(ApiTable& table) override {
-    table.add(routed(Routing::kLeader, row<wire::LookUpKeysRequest>(&look_up_keys, {})));
+    table.add(listing(&sizes::of_records,
+                      routed(Routing::kLeader, row<wire::LookUpKeysRequest>(&look_up_keys, {}))));
   }
   std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
     return make_key_indexes(replicas, limits_);

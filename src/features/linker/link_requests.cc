@@ -9,6 +9,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/may.h"
+#include "apis/response_sizes.h"
 #include "apis/security/residency_gate.h"
 #include "linker/access_export.h"
 #include "linker/link_node.h"
@@ -216,14 +217,20 @@ rt::Task<wire::ReadSourceResponse> handle_read_source(linker::LinkNode* links, A
 }  // namespace
 
 void add_link_apis(ApiTable& table, linker::LinkNode* links) {
+  constexpr std::size_t kSourceReadBytes = std::size_t{4} << 20;  // one fetch from the source
   table.add(controller_only<wire::ChangeLinksRequest>(serve<&handle_change_links>()));
   table.add(routed(Routing::kEntry, by_broker<&manage_and_tell>(links)));
-  table.add(routed(Routing::kEntry, by_broker<&handle_describe_links>(links)));
+  table.add(gathering(&sizes::of_topics,
+                      routed(Routing::kEntry, by_broker<&handle_describe_links>(links))));
   table.add(routed(Routing::kEntry, by_broker<&handle_report_links>(links)));
-  table.add(routed(Routing::kEntry, by_broker<&admit_visit>(links)));
-  table.add(routed(Routing::kEntry, by_broker<&handle_export_users>(links)));
-  table.add(routed(Routing::kEntry, by_broker<&handle_read_source>(links)));
-  table.add(routed(Routing::kEntry, by_broker<&handle_describe_residency>(links)));
+  table.add(listing(&sizes::of_config_resources,
+                    routed(Routing::kEntry, by_broker<&admit_visit>(links))));
+  table.add(
+      listing(&sizes::of_users, routed(Routing::kEntry, by_broker<&handle_export_users>(links))));
+  table.add(gathering(&sizes::at_most<kSourceReadBytes>,
+                      routed(Routing::kEntry, by_broker<&handle_read_source>(links))));
+  table.add(listing(&sizes::of_topics,
+                    routed(Routing::kEntry, by_broker<&handle_describe_residency>(links))));
 }
 
 }  // namespace moldau::broker

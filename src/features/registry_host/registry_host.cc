@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "apis/response_sizes.h"
 #include "config/link_settings.h"
 #include "config/memory_budget.h"
 #include "controller_server/admin_changes.h"
@@ -102,12 +103,16 @@ class SchemaRegistry final : public Feature {
         known_(broker, routers_, bytes_max / 4) {}
 
   void add_apis(ApiTable& table) override {
-    table.add(
+    constexpr std::size_t kChangedSchemaBytes = std::size_t{2} << 20;  // a schema with its rules
+    table.add(gathering(
+        &sizes::at_most<metadata::kRegistryResponseBytesMax>,
         routed(Routing::kEntry,
-               by_broker<&serve_call<wire::ReadSchemasRequest, wire::ReadSchemasResponse>>(this)));
-    table.add(routed(
-        Routing::kEntry,
-        by_broker<&serve_call<wire::ChangeSchemasRequest, wire::ChangeSchemasResponse>>(this)));
+               by_broker<&serve_call<wire::ReadSchemasRequest, wire::ReadSchemasResponse>>(this))));
+    table.add(gathering(
+        &sizes::at_most<kChangedSchemaBytes>,
+        routed(Routing::kEntry,
+               by_broker<&serve_call<wire::ChangeSchemasRequest, wire::ChangeSchemasResponse>>(
+                   this))));
   }
   std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
     replicas.add_feature(make_produce_checks(known_, replicas.loop()));

@@ -58,6 +58,7 @@ class Allowance {
 // For what is too large for the budget of one loop.
 struct Overdraft {
   Allowance bytes;
+  Allowance served;  // what handlers make of requests
   std::atomic<std::size_t> waiting = 0;
 };
 

@@ -239,7 +239,8 @@ bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot)
 
 // The requests that hold the memory may be routed ones, which wait for relayed ones.
 bool ClientConnection::lacks_frame_room(const Slot& slot) const {
-  return frames_.budget().decoded_too_much() && !of_cluster_ && !slot.brief && !is_relayed();
+  return frames_.budget().serves_too_much(slot.share) && !of_cluster_ && !slot.brief &&
+         !is_relayed();
 }
 
 ResponseEstimate ClientConnection::estimate_response(const Request& request) const {
@@ -558,10 +559,12 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
                              : slot.answer.waiting;
   --running_;
   processor_->request_ended(may_wait_for_others(api.key));
+  ApiStats& stats = processor_->stats().of(api.key);
+  stats.charged_bytes += slot.share.charged_bytes() + slot.estimate.bytes;
   slot.share.release();
-  if (!slot.answer.errors.empty()) processor_->stats().of(api.key).errors += slot.answer.errors;
+  if (!slot.answer.errors.empty()) stats.errors += slot.answer.errors;
   if (slot.answer.throttle.count() > 0) {
-    processor_->stats().of(api.key).count_throttled(slot.answer.throttle);
+    stats.count_throttled(slot.answer.throttle);
     muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);
   }
   ResponseWeight weight(stream_ == nullptr);

@@ -65,20 +65,26 @@ void FrameBudget::Share::complete() {
   budget_->end_over(*this);
 }
 
-void FrameBudget::Share::add(std::size_t bytes) {
+void FrameBudget::Share::add(std::size_t decoded_bytes, std::size_t served_bytes) {
   ASSERT(complete_);
-  bytes_ += bytes;
-  budget_->used_ += bytes;
-  budget_->complete_bytes_ += bytes;
-  added_bytes_ += bytes;
-  budget_->added_bytes_ += bytes;
+  bytes_ += decoded_bytes;
+  budget_->used_ += decoded_bytes;
+  budget_->complete_bytes_ += decoded_bytes;
+  served_bytes_ += served_bytes;
+  budget_->served_like(*this) += served_bytes;
+}
+
+bool FrameBudget::Share::reserve(std::size_t served_bytes, std::size_t most) {
+  if (!budget_->is_tight() || served_bytes <= budget_->bytes_max_ || reserved_) return true;
+  reserved_ = budget_->overdraft_->served.try_take(served_bytes, most);
+  return static_cast<bool>(reserved_);
 }
 
 void FrameBudget::Share::park() {
   ASSERT(complete_);
   complete_ = false;
   budget_->complete_bytes_ -= bytes_;
-  budget_->added_bytes_ -= std::exchange(added_bytes_, 0);
+  budget_->served_like(*this) -= served_bytes_;
   parked_ = true;
   budget_->parked_bytes_ += bytes_;
   budget_->returned_.notify_all();
@@ -101,7 +107,9 @@ void FrameBudget::give_back(Share& share) {
   used_ -= share.bytes_;
   if (share.complete_) complete_bytes_ -= share.bytes_;
   if (std::exchange(share.parked_, false)) parked_bytes_ -= share.bytes_;
-  added_bytes_ -= std::exchange(share.added_bytes_, 0);
+  if (share.complete_) served_like(share) -= share.served_bytes_;
+  share.served_bytes_ = 0;
+  share.reserved_ = {};
   share.overdrawn_ = {};
   end_over(share);
   returned_.notify_all();

@@ -29,8 +29,8 @@ inline constexpr std::size_t kSmallFrameBytes = std::size_t{8} << 10;
 // A full fetch of 200,000 partitions fits.
 inline constexpr std::size_t kFollowerFrameBytes = std::size_t{8} << 20;
 
-// A handler keeps state and a part of the response for each entry of its request: about so many
-// times what the entry has decoded to.
+// A handler keeps state and a part of the response for each entry of its request: at least so
+// many times what the entry has decoded to.
 inline constexpr std::size_t kServedPerDecodedByte = 4;
 
 class FrameBudget {
@@ -58,11 +58,12 @@ class FrameBudget {
           small_bytes_(other.small_bytes_),
           bytes_(std::exchange(other.bytes_, 0)),
           frame_bytes_(other.frame_bytes_),
-          added_bytes_(std::exchange(other.added_bytes_, 0)),
+          served_bytes_(std::exchange(other.served_bytes_, 0)),
           complete_(std::exchange(other.complete_, false)),
           parked_(std::exchange(other.parked_, false)),
           over_(std::exchange(other.over_, false)),
-          overdrawn_(std::move(other.overdrawn_)) {}
+          overdrawn_(std::move(other.overdrawn_)),
+          reserved_(std::move(other.reserved_)) {}
     Share& operator=(Share&&) = delete;
     ~Share() { budget_->give_back(*this); }
 
@@ -77,11 +78,15 @@ class FrameBudget {
     void complete();
     // The request waits for what others do: nobody should wait for its bytes.
     void park();
-    // What a complete frame takes beside its bytes. Never waits, so the budget may be overdrawn:
-    // new frames wait then.
-    void add(std::size_t bytes);
-    // What a request may decode to. In a container, serving it takes no more than the
-    // overdraft.
+    // What a complete frame has decoded to, and what serving it takes in all. Never waits, so the
+    // budget may be overdrawn: new frames and requests wait then.
+    void add(std::size_t decoded_bytes, std::size_t served_bytes);
+    // In a container, requests that each take more than a loop's budget have `most` on all loops
+    // together. False when this is one of them, and the others have left too little.
+    [[nodiscard]] bool reserve(std::size_t served_bytes, std::size_t most);
+    [[nodiscard]] std::size_t charged_bytes() const { return bytes_ + served_bytes_; }
+    [[nodiscard]] bool is_of(const FrameBudget& budget) const { return budget_ == &budget; }
+    // What a request may decode to.
     [[nodiscard]] std::size_t added_bytes_max(std::size_t most) const {
       if (!budget_->is_tight()) return most;
       const std::size_t largest = std::max(budget_->overdraft_bytes_, budget_->bytes_max_);
@@ -104,11 +109,12 @@ class FrameBudget {
     std::size_t small_bytes_;
     std::size_t bytes_ = 0;
     std::size_t frame_bytes_ = 0;
-    std::size_t added_bytes_ = 0;  // until it parks
+    std::size_t served_bytes_ = 0;
     bool complete_ = false;
     bool parked_ = false;
     bool over_ = false;
     Allowance::Charge overdrawn_;
+    Allowance::Charge reserved_;
   };
 
   [[nodiscard]] std::size_t used() const { return used_; }
@@ -127,9 +133,11 @@ class FrameBudget {
 
   // The node is in a container. Only then can the next two be true.
   [[nodiscard]] bool is_tight() const { return overdraft_ != nullptr; }
-  // Serving what requests have decoded to takes more than the budget: no other should start.
-  [[nodiscard]] bool decoded_too_much() const {
-    return is_tight() && added_bytes_ * kServedPerDecodedByte > bytes_max_;
+  // Serving the running requests takes more than the budget: that of `next` should not start. A
+  // small one does not wait for large ones.
+  [[nodiscard]] bool serves_too_much(const Share& next) const {
+    const bool small = next.frame_bytes_ <= kSmallFrameBytes;
+    return is_tight() && served_of_small_ + (small ? 0 : served_of_large_) > bytes_max_;
   }
   // No other request should park, or nothing would be left for those that they wait for.
   [[nodiscard]] bool parked_too_much() const {
@@ -141,6 +149,9 @@ class FrameBudget {
  private:
   void give_back(Share& share);
   void end_over(Share& share);
+  [[nodiscard]] std::size_t& served_like(const Share& share) {
+    return share.frame_bytes_ <= kSmallFrameBytes ? served_of_small_ : served_of_large_;
+  }
 
   struct Line {
     explicit Line(rt::Loop& loop) : turn(loop, 1) {}
@@ -154,7 +165,9 @@ class FrameBudget {
   Overdraft* overdraft_;
   std::size_t overdraft_bytes_;
   std::size_t used_ = 0;
-  std::size_t added_bytes_ = 0;
+  // Of requests that run and have not parked.
+  std::size_t served_of_small_ = 0;
+  std::size_t served_of_large_ = 0;
   std::size_t parked_bytes_ = 0;
   std::size_t complete_bytes_ = 0;  // of requests that are being served
   std::size_t waiting_ = 0;         // calls of take()

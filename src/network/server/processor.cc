@@ -25,9 +25,20 @@ std::size_t overdraft_bytes_of(const config::BrokerConfig& config) {
       config::limit_for(config.layers, config::MemoryUse::kLargeRequest, largest));
 }
 
+// The share of the metadata, in which a partition counts more than as an entry of a request. So a
+// request may name all that the cluster can hold.
+std::size_t served_bytes_of(const config::BrokerConfig& config) {
+  constexpr std::int64_t kServedBytesMax = std::int64_t{2} << 30;
+  const auto memory = config::memory_limit(config.layers);
+  const std::int64_t share = memory ? std::min(*memory / 8, kServedBytesMax) : kServedBytesMax;
+  return static_cast<std::size_t>(std::max<std::int64_t>(
+      {share, config.network.request_bytes_max, config.network.queued_request_bytes_max}));
+}
+
 NetworkLimits limits_of(const config::BrokerConfig& config, std::size_t loops) {
   NetworkLimits limits;
   limits.request_bytes_max = static_cast<std::size_t>(config.network.request_bytes_max);
+  limits.served_bytes_max = served_bytes_of(config);
   const std::int64_t queued = config.network.queued_request_bytes_max;
   limits.frame_bytes_max =
       queued > 0 ? static_cast<std::size_t>(queued) / loops + 1

@@ -35,6 +35,7 @@ class Logins;
 
 struct NetworkLimits {
   std::size_t request_bytes_max = 0;  // socket.request.max.bytes
+  std::size_t served_bytes_max = 0;   // what a handler may make of one request
   std::size_t frame_bytes_max = 0;    // all request frames of the loop
   std::size_t answer_bytes_max = 0;   // all answers of the loop that peers have not taken
   std::size_t parked_max = 0;         // requests of the loop that may wait for what others do

@@ -77,7 +77,8 @@ struct ApiStats {
   std::uint64_t slow = 0;       // longer than moldau.slow.request.ms
   std::uint64_t throttled = 0;  // after which the connection had to pause, and for how long
   base::Duration throttle_time{0};
-  wire::ErrorCounts errors;  // in answers: several in one that is about several partitions
+  std::uint64_t charged_bytes = 0;  // before their handlers ran
+  wire::ErrorCounts errors;         // in answers: several in one that is about several partitions
   RequestTimes total;
   std::array<RequestTimes, kPhases> phases;
 
@@ -118,6 +119,7 @@ class RequestStats {
       to.slow += from.slow;
       to.throttled += from.throttled;
       to.throttle_time += from.throttle_time;
+      to.charged_bytes += from.charged_bytes;
       to.errors += from.errors;
       to.total.merge(from.total);
       for (std::size_t i = 0; i < kPhases; ++i) to.phases[i].merge(from.phases[i]);

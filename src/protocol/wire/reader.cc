@@ -120,6 +120,7 @@ std::optional<std::string_view> Reader::string(bool flexible, bool nullable) {
   }
   const auto size = length(claimed, nullable);
   if (!size || !charge(*size)) return std::nullopt;
+  enclosing_bytes_ += *size;
   return text(*size);
 }
 

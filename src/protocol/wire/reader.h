@@ -100,6 +100,18 @@ class Reader {
   // What was taken from the budget so far.
   [[nodiscard]] std::size_t decoded_bytes() const { return decoded_bytes_max_ - budget_; }
 
+  // The entries of all lists so far. The strings that enclose an entry, such as the names of a
+  // partition's topic and group, count once for each entry as its inherited bytes.
+  [[nodiscard]] std::size_t entries() const { return entries_; }
+  [[nodiscard]] std::size_t inherited_bytes() const { return inherited_bytes_; }
+  // Returns the argument for end_entry().
+  [[nodiscard]] std::size_t begin_entries(std::size_t count) {
+    entries_ += count;
+    inherited_bytes_ += count * enclosing_bytes_;
+    return enclosing_bytes_;
+  }
+  void end_entry(std::size_t enclosing_bytes) { enclosing_bytes_ = enclosing_bytes; }
+
   // Tagged fields of a flexible struct: tag_count(), then for each begin_tag(), the field,
   // end_tag() or unknown_tag().
   [[nodiscard]] std::uint32_t tag_count();
@@ -120,6 +132,9 @@ class Reader {
   const std::byte* end_;
   std::size_t budget_;
   std::size_t decoded_bytes_max_;
+  std::size_t entries_ = 0;
+  std::size_t inherited_bytes_ = 0;
+  std::size_t enclosing_bytes_ = 0;
   std::optional<WireError> error_;
   std::size_t error_position_ = 0;
 };

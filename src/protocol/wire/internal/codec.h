@@ -221,6 +221,8 @@ bool get_elements(Reader& in, std::vector<T>& values, bool flexible, bool nullab
   const auto count = in.array(flexible, nullable);
   if (!count) return false;
   values.clear();  // a tagged array may come twice: the last one counts, as in Kafka
+  // A list of single bytes names nothing.
+  const std::size_t enclosing = in.begin_entries(sizeof(T) > 1 ? *count : 0);
   for (std::size_t i = 0; i < *count && in.ok(); ++i) {
     if (i == values.size()) {
       const std::size_t ahead = std::min(*count, std::max(2 * i, kElementsPreallocatedMax));
@@ -228,6 +230,7 @@ bool get_elements(Reader& in, std::vector<T>& values, bool flexible, bool nullab
       values.resize(ahead);
     }
     get_one(values[i]);
+    in.end_entry(enclosing);
   }
   return true;
 }
