@@ -17,6 +17,7 @@
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
 #include "node/storage_options.h"
+#include "node/topic_rules.h"
 #include "peers/fresh_names.h"
 #include "quorum/open_quorum.h"
 #include "rt/call.h"
@@ -270,9 +271,9 @@ rt::Task<StartResult<void>> Broker::make_controller(bool registered_before) {
     for (const metadata::Record& record : *bootstrap) stored.replay(record);
   }
   logins_.set_users_at_start(std::move(stored.users), stored.end);
-  controller_ = std::make_unique<ControllerDriver>(loop0(), *raft_,
-                                                   controller::settings_of(config_, cluster_id_),
-                                                   std::move(*bootstrap), large_decisions_);
+  controller_ = std::make_unique<ControllerDriver>(
+      loop0(), *raft_, controller::settings_of(config_, cluster_id_, built_in_topic_rules()),
+      std::move(*bootstrap), large_decisions_);
   co_return {};
 }
 

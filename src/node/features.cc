@@ -8,12 +8,19 @@
 #include "fork/forks.h"
 #include "key_lookup/key_lookup.h"
 #include "linker/link_node.h"
+#include "links/topic_rules.h"
 #include "node/broker.h"
+#include "node/topic_rules.h"
+#include "registry/schemas_guard.h"
 #include "registry_host/registry_host.h"
 #include "share_leader/share_leader.h"
 #include "tier_host/tier_host.h"
 
 namespace moldau::broker {
+
+std::vector<metadata::TopicRule> built_in_topic_rules() {
+  return {&links::check_link_keys, &links::check_merge_kind, &registry::check_schemas_topic};
+}
 
 void Broker::add_built_in_features() {
   std::unique_ptr<cuts::Cuts> cuts = cuts::make_cuts(*this);

@@ -11,6 +11,7 @@
 #include "apis/security/allowed_operations.h"
 #include "controller/topic_name.h"
 #include "metadata/replica_status.h"
+#include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 
@@ -28,10 +29,6 @@ std::int32_t cluster_operations(const ApiContext& shard, const RequestContext& c
   return describes ? allowed_operations(shard, context, ResourceType::kCluster, kClusterResource,
                                         kClusterOperations)
                    : 0;
-}
-
-bool is_shown_as_internal(std::string_view name) {
-  return is_internal_topic(name) || name == kAuditTopic;
 }
 
 bool is_online(const metadata::Image& image, base::BrokerId id) {
@@ -139,7 +136,7 @@ class MetadataAnswer {
       entry.error_code = wire::ErrorCode::kTopicAuthorizationFailed;
       return;
     }
-    entry.is_internal = is_shown_as_internal(name.view());
+    entry.is_internal = metadata::is_clusters_own(name.view());
     set_operations(entry, name.view());
     if (controller::topic_name_problem(name.view())) {
       entry.error_code = wire::ErrorCode::kInvalidTopicException;
@@ -166,7 +163,7 @@ class MetadataAnswer {
     auto& entry = response_.topics.emplace_back();
     entry.name = topic.name;
     entry.topic_id = topic.id;
-    entry.is_internal = is_shown_as_internal(topic.name.view());
+    entry.is_internal = metadata::is_clusters_own(topic.name.view());
     entry.partitions.reserve(topic.partitions.size());
     for (const auto& [index, partition] : topic.partitions) {
       auto& described = entry.partitions.emplace_back();
@@ -261,7 +258,7 @@ std::set<base::TopicName> creatable(const ApiContext& shard, const RequestContex
         authorizer.authorize(context, Operation::kCreate, ResourceType::kTopic, name.view());
     if (!may_create) {
       failed.emplace(name, wire::ErrorCode::kTopicAuthorizationFailed);
-    } else if (is_shown_as_internal(name.view())) {
+    } else if (metadata::is_clusters_own(name.view())) {
       failed.emplace(name, wire::ErrorCode::kUnknownTopicOrPartition);
     } else {
       names.insert(name);
@@ -369,7 +366,7 @@ rt::Task<wire::DescribeTopicPartitionsResponse> handle_describe_topic_partitions
     }
     DescribedTopic& entry = response.topics.emplace_back();
     entry.name = name;
-    entry.is_internal = is_shown_as_internal(name.view());
+    entry.is_internal = metadata::is_clusters_own(name.view());
     const bool allowed = shard.authorizer().authorize(context, Operation::kDescribe,
                                                       ResourceType::kTopic, name.view());
     const metadata::Topic* topic = image->topic(name.view());

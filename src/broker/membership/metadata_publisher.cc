@@ -5,12 +5,11 @@
 #include <utility>
 
 #include "config/guards.h"
-#include "config/own_topics.h"
 #include "config/providers.h"
 #include "config/stored_checks.h"
 #include "coordinator/group_host.h"
 #include "metadata/kafka_tier.h"
-#include "metadata/schemas_topic.h"
+#include "metadata/reserved_topics.h"
 #include "metadata/snapshot.h"
 #include "replication/replica_manager.h"
 #include "replication/route.h"
@@ -180,20 +179,16 @@ std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
   }
   const ImagePtr current = image();
   const auto& values = current->configs(metadata::ResourceType::kTopic, topic.name.view());
-  const config::OwnTopic* own = config::find_own_topic(topic.name.view());
-  const bool of_registry = metadata::is_registrys_topic(*current, topic.name.view());
-  if (values.empty() && own == nullptr && !of_registry) return defaults_;
+  const metadata::ReservedTopic* reserved = metadata::find_reserved(*current, topic.name.view());
+  if (values.empty() && reserved == nullptr) return defaults_;
   config::TopicConfig resolved = config::resolve_topic(layers_, {values.begin(), values.end()});
   const auto cleanup = [&resolved] {
     return std::tuple(resolved.cleanup_compact, resolved.cleanup_delete, resolved.retention_time,
                       resolved.retention_bytes);
   };
   const auto asked = cleanup();
-  if (own != nullptr) resolved = config::within_bounds(own->records, std::move(resolved));
-  // The registry does not serve a topic that has a wrong policy of its own, and says why.
-  if (of_registry && !values.contains("cleanup.policy") && resolved.cleanup_delete) {
-    resolved.cleanup_compact = true;
-    resolved.cleanup_delete = false;
+  if (reserved != nullptr) {
+    resolved = metadata::within_bounds(*reserved, values, std::move(resolved));
   }
   if (cleanup() != asked) {
     LOG_WARN(loop_->log(), "metadata",

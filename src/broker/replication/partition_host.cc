@@ -6,7 +6,6 @@
 
 #include "base/backoff.h"
 #include "metadata/deletion_debts.h"
-#include "metadata/schemas_topic.h"
 #include "metadata/withdrawn_directory.h"
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
@@ -115,7 +114,6 @@ bool PartitionHost::may_rest(const metadata::Topic& topic, base::PartitionIndex 
   const ReplicationServices& broker = replicas_->node();
   if (broker.config().log.dirs.size() > 1 || registration.replicas.size() > 1) return false;
   if (is_internal_topic(topic.name.view())) return false;
-  if (replicas_->tier_enabled() && topic.name.view() == metadata::kSchemasTopic) return false;
   // Its leader has to empty the store, also after the loss of its disk.
   if (replicas_->tier_enabled() && metadata::may_have_objects(*replicas_->image(), topic))
     return false;

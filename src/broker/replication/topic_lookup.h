@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "base/ids.h"
-#include "config/own_topics.h"
 #include "metadata/image.h"
+#include "metadata/reserved_topics.h"
 #include "wire/error_code.h"
 
 namespace moldau::broker {
@@ -18,11 +18,7 @@ inline constexpr std::string_view kTransactionsTopic = "__transaction_state";
 // Where share groups keep what became of each record.
 inline constexpr std::string_view kShareStateTopic = "__share_group_state";
 
-// Topics that Kafka keeps for itself: clients may read but not write them.
-[[nodiscard]] inline bool is_internal_topic(std::string_view name) {
-  const config::OwnTopic* own = config::find_own_topic(name);
-  return own != nullptr && own->has_coordinators();
-}
+using metadata::is_internal_topic;
 
 struct FoundTopic {
   const metadata::Topic* topic = nullptr;

@@ -7,6 +7,7 @@
 #include "backup/backup_file.h"
 #include "backup/tiered.h"
 #include "controller_server/admin_changes.h"
+#include "metadata/reserved_topics.h"
 #include "rt/sleep.h"
 #include "wire/reader.h"
 
@@ -136,7 +137,7 @@ wire::ManageTierResponse::Backup summary_of(const wire::TierBackup& backup, std:
       .age_ms = base::Milliseconds64(
           std::max<std::int64_t>(now.value() - std::max<std::int64_t>(backup.time.value(), 0), 0))};
   for (const auto& topic : backup.topics) {
-    if (is_clusters_own(topic.name.view())) continue;
+    if (metadata::is_internal_topic(topic.name.view())) continue;
     ++summary.topics;
     if (topic.tiered) ++summary.tiered_topics;
   }

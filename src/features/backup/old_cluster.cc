@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "metadata/deletion_debts.h"
+#include "metadata/reserved_topics.h"
 #include "metadata/schemas_topic.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
@@ -133,7 +134,7 @@ rt::Task<Outcome<bool>> OldClusterReader::choose_backup() {
 rt::Task<Outcome<void>> OldClusterReader::find_candidates() {
   std::map<base::TopicId, Candidate> found;
   for (const auto& topic : backup_.topics) {
-    if (is_clusters_own(topic.name.view()) || !job_->is_about(topic.name)) continue;
+    if (metadata::is_internal_topic(topic.name.view()) || !job_->is_about(topic.name)) continue;
     found[topic.topic_id].stored.topic = {
         .id = topic.topic_id,
         .name = topic.name,

@@ -6,9 +6,9 @@
 #include "backup/restore.h"
 #include "backup/tiered.h"
 #include "base/result.h"
-#include "config/audit_topic.h"
 #include "config/link_settings.h"
 #include "config/tier_settings.h"
+#include "metadata/reserved_topics.h"
 #include "wire/incremental_alter_configs_request.h"
 #include "wire/incremental_alter_configs_response.h"
 #include "wire/link_commands.h"
@@ -64,7 +64,7 @@ std::string resource_text(const Resource& resource) {
 // Those of an earlier run count too: that run has set the settings before it created them.
 bool has_own_topics(const metadata::Image& image) {
   for (const auto& [name, id] : image.topic_names()) {
-    if (!is_clusters_own(name) && name != config::kAuditTopic) return true;
+    if (!metadata::is_clusters_own(name)) return true;
   }
   return false;
 }

@@ -14,9 +14,11 @@
 #include "backup/take_over.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "metadata/reserved_topics.h"
 #include "metadata/schemas_topic.h"
 #include "replication/topic_lookup.h"
 #include "tier/names.h"
+#include "tiering/tier.h"
 
 namespace moldau::backup {
 namespace {
@@ -45,7 +47,7 @@ void tell_partitions(Job& job, const Goals& goals) {
 void tell_untiered(Job& job) {
   const broker::ImagePtr image = job.node()->image();
   for (const auto& [name, id] : image->topic_names()) {
-    if (is_clusters_own(name) || !job.is_about(image->topic(id)->name) ||
+    if (metadata::is_internal_topic(name) || !job.is_about(image->topic(id)->name) ||
         is_tiered(job.node()->publisher().layers(), name,
                   image->configs(metadata::ResourceType::kTopic, name))) {
       continue;

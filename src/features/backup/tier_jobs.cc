@@ -13,8 +13,8 @@
 #include "backup/older_rules.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
-#include "config/audit_topic.h"
 #include "controller/topic_name.h"
+#include "metadata/reserved_topics.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
 
@@ -52,7 +52,7 @@ std::optional<Refusal> check_fork(const ApiContext& shard, const RequestContext&
   std::string rule = broker::ResidencyGate(shard, context, *image).refusal(source->name.view());
   if (!rule.empty()) return Refusal(wire::ErrorCode::kPolicyViolation, std::move(rule));
   bool valid = !controller::topic_name_problem(fork.name.view()) &&
-               !is_clusters_own(fork.name.view()) && fork.name.view() != config::kAuditTopic &&
+               !metadata::is_clusters_own(fork.name.view()) &&
                fork.starts.size() == fork.ends.size() &&
                fork.ends.size() <= source->partitions.size();
   for (std::size_t i = 0; valid && i < fork.ends.size(); ++i) {

@@ -76,8 +76,6 @@ bool has_tiered_topic(const metadata::Image& image, const config::Layers& layers
   return false;
 }
 
-bool is_clusters_own(std::string_view topic) { return broker::is_internal_topic(topic); }
-
 bool tier_is_on(const broker::BrokerServices& node) {
   return node.shard(0).replicas().tier() != nullptr;
 }

@@ -18,8 +18,6 @@ namespace moldau::backup {
 [[nodiscard]] bool is_tiered(const config::Layers& layers, std::string_view topic,
                              const config::Values& settings);
 [[nodiscard]] bool has_tiered_topic(const metadata::Image& image, const config::Layers& layers);
-// A topic of coordinators. A restore brings back what it holds, or nothing, but never the topic.
-[[nodiscard]] bool is_clusters_own(std::string_view topic);
 
 [[nodiscard]] bool tier_is_on(const broker::BrokerServices& node);
 // The others only while it is on.

@@ -13,6 +13,7 @@
 #include "controller/topic_name.h"
 #include "fork/fork_stagings.h"
 #include "fork/staged_logs.h"
+#include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "security/fork_ticket.h"
@@ -165,7 +166,7 @@ wire::ErrorCode check_staging(const ApiContext& shard, const RequestContext& con
     return kTopicAuthorizationFailed;
   }
   if (controller::topic_name_problem(request.name.view()) ||
-      is_internal_topic(request.name.view()) || request.name.view() == kAuditTopic) {
+      metadata::is_clusters_own(request.name.view())) {
     return kInvalidTopicException;
   }
   // Who may not read the source from where it is may not have a copy whose rule it could lift.

@@ -1,1 +1,1 @@
-add_module(registry DEPS base security metadata serde)
+add_module(registry DEPS base config wire security metadata serde)

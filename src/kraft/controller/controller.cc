@@ -35,7 +35,8 @@ bool sets_unclean_election(const metadata::Record& record) {
 
 }  // namespace
 
-Settings settings_of(const config::BrokerConfig& config, std::string cluster_id) {
+Settings settings_of(const config::BrokerConfig& config, std::string cluster_id,
+                     std::vector<metadata::TopicRule> topic_rules) {
   Settings settings{
       .node_id = config.node_id,
       .combined = config.combined(),
@@ -50,6 +51,7 @@ Settings settings_of(const config::BrokerConfig& config, std::string cluster_id)
   settings.acls_max = config.access.acls_max;
   settings.tokens = config.tokens;
   settings.audit = config.access.audit;
+  settings.topic_rules = std::move(topic_rules);
   for (const auto& voter : config.quorum.voters) settings.voters.push_back(voter.id);
   return settings;
 }

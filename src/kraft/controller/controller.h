@@ -38,6 +38,7 @@
 #include "controller/sessions.h"
 #include "metadata/image.h"
 #include "metadata/record.h"
+#include "metadata/topic_rule.h"
 #include "security/mutation_quota.h"
 #include "wire/allocate_producer_ids_request.h"
 #include "wire/allocate_producer_ids_response.h"
@@ -115,8 +116,10 @@ struct Settings {
   std::int32_t acls_max = 100'000;
   config::TokenSettings tokens = {};
   bool audit = false;
+  std::vector<metadata::TopicRule> topic_rules = {};  // of the features
 };
-[[nodiscard]] Settings settings_of(const config::BrokerConfig& config, std::string cluster_id);
+[[nodiscard]] Settings settings_of(const config::BrokerConfig& config, std::string cluster_id,
+                                   std::vector<metadata::TopicRule> topic_rules);
 
 struct Context {
   base::Instant now;

@@ -52,8 +52,8 @@ TopicConfig within_bounds(OwnRecords records, TopicConfig topic) {
   return topic;
 }
 
-void add_needed_settings(const OwnTopic& topic, Values& values) {
-  values.merge(needed_settings(topic.records));
+void add_needed_settings(OwnRecords records, Values& values) {
+  values.merge(needed_settings(records));
 }
 
 std::expected<void, std::string> check_own_topic(const OwnTopic& topic, const Values& next,

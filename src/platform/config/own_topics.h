@@ -1,10 +1,8 @@
-// The topics that the cluster keeps for itself, and the settings that would empty them. The
-// controller refuses such a setting. Brokers pass over one that a topic has stored or inherits.
-// Pure; any loop.
+// The settings that would empty a topic that the cluster keeps for itself. The controller refuses
+// such a setting. Brokers pass over one that a topic has stored or inherits. The topics are listed
+// in metadata/reserved_topics.h. Pure; any loop.
 #pragma once
 
-#include <algorithm>
-#include <array>
 #include <cstdint>
 #include <expected>
 #include <string>
@@ -26,32 +24,14 @@ struct OwnTopic {
   std::string_view name;
   OwnRecords records;
   std::string_view content;  // for messages
-
-  // Its coordinators find their state by the number of its partitions.
-  [[nodiscard]] constexpr bool has_coordinators() const {
-    return records != OwnRecords::kAuditTrail;
-  }
 };
-
-inline constexpr std::array kOwnTopics{
-    OwnTopic{"__consumer_offsets", OwnRecords::kCompacted, "groups and committed offsets"},
-    OwnTopic{"__transaction_state", OwnRecords::kCompacted, "the state of transactions"},
-    OwnTopic{"__share_group_state", OwnRecords::kPruned, "the state of share groups"},
-    OwnTopic{kAuditTopic, OwnRecords::kAuditTrail, "the audit trail"},
-};
-
-// Null for a topic of the users.
-[[nodiscard]] constexpr const OwnTopic* find_own_topic(std::string_view name) {
-  const auto* found = std::ranges::find(kOwnTopics, name, &OwnTopic::name);
-  return found == kOwnTopics.end() ? nullptr : found;
-}
 
 // The settings that a broker goes by.
 [[nodiscard]] TopicConfig within_bounds(OwnRecords records, TopicConfig topic);
 
 // Adds what a new topic must not inherit from brokers: those of Kafka and of older releases have no
 // bounds.
-void add_needed_settings(const OwnTopic& topic, Values& values);
+void add_needed_settings(OwnRecords records, Values& values);
 
 // Only what differs from `before` is checked, so an older release's setting blocks no other change.
 [[nodiscard]] std::expected<void, std::string> check_own_topic(const OwnTopic& topic,

@@ -11,32 +11,32 @@ TEST(OwnTopics, RefuseOnlyChangesThatCouldEmptyThem) {
   const Values compact{{"cleanup.policy", "compact"}};
   const Values harmful{{"cleanup.policy", "delete"}, {"retention.ms", "5"}};
   const Values endless{{"cleanup.policy", "delete"}, {"retention.ms", "-1"}};
+  using enum OwnRecords;
   struct Case {
-    std::string_view topic;
+    OwnRecords records;
     Values before;
     Values next;
     bool allowed = false;
   };
   const std::vector<Case> cases{
-      {"__consumer_offsets", compact, harmful, false},
-      {"__consumer_offsets", compact, {{"cleanup.policy", "compact,delete"}}, false},
-      {"__consumer_offsets", compact, {}, false},
-      {"__consumer_offsets", compact, {{"cleanup.policy", ""}}, true},
-      {"__consumer_offsets", compact, {{"cleanup.policy", "compact"}, {"retention.ms", "5"}}, true},
-      {"__consumer_offsets", {}, {{"remote.storage.enable", "true"}}, false},
-      {"__consumer_offsets", {}, {{"segment.bytes", "2000000"}}, true},
-      {"__consumer_offsets", harmful, {{"cleanup.policy", "delete"}, {"segment.ms", "9"}}, true},
-      {"__consumer_offsets", harmful, compact, true},
-      {"__transaction_state", compact, harmful, false},
-      {"__share_group_state", endless, harmful, false},
-      {"__share_group_state", endless, {{"cleanup.policy", "delete"}}, false},
-      {"__share_group_state", {}, compact, false},
-      {"__share_group_state", {}, {{"retention.bytes", "1000000"}}, false},
-      {"__share_group_state", harmful, endless, true},
-      {kAuditTopic, {}, {{"retention.ms", "5"}}, false},
+      {kCompacted, compact, harmful, false},
+      {kCompacted, compact, {{"cleanup.policy", "compact,delete"}}, false},
+      {kCompacted, compact, {}, false},
+      {kCompacted, compact, {{"cleanup.policy", ""}}, true},
+      {kCompacted, compact, {{"cleanup.policy", "compact"}, {"retention.ms", "5"}}, true},
+      {kCompacted, {}, {{"remote.storage.enable", "true"}}, false},
+      {kCompacted, {}, {{"segment.bytes", "2000000"}}, true},
+      {kCompacted, harmful, {{"cleanup.policy", "delete"}, {"segment.ms", "9"}}, true},
+      {kCompacted, harmful, compact, true},
+      {kPruned, endless, harmful, false},
+      {kPruned, endless, {{"cleanup.policy", "delete"}}, false},
+      {kPruned, {}, compact, false},
+      {kPruned, {}, {{"retention.bytes", "1000000"}}, false},
+      {kPruned, harmful, endless, true},
+      {kAuditTrail, {}, {{"retention.ms", "5"}}, false},
   };
   for (const Case& one : cases) {
-    const auto checked = check_own_topic(*find_own_topic(one.topic), one.next, one.before);
+    const auto checked = check_own_topic({"t", one.records, ""}, one.next, one.before);
     EXPECT_EQ(checked.has_value(), one.allowed) << &one - cases.data();
   }
 }

@@ -4,7 +4,7 @@
 
 #include "base/number_text.h"
 #include "metadata/kafka_tier.h"
-#include "metadata/schemas_topic.h"
+#include "metadata/reserved_topics.h"
 
 namespace moldau::metadata {
 namespace {
@@ -53,7 +53,7 @@ std::optional<std::int64_t> tier_switches(const Image& image, const base::TopicI
 
 bool may_have_objects(const Image& image, const Topic& topic) {
   const ConfigValues& settings = image.configs(ResourceType::kTopic, topic.name.view());
-  return topic.name.view() == kSchemasTopic || settings.contains(kRemoteStorageKey) ||
+  return is_tiered_unasked(topic.name.view()) || settings.contains(kRemoteStorageKey) ||
          settings.contains("remote.log.delete.on.disable") ||
          tier_switches(image, topic.id).has_value();
 }

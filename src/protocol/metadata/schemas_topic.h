@@ -23,9 +23,4 @@ inline constexpr std::size_t kRegistryResponseBytesMax = std::size_t{8} << 20;
   return false;
 }
 
-// Whether only our registry may change this topic.
-[[nodiscard]] inline bool is_registrys_topic(const Image& image, std::string_view name) {
-  return name == kSchemasTopic && registry_is_on(image);
-}
-
 }  // namespace moldau::metadata

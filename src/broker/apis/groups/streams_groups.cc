@@ -12,8 +12,8 @@
 #include "apis/auto_create.h"
 #include "apis/broker_services.h"
 #include "base/utf8.h"
-#include "config/audit_topic.h"
 #include "controller/topic_name.h"
+#include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
 
 namespace moldau::broker {
@@ -111,8 +111,8 @@ rt::Task<std::string> create_internal_topics(ApiContext* shard, RequestContext c
   const bool may_create_all = shard->authorizer().allows(context, Operation::kCreate,
                                                          ResourceType::kCluster, kClusterResource);
   const auto denied = names_of_chosen(names, ", ", [&](const base::TopicName& name) {
-    // The audit trail needs its own settings.
-    return name.view() == config::kAuditTopic ||
+    // The cluster creates its own topics, with the settings that they need.
+    return metadata::is_clusters_own(name.view()) ||
            (!may_create_all && !may(*shard, context, Operation::kCreate, name));
   });
   if (denied) co_return "; Unauthorized to CREATE on topics " + *denied + ".";

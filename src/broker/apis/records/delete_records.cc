@@ -9,7 +9,7 @@
 #include "apis/may.h"
 #include "apis/on_partition.h"
 #include "controller_server/admin_changes.h"
-#include "metadata/schemas_topic.h"
+#include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 
@@ -107,15 +107,15 @@ rt::Task<wire::DeleteRecordsResponse> handle_delete_records(ApiContext& shard,
     answered.name = name;
     const bool allowed = may(shard, context, Operation::kDelete, name);
     const FoundTopic found = find_topic(*image, name, {}, false);
+    const auto reserved =
+        metadata::check_reserved(*image, name.view(), {metadata::TopicUse::Kind::kTrim});
     for (const auto& [index, offset] : partitions) {
       const auto located = locate(shard, found.topic, found.error, index);
       wire::ErrorCode error = located ? wire::ErrorCode::kNone : located.error();
       if (!allowed) {
         error = wire::ErrorCode::kTopicAuthorizationFailed;
-      } else if (error != wire::ErrorCode::kUnknownTopicOrPartition &&
-                 (is_internal_topic(name.view()) || name.view() == kAuditTopic ||
-                  metadata::is_registrys_topic(*image, name.view()))) {
-        error = wire::ErrorCode::kInvalidTopicException;
+      } else if (reserved && error != wire::ErrorCode::kUnknownTopicOrPartition) {
+        error = reserved->code;
       }
       answered.partitions.push_back(deleted_none(index, error));
       if (error != wire::ErrorCode::kNone) continue;

@@ -15,7 +15,7 @@
 #include "apis/transactions/must_abort.h"
 #include "apis/transactions/txn_verifier.h"
 #include "base/endian.h"
-#include "metadata/schemas_topic.h"
+#include "metadata/reserved_topics.h"
 #include "record/batch.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
@@ -34,8 +34,6 @@ constexpr std::int16_t kRecordErrorsVersion = 8;
 constexpr std::int16_t kProduceAbortableVersion = 11;
 // From here on a transactional batch adds its partition to the transaction (KIP-890).
 constexpr std::int16_t kProduceAddsVersion = 12;
-// The one client that may write to internal topics.
-constexpr std::string_view kAdminClientId = "__admin_client";
 
 struct ProduceItem {
   std::size_t position = 0;  // of the partition in the request, counted over all topics
@@ -305,12 +303,10 @@ ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& contex
 ProduceOutcome check_request(const metadata::Image& image, const RequestContext& context,
                              const wire::ProduceRequest& request, std::string_view name) {
   ProduceOutcome outcome;
-  if (name == kAuditTopic || (is_internal_topic(name) && context.client_id != kAdminClientId)) {
-    outcome.error = wire::ErrorCode::kInvalidTopicException;
-    outcome.message = "The topic " + std::string(name) + " is internal: clients may not write it.";
-  } else if (metadata::is_registrys_topic(image, name)) {
-    outcome.error = wire::ErrorCode::kInvalidTopicException;
-    outcome.message = "Only the cluster's schema registry writes _schemas: use its REST API.";
+  if (auto error = metadata::check_reserved(
+          image, name, {metadata::TopicUse::Kind::kWrite, context.client_id})) {
+    outcome.error = error->code;
+    outcome.message = std::move(error->message);
   } else if (request.acks < -1 || request.acks > 1) {
     outcome.error = wire::ErrorCode::kInvalidRequiredAcks;
   }

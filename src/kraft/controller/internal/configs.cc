@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "config/link_settings.h"
-#include "config/own_topics.h"
 #include "config/providers.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
@@ -14,8 +13,9 @@
 #include "controller/internal/decisions.h"
 #include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
-#include "controller/internal/schemas_guard.h"
+#include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
+#include "metadata/reserved_topics.h"
 
 namespace moldau::controller {
 namespace {
@@ -107,17 +107,17 @@ ApiError check_values_of_link(const View& view, const Changed& changed, const Co
   return valid ? ApiError() : invalid(valid.error());
 }
 
-// After a move or a restore, only the store has even the newest entries.
-ApiError check_audit_tier(const View& view, std::string_view topic, const ConfigValues& next,
-                          const ConfigValues& before) {
+// Before Kafka's check of the values, whose advice would not help with a reserved topic.
+ApiError check_reserved_tier(const View& view, std::string_view topic, const ConfigValues& next,
+                             const ConfigValues& before) {
   const auto is_tiered = [](const ConfigValues& values) {
     return config::resolve_topic({}, values).remote_storage;
   };
-  if (!view.settings.audit || topic != config::kAuditTopic || !is_tiered(before) || is_tiered(next))
-    return {};
-  return invalid(
-      "Turning its tier off could erase the audit trail. Set remote.log.copy.disable=true to copy "
-      "no more, or restart all nodes with moldau.audit.enable=false first.");
+  const auto error = metadata::check_reserved(
+      view.image(), topic,
+      {.kind = metadata::TopicUse::Kind::kEndTiering, .auditing = view.settings.audit});
+  if (!error || !is_tiered(before) || is_tiered(next)) return {};
+  return {.code = error->code, .message = error->message};
 }
 
 ApiError check_values(const View& view, const Context& context, const ConfigResource& resource,
@@ -131,7 +131,7 @@ ApiError check_values(const View& view, const Context& context, const ConfigReso
           return invalid("moldau.fork.epoch is given when a fork is made, and cannot be changed.");
         }
       }
-      if (auto error = check_audit_tier(view, resource.name, next, before); error.failed()) {
+      if (auto error = check_reserved_tier(view, resource.name, next, before); error.failed()) {
         return error;
       }
       if (context.by_link) return check_values_of_link(view, changed, next, before);
@@ -235,28 +235,14 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   }
   if (resource.type == ResourceType::kBroker) return check_default_rule(view, next, before);
   if (resource.type != ResourceType::kTopic) return {};
-  if (auto error = check_link_keys(context, next, before); error.failed()) return error;
-  if (auto error = check_own_keys(view, next); error.failed()) return error;
-  if (auto error = check_merge_kind(view, resource.name, next, before); error.failed()) {
-    return error;
-  }
-  if (auto error = check_schemas_settings(view, context, resource.name, next, &before);
-      error.failed()) {
-    return error;
-  }
-  if (const config::OwnTopic* own = config::find_own_topic(resource.name)) {
-    if (auto valid = config::check_own_topic(*own, next, before); !valid)
-      return invalid(valid.error());
-  }
-  // A link brings the rule that its source has already. Without it this topic would go on passing
-  // records to forbidden regions; with it those links are refused, and the report shows the copies.
-  if (context.by_link) return {};
-  const metadata::Topic& topic = *view.image().topic(resource.name);
-  if (auto error = check_wider_residency(view, topic, next); error.failed()) return error;
-  if (auto error = check_store_residency(view, resource.name, next, before); error.failed()) {
-    return error;
-  }
-  return check_new_residency(view, topic, next);
+  const std::size_t partitions = view.image().topic(resource.name)->partitions.size();
+  return check_topic_rules(view, {.image = view.image(),
+                                  .layers = view.layers(),
+                                  .name = resource.name,
+                                  .kind = TopicProposal::Kind::kAlter,
+                                  .author = author_of(context),
+                                  .before = {before, partitions},
+                                  .after = {next, partitions}});
 }
 
 void add_records(const View& view, const ConfigResource& resource, const Changed& changed,

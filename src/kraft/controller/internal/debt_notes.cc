@@ -10,7 +10,7 @@
 #include "metadata/deletion_debts.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/node_kind.h"
-#include "metadata/schemas_topic.h"
+#include "metadata/reserved_topics.h"
 
 namespace moldau::controller {
 namespace {
@@ -76,8 +76,7 @@ void note_tier_switch(const metadata::Image& image, const wire::ConfigRecord& se
     return;
   }
   const metadata::Topic* topic = image.topic(setting.resource_name);
-  // The registry's topic is tiered whatever its settings say.
-  if (topic == nullptr || setting.resource_name == metadata::kSchemasTopic) return;
+  if (topic == nullptr || metadata::is_tiered_unasked(setting.resource_name)) return;
   const bool was_on = metadata::enables_tier(
       config::text_at(image.configs(kOfTopic, setting.resource_name), setting.name));
   if (!was_on || metadata::enables_tier(setting.value.value_or(""))) return;

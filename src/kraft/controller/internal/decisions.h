@@ -155,9 +155,6 @@ bool may_return_in(const View& view, base::BrokerId broker, std::string_view reg
 // --- link_changes.cc ---
 Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context& asked,
                                                  const wire::ChangeLinksRequest& request);
-// An error when a client would change what links keep among a topic's settings.
-ApiError check_link_keys(const Context& context, const config::Values& next,
-                         const config::Values& before);
 
 // --- copied_access.cc ---
 std::expected<std::vector<metadata::Record>, ApiError> copy_access(

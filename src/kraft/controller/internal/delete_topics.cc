@@ -2,10 +2,9 @@
 #include <set>
 #include <utility>
 
-#include "config/audit_topic.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/lineage_state.h"
-#include "metadata/schemas_topic.h"
+#include "metadata/reserved_topics.h"
 
 namespace moldau::controller {
 namespace {
@@ -93,16 +92,10 @@ class Collector {
   }
 
   void remove(const base::TopicId& id, const base::TopicName& name) {
-    if (view_.settings.audit && name.view() == config::kAuditTopic) {
-      answer(name, id, ErrorCode::kPolicyViolation,
-             "The audit trail cannot be deleted while it is on. Restart all nodes with "
-             "moldau.audit.enable=false first.");
-      return;
-    }
-    if (metadata::is_registrys_topic(view_.image(), name.view())) {
-      answer(name, id, ErrorCode::kPolicyViolation,
-             "_schemas cannot be deleted while the schema registry is on. Restart all brokers "
-             "without moldau.registry.listener first.");
+    const metadata::TopicUse use{.kind = metadata::TopicUse::Kind::kDelete,
+                                 .auditing = view_.settings.audit};
+    if (const auto error = metadata::check_reserved(view_.image(), name.view(), use)) {
+      answer(name, id, error->code, error->message);
       return;
     }
     if (!context_.may_change(view_.image().topic(id)->partitions.size())) {

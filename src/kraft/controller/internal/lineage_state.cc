@@ -210,22 +210,4 @@ void note_end_of_compaction(const View& view, std::string_view topic,
                                std::string(config::kCompactedToEnd)));
 }
 
-ApiError check_merge_kind(const View& view, std::string_view topic, const config::Values& next,
-                          const config::Values& before) {
-  if (!config::topic_link_of(before).has_peers) return {};
-  const bool compacted = config::resolve_topic(view.layers(), next).cleanup_compact;
-  if (!config::has_left_merge_kind(before, compacted) ||
-      compacted == config::resolve_topic(view.layers(), before).cleanup_compact) {
-    return {};
-  }
-  return {.code = wire::ErrorCode::kInvalidConfig,
-          .message = "The topic " + std::string(topic) + " is merged with other regions " +
-                     (compacted ? "without compaction. Each region has its records in another "
-                                  "order, so compaction would keep different values."
-                                : "as a table. Without compaction its records would be merged "
-                                  "again.") +
-                     " Create a new topic with that cleanup.policy in each region, merge it, and "
-                     "copy the records into it in one region."};
-}
-
 }  // namespace moldau::controller

@@ -1,6 +1,5 @@
 // The controller's part in the lineage of linked topics: it notes their deletion, so that no link
-// brings them back, notes their forks and the end of their compaction, and keeps a merged topic of
-// one kind. Pure; any loop.
+// brings them back, and notes their forks and the end of their compaction. Pure; any loop.
 #pragma once
 
 #include <cstddef>
@@ -31,9 +30,5 @@ void note_fork(const View& view, const base::TopicId& source_id, config::Values&
 void note_end_of_compaction(const View& view, std::string_view topic,
                             const std::optional<std::string>& policy,
                             std::vector<metadata::Record>& records);
-
-// An error when the settings `next` switch compaction on or off while regions merge the topic.
-[[nodiscard]] ApiError check_merge_kind(const View& view, std::string_view topic,
-                                        const config::Values& next, const config::Values& before);
 
 }  // namespace moldau::controller

@@ -204,21 +204,6 @@ LinkRecords change_linked_topic(const View& view, const Context& context, LinkCh
 
 }  // namespace
 
-ApiError check_link_keys(const Context& context, const config::Values& next,
-                         const config::Values& before) {
-  if (context.by_link) return {};
-  for (const config::Values* values : {&next, &before}) {
-    for (const auto& [key, value] : *values) {
-      if (!config::is_link_key(key) || config::text_at(next, key) == config::text_at(before, key)) {
-        continue;
-      }
-      return {.code = wire::ErrorCode::kInvalidConfig,
-              .message = key + " is kept by the links of the cluster; change it with moldau link."};
-    }
-  }
-  return {};
-}
-
 Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context& asked,
                                                  const wire::ChangeLinksRequest& request) {
   Context context = asked;

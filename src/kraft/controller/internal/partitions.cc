@@ -2,12 +2,11 @@
 #include <set>
 #include <utility>
 
-#include "config/own_topics.h"
 #include "config/term_epochs.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
-#include "controller/internal/schemas_guard.h"
+#include "controller/internal/topic_rules.h"
 #include "metadata/snapshot.h"
 
 namespace moldau::controller {
@@ -45,14 +44,16 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
                       " would not be an increase.");
   }
   const std::string_view name = wanted.name.view();
-  if (const auto* own = config::find_own_topic(name); own != nullptr && own->has_coordinators()) {
-    return refuse(ErrorCode::kPolicyViolation,
-                  "The internal topic " + wanted.name.value() +
-                      " cannot get more partitions: coordinators find their state, such as "
-                      "committed offsets, by the number of its partitions.");
-  }
-  if (auto error = check_schemas_partitions(view, name, static_cast<std::size_t>(wanted.count));
-      error.failed()) {
+  const config::Layers layers = view.layers();
+  const config::Values& settings = view.image().configs(metadata::ResourceType::kTopic, name);
+  const TopicProposal change{.image = view.image(),
+                             .layers = layers,
+                             .name = name,
+                             .kind = TopicProposal::Kind::kGrow,
+                             .author = author_of(context),
+                             .before = {settings, topic->partitions.size()},
+                             .after = {settings, static_cast<std::size_t>(wanted.count)}};
+  if (auto error = check_topic_rules(view, change); error.failed()) {
     return std::unexpected(std::move(error));
   }
   const std::int32_t additional = wanted.count - now;

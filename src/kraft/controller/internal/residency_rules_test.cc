@@ -137,7 +137,6 @@ TEST_F(RegionsTest, OfTwoManagersOfLinksOneMakesItsStep) {
   EXPECT_EQ(store({step("", "1"), step("", "1")}), "NONE INVALID_UPDATE_VERSION ");
   EXPECT_EQ(store({step("", "2")}), "INVALID_UPDATE_VERSION ");
   EXPECT_EQ(store({step("1", "2")}), "NONE ");
-  EXPECT_TRUE(create_error("u", 1, 1, {{"moldau.link.state", "mirror"}}).contains("moldau link"));
 }
 
 TEST_F(RegionsTest, LinksAreLimited) {

@@ -12,10 +12,9 @@
 #include "controller/internal/decisions.h"
 #include "controller/internal/fork_isr.h"
 #include "controller/internal/lineage_state.h"
-#include "controller/internal/own_state.h"
-#include "controller/internal/schemas_guard.h"
+#include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
-#include "metadata/schemas_topic.h"
+#include "metadata/reserved_topics.h"
 #include "security/fork_ticket.h"
 #include "wire/fork_source.h"
 
@@ -39,8 +38,6 @@ struct Plan {
   config::Values configs;
   std::optional<base::TopicId> id = std::nullopt;  // nothing: by chance
 };
-
-bool is_clusters_own(std::string_view name) { return config::find_own_topic(name) != nullptr; }
 
 Result refusal(const base::TopicName& name, ApiError error) {
   Result result;
@@ -145,7 +142,7 @@ std::expected<std::vector<Assignment>, ApiError> manual_assignments(const View& 
 std::int32_t replicas_of_new_topic(const View& view, const Context& context,
                                    const config::Layers& layers, const Creatable& topic,
                                    const config::Residency& rule) {
-  const bool internal = is_clusters_own(topic.name.view());
+  const bool internal = metadata::is_clusters_own(topic.name.view());
   const bool given = topic.replication_factor != -1;
   if (given && !internal && !context.by_link) return topic.replication_factor;
   std::int32_t brokers = 0;
@@ -278,26 +275,22 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
   auto configs = new_configs(layers, topic, restored);
   if (!configs) return std::unexpected(configs.error());
   // The cluster's own topics hold what is metadata, and coordinators must be placed in any case.
-  if (!restored && !is_clusters_own(topic.name.view())) add_default_residency(layers, *configs);
-  if (auto error = check_own_keys(view, *configs); error.failed()) {
+  if (!restored && !metadata::is_clusters_own(topic.name.view()))
+    add_default_residency(layers, *configs);
+  const config::Values none;
+  const TopicProposal change{
+      .image = view.image(),
+      .layers = layers,
+      .name = topic.name.view(),
+      .kind = TopicProposal::Kind::kCreate,
+      .author = restored ? TopicProposal::Author::kRestore : author_of(context),
+      .before = {none, 0},
+      .after = {*configs, static_cast<std::size_t>(requested_partitions(view, topic))}};
+  if (auto error = check_topic_rules(view, change); error.failed()) {
     return std::unexpected(std::move(error));
   }
-  if (auto error = check_link_keys(context, *configs, {}); error.failed()) {
-    return std::unexpected(std::move(error));
-  }
-  if (auto error = check_schemas_settings(view, context, topic.name.view(), *configs, nullptr);
-      error.failed()) {
-    return std::unexpected(std::move(error));
-  }
-  if (const config::OwnTopic* own = config::find_own_topic(topic.name.view())) {
-    const auto valid = config::check_own_topic(*own, *configs, {});
-    if (!valid && !restored) return refuse(ErrorCode::kInvalidConfig, valid.error());
-    config::add_needed_settings(*own, *configs);
-  }
-  // A restore has asked its broker for the store's region. The registry must have its topic.
-  if (!context.by_link && topic.name.view() != metadata::kSchemasTopic) {
-    auto error = check_store_residency(view, topic.name.view(), *configs, {});
-    if (error.failed()) return std::unexpected(std::move(error));
+  if (const auto* own = metadata::reserved_row(change.name); own != nullptr && own->records) {
+    config::add_needed_settings(*own->records, *configs);
   }
   const config::Residency rule = config::Residency::of_topic(*configs);
   auto assignments = assignments_of(view, context, layers, topic, rule);
@@ -307,10 +300,6 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
         error.failed()) {
       return std::unexpected(std::move(error));
     }
-  }
-  if (auto error = check_schemas_partitions(view, topic.name.view(), assignments->size());
-      error.failed()) {
-    return std::unexpected(std::move(error));
   }
   if (!context.may_change(assignments->size())) return std::unexpected(over_quota());
   Plan plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
@@ -383,7 +372,8 @@ Decision<wire::CreateTopicsResponse> create_topics(const View& view, const Conte
     const base::TopicId id = plan->id.value_or(base::TopicId(base::Uuid::random(context.chance)));
     const std::size_t first = decision.records.size();
     add_records(view, layers, topic->name, id, *plan, decision.records);
-    if (!is_clusters_own(topic->name.view()) || plan->assignments.size() > kOwnPartitionsAlways) {
+    if (!metadata::is_clusters_own(topic->name.view()) ||
+        plan->assignments.size() > kOwnPartitionsAlways) {
       if (auto error = view.admit(decision.records, first, Claim::kBulk); error.failed()) {
         decision.response.topics.push_back(refusal(topic->name, std::move(error)));
         continue;

@@ -1,0 +1,17 @@
+// What the controller may not do to a linked topic. Each function is a TopicRule.
+#pragma once
+
+#include <optional>
+
+#include "metadata/topic_rule.h"
+
+namespace moldau::links {
+
+// A client may not change what links keep among a topic's settings.
+[[nodiscard]] std::optional<metadata::TopicError> check_link_keys(
+    const metadata::TopicProposal& change);
+// Compaction stays on, or off, while regions merge the topic.
+[[nodiscard]] std::optional<metadata::TopicError> check_merge_kind(
+    const metadata::TopicProposal& change);
+
+}  // namespace moldau::links

@@ -1,0 +1,13 @@
+// The features' rules for changes of topics. features.cc lists them.
+#pragma once
+
+#include <vector>
+
+#include "metadata/topic_rule.h"
+
+namespace moldau::broker {
+
+// The same on every node, whatever its roles and settings: any controller may become active.
+[[nodiscard]] std::vector<metadata::TopicRule> built_in_topic_rules();
+
+}  // namespace moldau::broker
