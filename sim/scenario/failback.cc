@@ -11,7 +11,7 @@
 #include "rt/sleep.h"
 #include "sim/scenario/errand.h"
 #include "sim/scenario/plan.h"
-#include "tiering/tiered_log.h"
+#include "tier_host/loop_tier.h"
 
 namespace moldau::sim {
 namespace {
@@ -104,8 +104,8 @@ std::optional<tiering::Status> Failback::tier_status() const {
   for (const auto& [id, copies] : world_->trial().watch().all_copies()) {
     for (const auto& [server, copy] : copies) {
       if (copy->topic().view() == topic_ && id.partition == base::PartitionIndex(0) &&
-          copy->is_leader() && copy->tier() != nullptr) {
-        return copy->tier()->status();
+          copy->is_leader() && copy->remote_log() != nullptr) {
+        return broker::find_tiered_log(*copy)->status();
       }
     }
   }

@@ -11,7 +11,6 @@
 #include "record/batch.h"
 #include "sim/runtime/file_system.h"
 #include "sim/scenario/scenario.h"
-#include "tiering/tiered_log.h"
 
 namespace moldau::sim {
 namespace {
@@ -207,8 +206,8 @@ void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies&
     return;
   }
   // So does a replica that fails back below its local start: it empties its log.
-  const bool in_store = is_spared(leader.topic()) && leader.tier() != nullptr &&
-                        leader.tier()->status().copied_upto >= core.high_watermark();
+  const bool in_store = is_spared(leader.topic()) && leader.remote_log() != nullptr &&
+                        leader.remote_log()->extent().copied_upto >= core.high_watermark();
   const base::Offset kept = is_spared(leader.topic()) ? kept_end(*servers_->newest_image(), leader)
                                                       : core.high_watermark();
   for (const base::BrokerId member : core.isr()) {

@@ -8,7 +8,7 @@
 #include "record/batch.h"
 #include "tier/names.h"
 #include "tier/policy.h"
-#include "tiering/tiered_log.h"
+#include "tier_host/loop_tier.h"
 
 namespace moldau::sim {
 namespace {
@@ -296,8 +296,8 @@ std::string TierWatch::orphan() const {
 std::string TierWatch::hidden_lag() const {
   for (const auto& [id, copies] : trial_->watch().all_copies()) {
     for (const auto& [server, copy] : copies) {
-      if (!copy->is_leader() || copy->tier() == nullptr) continue;
-      const tiering::Status status = copy->tier()->status();
+      if (!copy->is_leader() || copy->remote_log() == nullptr) continue;
+      const tiering::Status status = broker::find_tiered_log(*copy)->status();
       if (copied(id) >= status.stable_end || status.log_start >= status.stable_end) continue;
       if (status.copied_upto < status.stable_end && status.uncopied_bytes > 0) continue;
       return fmt::format("{} is copied up to {} of {}, and broker {} says {} with {} bytes left",

@@ -10,7 +10,6 @@
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
-#include "tiering/tiered_log.h"
 
 namespace moldau::broker {
 namespace {
@@ -57,10 +56,10 @@ rt::Task<ActivityRecorder::Totals> totals_of_shard(Shard* shard) {
 TieredSize tiered_size_of(const Partition& partition) {
   TieredSize size{.topic = partition.topic(), .partition = partition.id().partition.value()};
   if (!partition.is_leader()) return size;
-  const tiering::Status status = partition.tier()->status();
-  if (status.copied_upto == base::kNoOffset) return size;
-  size.stored_bytes = static_cast<std::int64_t>(status.stored_bytes);
-  size.uncopied_bytes = static_cast<std::int64_t>(status.uncopied_bytes);
+  const RemoteLog::Extent extent = partition.remote_log()->extent();
+  if (extent.copied_upto == base::kNoOffset) return size;
+  size.stored_bytes = static_cast<std::int64_t>(extent.stored_bytes);
+  size.uncopied_bytes = static_cast<std::int64_t>(extent.uncopied_bytes);
   return size;
 }
 
@@ -73,9 +72,9 @@ rt::Task<ActivityRecorder::TopicTotals> topic_totals_of_shard(Shard* shard) {
     if (partition == nullptr || partition->opening()) continue;
     const Flow flow = flow_of_traffic(partition->traffic());
     if (flow != Flow{}) add_to_flow(totals.flows[partition->topic()], flow);
-    if (partition->tier() != nullptr) totals.tiered.push_back(tiered_size_of(*partition));
+    if (partition->remote_log() != nullptr) totals.tiered.push_back(tiered_size_of(*partition));
     if (partition->is_leader() && partition->log() != nullptr &&
-        partition->stable_offset_holder()) {
+        partition->transactions().stable_offset_holder()) {
       totals.unstable.push_back(partition->topic());
     }
   }

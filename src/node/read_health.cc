@@ -33,7 +33,7 @@ void check_replica_health(const Partition& partition, Health& health) {
     add(HealthKind::kPartitionReadOnly, log->failure()->message);
   }
   if (partition.handed_over()) add(HealthKind::kUnreachable, {});
-  const auto* coordinator = static_cast<const CoordinatorRuntime*>(partition.observer());
+  const auto* coordinator = partition.attached<CoordinatorRuntime>();
   if (coordinator != nullptr && !coordinator->load_error().empty()) {
     add(HealthKind::kCoordinatorFailed, coordinator->load_error());
   }

@@ -49,7 +49,7 @@ rt::Task<> look(Partition& partition, PartitionSnapshot& seen) {
   seen.log_end = log->end_offset();
   if (seen.leads)
     seen.unstable_offsets = partition.readable_end(false) - partition.readable_end(true);
-  if (const auto holder = partition.stable_offset_holder()) {
+  if (const auto holder = partition.transactions().stable_offset_holder()) {
     seen.holder = holder->producer_id;
     seen.held_for = holder->age;
   }

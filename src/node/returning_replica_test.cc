@@ -27,9 +27,9 @@ class ReturningReplica : public ::testing::Test {
   static rt::Task<bool> append_own(Partition* partition, record::StoredBatch batch) {
     OwnTerms terms;
     if (!batch.header.attributes.control()) {
-      terms.guard = partition
-                        ->begin_verification({.producer_id = batch.header.producer_id,
-                                              .epoch = base::ProducerEpoch(0)})
+      terms.guard = partition->transactions()
+                        .begin_verification({.producer_id = batch.header.producer_id,
+                                             .epoch = base::ProducerEpoch(0)})
                         .value();
     }
     co_return partition->append_own(std::move(batch), terms).has_value();

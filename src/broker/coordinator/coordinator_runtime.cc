@@ -54,10 +54,10 @@ CoordinatorKind::CoordinatorKind(rt::Loop& loop, std::string_view state_name,
 CoordinatorRuntime::CoordinatorRuntime(CoordinatorKind& kind, ReplicaManager& replicas,
                                        Partition& partition)
     : kind_(&kind), replicas_(&replicas), partition_(&partition), scope_(replicas.loop()) {
-  partition.set_observer(this);
+  partition.add_observer(*this);
 }
 
-CoordinatorRuntime::~CoordinatorRuntime() { partition_->set_observer(nullptr); }
+CoordinatorRuntime::~CoordinatorRuntime() { partition_->remove_observer(*this); }
 
 rt::Task<> CoordinatorRuntime::stop() { co_await scope_.stop_and_join(); }
 

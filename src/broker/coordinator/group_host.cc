@@ -121,7 +121,7 @@ void GroupHost::hold(Partition& partition) {
 }
 
 rt::Task<> GroupHost::release(Partition& partition) {
-  auto* driver = static_cast<GroupDriver*>(partition.observer());
+  auto* driver = partition.attached<GroupDriver>();
   if (driver == nullptr) co_return;
   co_await driver->stop();
   std::erase_if(drivers_, [&](const auto& each) { return each.get() == driver; });
@@ -134,7 +134,7 @@ void GroupHost::image_published() {
 
 GroupDriver* GroupHost::find(const base::TopicIdPartition& id) const {
   const Partition* partition = replicas_->partitions().find(id);
-  return partition == nullptr ? nullptr : static_cast<GroupDriver*>(partition->observer());
+  return partition == nullptr ? nullptr : partition->attached<GroupDriver>();
 }
 
 void GroupHost::for_each(const std::function<void(GroupDriver&)>& visit) const {

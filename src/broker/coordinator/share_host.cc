@@ -27,7 +27,7 @@ void ShareHost::hold(Partition& partition) {
 }
 
 [[clang::coro_wrapper]] rt::Task<> ShareHost::release(Partition& partition) {
-  return release_driver(static_cast<ShareDriver*>(partition.observer()));
+  return release_driver(partition.attached<ShareDriver>());
 }
 
 rt::Task<> ShareHost::release_driver(ShareDriver* driver) {
@@ -52,8 +52,9 @@ rt::Task<std::vector<coord::ShareStateResult>> ShareHost::serve(
   std::vector<ShareCallsWait::One> each(calls.size(), {.all = &wait, .result = {}});
   for (std::size_t i = 0; i < calls.size(); ++i) {
     const Partition* partition = replicas_->partitions().find(calls[i].coordinator);
-    if (partition != nullptr && partition->observer() != nullptr) {
-      static_cast<ShareDriver*>(partition->observer())->ask(calls[i].call, each[i]);
+    auto* driver = partition == nullptr ? nullptr : partition->attached<ShareDriver>();
+    if (driver != nullptr) {
+      driver->ask(calls[i].call, each[i]);
     } else {
       each[i].result.error = wire::ErrorCode::kNotCoordinator;
       wait.finish_one();

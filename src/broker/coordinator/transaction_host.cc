@@ -54,8 +54,7 @@ std::optional<txn::Producer> note_promotions(Promotions& promotions, const txn::
 }  // namespace
 
 [[clang::coro_wrapper]] rt::Task<> TransactionHost::release(Partition& partition) {
-  return release_transaction_driver(&drivers_,
-                                    static_cast<TransactionDriver*>(partition.observer()));
+  return release_transaction_driver(&drivers_, partition.attached<TransactionDriver>());
 }
 
 void TransactionHost::image_published() {
@@ -71,8 +70,7 @@ rt::Task<> TransactionHost::stop() {
 std::expected<TransactionDriver*, wire::ErrorCode> TransactionHost::active_driver(
     const base::TopicIdPartition& id) const {
   const Partition* partition = replicas_->partitions().find(id);
-  auto* driver =
-      partition == nullptr ? nullptr : static_cast<TransactionDriver*>(partition->observer());
+  auto* driver = partition == nullptr ? nullptr : partition->attached<TransactionDriver>();
   const wire::ErrorCode error =
       driver == nullptr ? wire::ErrorCode::kNotCoordinator : driver->refusal_error();
   if (error != wire::ErrorCode::kNone) return std::unexpected(error);

@@ -24,7 +24,8 @@ storage::CompactionMarks marks_of(const Partition* partition) {
 }
 
 void add_missing_start(const Partition* partition, wire::UnknownTags& tags) {
-  if (partition == nullptr || partition->log() == nullptr || partition->tier() != nullptr) return;
+  if (partition == nullptr || partition->log() == nullptr || partition->remote_log() != nullptr)
+    return;
   const replica::MissingStart missing = partition->missing_start();
   if (!missing.empty()) tags.push_back(replica::missing_start_tag(missing));
 }

@@ -2,13 +2,11 @@
 
 #include <algorithm>
 
-#include "config/tier_settings.h"
 #include "replication/inherited_batch.h"
 #include "replication/record_rules.h"
 #include "replication/replica_manager.h"
 #include "replication/uncounted_replicas.h"
 #include "rt/work.h"
-#include "tiering/tier.h"
 
 namespace moldau::broker {
 namespace {
@@ -113,7 +111,8 @@ Partition::Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::
       config_(std::move(config)),
       policy_(&replicas.default_append_policy()),
       turn_(replicas.loop()),
-      unused_(replicas.loop()) {
+      unused_(replicas.loop()),
+      transactions_(*this, replicas.loop(), turn_) {
   for (const auto& feature : replicas.features()) feature->configure(*this);
 }
 
@@ -146,17 +145,13 @@ void Partition::opened(storage::Log& log) {
                               .replica_lag_time_max = replicas_->replica_lag_time_max(),
                               .wait_for_logs = replica::kWaitForLogs},
       log_offsets());
-  attach_tier();
+  open_remote_log();
   notify(&PartitionObserver::setup_changed);
 }
 
 storage::LogOptions Partition::log_options() const {
   storage::LogOptions options = replicas_->log_options(*config_);
   options.follows = !is_leader();
-  options.tiered = config::is_tiered(topic_.view(), *config_, replicas_->tier_enabled());
-  if (const tiering::Tier* tier = replicas_->tier(); options.tiered && tier != nullptr) {
-    options.backup_cut_age = std::min(options.max_compaction_lag, tier->settings().sync_time);
-  }
   for (const auto& feature : replicas_->features()) feature->adjust_log_options(*this, options);
   return options;
 }
@@ -192,10 +187,10 @@ void Partition::set_registration(const metadata::Partition& registration) {
   if (withdraws_for_loss(registration)) return;
   if (state_.truncating()) {
     deferred_ = std::make_unique<metadata::Partition>(registration);
-    end_outdated_look(registration);
+    end_outdated_check(registration);
     return;
   }
-  if (looks_at_store_first(registration)) return;
+  if (checks_remote_first(registration)) return;
   tell_core_of_unshared();
   const bool led = is_leader();
   const bool eligible = registration.eligible_leader_replicas.contains(replicas_->node_id());
@@ -226,7 +221,7 @@ void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   for (const auto& feature : replicas_->features()) feature->configure(*this);
   if (log_ != nullptr) {
     log_->set_options(log_options());
-    attach_tier();
+    open_remote_log();
   }
   notify(&PartitionObserver::setup_changed);
   if (!replica_) return;
@@ -268,10 +263,7 @@ void Partition::apply(const replica::Output& output) {
   if (!is_leader()) isr_size_ = 0;
   if (!is_leader()) deleted_on_follower_ = base::Offset(0);
   if (output.role_changed) notify(&PartitionObserver::role_changed);
-  if (output.role_changed && transactions_ != nullptr) {
-    transactions_->verifications.clear();
-    if (!is_leader()) transactions_->open_since.clear();
-  }
+  if (output.role_changed) transactions_.role_changed();
   if (output.isr_changed && is_leader()) {
     const auto before =
         std::exchange(isr_size_, static_cast<std::uint16_t>(replica_->isr().size()));
@@ -631,9 +623,9 @@ void Partition::append(Validation validation, SequenceVerdict verdict, const Pro
     outcome.message = std::move(admitted.error().message);
     return;
   }
-  const bool verified = is_verified(validation->batch.header, terms.guard);
+  const bool verified = transactions_.is_verified(validation->batch.header, terms.guard);
   const bool conflicts = verdict == SequenceVerdict::kConflict;
-  if (conflicts || (verified && overtakes_unverified(validation->batch.header))) {
+  if (conflicts || (verified && transactions_.overtakes_unverified(validation->batch.header))) {
     outcome.error = wire::ErrorCode::kOutOfOrderSequenceNumber;
     outcome.message = conflicts ? "an earlier batch has this sequence, and may have other records"
                                 : "an earlier batch of the transaction has not been appended";
@@ -660,7 +652,7 @@ void Partition::append(Validation validation, SequenceVerdict verdict, const Pro
     append_failed(info.error());
     return;
   }
-  if (verified) note_opened(producer);
+  if (verified) transactions_.note_opened(producer);
   outcome.base_offset = info->base_offset;
   outcome.log_start_offset = info->log_start_offset;
   // A retry is told what its first copy was told, or, with CreateTime, that copy's timestamp.
@@ -711,7 +703,7 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
   outcome.error = outcome.decision.error;
   if (outcome.error != wire::ErrorCode::kNone || outcome.decision.diverging) return std::nullopt;
   if (terms.position.replica >= base::BrokerId(0) &&
-      terms.position.fetch_offset < log_->local_log_start_offset() && tier() != nullptr) {
+      terms.position.fetch_offset < log_->local_log_start_offset() && remote_log() != nullptr) {
     outcome.error = wire::ErrorCode::kOffsetMovedToTieredStorage;
     return std::nullopt;
   }

@@ -27,6 +27,8 @@
 #include "replica/reachability.h"
 #include "replica/replica.h"
 #include "replication/partition_feature.h"
+#include "replication/partition_transactions.h"
+#include "replication/remote_log.h"
 #include "rt/sync.h"
 #include "rt/timed_event.h"
 #include "server/request_stats.h"
@@ -34,20 +36,12 @@
 #include "wire/error_code.h"
 #include "wire/fetch_response.h"
 
-namespace moldau::storage {
-struct Seed;
-}
-namespace moldau::tiering {
-class TieredLog;
-}
-
 namespace moldau::broker {
 
 class BatchCheck;
 class Partition;
 class RecordRules;
 class ReplicaFetcher;
-class TieredPartition;
 
 // Produce requests on this loop that are answered together: the event is set when none is parked.
 struct ProduceWait {
@@ -186,7 +180,7 @@ void fill_partition_data(wire::FetchResponse::PartitionData& data, ReadOutcome& 
 
 class ReplicaManager;
 
-class Partition final : public storage::LogListener {
+class Partition final : public storage::LogListener, private RemoteLog::Owner {
  public:
   Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::TopicName topic,
             std::shared_ptr<const config::TopicConfig> config);
@@ -264,49 +258,39 @@ class Partition final : public storage::LogListener {
   // watermark has reached the offset that comes back. Only when the log is prepared and has room.
   [[nodiscard]] std::expected<base::Offset, wire::ErrorCode> append_own(record::StoredBatch batch,
                                                                         const OwnTerms& terms = {});
-
-  // --- As the leader, for transactions
-  // Whether the producer's batches continue a transaction that is open here.
-  [[nodiscard]] bool in_transaction(base::ProducerId producer, base::ProducerEpoch epoch) const;
-  // The guard to take before the coordinator is asked. Only when the log is prepared.
-  [[nodiscard]] std::expected<std::uint64_t, wire::ErrorCode> begin_verification(
-      const logstate::TxnOpening& opening);
-  // The oldest open transaction. Records carry the producer's times, so its age is by this node's
-  // clock; for one that began under another leader, from the first call on.
-  struct Holder {
-    base::ProducerId producer_id;
-    base::Duration age;
-  };
-  [[nodiscard]] std::optional<Holder> stable_offset_holder();
-  // A batch that waits for its coordinator holds no ticket, or all producers would wait with it.
-  // It keeps its order in a line of its producer, which the producer's later batches have to join.
-  [[nodiscard]] bool has_line(base::ProducerId producer) const;
-  [[nodiscard]] std::uint64_t join_line(base::ProducerId producer);
-  rt::Task<> wait_in_line(base::ProducerId producer, std::uint64_t place);
-  void leave_line(base::ProducerId producer);
   // As produce() with acks=all. The marker gets this broker's time.
   rt::Task<> write_marker(record::EndTxnMarker marker, std::int16_t transaction_version,
                           base::Instant deadline, ParkedProduce* parked);
 
-  // Who coordinates the groups of a partition of __consumer_offsets; null for all others.
-  [[nodiscard]] PartitionObserver* observer() const { return observer_; }
-  void set_observer(PartitionObserver* observer) { observer_ = observer; }
+  [[nodiscard]] PartitionTransactions& transactions() { return transactions_; }
+  class Copies;  // partition_copies.h
+  // Counts the times that it went on without appends for which its disk had no space.
+  [[nodiscard]] std::uint32_t tails_lost() const { return tails_lost_; }
 
   // Null unless the topic is tiered, and the log is open.
-  [[nodiscard]] tiering::TieredLog* tier() const;
+  [[nodiscard]] RemoteLog* remote_log() const {
+    return remote_ != nullptr && remote_->is_tiered() ? remote_ : nullptr;
+  }
   // Changes with the end of each download that a read has asked for.
-  [[nodiscard]] std::uint32_t tier_arrivals() const;
+  [[nodiscard]] std::uint32_t downloads_ended() const { return downloads_ended_; }
 
-  // --- For a PartitionFeature
+  // --- For a PartitionFeature, or a coordinator
   // The partition owns the observer from now on.
   void attach(std::unique_ptr<PartitionObserver> observer) {
-    attached_.push_back(std::move(observer));
+    observers_.push_back({.observer = observer.get(), .owned = std::move(observer)});
+  }
+  // This one has another owner, who removes it before the partition goes. It is told first.
+  void add_observer(PartitionObserver& observer) {
+    observers_.insert(observers_.begin(), {.observer = &observer, .owned = nullptr});
+  }
+  void remove_observer(const PartitionObserver& observer) {
+    std::erase_if(observers_, [&](const Observing& each) { return each.observer == &observer; });
   }
   // Null when no observer of that class is attached.
   template <class Observer>
   [[nodiscard]] Observer* attached() const {
-    for (const auto& observer : attached_) {
-      if (auto* found = dynamic_cast<Observer*>(observer.get())) return found;
+    for (const Observing& each : observers_) {
+      if (auto* found = dynamic_cast<Observer*>(each.observer)) return found;
     }
     return nullptr;
   }
@@ -317,19 +301,6 @@ class Partition final : public storage::LogListener {
   // For the batches of clients. They stay until the partition goes.
   void set_record_rules(std::unique_ptr<RecordRules> rules);
   [[nodiscard]] bool has_record_rules() const { return rules_ != nullptr; }
-
-  // --- As the leader, for batches that are copied from another log
-
-  // Whoever holds the turn of a ticket knows that no client appends, until it ends the turn.
-  rt::Task<> wait_for_turn(std::uint64_t ticket);
-  void end_turn() { next_turn(); }
-  // At their own offsets, and in this leader's epoch. Only when the log is prepared and has room.
-  [[nodiscard]] ProduceOutcome append_copied(std::vector<record::StoredBatch> batches);
-  // Truncates all replicas, committed records too. Nothing may be appended before the next leader
-  // epoch: a replica that is away could not tell the new records from its old ones.
-  rt::Task<> rewind(base::Offset end);
-  // Counts the times that it went on without appends for which its disk had no space.
-  [[nodiscard]] std::uint32_t tails_lost() const { return tails_lost_; }
 
   // --- As the leader of other replicas
   void brokers_changed(const metadata::Image& image);
@@ -414,19 +385,13 @@ class Partition final : public storage::LogListener {
  private:
   friend class FetchWatch;
   friend class FollowerWatch;
-  friend class TieredPartition;
   using Event = replica::PartitionState::Event;
   struct Repair;
   struct Seeking;
   struct Ticker;
-  struct Transactions {
-    struct Line {
-      std::uint64_t next = 0;
-      std::uint64_t serving = 0;
-    };
-    logstate::Verifications verifications;
-    std::map<base::ProducerId, Line> lines;
-    std::map<base::ProducerId, base::Instant> open_since;  // until its marker
+  struct Observing {
+    PartitionObserver* observer;
+    std::unique_ptr<PartitionObserver> owned;  // the same, or null
   };
 
   // Only while the log is open.
@@ -463,21 +428,17 @@ class Partition final : public storage::LogListener {
   // After a truncation without a role: the replica takes the one that the metadata gives it.
   void resume_after_change();
 
-  // tiered_partitions.cc
-  void attach_tier();
-  [[nodiscard]] bool looks_at_store_first(const metadata::Partition& registration);
-  rt::Task<> look_at_store(std::unique_ptr<Use> use, bool must);
-  void end_outdated_look(const metadata::Partition& registration);
-  void tell_tier_of_leader(base::Offset high_watermark);
-  void visit_tier();
-  // False when the store keeps records from that offset on.
-  rt::Task<bool> cut_tier(base::Offset end);
+  // partition_remote.cc
+  void open_remote_log();
+  // True when the replica does not take the leadership yet.
+  [[nodiscard]] bool checks_remote_first(const metadata::Partition& registration);
+  rt::Task<> check_remote(std::unique_ptr<Use> use, RemoteLog::Check check);
+  void end_outdated_check(const metadata::Partition& registration);
+  [[nodiscard]] Facts facts() const override;
+  void download_ended() override;
+  void ask_for_election() override;
 
-  // partition_transactions.cc
-  [[nodiscard]] Transactions& transactions();
-  [[nodiscard]] bool is_verified(const record::BatchHeader& header, std::uint64_t guard) const;
-  [[nodiscard]] bool overtakes_unverified(const record::BatchHeader& header) const;
-  void note_opened(base::ProducerId producer);
+  // partition_markers.cc
   [[nodiscard]] std::expected<storage::AppendInfo, wire::ErrorCode> append_for_coordinator(
       record::StoredBatch batch, const OwnTerms& terms);
 
@@ -515,8 +476,7 @@ class Partition final : public storage::LogListener {
   [[nodiscard]] base::Instant now() const;
   void apply(const replica::Output& output);
   void notify(void (PartitionObserver::*event)()) {
-    if (observer_ != nullptr) (observer_->*event)();
-    for (const auto& observer : attached_) (*observer.*event)();
+    for (const Observing& each : observers_) (each.observer->*event)();
   }
   void rearm();
   void wake_watches();
@@ -582,12 +542,13 @@ class Partition final : public storage::LogListener {
   std::size_t users_ = 0;
   rt::Signal unused_;
   FetchWatch* watches_ = nullptr;
-  PartitionObserver* observer_ = nullptr;
-  std::vector<std::unique_ptr<PartitionObserver>> attached_;
-  TieredPartition* tier_ = nullptr;  // among those; null for most topics
+  std::vector<Observing> observers_;
+  RemoteLog* remote_ = nullptr;             // among those; null for most topics
+  base::LeaderEpoch checks_remote_in_{-1};  // while check_remote() runs
+  std::uint32_t downloads_ended_ = 0;
   Traffic traffic_;
   std::unique_ptr<Ticker> ticker_;
-  std::unique_ptr<Transactions> transactions_;  // null until a transaction comes
+  PartitionTransactions transactions_;
 };
 
 }  // namespace moldau::broker

@@ -56,7 +56,7 @@ class AppendPolicy {
   }
   // When false, a transaction's marker is acknowledged and not written.
   [[nodiscard]] virtual bool takes_markers(const Partition& /*partition*/) const { return true; }
-  // Partition::append_copied() has appended batches with timestamps up to this one.
+  // Partition::Copies has appended batches with timestamps up to this one.
   virtual void copied(base::Timestamp /*latest*/) {}
 };
 

@@ -161,7 +161,7 @@ void Partition::append_failed(const storage::Error& error) {
 void Partition::records_lost(storage::Log& log) {
   const std::optional<base::Offset> from = log.lost_from();
   if (from && may_withdraw()) withdraw(loss_text(*from));
-  if (from && tier_ != nullptr) visit_tier();
+  if (from && remote_ != nullptr) remote_->log_damaged();
   seek_wanted();
 }
 

@@ -8,7 +8,6 @@
 #include "replication/partition.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
-#include "replication/tiered_partitions.h"
 #include "storage/tier_access.h"
 
 namespace moldau::broker {
@@ -129,7 +128,7 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   const Use use(*this);
   const ReplicaFetcher* fetcher = fetcher_;
   CO_TRY(co_await log_->prepare());
-  if (tier() != nullptr && fetcher_ == fetcher && !state_.held() &&
+  if (remote_log() != nullptr && fetcher_ == fetcher && !state_.held() &&
       storage::TierAccess(*log_).standing() == storage::Standing::kPartial) {
     CO_TRY(co_await truncate({.end = log_->log_start_offset(), .everything = true}));
   }
@@ -147,7 +146,7 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   const auto latest = log_->epochs().latest();
   // The claim of a log whose records were all deleted needs that entry.
   const bool emptied = log_->log_start_offset() == log_->end_offset() &&
-                       log_->end_offset() > base::Offset(0) && tier() == nullptr;
+                       log_->end_offset() > base::Offset(0) && remote_log() == nullptr;
   if (fetcher_ == fetcher && !emptied && latest && latest->start_offset >= log_->end_offset()) {
     CO_TRY(co_await log_->truncate_to(log_->end_offset()));
   }
@@ -176,7 +175,7 @@ storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch>
 
 void Partition::set_leader_high_watermark(base::Offset offset) {
   apply(core().step(replica::LeaderHighWatermark{offset}, now()));
-  if (tier_ != nullptr) tell_tier_of_leader(offset);
+  if (remote_ != nullptr) remote_->leader_has(offset);
 }
 
 rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
@@ -216,12 +215,22 @@ rt::Task<storage::Result<void>> Partition::truncate(Truncation truncation) {
              topic_, id_.partition, truncation.end, core().high_watermark());
   }
   state_.step(Event::kTruncate);
-  if (tier_ != nullptr) tier_->role_changed();  // It has to catch up again.
+  if (remote_ != nullptr) remote_->role_changed();  // It has to catch up again.
   const storage::Result<void> truncated = co_await truncate_log(truncation);
   state_.step(Event::kTruncated);
   apply(core().step(replica::LogChanged{log_offsets()}, now()));
   if (const auto registration = std::exchange(deferred_, nullptr)) set_registration(*registration);
   co_return truncated;
+}
+
+void Partition::resume_after_change() {
+  state_.step(Event::kTruncated);
+  deferred_.reset();
+  apply(core().step(replica::LogChanged{log_offsets()}, now()));
+  const ImagePtr image = replicas_->image();
+  if (const metadata::Partition* registration = image->partition(id_)) {
+    set_registration(*registration);
+  }
 }
 
 }  // namespace moldau::broker

@@ -14,7 +14,7 @@
 #include "replication/replica_manager.h"
 #include "replication/reused_epoch.h"
 #include "rt/sleep.h"
-#include "tiering/tiered_log.h"
+#include "storage/tier_access.h"
 #include "wire/compaction_tag.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
@@ -362,17 +362,16 @@ rt::Task<> ReplicaFetcher::begin_from_store(Ticket ticket) {
   Followed* followed = find(ticket);
   if (followed == nullptr) co_return;
   Partition& partition = *followed->partition;
-  if (!local_start || partition.tier() == nullptr ||
+  if (!local_start || partition.remote_log() == nullptr ||
       *local_start <= partition.log()->end_offset()) {
     co_return retry_later(*followed, "");
   }
   const Partition::Use use(partition);
-  auto seed =
-      co_await partition.tier()->seed_from(*local_start, partition.replica()->leader_epoch());
+  auto seed = co_await partition.remote_log()->seed_from(*local_start);
   followed = find(ticket);
   if (followed == nullptr) co_return;
-  if (!seed) co_return retry_later(*followed, seed.error().message);
-  if (partition.tier() == nullptr) co_return retry_later(*followed, "");
+  if (!seed) co_return retry_later(*followed, seed.error());
+  if (partition.remote_log() == nullptr) co_return retry_later(*followed, "");
   replicas_->loop().mark("follower begins from the store");
   const base::Offset end = seed->offset;
   co_await truncate(ticket,

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "config/memory_budget.h"
+#include "config/tier_settings.h"
 #include "metadata/deletion_debts.h"
 #include "metadata/replica_status.h"
-#include "replication/tiered_partitions.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 
@@ -63,18 +63,6 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
       background_(loop) {}
 
 ReplicaManager::~ReplicaManager() = default;
-
-tiering::Tier* ReplicaManager::tier() const {
-  return tier_enabled_ && tiered_ != nullptr ? &tiered_->tier() : nullptr;
-}
-
-TieredPartitions& ReplicaManager::tiered_partitions() {
-  if (tiered_ == nullptr) {
-    tiered_ =
-        std::make_unique<TieredPartitions>(*this, config::resolve_tier(node_->config().layers));
-  }
-  return *tiered_;
-}
 
 record::CodecContexts ReplicaManager::take_work_contexts() {
   if (work_contexts_.empty()) return {};
@@ -226,7 +214,7 @@ rt::Task<> ReplicaManager::stop() {
   co_await fetchers_.stop();
   co_await alter_partitions_.stop();
   co_await background_.stop_and_join();
-  if (tiered_ != nullptr) co_await tiered_->stop();
+  if (remote_storage_ != nullptr) co_await remote_storage_->stop();
 }
 
 }  // namespace moldau::broker

@@ -20,6 +20,7 @@
 #include "replication/follower_sessions.h"
 #include "replication/partition_host.h"
 #include "replication/quiet_partitions.h"
+#include "replication/remote_log.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replication_services.h"
 #include "rt/loop.h"
@@ -27,13 +28,7 @@
 #include "server/request_stats.h"
 #include "storage/log_store.h"
 
-namespace moldau::tiering {
-class Tier;
-}
-
 namespace moldau::broker {
-
-class TieredPartitions;
 
 // The registered brokers whose fetches have reached a loop since FollowerMonitor's last round.
 struct FetchContacts {
@@ -88,10 +83,9 @@ class ReplicaManager {
   [[nodiscard]] AppendPolicy& default_append_policy() { return default_append_policy_; }
 
   [[nodiscard]] bool tier_enabled() const { return tier_enabled_; }
-  // Null while this broker's tier is off, and before the features have started.
-  [[nodiscard]] tiering::Tier* tier() const;
-  // Made at the first call, when storage is open.
-  [[nodiscard]] TieredPartitions& tiered_partitions();
+  // One of the features; null in a node that is built without tiered storage.
+  [[nodiscard]] RemoteStorage* remote_storage() const { return remote_storage_; }
+  void set_remote_storage(RemoteStorage& storage) { remote_storage_ = &storage; }
 
   // The loop's logs. Valid once storage is open.
   [[nodiscard]] storage::LogStore& log_store() const;
@@ -147,7 +141,7 @@ class ReplicaManager {
   rt::Semaphore filling_turn_{*loop_, 1};
   AppendPolicy default_append_policy_;
   std::vector<std::unique_ptr<PartitionFeature>> features_;  // they outlive the partitions
-  std::unique_ptr<TieredPartitions> tiered_;                 // likewise
+  RemoteStorage* remote_storage_ = nullptr;
   PartitionHost partitions_;
   // After the partitions, which their frames use.
   FollowerReads follower_reads_;

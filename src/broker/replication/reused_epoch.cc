@@ -140,7 +140,7 @@ bool may_be_reused(base::LeaderEpoch last, base::LeaderEpoch current, bool in_sy
 
 bool may_end_in_reused_epoch(const ReplicaManager& replicas, Partition& partition) {
   const auto last = entry_of_last_record(*partition.log());
-  if (!last || partition.tier() != nullptr) return false;
+  if (!last || partition.remote_log() != nullptr) return false;
   const ImagePtr image = replicas.image();
   const metadata::Partition* now = image->partition(partition.id());
   return may_be_reused(last->epoch, partition.replica()->leader_epoch(),

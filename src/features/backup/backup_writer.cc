@@ -5,7 +5,6 @@
 #include <ranges>
 #include <utility>
 
-#include "apis/era_chain.h"
 #include "apis/forward.h"
 #include "apis/metadata_barrier.h"
 #include "backup/backup_file.h"
@@ -19,6 +18,8 @@
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "rt/work.h"
+#include "tier_host/era_chain.h"
+#include "tier_host/loop_tier.h"
 #include "wire/link_commands.h"
 
 namespace moldau::backup {
@@ -74,7 +75,7 @@ bool same_settings(const metadata::Image& a, const metadata::Image& b) {
 rt::Task<Outcome<void>> step_beyond(broker::BrokerServices* node, broker::ImagePtr image,
                                     objects::Limit limit) {
   // A step vouches for the brokers that have moved, and this may be one of them.
-  const bool unvouched = node->shard(0).replicas().tier()->tenure().is_held &&
+  const bool unvouched = broker::find_tier(node->shard(0).replicas())->tenure().is_held &&
                          metadata::doubt_of(*image) != metadata::kHeldDoubt;
   if (!metadata::takes_era_steps(*image) || unvouched) co_return Outcome<void>();
   const broker::EraChain eras(*node, limit);
@@ -232,7 +233,7 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   backup.metadata_offset = offset;
   RenewedCuts renewed = co_await renew_cuts(node_, taker_, &backup, limit.token);
   std::vector<std::int32_t> silent = co_await add_groups(node_, image, &backup);
-  const bool held = node_->shard(0).replicas().tier()->tenure().is_held;
+  const bool held = broker::find_tier(node_->shard(0).replicas())->tenure().is_held;
   if (!CO_TRY(co_await shelf.append(life, std::move(backup), held))) co_return std::nullopt;
   cuts_ = std::move(renewed);
   if (silent.empty()) written_ = std::max(written_, time);

@@ -33,7 +33,7 @@ rt::Task<wire::ReportTierResponse> scan_on_loop(broker::ApiContext* shard,
   storage::Log* log = partition->log();
   from = std::max(from, log->local_log_start_offset());
   const base::Offset upto = log->high_watermark();
-  if (partition->tier() == nullptr || from >= upto) co_return {.scanned_upto = upto};
+  if (partition->remote_log() == nullptr || from >= upto) co_return {.scanned_upto = upto};
   const storage::TierAccess access(*log);
   const auto part =
       co_await access.read({.from = from, .upto = upto, .bytes_max = kScannedBytesMax});

@@ -6,7 +6,6 @@
 
 #include <fmt/core.h>
 
-#include "apis/era_chain.h"
 #include "backup/backup_file.h"
 #include "backup/tiered.h"
 #include "base/result.h"
@@ -17,13 +16,15 @@
 #include "rt/disk.h"
 #include "rt/work.h"
 #include "storage/storage.h"
+#include "tier_host/era_chain.h"
+#include "tier_host/loop_tier.h"
 #include "tiering/tier.h"
 
 namespace moldau::backup {
 namespace {
 
 rt::Task<> introduce_original(broker::ApiContext* shard, tiering::Original* original) {
-  shard->replicas().tier()->set_original(original);
+  broker::find_tier(shard->replicas())->set_original(original);
   co_return;
 }
 
@@ -32,7 +33,7 @@ config::Era present_era(const broker::BrokerServices& node) {
 }
 
 const tiering::Tenure& tenure_at(const broker::BrokerServices& node) {
-  return node.shard(0).replicas().tier()->tenure();
+  return broker::find_tier(node.shard(0).replicas())->tenure();
 }
 
 bool owns_store(const broker::BrokerServices& node) {

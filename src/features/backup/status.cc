@@ -18,6 +18,7 @@
 #include "metadata/schemas_topic.h"
 #include "replication/topic_lookup.h"
 #include "tier/names.h"
+#include "tier_host/loop_tier.h"
 #include "tiering/tier.h"
 
 namespace moldau::backup {
@@ -149,7 +150,7 @@ rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
   if (auto told = co_await tell_backup(job); !told)
     job->alarm(word::kStore, "backup", told.error());
   // Older disks go by the manifests, not by the backup.
-  if (!job->node()->shard(0).replicas().tier()->tenure().is_held)
+  if (!broker::find_tier(job->node()->shard(0).replicas())->tenure().is_held)
     co_await close_deleted_topics(job, before);
 }
 
@@ -195,7 +196,7 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
                tier::manifest_key(archive.prefix()) +
                    " is not in the store, or lacks what its leader has copied");
   } else if (stored->manifest.start < goal.last.start_offset &&
-             !job->node()->shard(0).replicas().tier()->tenure().is_held) {
+             !broker::find_tier(job->node()->shard(0).replicas())->tenure().is_held) {
     job->alarm(word::kBehind, goal.name,
                "the store has gone back, so a restore would bring deleted records; its leader "
                "corrects that within moldau.tier.sync.ms");

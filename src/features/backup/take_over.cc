@@ -4,19 +4,20 @@
 
 #include <fmt/core.h>
 
-#include "apis/era_chain.h"
 #include "apis/forward.h"
 #include "backup/older_rules.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "metadata/era_of.h"
 #include "tier/names.h"
+#include "tier_host/era_chain.h"
+#include "tier_host/loop_tier.h"
 
 namespace moldau::backup {
 namespace {
 
 const tiering::Tier& tier_of_job(const Job& job) {
-  const tiering::Tier* tier = job.node()->shard(0).replicas().tier();
+  const tiering::Tier* tier = broker::find_tier(job.node()->shard(0).replicas());
   ASSERT(tier != nullptr);
   return *tier;
 }

@@ -10,6 +10,7 @@
 #include "metadata/schemas_topic.h"
 #include "replication/topic_lookup.h"
 #include "rt/sleep.h"
+#include "tier_host/loop_tier.h"
 #include "tiering/tier.h"
 #include "tiering/tiered_log.h"
 
@@ -20,7 +21,7 @@ constexpr base::Duration kStoreLook = std::chrono::milliseconds(100);
 constexpr base::Duration kBackupGrace = std::chrono::seconds(15);
 
 tiering::Tier& tier_of(const broker::BrokerServices& node) {
-  tiering::Tier* tier = node.shard(0).replicas().tier();
+  tiering::Tier* tier = broker::find_tier(node.shard(0).replicas());
   ASSERT(tier != nullptr);
   return *tier;
 }
@@ -77,7 +78,7 @@ bool has_tiered_topic(const metadata::Image& image, const config::Layers& layers
 }
 
 bool tier_is_on(const broker::BrokerServices& node) {
-  return node.shard(0).replicas().tier() != nullptr;
+  return broker::find_tier(node.shard(0).replicas()) != nullptr;
 }
 
 objects::Store& store_of(const broker::BrokerServices& node) { return tier_of(node).store(); }
@@ -103,7 +104,7 @@ rt::Task<Outcome<void>> check_store(broker::BrokerServices* node, objects::Limit
 }
 
 std::string store_region(broker::ApiContext& shard) {
-  const tiering::Tier* tier = shard.replicas().tier();
+  const tiering::Tier* tier = broker::find_tier(shard.replicas());
   return tier == nullptr ? "" : tier->settings().region;
 }
 
@@ -118,8 +119,8 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
   const std::string leader = "broker " + std::to_string(shard->node_id().value());
   broker::Partition* partition = shard->partitions().find(id);
   if (partition == nullptr) co_return told;
-  tiering::TieredLog* tiered = partition->tier();
-  if (shard->replicas().tier() == nullptr) {
+  tiering::TieredLog* tiered = broker::find_tiered_log(*partition);
+  if (broker::find_tier(shard->replicas()) == nullptr) {
     told.problem = "the tier is off on its leader, " + leader;
   } else if (!partition->failure().empty()) {
     told.problem = leader + " does not serve it: " + std::string(partition->failure());
@@ -127,7 +128,8 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
   if (tiered == nullptr) co_return told;
   if (copy_now) tiered->copy_now();
   const tiering::Status status = tiered->status();
-  if (told.problem.empty()) told.problem = problem_of(status, *shard->replicas().tier());
+  if (told.problem.empty())
+    told.problem = problem_of(status, *broker::find_tier(shard->replicas()));
   told.owed = status.owed;
   told.start_offset = status.log_start;
   told.copied_offset = status.copied_upto;

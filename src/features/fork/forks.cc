@@ -80,7 +80,7 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
     plan.compacted = point->compacted;
     // A compacted log is local as a whole, and the store's copy may be compacted further.
     plan.in_tier =
-        partition->tier() != nullptr &&
+        partition->remote_log() != nullptr &&
         (!partition->config().cleanup_compact || log->local_log_start_offset() > plan.start_offset);
     plan.leader_id = shard->node_id();
     plan.replicas.assign(registration->replicas.begin(), registration->replicas.end());

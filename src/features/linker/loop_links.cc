@@ -15,6 +15,7 @@
 #include "links/restored_term.h"
 #include "links/trim_plan.h"
 #include "links/unreadable.h"
+#include "replication/partition_copies.h"
 #include "replication/route.h"
 
 namespace moldau::linker {
@@ -320,7 +321,7 @@ void LoopLinks::end_transactions(broker::Partition& partition, base::Offset fork
   std::vector<record::StoredBatch> batches = promotion_markers(producers, end, now, forked_at);
   if (producers.has_open_transactions()) loop().mark("transaction aborted by a promotion");
   // After a refusal the producers are still there, and the next look tries again.
-  static_cast<void>(partition.append_copied(std::move(batches)));
+  static_cast<void>(broker::Partition::Copies(partition).append(std::move(batches)));
 }
 
 rt::Task<> LoopLinks::rewind(base::TopicIdPartition id, std::int64_t step, base::Offset end) {
@@ -330,7 +331,7 @@ rt::Task<> LoopLinks::rewind(base::TopicIdPartition id, std::int64_t step, base:
   const metadata::Topic* topic = image->topic(id.topic_id);
   if (topic == nullptr || links::LocalTopic(*image, *topic).step() != step) co_return;
   loop().mark("divergent tail cut");
-  co_await partition->rewind(end);
+  co_await broker::Partition::Copies(*partition).rewind(end);
 }
 
 rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base::TopicId> topics,

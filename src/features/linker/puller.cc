@@ -7,6 +7,7 @@
 
 #include "linker/append_rules.h"
 #include "replication/awaited_positions.h"
+#include "replication/partition_copies.h"
 #include "rt/timed_event.h"
 #include "wire/link_commands.h"
 
@@ -326,7 +327,8 @@ bool Puller::append(Pull& pull, broker::Partition& partition,
   ASSERT(partition.replica()->leader_epoch() == pull.target.epoch);
   if (batches.empty()) return true;
   for (const record::StoredBatch& batch : batches) pull.bytes_since_mark += batch.size();
-  const broker::ProduceOutcome outcome = partition.append_copied(std::move(batches));
+  const broker::ProduceOutcome outcome =
+      broker::Partition::Copies(partition).append(std::move(batches));
   if (outcome.error == wire::ErrorCode::kNone) return true;
   retry(pull, "It cannot be appended to here: " +
                   (outcome.message.empty() ? wire::to_string(outcome.error) : outcome.message));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "linker/puller.h"
+#include "replication/partition_copies.h"
 
 namespace moldau::linker {
 
@@ -24,7 +25,7 @@ rt::Task<bool> Puller::import_missing(PullRef pull, links::Batches batches) {
   links::HeldBatches held = std::exchange(pull->held, {});
   std::string problem = co_await find_held(pull, partition->log(), &disputed, &held);
   // Another link may bring the same batches, so the rest is read in the turn that appends.
-  co_await partition->wait_for_turn(partition->take_append_ticket());
+  co_await broker::Partition::Copies(*partition).wait_for_turn(partition->take_append_ticket());
   if (problem.empty()) problem = co_await find_held(pull, partition->log(), &disputed, &held);
   bool imported = false;
   if (problem.empty() && writable(*pull) == partition) {
@@ -34,7 +35,7 @@ rt::Task<bool> Puller::import_missing(PullRef pull, links::Batches batches) {
   } else {
     retry(*pull, std::move(problem));
   }
-  partition->end_turn();
+  broker::Partition::Copies(*partition).end_turn();
   co_return imported;
 }
 

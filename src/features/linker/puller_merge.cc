@@ -6,6 +6,7 @@
 #include "base/planted.h"
 #include "linker/puller.h"
 #include "links/plan.h"
+#include "replication/partition_copies.h"
 #include "rt/work.h"
 #include "wire/link_commands.h"
 #include "wire/produce_request.h"
@@ -215,7 +216,7 @@ rt::Task<std::expected<links::Judged, std::string>> Puller::judge_in_turn(
   // Most of the log is read while clients write, and only the rest while they wait.
   if (problem.empty()) problem = co_await scan_to_end(pull, log, batches);
   if (!problem.empty()) co_return std::unexpected(std::move(problem));
-  co_await partition->wait_for_turn(partition->take_append_ticket());
+  co_await broker::Partition::Copies(*partition).wait_for_turn(partition->take_append_ticket());
   problem = co_await scan_to_end(pull, log, batches);
   std::expected<links::Judged, std::string> judged = std::unexpected(std::move(problem));
   if (judged.error().empty()) {
@@ -232,7 +233,7 @@ rt::Task<std::expected<links::Judged, std::string>> Puller::judge_in_turn(
       judged = std::unexpected("");
     }
   }
-  partition->end_turn();
+  broker::Partition::Copies(*partition).end_turn();
   co_return judged;
 }
 

@@ -11,7 +11,6 @@
 #include "record/builder.h"
 #include "replication/replica_manager.h"
 #include "rt/call.h"
-#include "tiering/tier.h"
 
 namespace moldau::broker {
 namespace {
@@ -276,8 +275,8 @@ std::string_view RegistryLeader::reason_to_skip() const {
 
 // Only the store shows that the disks are an older snapshot.
 bool RegistryLeader::may_be_behind_store() const {
-  const tiering::Tier* tier = replicas_->tier();
-  return tier != nullptr && !tier->has_compared() && metadata::era_of(*replicas_->image());
+  const RemoteStorage* remote = replicas_->remote_storage();
+  return remote != nullptr && remote->awaits_comparison() && metadata::era_of(*replicas_->image());
 }
 
 bool RegistryLeader::ids_need_record() const {

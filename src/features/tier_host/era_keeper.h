@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "apis/era_chain.h"
+#include "tier_host/era_chain.h"
 #include "tier_host/home.h"
 
 namespace moldau::broker {

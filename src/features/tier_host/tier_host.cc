@@ -17,6 +17,7 @@
 #include "storage/storage.h"
 #include "tier/names.h"
 #include "tier_host/era_keeper.h"
+#include "tier_host/loop_tier.h"
 #include "tier_host/pending_deletions.h"
 #include "tier_host/store_proof.h"
 #include "tier_host/tier_report.h"
@@ -34,23 +35,23 @@ constexpr base::Duration kFlushTime = std::chrono::seconds(2);
 constexpr base::Duration kReportPauseMax = std::chrono::seconds(5);
 
 rt::Task<> begin_on_loop(ReplicaManager* replicas) {
-  static_cast<void>(replicas->tiered_partitions());
+  static_cast<void>(tiered_partitions_of(*replicas));
   co_return;
 }
 
 rt::Task<> update_on_loop(ReplicaManager* replicas, config::TierSettings settings,
                           tiering::Trouble trouble) {
-  replicas->tiered_partitions().update(std::move(settings), std::move(trouble));
+  tiered_partitions_of(*replicas).update(std::move(settings), std::move(trouble));
   co_return;
 }
 
 rt::Task<TierReport> report_on_loop(ReplicaManager* replicas, TierReport report) {
-  report.add(replicas->tiered_partitions());
+  report.add(tiered_partitions_of(*replicas));
   co_return report;
 }
 
 rt::Task<std::set<base::TopicId>> deleted_on_loop(ReplicaManager* replicas) {
-  co_return replicas->tiered_partitions().take_deleted();
+  co_return tiered_partitions_of(*replicas).take_deleted();
 }
 
 class TierHost final : public Feature {
@@ -64,13 +65,19 @@ class TierHost final : public Feature {
         topics_changed_(broker.loop0()),
         scope_(broker.loop0()) {}
 
+  std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
+    std::unique_ptr<RemoteStorage> storage = make_loop_tier(replicas);
+    replicas.set_remote_storage(*storage);
+    return storage;
+  }
+
   rt::Task<std::expected<void, std::string>> start() override {
     if (!settings_.enabled || !broker_->config().is_broker) co_return {};
     for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
       ApiContext& shard = broker_->shard(i);
       co_await rt::call(loop(), shard.loop(), begin_on_loop(&shard.replicas()));
     }
-    const tiering::Tier& tier = *broker_->shard(0).replicas().tier();
+    const tiering::Tier& tier = *find_tier(broker_->shard(0).replicas());
     told_ = {.reading = tier.read_trouble(), .writing = tier.trouble(), .tenure = tier.tenure()};
     runs_ = true;
     co_return {};

@@ -7,7 +7,7 @@
 
 #include "apis/health.h"
 #include "apis/metric_family.h"
-#include "replication/tiered_partitions.h"
+#include "tier_host/tiered_partitions.h"
 
 namespace moldau::broker {
 

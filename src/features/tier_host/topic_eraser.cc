@@ -6,12 +6,13 @@
 #include <optional>
 #include <utility>
 
-#include "apis/era_chain.h"
 #include "apis/forward.h"
 #include "base/result.h"
 #include "metadata/era_of.h"
 #include "replication/replica_manager.h"
 #include "tier/names.h"
+#include "tier_host/era_chain.h"
+#include "tier_host/loop_tier.h"
 #include "tiering/archive.h"
 #include "tiering/debts.h"
 #include "tiering/tier.h"
@@ -38,7 +39,9 @@ rt::Task<objects::Result<void>> step_before_erasing(BrokerServices* node, object
 
 }  // namespace
 
-objects::Store& TopicEraser::store() const { return broker_->shard(0).replicas().tier()->store(); }
+objects::Store& TopicEraser::store() const {
+  return find_tier(broker_->shard(0).replicas())->store();
+}
 
 std::string TopicEraser::prefix_of(const base::TopicId& topic) const {
   return tier::cluster_prefix(broker_->cluster_id()) + topic.to_string() + "/";

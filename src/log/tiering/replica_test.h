@@ -22,6 +22,8 @@
 
 namespace moldau::tiering::testing {
 
+inline constexpr Memory kLeastMemory{
+    .cache_bytes = 3 << 20, .segment_bytes = 1 << 20, .copies_at_once = 1};
 using base::LeaderEpoch;
 using base::Offset;
 using namespace std::chrono_literals;
@@ -267,7 +269,7 @@ class Replica final : private Pace {
     tier_ = std::make_unique<Tier>(loop(), Tier::Parts{.store = store_.get(),
                                                        .cluster_id = std::string(kCluster),
                                                        .settings = {.enabled = true},
-                                                       .memory = memory_for(1, 1),
+                                                       .memory = kLeastMemory,
                                                        .copy_pace = this,
                                                        .fetch_pace = this});
     tier_->update(tier_->settings(), {.judged = true});

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "config/memory_budget.h"
 #include "tier/names.h"
 #include "tiering/era_gate.h"
 
@@ -17,14 +18,15 @@ constexpr std::size_t kVisitsAtOnce = 16;
 }  // namespace
 
 // A copy holds its batches twice for a moment.
-Memory memory_for(std::optional<std::int64_t> limit, std::size_t loops) {
+Memory memory_for(const config::Layers& layers, std::size_t loops) {
   constexpr std::size_t kLoopBytesMax = 64 * kMiB;
-  constexpr std::size_t kPartsOfLimit = 40;
-  const std::size_t share =
-      limit ? std::min(static_cast<std::size_t>(*limit) / kPartsOfLimit / loops, kLoopBytesMax)
-            : kLoopBytesMax;
+  const auto share_of = [&](config::MemoryUse use) {
+    const auto most = static_cast<std::int64_t>(kLoopBytesMax * loops);
+    return static_cast<std::size_t>(config::limit_for(layers, use, most)) / loops;
+  };
+  const std::size_t share = share_of(config::MemoryUse::kTierCopies);
   const std::size_t copies = share < 16 * kMiB ? 1 : 2;
-  return {.cache_bytes = std::max(share, 3 * kMiB),
+  return {.cache_bytes = std::max(share_of(config::MemoryUse::kTierDownloads), 3 * kMiB),
           .segment_bytes = std::clamp(share / 2 / copies, kMiB, tier::kSegmentBytes),
           .copies_at_once = copies};
 }

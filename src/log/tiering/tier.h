@@ -30,8 +30,7 @@ struct Memory {
   std::size_t segment_bytes = 0;  // of a full segment in the store
   std::size_t copies_at_once = 0;
 };
-// `limit`: what the process may take, if anything limits it.
-[[nodiscard]] Memory memory_for(std::optional<std::int64_t> limit, std::size_t loops);
+[[nodiscard]] Memory memory_for(const config::Layers& layers, std::size_t loops);
 
 struct Counters {
   std::uint64_t copied_bytes = 0;

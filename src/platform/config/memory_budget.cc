@@ -37,6 +37,8 @@ constexpr auto kMemoryShares = std::to_array<MemoryShare>({
     {MemoryUse::kLinks, 4},
     {MemoryUse::kReplication, 2},
     {MemoryUse::kUnpacking, 8},
+    {MemoryUse::kTierDownloads, 6.4},
+    {MemoryUse::kTierCopies, 6.4},
 
     // Stored: a third.
     {MemoryUse::kMetadata, 32},
@@ -192,7 +194,8 @@ std::int64_t limit_for(const Layers& layers, MemoryUse use, std::int64_t most) {
       layers.derived.contains(kEdgeMark) ? memory_shares_of_edge() : memory_shares();
   const auto share = std::ranges::find(shares, use, &MemoryShare::use);
   ASSERT(share != shares.end());
-  return std::min(most, *limit / kMemoryParts * share->parts);
+  const std::int64_t part = *limit / kMemoryParts;
+  return std::min(most, static_cast<std::int64_t>(static_cast<double>(part) * share->parts));
 }
 
 std::int64_t apply_memory_budget(BrokerConfig& config, const Machine& machine) {

@@ -37,6 +37,8 @@ enum class MemoryUse : std::uint8_t {
   kLinks,
   kReplication,  // one fetch of a follower on each core
   kUnpacking,    // readers of compressed batches
+  kTierDownloads,
+  kTierCopies,
 
   // Stored.
   kMetadata,
@@ -53,7 +55,7 @@ inline constexpr std::int64_t kMemoryParts = 256;
 
 struct MemoryShare {
   MemoryUse use;
-  std::int64_t parts;  // of kMemoryParts: mebibytes in a container of 256 MiB
+  double parts;  // of kMemoryParts: mebibytes in a container of 256 MiB
 };
 [[nodiscard]] std::span<const MemoryShare> memory_shares();
 [[nodiscard]] std::span<const MemoryShare> memory_shares_of_edge();

@@ -36,7 +36,7 @@ TEST(MemoryBudget, FollowsTheCoresWithinTheCgroupsLimit) {
   EXPECT_EQ(free.controller.metadata_bytes_max, mebibytes(8192));
 }
 
-TEST(MemoryBudget, TheSharesLeaveASixthOfAContainer) {
+TEST(MemoryBudget, TheSharesLeaveASixthOfAContainerWithoutATier) {
   const BrokerConfig config = budgeted({{"moldau.registry.listener", "127.0.0.1:8081"}},
                                        {.cores = 2, .memory_limit = mebibytes(256)});
   std::int64_t sum = 0;
@@ -44,6 +44,10 @@ TEST(MemoryBudget, TheSharesLeaveASixthOfAContainer) {
     EXPECT_EQ(std::ranges::count(memory_shares(), share.use, &MemoryShare::use), 1);
     sum += share.use == MemoryUse::kGroups ? config.groups.bytes_max
                                            : limit_for(config.layers, share.use, mebibytes(256));
+  }
+  for (const MemoryUse use : {MemoryUse::kTierDownloads, MemoryUse::kTierCopies}) {
+    EXPECT_EQ(limit_for(config.layers, use, mebibytes(256)), mebibytes(256) / 40);
+    sum -= mebibytes(256) / 40;
   }
   EXPECT_LE(sum, mebibytes(214));
 }

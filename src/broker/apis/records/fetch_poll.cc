@@ -9,7 +9,6 @@
 #include "apis/records/turned_consumers.h"
 #include "record/placeholder.h"
 #include "server/response_weight.h"
-#include "tiering/tier.h"
 
 namespace moldau::broker {
 namespace {
@@ -74,7 +73,7 @@ class LoopReads {
         terms.at_least_one_batch = false;
         starved_ = urgent_ = true;
       }
-      const std::uint32_t arrivals = partition->tier_arrivals();
+      const std::uint32_t arrivals = partition->downloads_ended();
       const bool turned = !terms_.for_link && may_be_turned(shard_, *partition, terms.position);
       auto outcome = turned ? std::nullopt : partition->try_read(terms);
       if (!outcome) {
@@ -244,7 +243,7 @@ class LoopReads {
         wire::ErrorCode::kNone) {
       return true;
     }
-    if (item.awaits_tier) return item.awaits_tier != partition->tier_arrivals();
+    if (item.awaits_tier) return item.awaits_tier != partition->downloads_ended();
     return !item.full &&
            partition->readable_end(terms_.committed) > std::max(item.next_offset, item.seen_end);
   }
@@ -281,9 +280,10 @@ rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<Fetch
     if (place.complete || place.ended || (quiet != nullptr && quiet->has_changed())) break;
     base::Instant deadline = terms.deadline;
     // Else a client that waits for nothing would ask again and again during a download.
-    if (const tiering::Tier* tier = shard.replicas().tier();
-        tier != nullptr && terms.may_wait && reads.awaits_only_tier()) {
-      deadline = std::max(deadline, began + tier->settings().fetch_wait);
+    if (const RemoteStorage* remote = shard.replicas().remote_storage();
+        terms.may_wait && shard.replicas().tier_enabled() && remote != nullptr &&
+        reads.awaits_only_tier()) {
+      deadline = std::max(deadline, began + remote->fetch_wait());
     }
     if (shard.loop().now() >= deadline) break;
     rt::TimedEvent event(shard.loop(), deadline);

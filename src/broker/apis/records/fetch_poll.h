@@ -37,7 +37,7 @@ struct FetchItem {
   base::Offset seen_end{-1};       // up to here there was something to read, when last looked at
   bool full = false;               // there is more, but a limit holds it back
   std::size_t withheld_bytes = 0;  // of its next batch, for which there was no memory
-  // While it waits for a download: Partition::tier_arrivals() before it was read.
+  // While it waits for a download: Partition::downloads_ended() before it was read.
   std::optional<std::uint32_t> awaits_tier;
   wire::FetchResponse::PartitionData data;
 };

@@ -11,7 +11,6 @@
 #include "apis/on_partition.h"
 #include "apis/records/turned_consumers.h"
 #include "replication/topic_lookup.h"
-#include "tiering/tiered_log.h"
 
 namespace moldau::broker {
 namespace {
@@ -61,14 +60,14 @@ void set(ListedOffset& listed, const storage::FoundOffset& found) {
 // The last offset in the store, or the first one that is not; -1 when there is none, or it is not
 // known yet.
 base::Offset tiered_offset(const Partition& partition, base::Timestamp which) {
-  if (partition.tier() == nullptr) return base::kNoOffset;
-  const tiering::Status status = partition.tier()->status();
+  if (partition.remote_log() == nullptr) return base::kNoOffset;
+  const RemoteLog::Extent extent = partition.remote_log()->extent();
   if (which == kLatestTiered) {
-    return status.copied_upto > status.log_start ? status.copied_upto - 1 : base::kNoOffset;
+    return extent.copied_upto > extent.log_start ? extent.copied_upto - 1 : base::kNoOffset;
   }
   const bool known =
-      status.copied_upto != base::kNoOffset || status.local_start == status.log_start;
-  return known ? std::max(status.copied_upto, status.log_start) : base::kNoOffset;
+      extent.copied_upto != base::kNoOffset || extent.local_start == extent.log_start;
+  return known ? std::max(extent.copied_upto, extent.log_start) : base::kNoOffset;
 }
 
 // A new leader may have committed records beyond its high watermark, so it cannot tell where the

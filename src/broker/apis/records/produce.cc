@@ -130,9 +130,10 @@ class LoopProduce {
     places_[i].use.emplace(*partition);
     const TxnClaim* claim = items_[i].claim.get();
     if (claim != nullptr &&
-        (partition->has_line(claim->producer_id) ||
-         !partition->in_transaction(claim->producer_id, claim->producer_epoch))) {
-      aside_.spawn(produce_when_admitted(i, partition, partition->join_line(claim->producer_id)));
+        (partition->transactions().has_line(claim->producer_id) ||
+         !partition->transactions().is_open(claim->producer_id, claim->producer_epoch))) {
+      aside_.spawn(produce_when_admitted(i, partition,
+                                         partition->transactions().join_line(claim->producer_id)));
       return;
     }
     places_[i].partition = partition;
@@ -142,7 +143,7 @@ class LoopProduce {
   rt::Task<> produce_when_admitted(std::size_t i, Partition* partition, std::uint64_t place) {
     ProduceItem& item = items_[i];
     const TxnClaim& claim = *item.claim;
-    co_await partition->wait_in_line(claim.producer_id, place);
+    co_await partition->transactions().wait_in_line(claim.producer_id, place);
     const TxnAdmission admission = co_await admit_to_transaction(&shard_, claim);
     if (admission.error == wire::ErrorCode::kNone) {
       ProduceTerms terms = terms_;
@@ -153,7 +154,7 @@ class LoopProduce {
     } else {
       refuse_claim(admission.error, claim, *partition, item.outcome);
     }
-    partition->leave_line(claim.producer_id);
+    partition->transactions().leave_line(claim.producer_id);
     places_[i].use.reset();
   }
 

@@ -104,11 +104,12 @@ rt::Task<TxnAdmission> admit_to_transaction(ApiContext* shard, TxnClaim claim) {
   if (!claim.add && !shard->txn_verifier().enabled() && !may_be_promoted) {
     co_return TxnAdmission{.guard = logstate::kUnverifiedGuard};
   }
-  if (partition.in_transaction(claim.producer_id, claim.producer_epoch)) co_return TxnAdmission{};
-  const auto guard = partition.begin_verification({.producer_id = claim.producer_id,
-                                                   .epoch = claim.producer_epoch,
-                                                   .sequence = claim.sequence,
-                                                   .adds = claim.add});
+  if (partition.transactions().is_open(claim.producer_id, claim.producer_epoch))
+    co_return TxnAdmission{};
+  const auto guard = partition.transactions().begin_verification({.producer_id = claim.producer_id,
+                                                                  .epoch = claim.producer_epoch,
+                                                                  .sequence = claim.sequence,
+                                                                  .adds = claim.add});
   if (!guard) co_return TxnAdmission{.error = guard.error()};
   const Partition::Use use(partition);
   const base::LeaderEpoch leader_epoch = partition.replica()->leader_epoch();

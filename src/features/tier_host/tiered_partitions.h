@@ -21,37 +21,41 @@ namespace moldau::broker {
 class TieredPartitions;
 
 // Of a partition whose log is open. The partition owns it.
-class TieredPartition final : public PartitionObserver {
+class TieredPartition final : public RemoteLog {
  public:
-  TieredPartition(TieredPartitions& all, Partition& partition);
+  TieredPartition(TieredPartitions& all, Partition& partition, Owner& owner);
 
   [[nodiscard]] tiering::TieredLog& log() { return log_; }
   [[nodiscard]] Partition& partition() const { return *partition_; }
-  [[nodiscard]] bool is_tiered() const;
-  // Grows with each download that a read has asked for.
-  [[nodiscard]] std::uint32_t arrivals() const { return arrivals_; }
-  [[nodiscard]] tiering::Facts facts(base::LeaderEpoch epoch) const;
-
   void visit_soon();
   void visit_if_due(base::Instant now);
-  void leader_has(base::Offset high_watermark);
 
-  // The leader epoch for which the replica compares its log with the store, or has done so.
-  base::LeaderEpoch looks_for{-1};
-  base::LeaderEpoch looked_for{-1};
+  [[nodiscard]] bool is_tiered() const override;
+  [[nodiscard]] Extent extent() const override;
+  [[nodiscard]] Check check_for(const metadata::Partition& registration) const override;
+  rt::Task<Verdict> check_before_leading(base::LeaderEpoch epoch, Check check) override;
+  void interrupt() override { log_.interrupt(); }
+  rt::Task<bool> truncate(base::Offset end) override;
+  void log_damaged() override { visit_soon(); }
+  void leader_has(base::Offset high_watermark) override;
+  rt::Task<std::expected<storage::Seed, std::string>> seed_from(
+      base::Offset leader_local_start) override;
 
   void setup_changed() override;
   void role_changed() override;
   void log_changed() override;
 
  private:
+  [[nodiscard]] bool has_stopped() const { return owner_->facts().state.stopped(); }
+  [[nodiscard]] tiering::Facts facts(base::LeaderEpoch epoch) const;
   rt::Task<> visit(std::unique_ptr<Partition::Use> use);
   rt::Task<> ask_for_election();
 
   TieredPartitions* all_;
   Partition* partition_;
+  Owner* owner_;
   tiering::TieredLog log_;
-  std::uint32_t arrivals_ = 0;
+  base::LeaderEpoch checked_in_{-1};  // the last epoch in which it was found fit to lead
   bool closed_ = false;
   bool visiting_ = false;
   bool again_ = false;

@@ -1,24 +1,21 @@
-#include "replication/tiered_partitions.h"
+#include "tier_host/tiered_partitions.h"
 
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
-#include "config/memory_budget.h"
 #include "metadata/deletion_debts.h"
 #include "metadata/era_of.h"
 #include "objects/stores.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
+#include "tier_host/loop_tier.h"
 
 namespace moldau::broker {
 namespace {
 
 constexpr base::Duration kTierTickMax = std::chrono::milliseconds(500);
 constexpr base::Duration kTierTickMin = std::chrono::milliseconds(10);
-constexpr base::Duration kLookAgainAfter = std::chrono::milliseconds(500);
-constexpr std::string_view kMetadataWentBack =
-    "the store's manifest has a later leader epoch than the metadata";
 
 // Whether this broker is to lead in an epoch that the store has left behind, and can give it up.
 rt::Task<bool> is_behind_manifest(ReplicaManager* replicas, base::TopicIdPartition id,
@@ -30,7 +27,7 @@ rt::Task<bool> is_behind_manifest(ReplicaManager* replicas, base::TopicIdPartiti
     return version && version->directory_assignment() && registration != nullptr &&
            registration->leader_epoch == epoch;
   };
-  const tiering::Tier* tier = replicas->tier();
+  const tiering::Tier* tier = find_tier(*replicas);
   if (tier == nullptr || !tier->read_trouble().empty() || !is_current()) co_return false;
   if (tier->tenure().is_parting) co_return false;  // The new era raises all epochs at once.
   const tiering::Archive archive = tier->archive(id, {.timeout = std::chrono::seconds(1)});
@@ -41,15 +38,12 @@ rt::Task<bool> is_behind_manifest(ReplicaManager* replicas, base::TopicIdPartiti
 
 }  // namespace
 
-TieredPartition::TieredPartition(TieredPartitions& all, Partition& partition)
+TieredPartition::TieredPartition(TieredPartitions& all, Partition& partition, Owner& owner)
     : all_(&all),
       partition_(&partition),
+      owner_(&owner),
       log_(all.tier(), partition.id(), *partition.log(),
-           {.download_ended =
-                [this] {
-                  ++arrivals_;
-                  partition_->wake_watches();
-                },
+           {.download_ended = [this] { owner_->download_ended(); },
             .wants_visit = [this] { visit_soon(); }}),
       log_start_(partition.log()->log_start_offset()) {
   all.partitions_[partition.id()] = this;
@@ -58,13 +52,14 @@ TieredPartition::TieredPartition(TieredPartitions& all, Partition& partition)
 bool TieredPartition::is_tiered() const { return !closed_ && partition_->log()->options().tiered; }
 
 tiering::Facts TieredPartition::facts(base::LeaderEpoch epoch) const {
+  const Owner::Facts own = owner_->facts();
   tiering::Facts facts{.tiered = is_tiered(),
                        .leads = partition_->is_leader(),
-                       .sole = !partition_->replicated_,
-                       .last_hope = partition_->leads_with_loss_,
+                       .sole = own.sole,
+                       .last_hope = own.leads_with_loss,
                        .caught_up = caught_up_,
                        .epoch = epoch,
-                       .config = partition_->config_,
+                       .config = own.config,
                        .topic = partition_->topic()};
   const ImagePtr image = all_->replicas().image();
   facts.era_epoch = metadata::era_epoch_of(*image);
@@ -95,7 +90,7 @@ void TieredPartition::visit_if_due(base::Instant now) {
 rt::Task<> TieredPartition::visit(std::unique_ptr<Partition::Use> use) {
   using Outcome = tiering::TieredLog::Outcome;
   rt::Loop& loop = all_->replicas().loop();
-  while (std::exchange(again_, false) && !closed_ && !partition_->state_.held()) {
+  while (std::exchange(again_, false) && !closed_ && !owner_->facts().state.held()) {
     const base::Instant began = loop.now();
     const Outcome outcome = co_await log_.visit(facts(partition_->replica()->leader_epoch()));
     const base::Duration interval = all_->tier().settings().look_interval;
@@ -119,8 +114,58 @@ rt::Task<> TieredPartition::ask_for_election() {
   if (!co_await is_behind_manifest(&all_->replicas(), partition_->id(), epoch) || closed_)
     co_return;
   if (partition_->is_leader() && partition_->replica()->leader_epoch() == epoch) {
-    partition_->withdraw(kMetadataWentBack);
+    owner_->ask_for_election();
   }
+}
+
+RemoteLog::Extent TieredPartition::extent() const {
+  const tiering::Status status = log_.status();
+  return {.log_start = status.log_start,
+          .local_start = status.local_start,
+          .copied_upto = status.copied_upto,
+          .stored_bytes = status.stored_bytes,
+          .uncopied_bytes = status.uncopied_bytes};
+}
+
+RemoteLog::Check TieredPartition::check_for(const metadata::Partition& registration) const {
+  if (checked_in_ == registration.leader_epoch) return Check::kNone;
+  const bool new_era =
+      config::begins_between(metadata::era_epoch_of(*all_->replicas().image()),
+                             partition_->replica()->leader_epoch(), registration.leader_epoch);
+  if (partition_->is_leader() && !new_era) return Check::kNone;
+  const bool forked = partition_->config().fork_epoch > 0;
+  const tiering::Look look = log_.look_for(
+      {.first = !forked && registration.leader_epoch == base::LeaderEpoch(0) &&
+                registration.partition_epoch == base::PartitionEpoch(0),
+       .unclean = owner_->facts().leads_with_loss ||
+                  registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering,
+       .forked = forked});
+  if (look == tiering::Look::kMust) return Check::kMust;
+  return look == tiering::Look::kTry || new_era ? Check::kTry : Check::kNone;
+}
+
+rt::Task<RemoteLog::Verdict> TieredPartition::check_before_leading(base::LeaderEpoch epoch,
+                                                                   Check check) {
+  if (has_stopped()) co_return Verdict::kNotYet;
+  const tiering::Look look = check == Check::kMust ? tiering::Look::kMust : tiering::Look::kTry;
+  if (co_await log_.catch_up(facts(epoch), look)) {
+    checked_in_ = epoch;
+    co_return Verdict::kMayLead;
+  }
+  if (has_stopped()) co_return Verdict::kNotYet;
+  const bool behind = co_await is_behind_manifest(&all_->replicas(), partition_->id(), epoch);
+  co_return behind ? Verdict::kNeedsElection : Verdict::kNotYet;
+}
+
+rt::Task<bool> TieredPartition::truncate(base::Offset end) {
+  co_return co_await log_.cut_back(facts(partition_->replica()->leader_epoch()), end);
+}
+
+rt::Task<std::expected<storage::Seed, std::string>> TieredPartition::seed_from(
+    base::Offset leader_local_start) {
+  auto seed = co_await log_.seed_from(leader_local_start, partition_->replica()->leader_epoch());
+  if (!seed) co_return std::unexpected(std::move(seed.error().message));
+  co_return std::move(*seed);
 }
 
 void TieredPartition::leader_has(base::Offset high_watermark) {
@@ -131,7 +176,7 @@ void TieredPartition::leader_has(base::Offset high_watermark) {
 
 void TieredPartition::setup_changed() {
   if (closed_) return;
-  if (!partition_->state_.stopped()) {
+  if (!has_stopped()) {
     log_.interrupt();
     return visit_soon();
   }
@@ -179,7 +224,7 @@ TieredPartitions::TieredPartitions(ReplicaManager& replicas, const config::TierS
                  settings.enabled ? &replicas.node().object_stores().of(replicas.loop()) : nullptr,
              .cluster_id = replicas.node().storage().cluster_id(),
              .settings = settings,
-             .memory = tiering::memory_for(config::memory_limit(replicas.node().config().layers),
+             .memory = tiering::memory_for(replicas.node().config().layers,
                                            replicas.node().loops().size()),
              .copy_pace = &copy_pace_,
              .fetch_pace = &fetch_pace_,
@@ -211,87 +256,6 @@ rt::Task<> TieredPartitions::tick() {
 rt::Task<> TieredPartitions::stop() {
   co_await scope_.stop_and_join();
   co_await tier_.downloads().scope().stop_and_join();
-}
-
-// --- The part of Partition that exists because of tiers
-
-tiering::TieredLog* Partition::tier() const {
-  return tier_ != nullptr && tier_->is_tiered() ? &tier_->log() : nullptr;
-}
-
-std::uint32_t Partition::tier_arrivals() const { return tier_ == nullptr ? 0 : tier_->arrivals(); }
-
-void Partition::attach_tier() {
-  if (tier_ != nullptr || !state_.live()) return;
-  const bool winds_down =
-      replicas_->tier_enabled() && (config_->remote_delete_on_disable ||
-                                    metadata::tier_switches(*replicas_->image(), id_.topic_id));
-  if (!log_->options().tiered && !winds_down) return;
-  auto tiered = std::make_unique<TieredPartition>(replicas_->tiered_partitions(), *this);
-  tier_ = tiered.get();
-  attach(std::move(tiered));
-}
-
-// True when the replica does not take the leadership yet.
-bool Partition::looks_at_store_first(const metadata::Partition& registration) {
-  if (tier() == nullptr || registration.leader != replicas_->node_id() ||
-      tier_->looked_for == registration.leader_epoch) {
-    return false;
-  }
-  const bool new_era = config::begins_between(metadata::era_epoch_of(*replicas_->image()),
-                                              core().leader_epoch(), registration.leader_epoch);
-  if (is_leader() && !new_era) return false;
-  const bool forked = config_->fork_epoch > 0;
-  const tiering::Look look = tier_->log().look_for(
-      {.first = !forked && registration.leader_epoch == base::LeaderEpoch(0) &&
-                registration.partition_epoch == base::PartitionEpoch(0),
-       .unclean = leads_with_loss_ ||
-                  registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering,
-       .forked = forked});
-  if (look == tiering::Look::kNone && !new_era) return false;
-  apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
-  state_.step(Event::kTruncate);
-  tier_->log().interrupt();
-  tier_->looks_for = registration.leader_epoch;
-  replicas_->spawn(look_at_store(std::make_unique<Use>(*this), look == tiering::Look::kMust));
-  return true;
-}
-
-rt::Task<> Partition::look_at_store(std::unique_ptr<Use> use, bool must) {
-  const base::LeaderEpoch epoch = tier_->looks_for;
-  const tiering::Look look = must ? tiering::Look::kMust : tiering::Look::kTry;
-  if (!state_.stopped() && co_await tier_->log().catch_up(tier_->facts(epoch), look)) {
-    tier_->looked_for = epoch;
-    if (!state_.stopped() && !log_->lost_from()) leads_with_loss_ = false;
-  } else if (!state_.stopped() && co_await is_behind_manifest(replicas_, id_, epoch)) {
-    // The metadata has gone back, and only elections raise the leader epoch.
-    withdraw(kMetadataWentBack);
-  } else if (!state_.stopped()) {
-    rt::TimedEvent pause(replicas_->loop(), now() + kLookAgainAfter);
-    FetchWatch stopping(pause);
-    watch(stopping);
-    co_await pause.wait();
-  }
-  tier_->looks_for = base::kNoLeaderEpoch;
-  resume_after_change();
-  use.reset();
-}
-
-// A registration has to wait for a look at the store, which is of no use for another epoch.
-void Partition::end_outdated_look(const metadata::Partition& registration) {
-  if (tier_ == nullptr || tier_->looks_for == base::kNoLeaderEpoch) return;
-  if (tier_->looks_for != registration.leader_epoch) tier_->log().interrupt();
-}
-
-void Partition::tell_tier_of_leader(base::Offset high_watermark) {
-  tier_->leader_has(high_watermark);
-}
-
-void Partition::visit_tier() { tier_->visit_soon(); }
-
-rt::Task<bool> Partition::cut_tier(base::Offset end) {
-  if (tier() == nullptr) co_return true;
-  co_return co_await tier_->log().cut_back(tier_->facts(core().leader_epoch()), end);
 }
 
 }  // namespace moldau::broker

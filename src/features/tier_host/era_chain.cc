@@ -1,4 +1,4 @@
-#include "apis/era_chain.h"
+#include "tier_host/era_chain.h"
 
 #include <algorithm>
 #include <string>

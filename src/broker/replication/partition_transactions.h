@@ -1,0 +1,76 @@
+// A leader's part in transactions: which batch may open one, in which order a producer's batches
+// wait for their coordinator, and how long each is open. A member of its Partition.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "logstate/verifications.h"
+#include "record/validate.h"
+#include "rt/loop.h"
+#include "rt/sync.h"
+#include "wire/error_code.h"
+
+namespace moldau::broker {
+
+class Partition;
+
+class PartitionTransactions {
+ public:
+  // `turn` is the signal on which the partition's appends wait.
+  PartitionTransactions(const Partition& partition, rt::Loop& loop, rt::Signal& turn)
+      : partition_(&partition), loop_(&loop), turn_(&turn) {}
+
+  // Whether the producer's batches continue a transaction that is open here.
+  [[nodiscard]] bool is_open(base::ProducerId producer, base::ProducerEpoch epoch) const;
+  // The guard to take before the coordinator is asked. Only when the log is prepared.
+  [[nodiscard]] std::expected<std::uint64_t, wire::ErrorCode> begin_verification(
+      const logstate::TxnOpening& opening);
+  // The oldest open transaction. Records carry the producer's times, so its age is by this node's
+  // clock; for one that began under another leader, from the first call on.
+  struct Holder {
+    base::ProducerId producer_id;
+    base::Duration age;
+  };
+  [[nodiscard]] std::optional<Holder> stable_offset_holder();
+
+  // A batch that waits for its coordinator holds no ticket, or all producers would wait with it.
+  // It keeps its order in a line of its producer, which the producer's later batches have to join.
+  [[nodiscard]] bool has_line(base::ProducerId producer) const;
+  [[nodiscard]] std::uint64_t join_line(base::ProducerId producer);
+  rt::Task<> wait_in_line(base::ProducerId producer, std::uint64_t place);
+  void leave_line(base::ProducerId producer);
+
+  // --- For the partition's appends
+  [[nodiscard]] bool is_verified(const record::BatchHeader& header, std::uint64_t guard) const;
+  [[nodiscard]] bool overtakes_unverified(const record::BatchHeader& header) const;
+  void note_opened(base::ProducerId producer);
+  void marker_appended(base::ProducerId producer, base::ProducerEpoch epoch);
+  // The append policy takes no markers.
+  void marker_skipped(base::ProducerId producer, base::ProducerEpoch epoch);
+  void role_changed();
+
+ private:
+  struct Line {
+    std::uint64_t next = 0;
+    std::uint64_t serving = 0;
+  };
+  struct State {
+    logstate::Verifications verifications;
+    std::map<base::ProducerId, Line> lines;
+    std::map<base::ProducerId, base::Instant> open_since;  // until its marker
+  };
+  [[nodiscard]] State& state();
+
+  const Partition* partition_;
+  rt::Loop* loop_;
+  rt::Signal* turn_;
+  std::unique_ptr<State> state_;  // null until a transaction comes
+};
+
+}  // namespace moldau::broker
