@@ -126,15 +126,88 @@ TEST(StoreSettings, AnErrorSaysWhatToSet) {
   expect_error({{"url", "s3://b"}}, "moldau.tier.s3.region");
   expect_error({{"url", "s3://b"}, {"s3.endpoint", "http://me:hunter2@h"}}, "without a user");
   expect_error({{"url", "s3://b"}, {"s3.endpoint", "http://h"}, {"s3.access.key", "a"}}, "both");
+  expect_error({{"url", "gs://b"}}, "Google Cloud Storage");
+  expect_error({{"url", "s3://b--usw2-az1--x-s3"}, {"s3.region", "r"}}, "directory bucket");
+  EXPECT_TRUE(settings_of({{"url", "s3://b--x-s3"}, {"s3.endpoint", "http://h"}}, key_variables()));
   // No source of credentials is tried that nobody has named.
   expect_error({{"url", "s3://b"}, {"s3.region", "r"}}, "no credentials", {});
 }
 
+S3Settings s3_of(config::Values set, const config::Values& environment) {
+  set.insert({{"url", "s3://b"}, {"s3.region", "us-east-2"}});
+  return std::get<S3Settings>(settings_of(set, environment).value());
+}
+
+std::string sts_of(const config::Values& set, config::Values environment = {}) {
+  environment.insert({{"AWS_WEB_IDENTITY_TOKEN_FILE", "/t"}, {"AWS_ROLE_ARN", "r"}});
+  return std::get<WebIdentity>(s3_of(set, environment).credentials).sts.url();
+}
+
 TEST(StoreSettings, ATokenForAnotherServerDoesNotGoToAws) {
-  const auto settings = settings_of({{"url", "s3://b"}, {"s3.endpoint", "https://h"}},
-                                    {{"AWS_WEB_IDENTITY_TOKEN_FILE", "/t"}});
-  const auto& credentials = std::get<S3Settings>(settings.value()).credentials;
-  EXPECT_EQ(std::get<WebIdentity>(credentials).sts.url(), "https://h");
+  for (const char* url : {"https://h", "https://s3.example.com", "https://s3.notamazonaws.com",
+                          "https://s3-minio-1.us-east-2.elb.amazonaws.com",
+                          "https://ec2-1-2-3-4.compute-1.amazonaws.com"}) {
+    EXPECT_EQ(sts_of({{"s3.endpoint", url}}), url);
+    EXPECT_EQ(sts_of({}, {{"AWS_ENDPOINT_URL_S3", url}}), url);
+  }
+  // MinIO needs no role.
+  EXPECT_TRUE(settings_of({{"url", "s3://b"}, {"s3.endpoint", "https://h"}},
+                          {{"AWS_WEB_IDENTITY_TOKEN_FILE", "/t"}}));
+}
+
+TEST(StoreSettings, ATokenDoesNotGoToS3AtAws) {
+  for (const char* url :
+       {"https://s3-fips.us-east-2.amazonaws.com", "https://S3.dualstack.us-east-2.amazonaws.com",
+        "https://bucket.vpce-1a-2b.s3.us-east-2.vpce.amazonaws.com"}) {
+    EXPECT_EQ(sts_of({}, {{"AWS_ENDPOINT_URL_S3", url}}), "https://sts.us-east-2.amazonaws.com");
+  }
+}
+
+TEST(StoreSettings, TheGeneralEndpointServesEachServiceWithoutItsOwn) {
+  config::Values variables{{"AWS_ENDPOINT_URL", "https://all"}};
+  EXPECT_EQ(sts_of({}, variables), "https://all");
+  variables["AWS_ENDPOINT_URL_S3"] = "https://s3";
+  EXPECT_EQ(sts_of({}, variables), "https://all");
+  EXPECT_EQ(sts_of({{"s3.endpoint", "https://set"}}, variables), "https://set");
+  variables["AWS_ENDPOINT_URL_STS"] = "https://sts";
+  EXPECT_EQ(sts_of({}, variables), "https://sts");
+}
+
+TEST(StoreSettings, EachPartitionOfAwsHasItsDomain) {
+  for (const std::string place :
+       {"us-gov-west-1.amazonaws.com", "cn-north-1.amazonaws.com.cn", "eusc-de-east-1.amazonaws.eu",
+        "us-iso-east-1.c2s.ic.gov", "us-isob-east-1.sc2s.sgov.gov", "eu-isoe-west-1.cloud.adc-e.uk",
+        "us-isof-south-1.csp.hci.ic.gov"}) {
+    const config::Values set{{"s3.region", place.substr(0, place.find('.'))}};
+    EXPECT_EQ(s3_of(set, key_variables()).server.host(), "b.s3." + place);
+    EXPECT_EQ(sts_of(set), "https://sts." + place);
+  }
+}
+
+TEST(StoreSettings, AContainerAsksOnlyItsAgentWithoutTls) {
+  const std::string full = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+  const std::string relative = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
+  const auto url_of = [](const config::Values& environment) -> std::string {
+    const auto settings = settings_of({{"url", "s3://b"}, {"s3.region", "r"}}, environment);
+    if (!settings) return "refused";
+    const auto* role = std::get_if<ContainerRole>(&std::get<S3Settings>(*settings).credentials);
+    return role == nullptr ? "another source" : role->agent.url() + role->target.reveal();
+  };
+  EXPECT_EQ(url_of({{relative, "/v2/a"}, {full, "https://h/"}}), "http://169.254.170.2/v2/a");
+  EXPECT_EQ(url_of({{relative, ".example.com/a"}}), "refused");
+  for (const char* url :
+       {"http://169.254.170.23/v1/credentials", "http://[fd00:ec2::23]/v1",
+        "http://127.0.0.2:81/a?b=%2F", "http://[::1]/", "http://localhost/", "https://h/a"}) {
+    EXPECT_EQ(url_of({{full, url}}), url);
+  }
+  for (const char* url : {"http://h/", "http://10.0.0.1/", "http://127.0.0.1.example.com/",
+                          "http://[7f00::1]/", "file:///a", "a"}) {
+    EXPECT_EQ(url_of({{full, url}}), "refused") << url;
+  }
+  config::Values with_key = key_variables();
+  with_key[relative] = "/a";
+  EXPECT_EQ(url_of(with_key), "another source");
+  EXPECT_EQ(sts_of({}, {{relative, "/a"}}), "https://sts.us-east-2.amazonaws.com");
 }
 
 }  // namespace

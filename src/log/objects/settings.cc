@@ -63,10 +63,65 @@ Read<Server> read_server(const config::Layers& layers, std::string_view key) {
                 .tls = url->scheme == Scheme::kHttps};
 }
 
-Server aws_server(std::string_view service, const std::string& region) {
-  const std::string domain = region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com";
-  return {.endpoint = {.host = std::string(service) + "." + region + domain, .port = 443},
+struct AwsPartition {
+  std::string_view region_prefix;
+  std::string_view domain;
+};
+// Source: botocore/data/partitions.json. The last one has all other regions.
+constexpr std::array<AwsPartition, 7> kAwsPartitions{{{"cn-", ".amazonaws.com.cn"},
+                                                      {"eusc-", ".amazonaws.eu"},
+                                                      {"us-iso-", ".c2s.ic.gov"},
+                                                      {"us-isob-", ".sc2s.sgov.gov"},
+                                                      {"eu-isoe-", ".cloud.adc-e.uk"},
+                                                      {"us-isof-", ".csp.hci.ic.gov"},
+                                                      {"", ".amazonaws.com"}}};
+
+Server aws_server(const std::string& service, const std::string& region) {
+  const AwsPartition& partition = *std::ranges::find_if(
+      kAwsPartitions,
+      [&](const AwsPartition& one) { return region.starts_with(one.region_prefix); });
+  return {.endpoint = {.host = service + "." + region + std::string(partition.domain), .port = 443},
           .tls = true};
+}
+
+// The domain is not enough: a MinIO on EC2 or behind a load balancer has a name in it, too.
+bool is_aws_s3(const Server& server) {
+  std::string host = "." + security::ascii_lower(server.endpoint.host);
+  if (host.ends_with('.')) host.pop_back();
+  const auto has_host = [&](const AwsPartition& one) { return host.ends_with(one.domain); };
+  return std::ranges::any_of(kAwsPartitions, has_host) && !host.contains(".elb.") &&
+         (host.contains(".s3.") || host.contains(".s3-") || host.contains(".s3express-"));
+}
+
+// The hosts that AWS's SDKs ask without TLS: loopback, and the agents of ECS and EKS.
+bool is_container_agent(const std::string& host) {
+  std::array<std::byte, 16> address{};
+  const auto size = rt::parse_address(host, address);
+  if (!size) return security::ascii_lower(host) == "localhost";
+  if (*size == 4 && address[0] == std::byte{127}) return true;
+  constexpr std::array kAgents{"::1", "169.254.170.2", "169.254.170.23", "fd00:ec2::23"};
+  return std::ranges::any_of(kAgents, [&](const char* text) {
+    std::array<std::byte, 16> agent{};
+    return rt::parse_address(text, agent) == size && agent == address;
+  });
+}
+
+Read<ContainerRole> read_container_role(const config::Layers& layers) {
+  using Scheme = security::ProviderUrl::Scheme;
+  const auto url =
+      security::parse_provider_url(setting_text(layers, "moldau.tier.s3.container.endpoint"));
+  if (!url || url->scheme == Scheme::kFile ||
+      (url->scheme == Scheme::kHttp && !is_container_agent(url->host))) {
+    return std::unexpected(
+        "moldau.tier.s3.container.endpoint or AWS_CONTAINER_CREDENTIALS_FULL_URI must be a URL "
+        "with https, or with http to loopback or to the agent of ECS or EKS, since others could "
+        "read the key. AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must begin with '/'");
+  }
+  return ContainerRole{.agent = {.endpoint = {.host = url->host, .port = url->port},
+                                 .tls = url->scheme == Scheme::kHttps},
+                       .target = url->path,
+                       .token = setting_text(layers, "moldau.tier.s3.container.token"),
+                       .token_file = setting_text(layers, "moldau.tier.s3.container.token.file")};
 }
 
 Read<AccessKey> read_access_key(const config::Layers& layers) {
@@ -97,22 +152,29 @@ Read<void> read_credentials(const config::Layers& layers, S3Settings& s3) {
         .sts = aws_server("sts", s3.region),
         .token_file = setting_text(layers, "moldau.tier.s3.web.identity.token.file"),
         .role = setting_text(layers, "moldau.tier.s3.role.arn")};
-    // A token for another store must not go to AWS.
-    for (const char* endpoint : {"moldau.tier.s3.endpoint", "moldau.tier.s3.sts.endpoint"}) {
-      if (has(endpoint)) identity.sts = TRY(read_server(layers, endpoint));
+    if (has("moldau.tier.s3.sts.endpoint")) {
+      identity.sts = TRY(read_server(layers, "moldau.tier.s3.sts.endpoint"));
+    } else if (!s3.at_aws) {
+      // A token for another store must not go to AWS. MinIO and Ceph serve STS themselves.
+      identity.sts = TRY(read_server(layers, "moldau.tier.s3.endpoint"));
     }
-    if (identity.role.empty() && !has("moldau.tier.s3.endpoint")) {
+    const bool has_both_endpoints =
+        has("moldau.tier.s3.endpoint") && has("moldau.tier.s3.sts.endpoint");
+    if (identity.role.empty() && s3.at_aws && !has_both_endpoints) {
       return std::unexpected(
           "a web identity token needs a role: set moldau.tier.s3.role.arn or AWS_ROLE_ARN");
     }
     s3.credentials = std::move(identity);
+  } else if (has("moldau.tier.s3.container.endpoint")) {
+    s3.credentials = TRY(read_container_role(layers));
   } else if (has("moldau.tier.s3.instance.endpoint")) {
     s3.credentials = InstanceRole{TRY(read_server(layers, "moldau.tier.s3.instance.endpoint"))};
   } else {
     return std::unexpected(
         "moldau.tier.url names S3, and there are no credentials: set moldau.tier.s3.access.key and "
         "moldau.tier.s3.secret.key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
-        "moldau.tier.s3.web.identity.token.file, or moldau.tier.s3.instance.endpoint");
+        "moldau.tier.s3.web.identity.token.file, or moldau.tier.s3.instance.endpoint, or give the "
+        "task of ECS or the pod of EKS a role");
   }
   return {};
 }
@@ -131,8 +193,8 @@ Read<StoreSettings> read_s3(const config::Layers& layers, std::string_view place
   s3.prefix = (std::string(place) + "/").substr(s3.bucket.size() + 1);
   s3.ca_file = setting_text(layers, "moldau.tier.s3.ca.file");
   s3.region = setting_text(layers, "moldau.tier.s3.region");
-  const bool at_aws = setting_text(layers, "moldau.tier.s3.endpoint").empty();
-  if (s3.region.empty() && at_aws) {
+  const bool has_endpoint = !setting_text(layers, "moldau.tier.s3.endpoint").empty();
+  if (s3.region.empty() && !has_endpoint) {
     return std::unexpected(
         "moldau.tier.url names S3: set moldau.tier.s3.region for a bucket at AWS, or "
         "moldau.tier.s3.endpoint for another server");
@@ -142,11 +204,17 @@ Read<StoreSettings> read_s3(const config::Layers& layers, std::string_view place
     return std::unexpected("moldau.tier.s3.region must be a name such as eu-central-1");
   }
   s3.server = aws_server("s3", s3.region);
-  if (!at_aws) s3.server = TRY(read_server(layers, "moldau.tier.s3.endpoint"));
+  if (has_endpoint) s3.server = TRY(read_server(layers, "moldau.tier.s3.endpoint"));
+  s3.at_aws = is_aws_s3(s3.server);
+  if (s3.at_aws && (s3.bucket.ends_with("--x-s3") || s3.bucket.ends_with("--xa-s3"))) {
+    return std::unexpected(
+        "moldau.tier.url names a directory bucket (S3 Express One Zone), which lists keys in no "
+        "order and has sessions of its own: use a general purpose bucket");
+  }
   const std::string addressing = setting_text(layers, "moldau.tier.s3.addressing");
   // AWS's certificates do not cover a bucket whose name has a dot.
   s3.bucket_in_path =
-      addressing != "virtual" && (addressing == "path" || !at_aws || s3.bucket.contains('.'));
+      addressing != "virtual" && (addressing == "path" || has_endpoint || s3.bucket.contains('.'));
   std::array<std::byte, 16> address{};
   if (!s3.bucket_in_path && rt::parse_address(s3.server.endpoint.host, address)) {
     return std::unexpected(
@@ -180,6 +248,7 @@ std::expected<StoreSettings, std::string> read_settings(const config::BrokerConf
         "this node has no object store: set moldau.tier.url, or in a container mount a volume at "
         "/var/lib/moldau-tier");
   }
+  if (url.starts_with("gs://")) return std::unexpected(kGoogleUnsupported);
   if (url.starts_with("s3://")) return read_s3(config.layers, std::string_view(url).substr(5));
   if (url.starts_with("file:///") || is_default) return read_directory(config, url.substr(7));
   return std::unexpected(

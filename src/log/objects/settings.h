@@ -14,6 +14,10 @@
 
 namespace moldau::objects {
 
+inline constexpr const char* kGoogleUnsupported =
+    "Google Cloud Storage is not supported, because its writes take no conditions on ETags: name "
+    "another store in moldau.tier.url";
+
 struct Server {
   rt::Endpoint endpoint;
   bool tls = false;
@@ -33,6 +37,13 @@ struct WebIdentity {
   std::string token_file;
   std::string role;
 };
+// A task role of ECS, or Pod Identity of EKS.
+struct ContainerRole {
+  Server agent;
+  base::Secret target;  // the path and the query
+  base::Secret token;
+  std::string token_file;  // beats `token`
+};
 struct InstanceRole {
   Server metadata;
 };
@@ -41,11 +52,12 @@ struct S3Settings {
   std::string url;
   Server server;  // with the bucket in its name, unless `bucket_in_path`
   bool bucket_in_path = false;
+  bool at_aws = false;  // also through a FIPS, dual-stack or private endpoint
   std::string bucket;
   std::string prefix;  // empty, or ends with '/'
   std::string region;
   std::string ca_file;
-  std::variant<AccessKey, WebIdentity, InstanceRole> credentials;
+  std::variant<AccessKey, WebIdentity, ContainerRole, InstanceRole> credentials;
   // No setting names these; tests make them small.
   std::size_t part_bytes = kPieceBytes;
   std::uint64_t copy_part_bytes = std::uint64_t{256} << 20;

@@ -7,7 +7,7 @@
 namespace moldau::config {
 
 // Only when moldau.tier.url names S3. A setting beats a variable, and credentials come whole from
-// one source: the settings, else an access key in the variables, else a web identity there.
+// one source: the settings, else the variables' access key, web identity or container endpoint.
 void apply_aws_variables(const Values& environment, Properties& properties);
 
 }  // namespace moldau::config

@@ -1,5 +1,6 @@
 // Source: AWS STS API Reference, AssumeRoleWithWebIdentity; EC2 User Guide, "Retrieve security
-// credentials from instance metadata".
+// credentials from instance metadata"; AWS SDKs and Tools Reference Guide, "Container credential
+// provider".
 #include "objects/internal/credentials.h"
 
 #include <algorithm>
@@ -18,6 +19,9 @@ constexpr base::Duration kCredentialTimeout = std::chrono::seconds(5);
 constexpr base::Duration kFetchPause = std::chrono::seconds(1);
 constexpr base::Duration kRenewalPause = std::chrono::seconds(10);
 constexpr std::int64_t kRenewalMsMax = 3'600'000;
+constexpr std::string_view kHopLimitRemedy =
+    "; in a container the response needs a hop limit of 2: aws ec2 "
+    "modify-instance-metadata-options --http-put-response-hop-limit 2";
 
 }  // namespace
 
@@ -63,7 +67,9 @@ rt::Task<Result<AccessKey>> Credentials::get(Limit limit) {
   const base::Instant deadline = loop_->now() + limit.timeout;
   while (fetching_ && !key_) {
     if (!co_await fetched_.wait(deadline, limit.token) || loop_->now() >= deadline) {
-      co_return failure(Error::Kind::kUnavailable, "the credentials have not come in time");
+      const std::string before = error_.message.empty() ? "" : "; before that, " + error_.message;
+      co_return failure(Error::Kind::kUnavailable,
+                        "the credentials have not come in time" + before);
     }
   }
   if (!fetching_ && loop_->now() >= fetch_at_) {
@@ -73,6 +79,8 @@ rt::Task<Result<AccessKey>> Credentials::get(Limit limit) {
     Result<LeasedKey> leased;
     if (identity != nullptr) {
       leased = co_await assume_role(*identity, limit);
+    } else if (const auto* role = std::get_if<ContainerRole>(&settings_->credentials)) {
+      leased = co_await ask_container(*role, limit);
     } else {
       leased =
           co_await ask_instance(std::get<InstanceRole>(settings_->credentials).metadata, limit);
@@ -105,7 +113,7 @@ bool Credentials::discard() {
 }
 
 rt::Task<Result<std::string>> Credentials::ask(Server server, RequestHead head, std::string body,
-                                               Limit limit) {
+                                               Limit limit, std::string_view if_silent) {
   head.fields["host"] = server.host();
   head.fields["connection"] = "close";
   if (head.method != "GET") head.fields["content-length"] = std::to_string(body.size());
@@ -118,7 +126,11 @@ rt::Task<Result<std::string>> Credentials::ask(Server server, RequestHead head, 
                         .response_bytes_max = kCredentialBytesMax};
   auto response = co_await client::call_http(loop_, std::move(call), limit.token);
   const std::string who = "there are no credentials, because " + server.url() + " ";
-  if (!response) co_return failure(Error::Kind::kUnavailable, who + http_clause(response.error()));
+  if (!response) {
+    std::string message = who + http_clause(response.error());
+    if (response.error().kind == client::HttpError::Kind::kTimeout) message += if_silent;
+    co_return failure(Error::Kind::kUnavailable, std::move(message));
+  }
   server_time_ = parse_http_time(response->field("date")).value_or(loop_->wall_now());
   if (response->status == 200) co_return std::move(response->body);
   // Its message may quote the token.
@@ -130,25 +142,49 @@ rt::Task<Result<std::string>> Credentials::ask(Server server, RequestHead head, 
       who + "responded " + std::to_string(response->status) + (code.empty() ? "" : " " + code));
 }
 
+// It is read each time, because whoever writes it renews it.
+rt::Task<Result<std::string>> Credentials::read_token(std::string name, std::string path) {
+  const auto token = co_await rt::read_file(loop_->disk(), path, kCredentialBytesMax);
+  if (token) co_return std::string(security::without_blanks(token->text()));
+  co_return failure(Error::Kind::kRefused,
+                    "cannot read the " + name + " " + path + ": " + token.error().to_string());
+}
+
 rt::Task<Result<LeasedKey>> Credentials::assume_role(WebIdentity identity, Limit limit) {
-  // It is read each time, because whoever writes it renews it.
-  const auto token =
-      co_await rt::read_file(loop_->disk(), identity.token_file, kCredentialBytesMax);
-  if (!token) {
-    co_return failure(Error::Kind::kRefused, "cannot read the web identity token " +
-                                                 identity.token_file + ": " +
-                                                 token.error().to_string());
-  }
+  const std::string token = CO_TRY(co_await read_token("web identity token", identity.token_file));
   Pairs form{{"Action", "AssumeRoleWithWebIdentity"},
              {"Version", "2011-06-15"},
              {"RoleSessionName", "moldau"},
-             {"WebIdentityToken", std::string(security::without_blanks(token->text()))}};
+             {"WebIdentityToken", token}};
   if (!identity.role.empty()) form["RoleArn"] = identity.role;
   RequestHead head{.method = "POST", .path = "/"};
   head.fields["content-type"] = "application/x-www-form-urlencoded";
-  const std::string xml = CO_TRY(co_await ask(identity.sts, head, query_text(form), limit));
-  if (auto key = parse_assumed_role(xml)) co_return std::move(*key);
-  co_return failure(Error::Kind::kUnavailable, identity.sts.url() + " responded without a key");
+  auto xml = co_await ask(identity.sts, head, query_text(form), limit);
+  if (xml) {
+    if (auto key = parse_assumed_role(*xml)) co_return std::move(*key);
+    xml = failure(Error::Kind::kUnavailable, identity.sts.url() + " responded without a key");
+  }
+  co_return failure(xml.error().kind, xml.error().message +
+                                          "; if another server exchanges the token, set "
+                                          "moldau.tier.s3.sts.endpoint or AWS_ENDPOINT_URL_STS");
+}
+
+rt::Task<Result<LeasedKey>> Credentials::ask_container(ContainerRole role, Limit limit) {
+  std::string token = role.token.reveal();
+  if (!role.token_file.empty()) {
+    token = CO_TRY(co_await read_token("container's token", role.token_file));
+  }
+  if (!std::ranges::all_of(token, [](char c) { return c >= ' ' && c <= '~'; })) {
+    co_return failure(Error::Kind::kRefused,
+                      "the container's token must be one line of ASCII: correct "
+                      "AWS_CONTAINER_AUTHORIZATION_TOKEN, or the token's file");
+  }
+  RequestHead head{.method = "GET", .path = role.target.reveal(), .is_verbatim = true};
+  head.fields["accept"] = "application/json";
+  if (!token.empty()) head.fields["authorization"] = token;
+  const std::string json = CO_TRY(co_await ask(role.agent, head, "", limit));
+  if (auto key = parse_instance_role(json)) co_return std::move(*key);
+  co_return failure(Error::Kind::kUnavailable, role.agent.url() + " responded without a key");
 }
 
 rt::Task<Result<LeasedKey>> Credentials::ask_instance(Server server, Limit limit) {
@@ -156,7 +192,7 @@ rt::Task<Result<LeasedKey>> Credentials::ask_instance(Server server, Limit limit
       failure(Error::Kind::kUnavailable, server.url() + " responded without a key");
   RequestHead head{.method = "PUT", .path = "/latest/api/token"};
   head.fields["x-aws-ec2-metadata-token-ttl-seconds"] = "60";
-  const std::string token = CO_TRY(co_await ask(server, head, "", limit));
+  const std::string token = CO_TRY(co_await ask(server, head, "", limit, kHopLimitRemedy));
   head = {.method = "GET", .path = "/latest/meta-data/iam/security-credentials/"};
   head.fields["x-aws-ec2-metadata-token"] = security::without_blanks(token);
   if (!is_field_value(security::without_blanks(token))) co_return garbled;

@@ -32,8 +32,11 @@ class Credentials {
 
  private:
   rt::Task<Result<LeasedKey>> assume_role(WebIdentity identity, Limit limit);
+  rt::Task<Result<LeasedKey>> ask_container(ContainerRole role, Limit limit);
   rt::Task<Result<LeasedKey>> ask_instance(Server server, Limit limit);
-  rt::Task<Result<std::string>> ask(Server server, RequestHead head, std::string body, Limit limit);
+  rt::Task<Result<std::string>> ask(Server server, RequestHead head, std::string body, Limit limit,
+                                    std::string_view if_silent = {});
+  rt::Task<Result<std::string>> read_token(std::string name, std::string path);
 
   rt::Loop* loop_;
   const S3Settings* settings_;

@@ -75,7 +75,7 @@ struct LeasedKey {
 };
 // Of AssumeRoleWithWebIdentity.
 [[nodiscard]] std::optional<LeasedKey> parse_assumed_role(std::string_view xml);
-// Of the instance metadata service.
+// Of the instance metadata service, or of a container's endpoint.
 [[nodiscard]] std::optional<LeasedKey> parse_instance_role(std::string_view json);
 
 }  // namespace moldau::objects::internal

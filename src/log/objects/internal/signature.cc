@@ -57,7 +57,8 @@ void sign(RequestHead& head, const AccessKey& key, std::string_view region, base
 }
 
 std::string head_text(const RequestHead& head) {
-  std::string text = head.method + " " + uri_encoded(head.path, true);
+  std::string text =
+      head.method + " " + (head.is_verbatim ? head.path : uri_encoded(head.path, true));
   if (!head.query.empty()) text += "?" + query_text(head.query);
   text += " HTTP/1.1\r\n";
   for (const auto& [name, value] : head.fields) text += name + ": " + value + "\r\n";

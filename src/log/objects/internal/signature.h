@@ -15,9 +15,10 @@ using Pairs = std::map<std::string, std::string>;
 
 struct RequestHead {
   std::string method;
-  std::string path;  // not encoded
-  Pairs query{};     // not encoded; the names need no encoding
-  Pairs fields{};    // names in lower case
+  std::string path;          // not encoded
+  Pairs query{};             // not encoded; the names need no encoding
+  Pairs fields{};            // names in lower case
+  bool is_verbatim = false;  // `path` comes from a URL, with its query; not for sign()
 };
 
 // All but letters, digits and "-._~" become %XX; in a path, '/' stays.

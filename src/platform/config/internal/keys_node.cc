@@ -260,8 +260,17 @@ constexpr Key kNodeRows[] = {
      kHonoured, "The role that a web identity token is exchanged for."},
     {"moldau.tier.s3.sts.endpoint", Type::kString, "", any(), Importance::kLow, Update::kReadOnly,
      kHonoured,
-     "Where a web identity token is exchanged. Empty: moldau.tier.s3.endpoint if that is set, else "
-     "AWS's service in the region."},
+     "Where a web identity token is exchanged. Empty: moldau.tier.s3.endpoint if that is set and "
+     "is not S3 at AWS, else AWS's service in the region."},
+    {"moldau.tier.s3.container.endpoint", Type::kPassword, kNull, any(), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "The URL that gives a container its credentials, as on ECS or with Pod Identity on EKS."},
+    {"moldau.tier.s3.container.token", Type::kPassword, kNull, any(), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "The Authorization header for moldau.tier.s3.container.endpoint."},
+    {"moldau.tier.s3.container.token.file", Type::kString, "", any(), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "A file that is read for each request in place of moldau.tier.s3.container.token."},
     {"moldau.tier.s3.instance.endpoint", Type::kString, "", any(), Importance::kLow,
      Update::kReadOnly, kHonoured,
      "The URL of the instance metadata service (version 2) to take credentials from; empty for "
