@@ -75,7 +75,7 @@ rt::Task<int> serve_calls(rt::Loop* loop, objects::StoreSettings settings) {
   std::unique_ptr<objects::Store> store;
   if (auto* s3 = std::get_if<objects::S3Settings>(&settings)) {
     s3->copy_part_bytes = 5 << 20;  // the least that S3 takes
-    store = objects::open_s3(*loop, *s3);
+    store = objects::open_s3(*loop, *s3, std::make_shared<objects::S3Conditions>());
   } else {
     store = objects::open_directory(*loop, std::get<objects::DirectorySettings>(settings).path);
   }

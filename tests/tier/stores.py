@@ -25,10 +25,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests" / "cluster"), str(ROOT / "tests")]
 
 from harness import WAIT_SECONDS_MAX, expect
+import ceph
 import ports
 
 # Nothing that a test starts may get its user's account.
-for inherited in [name for name in os.environ if name.startswith(("AWS_", "MINIO_"))]:
+for inherited in [name for name in os.environ if name.startswith(("AWS_", "MINIO_", "CEPH_"))]:
     del os.environ[inherited]
 
 ACCESS_KEY, SECRET_KEY = "tester-of-the-tier", "secret-of-the-tests-7c1f"
@@ -66,9 +67,18 @@ def seaweedfs_command(data, port):
             "-master.telemetry=false", "-master.volumeSizeLimitMB=256", *others], {}
 
 
+def ceph_command(data, port):
+    if not (data / "ceph.conf").exists():
+        ceph.start_cluster(data, port, ACCESS_KEY, SECRET_KEY)
+    return ["radosgw", "-c", data / "ceph.conf", "-f", "-n", "client.rgw"], {}
+
+
+COMMANDS = {"minio": minio_command, "seaweedfs": seaweedfs_command, "ceph": ceph_command}
+
+
 class S3Server:
-    """`with S3Server(folder) as s3:` is MinIO with an empty bucket, or SeaweedFS under
-    TIER_SERVER=seaweedfs. Keys are relative to moldau.tier.url."""
+    """`with S3Server(folder) as s3:` is MinIO with an empty bucket, or the server that
+    TIER_SERVER names. Keys are relative to moldau.tier.url."""
 
     def __init__(self, folder):
         self.data = pathlib.Path(folder) / SERVER / "data"
@@ -89,8 +99,7 @@ class S3Server:
 
     def start(self):
         """Also after kill(), with what it held."""
-        command, variables = {"minio": minio_command, "seaweedfs": seaweedfs_command}[SERVER](
-            self.data, self.port)
+        command, variables = COMMANDS[SERVER](self.data, self.port)
         with open(self.data.parent / "server.log", "ab") as log:
             self.process = subprocess.Popen(command, env={**os.environ, **variables}, stdout=log,
                                             stderr=log, stdin=subprocess.DEVNULL,
@@ -117,8 +126,8 @@ class S3Server:
                 "moldau.tier.s3.endpoint": via.url if via else f"http://127.0.0.1:{self.port}",
                 "moldau.tier.s3.access.key": ACCESS_KEY, "moldau.tier.s3.secret.key": SECRET_KEY}
 
-    def request(self, method, path, query=None, body=b""):
-        """The status and the body of a signed request."""
+    def request(self, method, path, query=None, body=b"", unsigned=None):
+        """The status and the body of a signed request. `unsigned` has further fields."""
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         fields = {"host": f"127.0.0.1:{self.port}",
                   "x-amz-content-sha256": hashlib.sha256(body).hexdigest(), "x-amz-date": now}
@@ -134,7 +143,7 @@ class S3Server:
         fields["authorization"] = (f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{scope},"
                                    f"SignedHeaders={names},Signature={mac.hex()}")
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, 60)) as line:
-            line.request(method, f"{path}?{text}" if text else path, body, fields)
+            line.request(method, f"{path}?{text}" if text else path, body, fields | (unsigned or {}))
             response = line.getresponse()
             return response.status, response.read()
 

@@ -14,10 +14,11 @@ constexpr int kProbeWriters = 4;
 constexpr int kProbeRaces = 3;
 
 std::unexpected<Error> unfit(const Store& store, std::string_view what) {
-  return internal::failure(Error::Kind::kRefused,
-                           store.url() + " is not safe to use: " + std::string(what) +
-                               "; use a store that keeps the conditions If-Match and "
-                               "If-None-Match, or a file system with working locks");
+  return internal::failure(
+      Error::Kind::kRefused,
+      store.url() + " is not safe to use: " + std::string(what) +
+          "; use a store that keeps the conditions If-Match and "
+          "If-None-Match (Google Cloud Storage does not), or a file system with working locks");
 }
 
 // Yields the winner's version.
@@ -33,15 +34,20 @@ rt::Task<Result<Version>> race_writers(rt::Loop* loop, Store* store, std::string
   const auto results = co_await writers;
   std::optional<std::size_t> winner;
   std::optional<Error> trouble;
+  std::optional<Error> overtaken;
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (results[i] && winner) co_return unfit(*store, "two racing conditional writes succeeded");
     if (results[i]) {
       winner = i;
+    } else if (results[i].error().is_overtaken) {
+      // Ceph responds 500 to the loser of a race. The read below shows who has won.
+      overtaken = results[i].error();
     } else if (results[i].error().kind != Error::Kind::kConditionFailed) {
       trouble = results[i].error();
     }
   }
   if (trouble) co_return std::unexpected(*trouble);
+  if (!winner && overtaken) co_return std::unexpected(*overtaken);
   if (!winner) co_return unfit(*store, "it refused every write whose condition held");
   Object stored = CO_TRY(co_await store->get(key, limit));
   if (stored.bytes != content(*winner)) {
@@ -65,11 +71,16 @@ rt::Task<Result<void>> run_races(rt::Loop* loop, Store* store, std::string key, 
 
 }  // namespace
 
+std::string probe_key(rt::Loop& loop, const std::string& prefix) {
+  std::array<std::byte, 12> random{};
+  loop.fill_random(random);
+  return prefix + base::to_hex(random);
+}
+
 rt::Task<Result<void>> probe_conditions(rt::Loop* loop, Store* store, std::string prefix,
                                         Limit limit) {
-  std::array<std::byte, 12> random{};
-  loop->fill_random(random);
-  const std::string key = prefix + base::to_hex(random);
+  const std::string key = probe_key(*loop, prefix);
+  CO_TRY(co_await store->learn_conditions(key + "-form", limit));
   auto verdict = co_await run_races(loop, store, key, limit);
   std::ignore = co_await store->remove(key, limit);
   co_return verdict;

@@ -9,9 +9,13 @@
 
 namespace moldau::objects {
 
-// Races creations and replacements of an object with a random name under the prefix (which ends
-// with '/'), and removes it. kRefused when more than one writer of a race wins, or a stale version
-// does. Any other error means that the store has not been judged.
+// A random name under the prefix.
+[[nodiscard]] std::string probe_key(rt::Loop& loop, const std::string& prefix);
+
+// Lets the store learn the form of its conditions. Then it races creations and replacements of an
+// object with a random name under the prefix (which ends with '/'), and removes it. kRefused when
+// more than one writer of a race wins, or a stale version does. Any other error means that the
+// store has not been judged.
 [[nodiscard]] rt::Task<Result<void>> probe_conditions(rt::Loop* loop, Store* store,
                                                       std::string prefix, Limit limit);
 

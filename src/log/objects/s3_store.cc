@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "objects/internal/arguments.h"
 #include "objects/internal/s3_client.h"
+#include "objects/probe.h"
 #include "rt/scope.h"
 #include "rt/work.h"
 
@@ -23,10 +24,12 @@ using internal::failure;
 using internal::kCrcField;
 using internal::Part;
 using internal::S3Request;
+using Etag = S3Conditions::Etag;
 
 constexpr std::uint64_t kS3PartsMax = 10'000;
 // An upload is aborted after a stop, too. sweep() finds it if this fails.
 constexpr base::Duration kAbortTimeout = std::chrono::seconds(1);
+constexpr base::Duration kAbsentTrialTimeout = std::chrono::seconds(2);
 
 std::string crc32c_text(base::Bytes bytes) {
   const std::uint32_t crc = base::crc32c(bytes);
@@ -35,9 +38,26 @@ std::string crc32c_text(base::Bytes bytes) {
   return base::to_base64({big_endian.data(), big_endian.size()});
 }
 
+std::string etag_text(const Version& version, Etag form) {
+  std::string text = version.text;
+  if (form == Etag::kBare || form == Etag::kQuoted) std::erase(text, '"');
+  return form == Etag::kQuoted ? '"' + text + '"' : text;
+}
+
+// The server may have failed the write only for the form of its ETag.
+bool may_be_of_form(const Error& error) {
+  return error.kind == Error::Kind::kConditionFailed || error.kind == Error::Kind::kRefused;
+}
+
+Error absent_fails_condition(Error error) {
+  if (error.kind == Error::Kind::kAbsent) error.kind = Error::Kind::kConditionFailed;
+  return error;
+}
+
 class S3Store final : public Store {
  public:
-  S3Store(rt::Loop& loop, S3Settings settings) : loop_(&loop), client_(loop, std::move(settings)) {}
+  S3Store(rt::Loop& loop, S3Settings settings, std::shared_ptr<S3Conditions> conditions)
+      : loop_(&loop), client_(loop, std::move(settings)), conditions_(std::move(conditions)) {}
 
   [[nodiscard]] const std::string& url() const override { return settings().url; }
   rt::Task<> close() override {
@@ -68,25 +88,40 @@ class S3Store final : public Store {
     if (expected && !internal::is_field_value(expected->text)) {
       co_return failure(Error::Kind::kConditionFailed, key + " cannot have that version");
     }
-    S3Request request = co_await put_request(key, bytes);
-    request.fields[expected ? "if-match" : "if-none-match"] = expected ? expected->text : "*";
-    auto reply = co_await client_.send(std::move(request), limit);
-    if (reply) {
-      const std::string_view etag = reply->head.field("etag");
-      if (internal::is_field_value(etag)) co_return Version{std::string(etag)};
-      co_return failure(Error::Kind::kUnknown, garbled(key, "without an ETag").error().message);
+    if (!expected) co_return co_await write_if(std::move(key), std::move(bytes), {}, limit);
+    if (conditions_->may_match_absent) {
+      auto found = co_await size(key, limit);
+      if (!found) co_return std::unexpected(absent_fails_condition(std::move(found.error())));
     }
-    Error error = std::move(reply.error().error);
-    // AWS responds 404 when If-Match meets no object.
-    if (error.kind == Error::Kind::kAbsent) error.kind = Error::Kind::kConditionFailed;
-    if (error.kind == Error::Kind::kUnknown &&
-        reply.error().cause == Error::Kind::kConditionFailed) {
-      // An earlier attempt may be what failed the condition. Other content proves nothing, since it
-      // may have replaced ours.
-      auto stored = co_await get(std::move(key), limit);
-      if (stored && stored->bytes == bytes) co_return std::move(stored->version);
+    if (conditions_->etag == Etag::kNotLearnt) {
+      // A node that does not own the store has not probed it, and writes when it takes it over.
+      auto written = co_await write_if(key, bytes, expected->text, limit);
+      if (written || !may_be_of_form(written.error())) co_return written;
+      const std::string top_folder = key.substr(0, key.find('/') + 1);
+      std::ignore = co_await learn_conditions(probe_key(*loop_, top_folder + "probes/"), limit);
+      if (etag_text(*expected, conditions_->etag) == expected->text) co_return written;
     }
-    co_return std::unexpected(std::move(error));
+    std::string etag = etag_text(*expected, conditions_->etag);
+    co_return co_await write_if(std::move(key), std::move(bytes), std::move(etag), limit);
+  }
+
+  rt::Task<Result<void>> learn_conditions(std::string key, Limit limit) override {
+    CO_TRY(internal::check_key(key));
+    auto etag = co_await learn_etag_form(key, limit);
+    std::ignore = co_await remove(key, limit);
+    if (!etag && etag.error().kind == Error::Kind::kRefused && client_.is_google()) {
+      co_return failure(Error::Kind::kRefused, etag.error().message + ". " + kGoogleUnsupported);
+    }
+    if (!etag) co_return std::unexpected(std::move(etag.error()));
+    // No outcome of this write makes a store unfit, so it is not worth a long wait.
+    key += "-absent";
+    const auto created = co_await write_if(
+        key, base::SharedBytes::copy_of("absent"), *etag,
+        {.token = limit.token, .timeout = std::min(limit.timeout, kAbsentTrialTimeout)});
+    conditions_->may_match_absent =
+        created || created.error().kind != Error::Kind::kConditionFailed;
+    if (conditions_->may_match_absent) std::ignore = co_await remove(key, limit);
+    co_return {};
   }
 
   rt::Task<Result<void>> copy(std::string from, std::string to, Limit limit) override {
@@ -174,32 +209,21 @@ class S3Store final : public Store {
   rt::Task<Result<std::size_t>> sweep(std::string prefix, base::Duration age,
                                       Limit limit) override {
     CO_TRY(internal::check_prefix(prefix));
-    const auto age_ms = std::chrono::duration_cast<base::Milliseconds64>(age).count();
-    const std::string whole = settings().prefix + prefix;
-    S3Request request{.method = "GET", .key = "", .query = {{"uploads", ""}, {"prefix", whole}}};
-    std::size_t count = 0;
-    while (true) {
-      const client::HttpReply reply = CO_TRY(co_await send(request, limit));
-      auto page = internal::parse_uploads(reply.body.text());
-      if (!page) co_return garbled(prefix, "with a malformed list of uploads");
-      const base::Timestamp before(client_.server_now().value() - age_ms);
-      for (internal::Upload& upload : page->uploads) {
-        if (!upload.key.starts_with(whole) || upload.began.value_or(before) >= before) continue;
-        upload.key.erase(0, settings().prefix.size());
-        // A DELETE without an id would remove the object.
-        if (!is_key(upload.key) || upload.id.empty()) continue;
-        CO_TRY(co_await abort(upload, limit));
-        ++count;
-      }
-      const internal::Pairs asked = request.query;
-      request.query["key-marker"] = page->next_key;
-      request.query["upload-id-marker"] = page->next_id;
-      if (page->next_key.empty() || request.query == asked) co_return count;
-    }
+    const Swept swept = CO_TRY(co_await abort_old(prefix, true, age, limit));
+    if (swept.listed > 0 || settings().at_aws) co_return swept.aborted;
+    // MinIO takes a prefix for a whole key. A policy may forbid a listing without one.
+    const auto all = co_await abort_old(prefix, false, age, limit);
+    if (all) co_return all->aborted;
+    if (all.error().kind == Error::Kind::kRefused) co_return 0;
+    co_return std::unexpected(all.error());
   }
 
  private:
   using Parts = Result<std::vector<Part>>;
+  struct Swept {
+    std::size_t listed = 0;
+    std::size_t aborted = 0;
+  };
   struct Ranged {
     base::SharedBytes bytes;
     std::uint64_t total = 0;  // 0 also for a range beyond the end
@@ -226,6 +250,96 @@ class S3Store final : public Store {
                         .fields = {{kCrcField, std::move(crc)}},
                         .body = std::move(bytes),
                         .writes = true};
+  }
+
+  // Without `match`: if there is no object.
+  rt::Task<Result<Version>> write_if(std::string key, base::SharedBytes bytes,
+                                     std::optional<std::string> match, Limit limit) {
+    S3Request request = co_await put_request(key, bytes);
+    request.fields[match ? "if-match" : "if-none-match"] = match.value_or("*");
+    auto reply = co_await client_.send(std::move(request), limit);
+    if (reply) {
+      const std::string_view etag = reply->head.field("etag");
+      if (internal::is_field_value(etag)) co_return Version{std::string(etag)};
+      co_return failure(Error::Kind::kUnknown, garbled(key, "without an ETag").error().message);
+    }
+    // AWS responds 404 when If-Match meets no object.
+    Error error = absent_fails_condition(std::move(reply.error().error));
+    if (error.kind == Error::Kind::kUnknown &&
+        reply.error().cause == Error::Kind::kConditionFailed) {
+      // An earlier attempt may be what failed the condition. Other content proves nothing, since it
+      // may have replaced ours.
+      auto stored = co_await get(std::move(key), limit);
+      if (stored && stored->bytes == bytes) co_return std::move(stored->version);
+      error.is_overtaken = stored.has_value();
+    }
+    co_return std::unexpected(std::move(error));
+  }
+
+  // A server may ignore a condition that it cannot parse.
+  rt::Task<Result<void>> expect_stale(std::string key, std::optional<std::string> match,
+                                      Limit limit) {
+    auto late = co_await write_if(std::move(key), base::SharedBytes::copy_of("late"), match, limit);
+    if (late) {
+      co_return failure(Error::Kind::kRefused, url() + " is not safe to use: it ignores " +
+                                                   (match ? "If-Match" : "If-None-Match"));
+    }
+    if (late.error().kind == Error::Kind::kConditionFailed) co_return {};
+    co_return std::unexpected(std::move(late.error()));
+  }
+
+  // Yields an ETag in the form that has worked.
+  rt::Task<Result<std::string>> learn_etag_form(std::string key, Limit limit) {
+    const auto next = base::SharedBytes::copy_of("next");
+    const Version version =
+        CO_TRY(co_await write_if(key, base::SharedBytes::copy_of("first"), {}, limit));
+    if (client_.is_google()) CO_TRY(co_await expect_stale(key, {}, limit));
+    const std::array forms{Etag::kAsGiven,
+                           version.text.contains('"') ? Etag::kBare : Etag::kQuoted};
+    Error error;
+    for (const Etag form : forms) {
+      auto written = co_await write_if(key, next, etag_text(version, form), limit);
+      if (written) {
+        if (form != Etag::kAsGiven)
+          CO_TRY(co_await expect_stale(key, etag_text(version, form), limit));
+        conditions_->etag = form;
+        co_return etag_text(version, form);
+      }
+      error = std::move(written.error());
+      if (!may_be_of_form(error)) co_return std::unexpected(std::move(error));
+    }
+    co_return failure(Error::Kind::kRefused, url() +
+                                                 " cannot be used: it refused If-Match with the "
+                                                 "object's ETag, with and without quotes: " +
+                                                 error.message);
+  }
+
+  rt::Task<Result<Swept>> abort_old(std::string prefix, bool server_filters, base::Duration age,
+                                    Limit limit) {
+    const auto age_ms = std::chrono::duration_cast<base::Milliseconds64>(age).count();
+    const std::string whole = settings().prefix + prefix;
+    S3Request request{.method = "GET", .key = "", .query = {{"uploads", ""}}};
+    if (server_filters) request.query["prefix"] = whole;
+    Swept swept;
+    while (true) {
+      const client::HttpReply reply = CO_TRY(co_await send(request, limit));
+      auto page = internal::parse_uploads(reply.body.text());
+      if (!page) co_return garbled(prefix, "with a malformed list of uploads");
+      swept.listed += page->uploads.size();
+      const base::Timestamp before(client_.server_now().value() - age_ms);
+      for (internal::Upload& upload : page->uploads) {
+        if (!upload.key.starts_with(whole) || upload.began.value_or(before) >= before) continue;
+        upload.key.erase(0, settings().prefix.size());
+        // A DELETE without an id would remove the object.
+        if (!is_key(upload.key) || upload.id.empty()) continue;
+        CO_TRY(co_await abort(upload, limit));
+        ++swept.aborted;
+      }
+      const internal::Pairs asked = request.query;
+      request.query["key-marker"] = page->next_key;
+      request.query["upload-id-marker"] = page->next_id;
+      if (page->next_key.empty() || request.query == asked) co_return swept;
+    }
   }
 
   rt::Task<Result<Ranged>> read_range(std::string key, std::uint64_t position, std::size_t length,
@@ -256,7 +370,7 @@ class S3Store final : public Store {
 
   rt::Task<Result<internal::Upload>> begin_upload(std::string key, bool checksums, Limit limit) {
     S3Request request{.method = "POST", .key = key, .query = {{"uploads", ""}}};
-    if (checksums) request.fields["x-amz-checksum-algorithm"] = "CRC32C";
+    if (checksums) request.fields[internal::kCrcAlgorithmField] = "CRC32C";
     const client::HttpReply reply = CO_TRY(co_await send(std::move(request), limit));
     auto id = internal::parse_child(reply.body.text(), "InitiateMultipartUploadResult", "UploadId");
     if (!id) co_return garbled(key, "without the id of an upload");
@@ -273,7 +387,7 @@ class S3Store final : public Store {
     if (!reply) {
       *into = std::unexpected(reply.error());
     } else if (const auto etag = reply->head.field("etag"); internal::is_field_value(etag)) {
-      *into = Part{.etag = std::string(etag), .crc32c = std::move(crc)};
+      *into = Part{.etag = std::string(etag), .crc32c = client_.sends_crc() ? std::move(crc) : ""};
     } else {
       *into = garbled(upload.key, "without an ETag");
     }
@@ -358,12 +472,14 @@ class S3Store final : public Store {
 
   rt::Loop* loop_;
   internal::S3Client client_;
+  std::shared_ptr<S3Conditions> conditions_;
 };
 
 }  // namespace
 
-std::unique_ptr<Store> open_s3(rt::Loop& loop, S3Settings settings) {
-  return std::make_unique<S3Store>(loop, std::move(settings));
+std::unique_ptr<Store> open_s3(rt::Loop& loop, S3Settings settings,
+                               std::shared_ptr<S3Conditions> conditions) {
+  return std::make_unique<S3Store>(loop, std::move(settings), std::move(conditions));
 }
 
 }  // namespace moldau::objects

@@ -54,6 +54,9 @@ struct Error {
   std::string message;
   // A reader has refused what the object holds. The store's own refusals say nothing about that.
   bool is_damage = false;
+  // With kUnknown of put_if(): the last attempt failed its condition, and the object has other
+  // content. If an earlier attempt was applied, another write has replaced it.
+  bool is_overtaken = false;
 };
 template <class T>
 using Result = std::expected<T, Error>;
@@ -122,7 +125,8 @@ class Store {
   [[nodiscard]] virtual rt::Task<Result<void>> put(std::string key, Source* source,
                                                    Limit limit) = 0;
   // Writes if the object has this version; without one, if there is no object. An absent object
-  // fails the condition of a version, but MinIO creates it: never delete what is replaced so.
+  // fails the condition of a version, but on MinIO not if its removal races with the write: never
+  // delete what is replaced so.
   [[nodiscard]] virtual rt::Task<Result<Version>> put_if(std::string key, base::SharedBytes bytes,
                                                          std::optional<Version> expected,
                                                          Limit limit) = 0;
@@ -146,6 +150,12 @@ class Store {
   // neither. Yields how many.
   [[nodiscard]] virtual rt::Task<Result<std::size_t>> sweep(std::string prefix, base::Duration age,
                                                             Limit limit) = 0;
+
+  // For probe_conditions(): finds out how this store wants a condition, by writing and removing an
+  // object with that key. The node's stores on all loops then write that way.
+  [[nodiscard]] virtual rt::Task<Result<void>> learn_conditions(std::string /*key*/, Limit) {
+    co_return {};
+  }
 
   // When no call is in flight: closes its connections, and waits for what calls have left running.
   [[nodiscard]] virtual rt::Task<> close() { co_return; }

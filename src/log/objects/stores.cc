@@ -51,10 +51,13 @@ Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
     problem_ = settings.error();
   }
   opener_ = [settings = std::move(settings), url = url_,
+             conditions = std::make_shared<S3Conditions>(),
              calls = std::make_shared<std::atomic<std::size_t>>(0)](
                 rt::Loop& loop) -> std::unique_ptr<Store> {
     if (!settings) return std::make_unique<RefusingStore>(url, settings.error());
-    if (const auto* s3 = std::get_if<S3Settings>(&*settings)) return open_s3(loop, *s3);
+    if (const auto* s3 = std::get_if<S3Settings>(&*settings)) {
+      return open_s3(loop, *s3, conditions);
+    }
     const auto& directory = std::get<DirectorySettings>(*settings);
     return ration(loop, open_directory(loop, directory.path, directory.reserve_bytes), calls);
   };

@@ -21,7 +21,8 @@ struct S3Client::Setback {
   Error::Kind kind = Error::Kind::kUnavailable;
   std::string clause;
   Again again = Again::kUntilTimeout;
-  bool unclear = false;  // the server may have carried the request out
+  bool unclear = false;         // the server may have carried the request out
+  bool not_understood = false;  // the server may not know one of its fields
 };
 
 namespace {
@@ -50,6 +51,10 @@ std::string_view remedy_for(std::string_view code, int status) {
   if (code.empty()) return "check that moldau.tier.s3.endpoint names an S3 server";
   if (status == 403) return "check the key, and that it may read, write, delete and list there";
   return {};
+}
+
+bool is_crc_field(const Pairs::value_type& field) {
+  return field.first == kCrcField || field.first == kCrcAlgorithmField;
 }
 
 bool is_success(const S3Request& request, const client::HttpReply& reply) {
@@ -99,10 +104,14 @@ S3Client::Setback S3Client::judge(const client::HttpReply& reply) {
                       (is_among(code, {"ExpiredToken", "InvalidToken", "InvalidAccessKeyId",
                                        "InvalidTokenId", "TokenRefreshRequired"}) &&
                        credentials_.discard());
-  return {Kind::kRefused, clause, mended ? Again::kOnce : Again::kNever};
+  if (mended) return {Kind::kRefused, clause, Again::kOnce};
+  return {.kind = Kind::kRefused,
+          .clause = clause,
+          .again = Again::kNever,
+          .not_understood = status == 400 || status == 501};
 }
 
-rt::Task<RequestHead> S3Client::head_of(const S3Request* request) {
+rt::Task<RequestHead> S3Client::head_of(const S3Request* request, bool with_crc) {
   RequestHead head{
       .method = request->method, .path = "/", .query = request->query, .fields = request->fields};
   if (settings_.bucket_in_path) head.path += settings_.bucket + (request->key.empty() ? "" : "/");
@@ -116,10 +125,11 @@ rt::Task<RequestHead> S3Client::head_of(const S3Request* request) {
   head.fields["x-amz-content-sha256"] = is_large && head.fields.contains(kCrcField)
                                             ? "UNSIGNED-PAYLOAD"
                                             : sha256_hex(request->body.text());
-  if (head.fields.contains(kCrcField) && !checks_crc_) {
+  if (head.fields.contains(kCrcField) && !(with_crc && checks_crc_)) {
     head.fields["content-md5"] = co_await rt::run_work(
         *loop_, [body = request->body] { return base::to_base64(security::md5_of(body.text())); });
   }
+  if (!with_crc) std::erase_if(head.fields, is_crc_field);
   co_return head;
 }
 
@@ -165,6 +175,8 @@ rt::Task<std::expected<client::HttpReply, S3Client::Setback>> S3Client::attempt(
     const std::int64_t skew = time->value() - loop_->wall_now().value();
     skew_ms_ = std::abs(skew) > kSkewMsIgnored ? skew : 0;
   }
+  is_google_ = is_google_ || !reply->head.field("x-guploader-uploadid").empty() ||
+               !reply->head.field("x-goog-generation").empty();
   if (!is_success(*request, *reply)) co_return std::unexpected(judge(*reply));
   if (const auto crc = request->fields.find(kCrcField); crc != request->fields.end()) {
     checks_crc_ = reply->head.field(kCrcField) == crc->second;
@@ -175,7 +187,8 @@ rt::Task<std::expected<client::HttpReply, S3Client::Setback>> S3Client::attempt(
 rt::Task<S3Outcome> S3Client::send(S3Request request, Limit limit) {
   using Again = Setback::Again;
   const base::Instant deadline = loop_->now() + limit.timeout;
-  const RequestHead head = co_await head_of(&request);
+  bool with_crc = sends_crc_;
+  RequestHead head = co_await head_of(&request, with_crc);
   base::Backoff backoff(kS3FirstPause, kS3PauseMax);
   Setback last;
   bool unclear = false;
@@ -183,9 +196,15 @@ rt::Task<S3Outcome> S3Client::send(S3Request request, Limit limit) {
   while (!limit.token.stop_requested()) {
     limit.timeout = std::max(deadline - loop_->now(), kS3FirstPause);
     auto reply = co_await attempt(&request, head, limit);
+    if (reply && !with_crc) sends_crc_ = false;
     if (reply) co_return std::move(*reply);
     last = std::move(reply.error());
     unclear = unclear || last.unclear;
+    if (last.not_understood && std::ranges::any_of(head.fields, is_crc_field)) {
+      with_crc = false;
+      head = co_await head_of(&request, with_crc);
+      continue;
+    }
     if (last.again == Again::kNever) break;
     if (last.again == Again::kOnce && std::exchange(repeated, true)) break;
     const base::Duration pause = backoff.next(loop_->rng());

@@ -14,6 +14,7 @@ namespace moldau::objects::internal {
 
 inline constexpr std::size_t kXmlBytesMax = std::size_t{4} << 20;
 inline constexpr const char* kCrcField = "x-amz-checksum-crc32c";
+inline constexpr const char* kCrcAlgorithmField = "x-amz-checksum-algorithm";
 
 struct S3Request {
   std::string method;
@@ -50,13 +51,18 @@ class S3Client {
     return base::Timestamp(loop_->wall_now().value() + skew_ms_);
   }
 
+  // False once the server has refused a request with a field of CRC-32C, and taken it without.
+  [[nodiscard]] bool sends_crc() const { return sends_crc_; }
+  // A response had a field of Google Cloud Storage.
+  [[nodiscard]] bool is_google() const { return is_google_; }
+
   [[nodiscard]] rt::Task<S3Outcome> send(S3Request request, Limit limit);
   void close_idle() { pool_.close_idle(); }
 
  private:
   struct Setback;
 
-  rt::Task<RequestHead> head_of(const S3Request* request);
+  rt::Task<RequestHead> head_of(const S3Request* request, bool with_crc);
   rt::Task<std::expected<client::HttpReply, Setback>> attempt(const S3Request* request,
                                                               RequestHead head, Limit limit);
   [[nodiscard]] Setback judge(const client::HttpReply& reply);
@@ -69,6 +75,8 @@ class S3Client {
   // The server has repeated our CRC-32C. One that does not, as SeaweedFS 4.18, ignores it and the
   // SHA-256 too, and checks only an MD5.
   bool checks_crc_ = false;
+  bool sends_crc_ = true;
+  bool is_google_ = false;
   client::HttpPool pool_;
 };
 
