@@ -8,6 +8,7 @@
 #include "backup/tiered.h"
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "base/number_text.h"
 #include "config/link_settings.h"
 #include "config/table.h"
 #include "config/topic_config.h"
@@ -122,6 +123,17 @@ std::expected<base::SharedBytes, std::string> unframed_as(std::int16_t wanted,
 
 std::string token_digest(std::string_view id) {
   return std::to_string(base::crc32c(base::as_bytes(id)));
+}
+
+std::map<base::TopicId, std::int64_t> tier_switches_in(const wire::TierBackup& backup) {
+  std::map<base::TopicId, std::int64_t> switches;
+  for (const auto& note : backup.resources) {
+    if (note.type != metadata::kTierSwitchesResourceType) continue;
+    const config::Values values = values_of(note.settings);
+    switches[base::TopicId(base::Uuid::parse(note.name).value_or(base::Uuid()))] =
+        base::parse_integer(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
+  }
+  return switches;
 }
 
 bool was_held(const wire::TierBackup& backup) {

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,9 @@ inline constexpr std::size_t kDeletedTopicsMax = 10'000;
 inline constexpr std::int8_t kTokensResourceType = 0;
 [[nodiscard]] std::string token_digest(std::string_view id);
 
+// metadata::tier_switches() of the topics that have any.
+[[nodiscard]] std::map<base::TopicId, std::int64_t> tier_switches_in(
+    const wire::TierBackup& backup);
 // Whether its cluster had deletions on hold.
 [[nodiscard]] bool was_held(const wire::TierBackup& backup);
 

@@ -19,7 +19,6 @@
 #include "rt/call_all.h"
 #include "rt/work.h"
 #include "tier_host/era_chain.h"
-#include "tier_host/loop_tier.h"
 #include "wire/link_commands.h"
 
 namespace moldau::backup {
@@ -75,12 +74,11 @@ bool same_settings(const metadata::Image& a, const metadata::Image& b) {
 rt::Task<Outcome<void>> step_beyond(broker::BrokerServices* node, broker::ImagePtr image,
                                     objects::Limit limit) {
   // A step vouches for the brokers that have moved, and this may be one of them.
-  const bool unvouched = broker::find_tier(node->shard(0).replicas())->tenure().is_held &&
-                         metadata::doubt_of(*image) != metadata::kHeldDoubt;
-  if (!metadata::takes_era_steps(*image) || unvouched) co_return Outcome<void>();
+  const bool unvouched =
+      tier_of(*node).tenure().is_held && metadata::doubt_of(*image) != metadata::kHeldDoubt;
+  if (unvouched) co_return Outcome<void>();
   const broker::EraChain eras(*node, limit);
-  co_return outcome_of(
-      co_await eras.step_beyond(metadata::era_of(*image).value_or(config::Era()).step));
+  co_return outcome_of(co_await eras.step_beyond(image));
 }
 
 bool restores_alike(const metadata::Image& a, const metadata::Image& b) {
@@ -196,7 +194,7 @@ rt::Task<> BackupWriter::keep_writing() {
 rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_once(
     objects::Limit limit) {
   CO_TRY(co_await check_store(node_, limit));
-  Shelf shelf(node_->loop0(), store_of(*node_), node_->cluster_id(), limit);
+  Shelf shelf(node_->loop0(), tier_of(*node_).store(), node_->cluster_id(), limit);
   CO_TRY(co_await shelf.list());
   const base::Timestamp time = node_->loop0().wall_now();
   const auto quorum_epoch = node_->raft().leader_and_epoch().epoch;
@@ -233,7 +231,7 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   backup.metadata_offset = offset;
   RenewedCuts renewed = co_await renew_cuts(node_, taker_, &backup, limit.token);
   std::vector<std::int32_t> silent = co_await add_groups(node_, image, &backup);
-  const bool held = broker::find_tier(node_->shard(0).replicas())->tenure().is_held;
+  const bool held = tier_of(*node_).tenure().is_held;
   if (!CO_TRY(co_await shelf.append(life, std::move(backup), held))) co_return std::nullopt;
   cuts_ = std::move(renewed);
   if (silent.empty()) written_ = std::max(written_, time);
@@ -270,7 +268,7 @@ void BackupWriter::check_health(broker::Health& health) const {
   const base::Milliseconds64 age(node_->loop0().wall_now().value() - written_.value());
   if (problem_.empty() && age <= overdue_after(*node_)) return;
   health.add(
-      broker::HealthKind::kTierBackup, store_of(*node_).url(),
+      broker::HealthKind::kTierBackup, tier_of(*node_).store().url(),
       problem_.empty() ? "the store is slow, or a group coordinator does not respond" : problem_);
 }
 

@@ -255,7 +255,7 @@ rt::Task<> Check::tell_further_partitions(base::TopicId id, std::string folder) 
 
 rt::Task<Outcome<void>> Check::check_other_folders() {
   const std::string prefix = tier::cluster_prefix(job_->node()->cluster_id());
-  const objects::Page all = CO_TRY(co_await list_all(job_->store(), prefix, true, job_->limit()));
+  const objects::Page all = CO_TRY(co_await job_->list(prefix));
   for (const std::string& folder : all.folders) {
     const auto uuid = base::Uuid::parse(folder_name(folder));
     if (!uuid) continue;

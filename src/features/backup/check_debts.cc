@@ -30,7 +30,7 @@ struct DebtCheck {
 };
 
 rt::Task<Outcome<bool>> DebtCheck::has_records(std::string folder) const {
-  const objects::Page all = CO_TRY(co_await list_all(job->store(), folder, true, job->limit()));
+  const objects::Page all = CO_TRY(co_await job->list(folder));
   for (const std::string& prefix : all.folders) {
     const tiering::Archive archive = job->archive(prefix);
     const auto stored = co_await archive.load();
@@ -67,7 +67,7 @@ rt::Task<Outcome<std::map<std::string, std::string>>> noted_deletions(Job* job) 
   }
   if (!job->request().topics.empty()) co_return names;
   const std::string prefix = tier::deletions_prefix(job->node()->cluster_id());
-  const objects::Page notes = CO_TRY(co_await list_all(job->store(), prefix, true, job->limit()));
+  const objects::Page notes = CO_TRY(co_await job->list(prefix));
   for (const objects::Entry& entry : notes.entries) {
     const std::string id = entry.key.substr(prefix.size());
     names.try_emplace(id, id);
@@ -99,7 +99,7 @@ rt::Task<Outcome<void>> check_debts(Job* job) {
   }
   const auto deleted = CO_TRY(co_await noted_deletions(job));
   const std::string prefix = tier::cluster_prefix(job->node()->cluster_id());
-  const objects::Page all = CO_TRY(co_await list_all(job->store(), prefix, true, job->limit()));
+  const objects::Page all = CO_TRY(co_await job->list(prefix));
   DebtCheck check{.job = job};
   for (const std::string& folder : all.folders) {
     const auto id = base::Uuid::parse(folder_name(folder));
@@ -123,22 +123,19 @@ rt::Task<Outcome<void>> check_debts(Job* job) {
 rt::Task<> tell_debts_of(Job* job, const OldCluster* old) {
   std::set<base::TopicId> deleted(old->backup.deleted_topics.begin(),
                                   old->backup.deleted_topics.end());
-  const std::string prefix = tier::deletions_prefix(job->request().from);
-  const auto notes = co_await list_all(job->store(), prefix, true, job->limit());
+  auto notes = co_await job->deleted_topics(job->request().from);
   if (!notes) {
     job->remark(word::kNotRead, "deleted topics", notes.error());
     co_return;
   }
-  for (const objects::Entry& entry : notes->entries) {
-    if (const auto id = base::Uuid::parse(entry.key.substr(prefix.size()))) deleted.emplace(*id);
-  }
+  deleted.merge(*notes);
   for (const StoredTopic& stored : old->topics) {
     deleted.erase(stored.topic.id);
     if (!stored.topic.tiered && stored.switches > 0) deleted.insert(stored.topic.id);
   }
   DebtCheck check{.job = job};
   for (const base::TopicId& id : deleted) {
-    const std::string folder = tier::cluster_prefix(job->request().from) + id.to_string() + "/";
+    const std::string folder = tier::topic_prefix(job->request().from, id);
     check.debtors.emplace_back(folder, folder,
                                "the old cluster has deleted that topic or its tier, and has not "
                                "emptied this folder. No broker of this cluster will: remove it, "

@@ -36,9 +36,8 @@ rt::Task<objects::Result<void>> TopicClosing::close_partition(base::TopicId topi
 }
 
 rt::Task<Outcome<void>> TopicClosing::close(base::TopicId topic) const {
-  const std::string folder =
-      tier::cluster_prefix(job->node()->cluster_id()) + topic.to_string() + "/";
-  const objects::Page all = CO_TRY(co_await list_all(job->store(), folder, true, job->limit()));
+  const std::string folder = tier::topic_prefix(job->node()->cluster_id(), topic);
+  const objects::Page all = CO_TRY(co_await job->list(folder));
   if (all.folders.empty()) co_return Outcome<void>();
   // Most topics were erased long ago, and everybody goes through the folders in this order.
   const tiering::Archive last = job->archive(all.folders.back());

@@ -9,6 +9,7 @@
 #include "controller_server/admin_changes.h"
 #include "metadata/reserved_topics.h"
 #include "rt/sleep.h"
+#include "tier/names.h"
 #include "wire/reader.h"
 
 namespace moldau::backup {
@@ -40,7 +41,7 @@ Job::Job(broker::BrokerServices& node, broker::RequestContext caller,
   result_.sync_ms = std::chrono::duration_cast<base::Milliseconds64>(sync_time(node));
 }
 
-objects::Store* Job::store() const { return &store_of(*node_); }
+objects::Store* Job::store() const { return &tier_of(*node_).store(); }
 
 bool Job::is_about(const base::TopicName& topic) const {
   return request_.topics.empty() || std::ranges::binary_search(request_.topics, topic);
@@ -56,6 +57,20 @@ Shelf Job::shelf(std::string_view cluster_id) { return {loop(), *store(), cluste
 
 tiering::Archive Job::archive(std::string prefix) {
   return {loop(), *store(), std::move(prefix), limit()};
+}
+
+rt::Task<Outcome<objects::Page>> Job::list(std::string folder) {
+  co_return outcome_of(co_await tiering::list_all(store(), std::move(folder), true, limit()));
+}
+
+rt::Task<Outcome<std::set<base::TopicId>>> Job::deleted_topics(std::string cluster_id) {
+  const std::string prefix = tier::deletions_prefix(cluster_id);
+  const objects::Page notes = CO_TRY(co_await list(prefix));
+  std::set<base::TopicId> topics;
+  for (const objects::Entry& entry : notes.entries) {
+    if (const auto id = base::Uuid::parse(entry.key.substr(prefix.size()))) topics.emplace(*id);
+  }
+  co_return topics;
 }
 
 rt::Task<bool> Job::pause(base::Instant deadline, base::Duration time) {

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,6 +53,10 @@ class Job {
   [[nodiscard]] objects::Limit limit();
   [[nodiscard]] Shelf shelf(std::string_view cluster_id);
   [[nodiscard]] tiering::Archive archive(std::string prefix);
+  // What lies directly in that folder.
+  rt::Task<Outcome<objects::Page>> list(std::string folder);
+  // The topics that the store has a note of deletion of.
+  rt::Task<Outcome<std::set<base::TopicId>>> deleted_topics(std::string cluster_id);
   // One unit for each object that is being copied or read.
   [[nodiscard]] rt::Semaphore& transfers() { return transfers_; }
   void stop() { stop_.request_stop(); }

@@ -144,7 +144,7 @@ rt::Task<Outcome<void>> OldClusterReader::find_candidates() {
         .in_force = values_of(topic.in_force),
         .tiered = topic.tiered};
   }
-  const objects::Page all = CO_TRY(co_await list_all(job_->store(), prefix_, true, job_->limit()));
+  const objects::Page all = CO_TRY(co_await job_->list(prefix_));
   for (const std::string& folder : all.folders) {
     const base::TopicId id(base::Uuid::parse(folder_name(folder)).value_or(base::Uuid()));
     const bool known =
@@ -153,20 +153,10 @@ rt::Task<Outcome<void>> OldClusterReader::find_candidates() {
     found[id].stored.topic.id = id;
     found[id].in_store = true;
   }
-  const std::string deletions = tier::deletions_prefix(from_);
-  for (const objects::Entry& entry :
-       CO_TRY(co_await list_all(job_->store(), deletions, true, job_->limit())).entries) {
-    const auto id = base::Uuid::parse(entry.key.substr(deletions.size()));
-    const auto at = found.find(base::TopicId(id.value_or(base::Uuid())));
-    if (at != found.end()) at->second.deleted = true;
-  }
-  for (const auto& note : backup_.resources) {
-    if (note.type != metadata::kTierSwitchesResourceType) continue;
-    const auto at = found.find(base::TopicId(base::Uuid::parse(note.name).value_or(base::Uuid())));
-    if (at == found.end()) continue;
-    const config::Values values = values_of(note.settings);
-    at->second.stored.switches =
-        base::parse_integer(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
+  const std::set<base::TopicId> deleted = CO_TRY(co_await job_->deleted_topics(from_));
+  for (auto& [id, candidate] : found) candidate.deleted = deleted.contains(id);
+  for (const auto& [id, switches] : tier_switches_in(backup_)) {
+    if (found.contains(id)) found[id].stored.switches = switches;
   }
   for (auto& [id, candidate] : found) candidates_.push_back(std::move(candidate));
   co_return Outcome<void>();
@@ -201,9 +191,8 @@ void OldClusterReader::take_manifest(Candidate& candidate, const tier::Manifest&
 rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
   OldTopic& topic = candidate->stored.topic;
   if (candidate->in_store) {
-    const std::string folder = prefix_ + topic.id.to_string() + "/";
-    for (const std::string& one :
-         CO_TRY(co_await list_all(job_->store(), folder, true, job_->limit())).folders) {
+    const std::string folder = tier::topic_prefix(from_, topic.id);
+    for (const std::string& one : CO_TRY(co_await job_->list(folder)).folders) {
       const std::int64_t index = base::parse_integer(folder_name(one)).value_or(-1);
       if (index < 0 || index >= kOldPartitionsMax) continue;
       topic.partitions = std::max(topic.partitions, static_cast<std::int32_t>(index) + 1);

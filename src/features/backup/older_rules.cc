@@ -32,12 +32,8 @@ config::Era present_era(const broker::BrokerServices& node) {
   return metadata::era_of(*node.image()).value_or(config::Era());
 }
 
-const tiering::Tenure& tenure_at(const broker::BrokerServices& node) {
-  return broker::find_tier(node.shard(0).replicas())->tenure();
-}
-
 bool owns_store(const broker::BrokerServices& node) {
-  return !present_era(node).is_copy && tenure_at(node).barred.empty();
+  return !present_era(node).is_copy && tier_of(node).tenure().barred.empty();
 }
 
 // The file outlasts a deleted user, and the salt is enough to tell a password that was set since.
@@ -148,7 +144,7 @@ rt::Task<Outcome<void>> OlderRules::read_original(Shelf* shelf) {
     }
     if (!last.backup) continue;
     // A copy of a stopped cluster is in its original's era until it takes over.
-    const bool doubted = tenure_at(*node_).is_copy || tenure_at(*node_).is_held;
+    const bool doubted = tier_of(*node_).tenure().is_copy || tier_of(*node_).tenure().is_held;
     if (!doubted && continues(*last.backup, *image, node_->image_offset())) continue;
     found = co_await rt::run_work(node_->loop0(),
                                   [backup = std::move(*last.backup)] { return Rules::of(backup); });
@@ -167,7 +163,7 @@ rt::Task<Outcome<void>> OlderRules::look(objects::Limit limit) {
   const auto turn = co_await looking_.lock();
   if (looks_ == before) {
     ++looks_;
-    Shelf shelf(node_->loop0(), store_of(*node_), node_->cluster_id(), limit);
+    Shelf shelf(node_->loop0(), tier_of(*node_).store(), node_->cluster_id(), limit);
     last_look_ = co_await read_original(&shelf);
   }
   co_return last_look_;
@@ -227,7 +223,8 @@ rt::Task<objects::Result<void>> OlderRules::check_on_loop0(Topic topic) {
     const broker::EraChain eras(*node_, {.token = scope_.token()});
     const bool parted = CO_TRY(co_await eras.read()).parted();
     // Beside an older release no era can begin, so the partitions must not wait for one.
-    if (parted && (metadata::has_eras_level(*node_->image()) || !tenure_at(*node_).is_copy)) {
+    if (parted &&
+        (metadata::has_eras_level(*node_->image()) || !tier_of(*node_).tenure().is_copy)) {
       co_return tiering::refusal("the store has a later state than this broker's metadata");
     }
     if (!present_era(*node_).is_copy) co_return objects::Result<void>();

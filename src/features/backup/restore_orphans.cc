@@ -82,22 +82,12 @@ rt::Task<Outcome<void>> OrphanGathering::learn_from_store() {
                                 .tiered = topic.tiered,
                                 .time = found.backup->time};
     }
-    for (const auto& note : found.backup->resources) {
-      if (note.type != metadata::kTierSwitchesResourceType) continue;
-      const auto at =
-          known_.find(base::TopicId(base::Uuid::parse(note.name).value_or(base::Uuid())));
-      if (at == known_.end()) continue;
-      const config::Values values = values_of(note.settings);
-      at->second.switches =
-          base::parse_integer(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
+    for (const auto& [id, switches] : tier_switches_in(*found.backup)) {
+      if (known_.contains(id)) known_[id].switches = switches;
     }
     deleted_.insert(found.backup->deleted_topics.begin(), found.backup->deleted_topics.end());
   }
-  const std::string prefix = tier::deletions_prefix(cluster_);
-  const objects::Page notes = CO_TRY(co_await list_all(job_->store(), prefix, true, job_->limit()));
-  for (const objects::Entry& entry : notes.entries) {
-    if (const auto id = base::Uuid::parse(entry.key.substr(prefix.size()))) deleted_.emplace(*id);
-  }
+  deleted_.merge(CO_TRY(co_await job_->deleted_topics(cluster_)));
   co_return Outcome<void>();
 }
 
@@ -120,12 +110,11 @@ rt::Task<> OrphanGathering::learn_from_cluster() {
 }
 
 rt::Task<Outcome<void>> OrphanGathering::find_partitions() {
-  const objects::Page topics =
-      CO_TRY(co_await list_all(job_->store(), tier::cluster_prefix(cluster_), true, job_->limit()));
+  const objects::Page topics = CO_TRY(co_await job_->list(tier::cluster_prefix(cluster_)));
   for (const std::string& folder : topics.folders) {
     const base::TopicId id(base::Uuid::parse(folder_name(folder)).value_or(base::Uuid()));
     if (id.is_zero() || deleted_.contains(id)) continue;
-    const objects::Page all = CO_TRY(co_await list_all(job_->store(), folder, true, job_->limit()));
+    const objects::Page all = CO_TRY(co_await job_->list(folder));
     for (const std::string& one : all.folders) {
       const std::int64_t index = base::parse_integer(folder_name(one)).value_or(-1);
       if (index < 0 || index > INT32_MAX) continue;

@@ -15,6 +15,7 @@
 #include "config/link_settings.h"
 #include "rt/work.h"
 #include "tier/names.h"
+#include "tiering/archive.h"
 
 namespace moldau::backup {
 namespace {
@@ -39,19 +40,6 @@ Outcome<base::SharedBytes> readable_object(wire::TierBackup backup) {
 
 }  // namespace
 
-rt::Task<Outcome<objects::Page>> list_all(objects::Store* store, std::string prefix, bool shallow,
-                                          objects::Limit limit) {
-  objects::Page all;
-  do {
-    objects::Page page = CO_TRY(outcome_of(
-        co_await store->list({.prefix = prefix, .shallow = shallow, .from = all.next}, limit)));
-    std::ranges::move(page.entries, std::back_inserter(all.entries));
-    std::ranges::move(page.folders, std::back_inserter(all.folders));
-    all.next = std::move(page.next);
-  } while (!all.next.empty());
-  co_return all;
-}
-
 std::string folder_name(std::string_view folder) {
   folder.remove_suffix(1);
   return std::string(folder.substr(folder.rfind('/') + 1));
@@ -69,7 +57,8 @@ std::string Shelf::key_of(std::int32_t life, std::int64_t number) const {
 }
 
 rt::Task<Outcome<void>> Shelf::list() {
-  const objects::Page page = CO_TRY(co_await list_all(store_, prefix_, true, limit_));
+  const objects::Page page =
+      CO_TRY(outcome_of(co_await tiering::list_all(store_, prefix_, true, limit_)));
   lives_.clear();
   large_.clear();
   for (const objects::Entry& entry : page.entries) {

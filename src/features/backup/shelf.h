@@ -36,9 +36,6 @@ template <class T>
   }
 }
 
-// All pages of a listing as one.
-rt::Task<Outcome<objects::Page>> list_all(objects::Store* store, std::string prefix, bool shallow,
-                                          objects::Limit limit);
 // "b" of "a/b/".
 [[nodiscard]] std::string folder_name(std::string_view folder);
 

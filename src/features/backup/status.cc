@@ -18,7 +18,6 @@
 #include "metadata/schemas_topic.h"
 #include "replication/topic_lookup.h"
 #include "tier/names.h"
-#include "tier_host/loop_tier.h"
 #include "tiering/tier.h"
 
 namespace moldau::backup {
@@ -150,8 +149,7 @@ rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
   if (auto told = co_await tell_backup(job); !told)
     job->alarm(word::kStore, "backup", told.error());
   // Older disks go by the manifests, not by the backup.
-  if (!broker::find_tier(job->node()->shard(0).replicas())->tenure().is_held)
-    co_await close_deleted_topics(job, before);
+  if (!tier_of(*job->node()).tenure().is_held) co_await close_deleted_topics(job, before);
 }
 
 // The transactions that the sync has waited for lie behind the cut of its first backup.
@@ -196,7 +194,7 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
                tier::manifest_key(archive.prefix()) +
                    " is not in the store, or lacks what its leader has copied");
   } else if (stored->manifest.start < goal.last.start_offset &&
-             !broker::find_tier(job->node()->shard(0).replicas())->tenure().is_held) {
+             !tier_of(*job->node()).tenure().is_held) {
     job->alarm(word::kBehind, goal.name,
                "the store has gone back, so a restore would bring deleted records; its leader "
                "corrects that within moldau.tier.sync.ms");
@@ -285,7 +283,7 @@ rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules*
 rt::Task<Outcome<void>> list_clusters(Job* job) {
   job->begin_phase("listing the clusters in the store");
   broker::BrokerServices* node = job->node();
-  const objects::Page all = CO_TRY(co_await list_all(job->store(), "", true, job->limit()));
+  const objects::Page all = CO_TRY(co_await job->list(""));
   for (const std::string& folder : all.folders) {
     const std::string id = folder_name(folder);
     // The store may hold what is not ours.

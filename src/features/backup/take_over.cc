@@ -11,16 +11,9 @@
 #include "metadata/era_of.h"
 #include "tier/names.h"
 #include "tier_host/era_chain.h"
-#include "tier_host/loop_tier.h"
 
 namespace moldau::backup {
 namespace {
-
-const tiering::Tier& tier_of_job(const Job& job) {
-  const tiering::Tier* tier = broker::find_tier(job.node()->shard(0).replicas());
-  ASSERT(tier != nullptr);
-  return *tier;
-}
 
 // The disks may be from before the original raised a retention, or took somebody's right.
 struct RuleCheck {
@@ -41,7 +34,7 @@ struct RuleCheck {
 
 rt::Task<Outcome<void>> RuleCheck::run() {
   CO_TRY(co_await rules->look(limit));
-  if (rules->original_was_held() && tier_of_job(*job).tenure().is_copy) {
+  if (rules->original_was_held() && tier_of(*job->node()).tenure().is_copy) {
     job->remark(
         word::kNote, job->store()->url(),
         "the cluster that wrote it last had deletions on hold, and may have been a copy. Tiered "
@@ -70,7 +63,7 @@ rt::Task<> RuleCheck::check_nth(std::size_t index) {
   const bool serves = report.local_start_offset >= base::Offset(0);
   job->step();
   if (!outcome || (serves && !takes_over)) co_return;
-  const tiering::Archive archive = tier_of_job(*job).archive(id, limit);
+  const tiering::Archive archive = tier_of(*job->node()).archive(id, limit);
   const auto stored = co_await archive.load();
   // A damaged manifest must not bar the take-over of all other partitions.
   if (!stored && stored.error().kind != objects::Error::Kind::kRefused) {
@@ -108,7 +101,7 @@ void RuleCheck::tell(const metadata::Topic& topic, std::string_view why,
 // A restore would leave out a topic that the original has deleted, although this cluster has it.
 rt::Task<Outcome<void>> drop_notes_of_own_topics(Job* job) {
   const std::string prefix = tier::deletions_prefix(job->node()->cluster_id());
-  const objects::Page notes = CO_TRY(co_await list_all(job->store(), prefix, true, job->limit()));
+  const objects::Page notes = CO_TRY(co_await job->list(prefix));
   if (!co_await broker::catch_up(job->node())) {
     co_return std::unexpected("the controller is away; run the command again");
   }
@@ -124,7 +117,7 @@ rt::Task<Outcome<void>> drop_notes_of_own_topics(Job* job) {
 
 rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
   job->begin_phase("taking over the store");
-  const tiering::Tier& tier = tier_of_job(*job);
+  const tiering::Tier& tier = tier_of(*job->node());
   const broker::EraChain eras(*job->node(), job->limit());
   const base::Instant deadline = job->loop().now() + job->patience();
   std::string problem;
@@ -164,7 +157,7 @@ rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
 }
 
 rt::Task<> tell_waiting_topics(Job* job, OlderRules* rules) {
-  if (!tier_of_job(*job).read_trouble().empty()) co_return;
+  if (!tier_of(*job->node()).read_trouble().empty()) co_return;
   RuleCheck check{.job = job, .rules = rules, .limit = job->limit()};
   if (const auto done = co_await check.run(); !done) {
     job->alarm(word::kStore, "the original's rules", done.error());
@@ -172,7 +165,7 @@ rt::Task<> tell_waiting_topics(Job* job, OlderRules* rules) {
 }
 
 bool tell_tenure(Job& job) {
-  const tiering::Tenure& tenure = tier_of_job(job).tenure();
+  const tiering::Tenure& tenure = tier_of(*job.node()).tenure();
   if (tenure.is_copy) {
     job.alarm(word::kStore, job.store()->url(), tenure.barred);
   } else if (tenure.is_held) {

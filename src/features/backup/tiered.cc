@@ -20,12 +20,6 @@ namespace {
 constexpr base::Duration kStoreLook = std::chrono::milliseconds(100);
 constexpr base::Duration kBackupGrace = std::chrono::seconds(15);
 
-tiering::Tier& tier_of(const broker::BrokerServices& node) {
-  tiering::Tier* tier = broker::find_tier(node.shard(0).replicas());
-  ASSERT(tier != nullptr);
-  return *tier;
-}
-
 std::string problem_of(const tiering::Status& status, const tiering::Tier& tier) {
   // The error is that of the last attempt, and the broker may have learned more since.
   if (!status.error.empty()) return tier.trouble().empty() ? status.error : tier.trouble();
@@ -81,7 +75,11 @@ bool tier_is_on(const broker::BrokerServices& node) {
   return broker::find_tier(node.shard(0).replicas()) != nullptr;
 }
 
-objects::Store& store_of(const broker::BrokerServices& node) { return tier_of(node).store(); }
+tiering::Tier& tier_of(const broker::BrokerServices& node) {
+  tiering::Tier* tier = broker::find_tier(node.shard(0).replicas());
+  ASSERT(tier != nullptr);
+  return *tier;
+}
 
 base::Duration sync_time(const broker::BrokerServices& node) {
   return tier_of(node).settings().sync_time;

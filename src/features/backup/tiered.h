@@ -11,6 +11,7 @@
 #include "config/layers.h"
 #include "metadata/image.h"
 #include "objects/store.h"
+#include "tiering/tier.h"
 
 namespace moldau::backup {
 
@@ -21,7 +22,7 @@ namespace moldau::backup {
 
 [[nodiscard]] bool tier_is_on(const broker::BrokerServices& node);
 // The others only while it is on.
-[[nodiscard]] objects::Store& store_of(const broker::BrokerServices& node);
+[[nodiscard]] tiering::Tier& tier_of(const broker::BrokerServices& node);
 [[nodiscard]] base::Duration sync_time(const broker::BrokerServices& node);
 // A backup of this age should have had a successor.
 [[nodiscard]] base::Duration overdue_after(const broker::BrokerServices& node);

@@ -162,6 +162,11 @@ rt::Task<EraChain::Done> EraChain::step_beyond(std::int64_t step) const {
   co_return tiering::refusal("the era has changed again and again while this broker wrote it");
 }
 
+rt::Task<EraChain::Done> EraChain::step_beyond(ImagePtr image) const {
+  if (!metadata::takes_era_steps(*image)) co_return Done();
+  co_return co_await step_beyond(metadata::era_of(*image).value_or(config::Era()).step);
+}
+
 rt::Task<EraChain::Done> EraChain::begin(Sides sides, bool as_copy) const {
   ASSERT(sides.own || sides.stored);
   config::Era next = sides.own.value_or(config::Era());

@@ -32,6 +32,8 @@ class EraChain {
   // be. It takes none if the controller is too old, or in a held cluster without a chain: the
   // original would find that chain, and take itself for the copy.
   [[nodiscard]] rt::Task<Done> step_beyond(std::int64_t step) const;
+  // Beyond the step of that image, if its cluster takes steps.
+  [[nodiscard]] rt::Task<Done> step_beyond(ImagePtr image) const;
   // Begins an era above both sides, of which at least one exists. It writes only the metadata.
   [[nodiscard]] rt::Task<Done> begin(Sides sides, bool as_copy) const;
   // Stores a text of metadata::doubt_of(), if the era is still that one. A controller before

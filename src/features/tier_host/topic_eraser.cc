@@ -8,7 +8,6 @@
 
 #include "apis/forward.h"
 #include "base/result.h"
-#include "metadata/era_of.h"
 #include "replication/replica_manager.h"
 #include "tier/names.h"
 #include "tier_host/era_chain.h"
@@ -28,15 +27,6 @@ constexpr std::size_t kUnnotedRemovalsMax = 64;
 constexpr base::Milliseconds64 kForkFailedAfter = std::chrono::hours(24);
 constexpr base::Duration kForksLookEvery = std::chrono::minutes(10);
 
-// Disks from before a deletion must find that they are a copy: only a new era lets their leaders
-// use a manifest that says "deleted".
-rt::Task<objects::Result<void>> step_before_erasing(BrokerServices* node, objects::Limit limit) {
-  const ImagePtr image = node->image();
-  if (!metadata::takes_era_steps(*image)) co_return objects::Result<void>();
-  const EraChain eras(*node, limit);
-  co_return co_await eras.step_beyond(metadata::era_of(*image).value_or(config::Era()).step);
-}
-
 }  // namespace
 
 objects::Store& TopicEraser::store() const {
@@ -44,7 +34,7 @@ objects::Store& TopicEraser::store() const {
 }
 
 std::string TopicEraser::prefix_of(const base::TopicId& topic) const {
-  return tier::cluster_prefix(broker_->cluster_id()) + topic.to_string() + "/";
+  return tier::topic_prefix(broker_->cluster_id(), topic);
 }
 
 std::string TopicEraser::note_of(const base::TopicId& topic) const {
@@ -52,14 +42,7 @@ std::string TopicEraser::note_of(const base::TopicId& topic) const {
 }
 
 rt::Task<objects::Result<std::vector<std::string>>> TopicEraser::folders_of(base::TopicId topic) {
-  std::vector<std::string> folders;
-  objects::ListRequest request{.prefix = prefix_of(topic), .shallow = true};
-  do {
-    objects::Page page = CO_TRY(co_await store().list(request, limit_));
-    folders.insert(folders.end(), page.folders.begin(), page.folders.end());
-    request.from = std::move(page.next);
-  } while (!request.from.empty());
-  co_return folders;
+  co_return CO_TRY(co_await tiering::list_all(&store(), prefix_of(topic), true, limit_)).folders;
 }
 
 rt::Task<objects::Result<std::vector<base::TopicId>>> TopicEraser::noted() {
@@ -181,7 +164,10 @@ rt::Task<objects::Result<void>> TopicEraser::erase() {
   const auto topics = CO_TRY(co_await noted());
   if (!std::ranges::all_of(topics, [this](const auto& id) { return erased_.contains(id); })) {
     has_unerased_ = true;
-    CO_TRY(co_await step_before_erasing(broker_, limit_));
+    // Disks from before a deletion must find that they are a copy: only a new era lets their
+    // leaders use a manifest that says "deleted".
+    const EraChain eras(*broker_, limit_);
+    CO_TRY(co_await eras.step_beyond(broker_->image()));
   }
   has_unerased_ = false;
   for (const base::TopicId& topic : topics) {

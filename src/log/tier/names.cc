@@ -56,8 +56,12 @@ std::string forks_prefix(std::string_view cluster_id) {
   return cluster_prefix(cluster_id) + "forks/";
 }
 
+std::string topic_prefix(std::string_view cluster_id, const base::TopicId& topic) {
+  return cluster_prefix(cluster_id) + topic.to_string() + "/";
+}
+
 std::string partition_prefix(std::string_view cluster_id, const base::TopicIdPartition& partition) {
-  return cluster_prefix(cluster_id) + partition.topic_id.to_string() + "/" +
+  return topic_prefix(cluster_id, partition.topic_id) +
          std::to_string(partition.partition.value()) + "/";
 }
 

@@ -29,6 +29,7 @@ inline constexpr std::string_view kPageSuffix = ".page";
 [[nodiscard]] std::string marker_key(std::string_view cluster_id);
 [[nodiscard]] std::string deletions_prefix(std::string_view cluster_id);
 [[nodiscard]] std::string forks_prefix(std::string_view cluster_id);
+[[nodiscard]] std::string topic_prefix(std::string_view cluster_id, const base::TopicId& topic);
 [[nodiscard]] std::string partition_prefix(std::string_view cluster_id,
                                            const base::TopicIdPartition& partition);
 [[nodiscard]] std::string manifest_key(std::string_view prefix);

@@ -1,6 +1,7 @@
 #include "tiering/archive.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -76,6 +77,19 @@ rt::Task<Result<void>> find_marker(objects::Store* store, std::string key, objec
   if (size.error().kind != Kind::kAbsent) co_return std::unexpected(size.error());
   co_return refusal(store->url() + " no longer has the object " + key +
                     ": mount the store again, or put its objects back");
+}
+
+rt::Task<Result<objects::Page>> list_all(objects::Store* store, std::string prefix, bool shallow,
+                                         objects::Limit limit) {
+  objects::Page all;
+  do {
+    objects::Page page = CO_TRY(
+        co_await store->list({.prefix = prefix, .shallow = shallow, .from = all.next}, limit));
+    std::ranges::move(page.entries, std::back_inserter(all.entries));
+    std::ranges::move(page.folders, std::back_inserter(all.folders));
+    all.next = std::move(page.next);
+  } while (!all.next.empty());
+  co_return all;
 }
 
 Archive::Archive(rt::Loop& loop, objects::Store& store, std::string prefix, objects::Limit limit,

@@ -24,6 +24,10 @@ using objects::Result;
 [[nodiscard]] rt::Task<Result<void>> find_marker(objects::Store* store, std::string key,
                                                  objects::Limit limit);
 
+// All pages of a listing as one.
+[[nodiscard]] rt::Task<Result<objects::Page>> list_all(objects::Store* store, std::string prefix,
+                                                       bool shallow, objects::Limit limit);
+
 struct Stored {
   tier::Manifest manifest;
   std::optional<objects::Version> version;  // nothing: the store has no manifest

@@ -55,12 +55,8 @@ rt::Task<> RescueCopies::copy(tier::ObjectId id) {
 
 rt::Task<Result<void>> copy_for_rescue(rt::Loop* loop, RescueCopies* copies,
                                        std::vector<tier::Segment>* segments) {
-  objects::ListRequest request{.prefix = copies->to};
-  do {
-    objects::Page page = CO_TRY(co_await copies->store->list(request, copies->limit));
-    for (objects::Entry& entry : page.entries) copies->present.insert(std::move(entry.key));
-    request.from = std::move(page.next);
-  } while (!request.from.empty());
+  objects::Page all = CO_TRY(co_await list_all(copies->store, copies->to, false, copies->limit));
+  for (objects::Entry& entry : all.entries) copies->present.insert(std::move(entry.key));
   rt::Scope scope(*loop);
   for (std::size_t i = 0; i < segments->size() && copies->outcome; ++i) {
     scope.spawn(copies->copy((*segments)[i].id));
