@@ -37,6 +37,13 @@ std::uint64_t Manifest::segment_count() const {
   return count;
 }
 
+bool Manifest::names(const ObjectId& id) const {
+  const auto is_it = [&id](const auto& one) {
+    return one.id.nonce == id.nonce && one.id.base == id.base && one.id.writer == id.writer;
+  };
+  return std::ranges::any_of(pages, is_it) || std::ranges::any_of(segments, is_it);
+}
+
 base::LeaderEpoch Manifest::highest_epoch() const {
   return epochs.empty() ? leader_epoch : std::max(leader_epoch, epochs.back().epoch);
 }

@@ -158,6 +158,8 @@ struct Manifest {
 
   [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] std::uint64_t segment_count() const;
+  // Whether that is one of `pages` or `segments`, wherever it lies. It does not see into pages.
+  [[nodiscard]] bool names(const ObjectId& id) const;
   // A topic that begins from it needs a moldau.fork.epoch above this.
   [[nodiscard]] base::LeaderEpoch highest_epoch() const;
   friend bool operator==(const Manifest&, const Manifest&) = default;

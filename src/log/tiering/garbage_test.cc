@@ -21,5 +21,20 @@ TEST(TieredLog, DeletesGarbageThatAClockAheadHasDated) {
   EXPECT_TRUE(world.keys(".log").empty());
 }
 
+TEST(TieredLog, KeepsAnObjectThatTheManifestHasInUseAndAsGarbage) {
+  World world;
+  Replica replica(world);
+  replica.fill(55);
+  ASSERT_TRUE(replica.sync());
+  const auto before = world.keys(".log");
+  const Archive archive = replica.tier().archive(kId, {});
+  Stored stored = replica.run(archive.load()).value();
+  stored.manifest.garbage.push_back({.id = stored.manifest.segments.front().id});
+  ASSERT_TRUE(replica.run(archive.commit(stored)));
+  world.simulation.run_for(5min);
+  EXPECT_FALSE(replica.visit());
+  EXPECT_EQ(world.keys(".log"), before);
+}
+
 }  // namespace
 }  // namespace moldau::tiering::testing

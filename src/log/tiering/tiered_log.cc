@@ -313,7 +313,7 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
     if (full && !leading_.claimed) {
       std::vector<tier::Garbage> due = manifest().garbage;
       std::erase_if(due, [now = garbage_time(tier_->loop())](auto& one) { return one.due > now; });
-      std::ignore = co_await visit->store().remove(std::move(due));
+      std::ignore = co_await remove_garbage(visit, std::move(due));
     }
   }
   CO_TRY(done);
@@ -649,7 +649,7 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
     return true;
   });
   visit->more = visit->more || going.size() == kGarbageAtOnce;
-  CO_TRY(co_await visit->store().remove(going));
+  CO_TRY(co_await remove_garbage(visit, going));
   CO_TRY(co_await commit(visit, std::move(next)));
   tier_->counters().deleted_objects += going.size();
   if (!sweeps) co_return Done();

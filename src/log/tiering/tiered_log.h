@@ -176,6 +176,7 @@ class TieredLog {
   rt::Task<Done> cover_loss(Visit* visit);
 
   // tiered_log_sweep.cc
+  rt::Task<Done> remove_garbage(Visit* visit, std::vector<tier::Garbage> garbage);
   [[nodiscard]] bool lacks_batch(base::Offset offset, base::LeaderEpoch writer) const;
   rt::Task<Result<std::optional<base::Offset>>> last_to_spare(Visit* visit, tier::ObjectId id);
   rt::Task<Result<bool>> sweep(Visit* visit);

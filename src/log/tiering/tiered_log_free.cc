@@ -163,6 +163,7 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   upto = std::min({upto, log_->high_watermark(), log_->durable_end()});
   if (!base::planted(base::PlantedBug::kUncopiedDeleted)) {
     upto = std::min(upto, tier::common_end(*fresh, log_->epochs().entries(), log_->end_offset()));
+    if (upto > fresh->end) co_return refusal("the manifest has a leader epoch beyond its end");
   }
   if (whole_segments) {
     const std::vector<base::Offset> bases = access_.segment_bases();
@@ -187,6 +188,9 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   }
   if (visit->stop->stop_requested()) co_return stopped();
   if (past != log_->past_changes()) co_return Done();
+  // A committed manifest covers all that the disk gives up.
+  ASSERT(stored.version.has_value() && fresh->state == tier::State::kLive);
+  ASSERT(upto <= fresh->end || base::planted(base::PlantedBug::kUncopiedDeleted));
   view_->publish(fresh);
   tier_->loop().mark("local segments left to the store");
   co_return of_log(co_await access_.offload(upto, basis_of(*fresh)));

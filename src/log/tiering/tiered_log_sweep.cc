@@ -1,4 +1,4 @@
-// A leader deletes its partition's orphans, but for those that may be the last copy of records.
+// A leader deletes garbage, and the orphans that cannot be the last copy of records.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -15,6 +15,20 @@ namespace {
 constexpr std::size_t kOrphansReadAtOnce = 32;
 
 }  // namespace
+
+rt::Task<TieredLog::Done> TieredLog::remove_garbage(Visit* visit,
+                                                    std::vector<tier::Garbage> garbage) {
+  const tier::Manifest& committed = manifest();
+  for (const tier::Garbage& one : garbage) {
+    ASSERT(std::ranges::find(committed.garbage, one.id, &tier::Garbage::id) !=
+           committed.garbage.end());
+    if (!committed.names(one.id)) continue;
+    co_return refusal(
+        "the manifest lists the object at offset " + std::to_string(one.id.base.value()) +
+        " both as in use and as expired, so it is not deleted. Put an intact manifest back");
+  }
+  co_return co_await visit->store().remove(std::move(garbage));
+}
 
 // By the epochs of the loaded log: whether it lacks what that leader had at the offset.
 bool TieredLog::lacks_batch(base::Offset offset, base::LeaderEpoch writer) const {
@@ -67,6 +81,7 @@ rt::Task<Result<bool>> TieredLog::sweep(Visit* visit) {
     const std::uint64_t nonce = id_of(key).nonce;
     return spared.contains(nonce) || unread.contains(nonce);
   });
+  for (const std::string& key : keys) ASSERT(!manifest().names(id_of(key)));
   if (!keys.empty()) tier_->loop().mark("orphans removed");
   CO_TRY(co_await visit->store().remove_orphans(std::move(keys)));
   leading_.spared = std::move(spared);
