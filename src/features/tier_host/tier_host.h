@@ -1,4 +1,5 @@
-// The feature that proves the store, deletes the objects of deleted topics, and reports.
+// The feature that gives partitions their remote logs, proves the store, deletes the objects of
+// deleted topics, and reports.
 #pragma once
 
 #include <memory>
