@@ -12,7 +12,7 @@
 #include "metadata/metadata_version.h"
 #include "metadata/schemas_topic.h"
 #include "node/activity_recorder.h"
-#include "node/load_acls.h"
+#include "node/current_metadata.h"
 #include "node/locate_metadata_log.h"
 #include "node/move_groups.h"
 #include "node/random_uuid.h"
@@ -178,9 +178,15 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   CO_TRY(co_await open_quorum());
   start_quorum();
   if (config_.access.acls) scope_.spawn(load_acls(this, &acls_loaded_, scope_.token()));
+  watch_logins(*this, logins_, scope_);
   co_await listeners_.serve(ListenerKind::kController);
   stage_ = "waiting for the metadata quorum";
   if (config_.is_controller) CO_TRY(co_await register_controller());
+  // The cluster may store other trust stores for it. A broker waits for the metadata in any case.
+  if (!config_.is_broker && !security_.states().empty() &&
+      !co_await wait_for_metadata(this, scope_.token())) {
+    co_return std::unexpected("stopped while starting");
+  }
   CO_TRY(co_await (config_.is_broker ? start_broker() : security_.settle()));
   serving_.store(true, std::memory_order_release);
   scope_.spawn(watch_disks());

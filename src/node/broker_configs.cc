@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "node/broker.h"
+#include "node/current_metadata.h"
 #include "node/storage_options.h"
 
 namespace moldau::broker {
@@ -24,6 +25,7 @@ void Broker::follow_configs(const config::Layers& layers) {
   if (anew.ok()) stored_network_ = anew.config.network;
   // A removed user must not come back because some other setting is wrong.
   logins_.follow(layers, stored_network_ ? *stored_network_ : config_.network);
+  watch_logins(*this, logins_, scope_);
   if (anew.ok()) {
     follow_cordons(anew.config.log.cordoned_dirs);
     wanted_network_ = std::move(anew.config.network);

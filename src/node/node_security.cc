@@ -59,6 +59,28 @@ std::optional<std::string> lost_name(const rt::Certificate& before, const rt::Ce
   return std::nullopt;
 }
 
+// The stored key by which the listener should refuse clients that `taken` lets in; empty for none.
+std::string lapsed_key(const config::Layers& layers, const config::Listener& listener,
+                       const rt::TlsSettings& taken) {
+  const rt::TlsStore trust = taken.trust.value_or(rt::TlsStore());
+  const auto stored = [&](std::string_view key) {
+    auto found = config::listener_value(layers, listener, key);
+    if (found && !layers.dynamic_broker.contains(found->name)) found.reset();
+    return found;
+  };
+  if (const auto auth = stored("ssl.client.auth");
+      auth && config::trim(auth->value) == "required" &&
+      taken.client_auth != rt::TlsClientAuth::kRequired) {
+    return auth->name;
+  }
+  if (taken.client_auth == rt::TlsClientAuth::kNone) return {};
+  if (const auto text = stored("ssl.truststore.certificates")) {
+    return trust.content && trust.content->reveal() == config::trim(text->value) ? "" : text->name;
+  }
+  const auto file = stored("ssl.truststore.location");
+  return file && trust.path != config::trim(file->value) ? file->name : "";
+}
+
 }  // namespace
 
 rt::Task<NodeSecurity::Result<void>> NodeSecurity::load() {
@@ -157,19 +179,12 @@ rt::Task<NodeSecurity::Result<void>> NodeSecurity::settle() {
   const auto turn = co_await loading_.lock();
   for (Use& each : uses_) {
     if (stored_) co_await reload(&each);
-    const auto trust = config::listener_value(layers(), each.listener, "ssl.truststore.location");
-    if (!each.trouble.empty() && each.taken.client_auth != rt::TlsClientAuth::kNone && trust &&
-        layers().dynamic_broker.contains(trust->name) && each.taken.trust &&
-        each.taken.trust->path != config::trim(trust->value)) {
-      const auto read =
-          co_await read_listener_tls(loop_, &layers(), each.listener, each.role, &each.taken);
-      if (!read) {
-        co_return std::unexpected(
-            "listener " + each.listener.name + ": " + read.error() +
-            ". The cluster stores that setting for this node, so the trust store of the node's "
-            "file does not count. Put the store there, or run: moldau config unset broker " +
-            std::to_string(config_->node_id.value()) + " " + trust->name);
-      }
+    if (stored_ && !each.lapsed.empty()) {
+      co_return std::unexpected(
+          "listener " + each.listener.name + ": " + each.trouble +
+          ". The cluster stores that setting for this node, so the trust store of the node's "
+          "file does not count. Put the store there, or run: moldau config unset broker " +
+          std::to_string(config_->node_id.value()) + " " + each.lapsed);
     }
     each.tls->start = each.replaced ? ListenerTls::Start::kReplaced : ListenerTls::Start::kKept;
   }
@@ -250,6 +265,10 @@ rt::Task<> NodeSecurity::reload(Use* of) {
     }
     // An authority that was removed must not stay trusted because of a renewal that went wrong.
     const Result<bool> rest = co_await take_new(of, true);
+    const bool lapses = !rest && of->role == rt::TlsRole::kServer;
+    of->lapsed = lapses ? lapsed_key(layers(), of->listener, of->taken) : "";
+    // Not by a value of the past: the quorum may need this listener to tell of the next one.
+    of->tls->shut = settled_ && !of->lapsed.empty();
     if (rest.value_or(false) && tells) {
       LOG_INFO(loop_->log(), "network",
                "listener {listener} has read its trust store and settings anew, and keeps its key",
@@ -257,6 +276,8 @@ rt::Task<> NodeSecurity::reload(Use* of) {
     }
     co_return;
   }
+  of->lapsed.clear();
+  of->tls->shut = false;
   const bool mended = !std::exchange(of->trouble, {}).empty();
   if (!*whole && !mended) co_return;
   of->warned = base::kNever;

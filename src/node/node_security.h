@@ -49,7 +49,7 @@ class NodeSecurity final : public ListenerSecurity {
   // What the cluster stores for this node has changed.
   void follow(const config::Layers& layers);
   // Once, when the metadata has caught up and before clients are served: puts what follow() has
-  // told in force. An error when a listener would trust the store that a stored one has replaced.
+  // told in force. An error when a listener cannot check clients as the cluster says.
   [[nodiscard]] rt::Task<Result<void>> settle();
   // Why the listeners could not take the stores that these layers name.
   [[nodiscard]] rt::Task<Result<void>> try_out(config::Layers layers);
@@ -65,6 +65,7 @@ class NodeSecurity final : public ListenerSecurity {
     std::shared_ptr<ListenerTls> tls;
     rt::TlsSettings taken;  // with the content of its stores
     std::string trouble;    // why newer ones are not in use
+    std::string lapsed;     // the stored key about clients' certificates that is not in force
     base::Instant warned = base::kNever;
     bool replaced = false;  // `taken` is not what it began with
   };

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "rt/sleep.h"
+#include "server/account.h"
 
 namespace moldau::console {
 namespace {
@@ -20,8 +21,11 @@ rt::Task<> close_pooled(PooledClient* pooled) {
 
 ClientPool::Lease ClientPool::take(const broker::LocalClient& who) {
   if (scope_.stop_requested()) return nullptr;
+  const broker::Account account =
+      who.principal.account ? *who.principal.account : broker::Account();
   // The principal's name may hold any character, so it comes last.
   std::string key = who.client_id + " " + who.peer.host + (who.principal.by_token ? " t " : " - ") +
+                    std::to_string(std::to_underlying(account.kind)) + account.listener + " " +
                     who.principal.to_string();
   const auto found = std::ranges::find(idle_, key, &PooledClient::key_);
   if (found != idle_.end()) {

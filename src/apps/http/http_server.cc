@@ -158,6 +158,7 @@ rt::Task<rt::ConnectionPtr> HttpServer::shake_hands(rt::ConnectionPtr connection
 }
 
 rt::Task<> HttpServer::serve(rt::ConnectionPtr connection) {
+  if (options_.tls != nullptr && options_.tls->shut) co_return;
   const bool early =
       options_.tls != nullptr && options_.tls->start == broker::ListenerTls::Start::kProvisional;
   if (options_.tls != nullptr) connection = co_await secure(std::move(connection));

@@ -6,6 +6,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "apis/security/commit_rights.h"
 #include "rt/call.h"
 #include "wire/default_principal_data.h"
 #include "wire/envelope_response.h"
@@ -58,9 +59,11 @@ rt::Task<Enveloped> ask_until_answered(BrokerServices& broker, wire::EnvelopeReq
   wire::ForwardId attempt;
   broker.loop0().fill_random(std::as_writable_bytes(std::span(&attempt.id, 1)));
   const base::Offset known = broker.image_offset();
+  const wire::UnknownTags others = request.unknown_tags;
   for (;;) {
     request.unknown_tags.clear();
     request.unknown_tags.push_back(wire::forward_id_tag(attempt));
+    for (const wire::UnknownTag& tag : others) request.unknown_tags.push_back(tag);
     attempt.repeats_after = known;
     auto answer = co_await broker.controller_channel().call<wire::EnvelopeResponse>(request);
     if (ask_again(broker, answer, deadline)) {
@@ -109,6 +112,7 @@ wire::EnvelopeRequest envelope_of(const RequestContext& context, base::SharedByt
   envelope.request_data = std::move(frame);
   envelope.request_principal = encode_principal(context.principal);
   envelope.client_host_address = address_bytes(context.peer);
+  add_account_tag(context, envelope.unknown_tags);
   return envelope;
 }
 

@@ -73,6 +73,10 @@ rt::IoResult<rt::ConnectionPtr> LocalClients::dial(const LocalClient& who, const
   opening.principal_type = who.principal.type;
   opening.principal_name = who.principal.name;
   opening.by_token = who.principal.by_token;
+  if (const auto& account = who.principal.account) {
+    opening.account_kind = std::to_underlying(account->kind);
+    opening.account_name = account->name;
+  }
   opening.peer = who.peer;
   opening.listener = listener_.name;
   opening.advertised = to;

@@ -5,14 +5,13 @@
 
 #include "base/result.h"
 #include "client/settings_admin.h"
+#include "config/letter_keys.h"
 #include "linker/link_pattern.h"
 #include "links/group_settings_plan.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
 namespace {
-
-constexpr std::string_view kDeadLetterTopicSetting = "errors.deadletterqueue.topic.name";
 
 struct ConfiguredGroup {
   void remark(const std::string& text, const base::TopicName& unless = {}) const {
@@ -22,7 +21,8 @@ struct ConfiguredGroup {
   base::GroupId id;
   std::vector<Carried*> topics;  // the mirrors that it reads; all, unless it has begun
   bool has_begun = false;
-  bool returns = false;  // this cluster has written one of those topics before the source
+  bool returns = false;            // this cluster has written one of those topics before the source
+  std::string letters_ordered_by;  // at the source
 };
 
 std::string difference_text(const links::GroupSetting& setting) {
@@ -32,20 +32,26 @@ std::string difference_text(const links::GroupSetting& setting) {
 
 // Yields why this cluster refuses them; empty when it has stored them.
 rt::Task<client::ClientResult<std::string>> store_group_settings(
-    client::Cluster* own, base::GroupId group, std::vector<links::GroupSetting> settings,
+    client::Cluster* own, const ConfiguredGroup* group, std::vector<links::GroupSetting> settings,
     links::GroupLedger* ledger) {
   std::vector<client::SettingChange> changes;
   for (const links::GroupSetting& setting : settings)
     changes.push_back({setting.key, setting.there});
+  // Otherwise the order would count as this broker's, which may read everything.
+  if (!group->letters_ordered_by.empty() &&
+      std::ranges::any_of(settings, config::orders_letters, &links::GroupSetting::key) &&
+      std::ranges::count(settings, config::kLettersOrderedByKey, &links::GroupSetting::key) == 0) {
+    changes.push_back({std::string(config::kLettersOrderedByKey), group->letters_ordered_by});
+  }
   const auto stored = co_await client::SettingsAdmin(*own).change(
-      client::ConfigResource::kGroup, group.value(), std::move(changes));
+      client::ConfigResource::kGroup, group->id.value(), std::move(changes));
   if (!stored) {
     const client::ClientError& error = stored.error();
     if (error.kind == client::ClientErrorKind::kBroker && !wire::is_retriable(error.code))
       co_return error.message;
     co_return std::unexpected(error);
   }
-  for (const links::GroupSetting& setting : settings) ledger->agree(group, setting);
+  for (const links::GroupSetting& setting : settings) ledger->agree(group->id, setting);
   co_return "";
 }
 
@@ -62,12 +68,12 @@ rt::Task<client::ClientResult<void>> follow_group_settings(
   // Some are valid only together, such as a session and its heartbeat.
   if (different.size() > 1) {
     const std::string refusal =
-        CO_TRY(co_await store_group_settings(own, group->id, different, ledger));
+        CO_TRY(co_await store_group_settings(own, group, different, ledger));
     if (refusal.empty()) co_return {};
   }
   for (const links::GroupSetting& setting : different) {
     const std::string refusal =
-        CO_TRY(co_await store_group_settings(own, group->id, std::vector{setting}, ledger));
+        CO_TRY(co_await store_group_settings(own, group, std::vector{setting}, ledger));
     if (refusal.empty()) continue;
     const std::string text =
         difference_text(setting) + " This cluster refuses that (" + refusal + ").";
@@ -84,7 +90,7 @@ rt::Task<client::ClientResult<void>> follow_group_settings(
 
 void check_dead_letter_topic(const metadata::Image& image, const ConfiguredGroup& group,
                              const config::Values& settings) {
-  const std::string name(config::text_at(settings, kDeadLetterTopicSetting));
+  const std::string name(config::text_at(settings, config::kLetterTopicKey));
   if (name.empty() || !group.has_begun) return;
   const auto topic = links::LocalTopic::find(image, name);
   if (topic && topic->state() == config::LinkState::kOpen) return;
@@ -154,6 +160,7 @@ rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(Home* home, cl
     const bool is_told = census.lists_settings || census.settings.contains(id);
     // Also for a group that is left alone, so that the ledger keeps its notes.
     std::vector<links::GroupSetting> different = ledger.compare(id, census.settings[id], here[id]);
+    group.letters_ordered_by = config::text_at(census.settings[id], config::kLettersOrderedByKey);
     if (census.denied.contains(id)) {
       group.remark(
           "does not get its settings: the link's principal lacks DescribeConfigs on it at the "

@@ -10,6 +10,7 @@
 #include "apis/broker_services.h"
 #include "apis/may.h"
 #include "apis/response_sizes.h"
+#include "apis/security/commit_rights.h"
 #include "apis/security/residency_gate.h"
 #include "linker/access_export.h"
 #include "linker/link_node.h"
@@ -85,10 +86,15 @@ bool directs_quotas(const metadata::Image& image, const wire::ManageLinkRequest&
 rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiContext* shard,
                                                    RequestContext context,
                                                    wire::ManageLinkRequest request) {
+  const bool only_looks =
+      request.command == std::to_underlying(wire::LinkCommand::kCheckSwitchover);
+  if (!only_looks) {
+    wire::ManageLinkResponse refused;
+    refused.error_code = co_await confirm_administrator(shard, context);
+    if (refused.error_code != wire::ErrorCode::kNone) co_return refused;
+  }
   // ACLs and users need the right that every command needs.
   if (directs_quotas(*shard->image(), request) &&
-      shard->authorizer().allows(context, Operation::kAlter, ResourceType::kCluster,
-                                 kClusterResource) &&
       !shard->authorizer().authorize(context, Operation::kAlterConfigs, ResourceType::kCluster,
                                      kClusterResource)) {
     wire::ManageLinkResponse refused;
@@ -97,8 +103,6 @@ rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiC
     co_return refused;
   }
   const std::string text = link_change_text(request);
-  const bool only_looks =
-      request.command == std::to_underlying(wire::LinkCommand::kCheckSwitchover);
   auto response = co_await with_cluster_right(shard, context, Operation::kAlter,
                                               links->manage(std::move(request)));
   if (response.error_code != wire::ErrorCode::kNone || only_looks) co_return response;

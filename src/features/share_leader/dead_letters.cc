@@ -6,6 +6,7 @@
 
 #include "apis/broker_services.h"
 #include "apis/forward.h"
+#include "apis/security/letter_orders.h"
 #include "config/residency.h"
 #include "rt/call.h"
 #include "wire/create_topics_request.h"
@@ -100,6 +101,11 @@ rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
   }
   ImagePtr image = shard->image();
   const metadata::Topic* from = image->topic(source.topic_id);
+  if (from != nullptr) {
+    std::string why = letter_order_refusal(*shard, settings.dead_letters_ordered_by, from->name,
+                                           settings.dead_letter_copies_record);
+    if (!why.empty()) co_return std::unexpected(std::move(why));
+  }
   if (settings.dead_letter_creates_topics && from != nullptr &&
       image->topic(std::string_view(name)) == nullptr) {
     BrokerServices& broker = shard->broker();

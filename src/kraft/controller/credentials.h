@@ -32,6 +32,7 @@ inline constexpr std::size_t kTokenNamesBytesMax = 4'096;
 template <class Request>
 struct SentBy : Request {
   std::string principal;  // "User:alice"
+  bool by_plain = false;  // how it has logged in
 };
 
 // A request names a token by its HMAC, which no record holds. These are the digests of the HMACs

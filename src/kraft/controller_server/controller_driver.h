@@ -12,6 +12,7 @@
 #pragma once
 
 #include <expected>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -42,6 +43,11 @@ struct RequestRoute {
   std::optional<wire::ForwardId> attempt;
   std::int16_t api_version = 0;
 };
+
+// Runs just before the decision, with the image that the decision sees. It may take parts out of
+// the request, and an error refuses all of it.
+template <class Request>
+using LastCheck = std::function<wire::ErrorCode(const metadata::Image&, Request&)>;
 
 class ControllerDriver final : public RaftListener {
  public:
@@ -78,7 +84,8 @@ class ControllerDriver final : public RaftListener {
   // The quota, if any, outlives the call, and so does `changes`, which gets what was appended.
   template <class Request, class Response = ResponseOf<Request>>
   rt::Task<Response> serve(Request request, security::MutationQuota* quota = nullptr,
-                           AdminChanges* changes = nullptr, RequestRoute route = {});
+                           AdminChanges* changes = nullptr, RequestRoute route = {},
+                           LastCheck<Request> check = nullptr);
 
   // RaftListener
   void handle_commit(const raft::CommittedBatch& batch) override;
@@ -198,7 +205,8 @@ rt::Task<ControllerDriver::Appended> ControllerDriver::append_large(
 
 template <class Request, class Response>
 rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQuota* quota,
-                                           AdminChanges* changes, RequestRoute route) {
+                                           AdminChanges* changes, RequestRoute route,
+                                           LastCheck<Request> check) {
   if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
     if (auto response = keep_session(request)) co_return std::move(*response);
   }
@@ -212,7 +220,12 @@ rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQu
   // lost lead undoes.
   Appended last = replayed_to_;
   AdminChanges appended;
-  if (!kMayBeLarge<Request> || !is_large()) {
+  const wire::ErrorCode refusal = check ? check(core_.image(), request) : wire::ErrorCode::kNone;
+  if (refusal != wire::ErrorCode::kNone) {
+    decision = decide_once<Response>(request, route, [&] {
+      return controller::Decision<Response>{.response = refuse_all(request, refusal)};
+    });
+  } else if (!kMayBeLarge<Request> || !is_large()) {
     controller::Context asked = context(quota);
     asked.forwarded = route.forwarded;
     decision = decide_once<Response>(request, route, [&] { return core_.decide(asked, request); });

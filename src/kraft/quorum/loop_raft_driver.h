@@ -52,6 +52,7 @@ class LoopRaftDriver final : public RaftDriver {
   base::Duration quorum_silence() const override { return core_.quorum_silence(loop_->now()); }
   std::optional<raft::HostPort> leader_address(std::string_view listener) const override;
   std::optional<base::Offset> high_watermark() const override { return core_.high_watermark(); }
+  std::optional<base::Offset> quorum_end() const override { return core_.quorum_end(loop_->now()); }
   base::Offset told_offset() const override { return feed_.next_offset(); }
   base::Offset durably_committed_end() const override {
     return core_.durably_committed().end.offset;

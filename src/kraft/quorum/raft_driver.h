@@ -134,6 +134,8 @@ class RaftDriver {
   [[nodiscard]] virtual std::optional<raft::HostPort> leader_address(
       std::string_view listener) const = 0;
   [[nodiscard]] virtual std::optional<base::Offset> high_watermark() const = 0;
+  // The leader's high watermark, which may lie beyond our log. Nothing unless in_touch().
+  [[nodiscard]] virtual std::optional<base::Offset> quorum_end() const { return high_watermark(); }
   // The offset after the last batch told to the listeners.
   [[nodiscard]] virtual base::Offset told_offset() const = 0;
   // No crash and no truncation leaves the log on this disk shorter.

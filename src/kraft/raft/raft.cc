@@ -366,6 +366,14 @@ bool Raft::in_touch(base::Instant now) const {
   return follower != nullptr && follower->has_fetched && now < follower->fetch_deadline;
 }
 
+std::optional<base::Offset> Raft::quorum_end(base::Instant now) const {
+  if (!in_touch(now)) return std::nullopt;
+  const auto* follower = std::get_if<Follower>(&state_);
+  if (follower == nullptr) return high_watermark_;
+  if (follower->download || !follower->leader_committed) return std::nullopt;
+  return std::max(follower->leader_committed, high_watermark_);
+}
+
 OffsetAndEpoch Raft::durably_committed_end() const {
   if (durable_end_ >= log_.committed().end.offset) return log_.committed().end;
   return {.offset = durable_end_, .epoch = log_.epoch_before(durable_end_)};

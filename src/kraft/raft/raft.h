@@ -223,6 +223,8 @@ class Raft {
   [[nodiscard]] std::optional<base::Offset> leader_high_watermark() const {
     return leader_high_watermark_;
   }
+  // What the quorum has committed, also beyond our log. Nothing unless in_touch().
+  [[nodiscard]] std::optional<base::Offset> quorum_end(base::Instant now) const;
   // The part of log().committed() that is on this replica's disk.
   [[nodiscard]] Committed durably_committed() const;
   // This replica has less than it once had, and has not caught up with a leader since.

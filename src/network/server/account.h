@@ -3,10 +3,19 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
+#include "base/ids.h"
 #include "base/secret.h"
+
+namespace moldau::metadata {
+class Image;
+}
+namespace moldau::wire {
+struct UserScramCredentialRecord;
+}
 
 namespace moldau::broker {
 
@@ -23,14 +32,22 @@ struct Account {
   };
   Kind kind = Kind::kNone;
   std::string name{};       // of the user, or the token's id
-  base::Secret verifier{};  // differs for each password
+  base::Secret verifier{};  // differs for each password; empty behind an edge
+  // Whose settings have a PLAIN user.
+  base::BrokerId node{-1};
+  std::string listener{};
 };
 
 enum class Standing : std::uint8_t {
   kValid,
   kChanged,  // the user exists, with another password
   kDeleted,
+  kStale,  // only a node with outdated metadata could take that login
 };
+
+[[nodiscard]] base::Secret verifier_of(const wire::UserScramCredentialRecord& credential);
+// As far as the cluster stores it: a PLAIN user of a node's file counts as valid.
+[[nodiscard]] Standing standing_in(const metadata::Image& image, const Account& account);
 
 class AccountWatch {
  public:
@@ -39,16 +56,19 @@ class AccountWatch {
       : logins_(&logins), listener_(&listener) {}
 
   void watch(Account account);
-  [[nodiscard]] const Account& account() const { return account_; }
-  // Once deleted it stays so: a new user of that name is somebody else.
+  [[nodiscard]] const Account& account() const;
+  // Null for Kind::kNone.
+  [[nodiscard]] const std::shared_ptr<const Account>& shared() const { return account_; }
+  // Once deleted or stale it stays so: a new user of that name is somebody else.
   Standing standing();
 
  private:
   const Logins* logins_;
   const ListenerInfo* listener_;
-  Account account_;
+  std::shared_ptr<const Account> account_;
   std::optional<std::uint64_t> version_;  // at which standing_ was found
   Standing standing_ = Standing::kValid;
+  bool unconfirmed_ = false;  // it has not been valid by current metadata yet
 };
 
 }  // namespace moldau::broker

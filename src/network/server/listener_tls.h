@@ -23,6 +23,8 @@ struct ListenerTls {
     kReplaced,  // the handshakes of that time were checked against other settings
   };
   std::atomic<Start> start = Start::kKept;
+  // The cluster stores a check of clients that cannot be put in force, so nobody is let in.
+  std::atomic<bool> shut = false;
   std::atomic<std::uint64_t> handshakes{0};
   std::atomic<std::uint64_t> failed_handshakes{0};
 };

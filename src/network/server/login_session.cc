@@ -255,7 +255,7 @@ LoginSession::Step LoginSession::plain_step(std::string_view message) {
   }
   return {
       .principal = Principal{.type = "User", .name = hello->user},
-      .account = {.kind = Account::Kind::kPlain, .name = hello->user, .verifier = hello->password}};
+      .account = processor_->logins().plain_account(listener_->name, hello->user, hello->password)};
 }
 
 rt::Task<LoginSession::Step> LoginSession::finish_scram(security::ScramServer exchange,
@@ -264,14 +264,14 @@ rt::Task<LoginSession::Step> LoginSession::finish_scram(security::ScramServer ex
   ScramAccount account = std::exchange(account_, {});
   if (!account.refusal.empty()) co_return Step{.failure = std::string(account.refusal)};
   if (!reply) co_return Step{.failure = std::string(reply.error())};
-  const std::string verifier(account.credential.stored_key.text());
+  const base::Secret verifier = verifier_of(account.credential);
   if (processor_->logins().version() != asked_at_) {
     account = co_await processor_->logins().scram_account(
         &processor_->loop(), listener_->kind, query_.mechanism, query_.user, query_.by_token);
     if (account.unavailable) co_return Step{.unavailable = true};
     if (!account.refusal.empty()) co_return Step{.failure = std::string(account.refusal)};
     // A token's password never changes, and each node salts it in its own way.
-    if (!query_.by_token && account.credential.stored_key.text() != verifier) {
+    if (!query_.by_token && verifier_of(account.credential) != verifier) {
       co_return Step{.failure = "the password has changed during the login"};
     }
   }

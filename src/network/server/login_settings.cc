@@ -279,6 +279,32 @@ std::expected<LoginSettings, std::string> login_settings_of(const config::Layers
   return settings;
 }
 
+LoginSettings remaining_login_settings(const config::Layers& layers, const JaasFile& file,
+                                       const std::string& listener) {
+  LoginSettings settings;
+  for (const std::string& mechanism :
+       MechanismKeys(layers, listener, "").list("sasl.enabled.mechanisms")) {
+    LoginSettings with = settings;
+    // SCRAM takes no users from the settings.
+    if (!security::scram_named(mechanism) &&
+        !read_mechanism({layers, listener, mechanism}, file, mechanism, with))
+      continue;
+    settings = std::move(with);
+    settings.mechanisms.push_back(mechanism);
+  }
+  return settings;
+}
+
+bool stores_other_users(const config::Values& stored, const std::string& listener,
+                        const std::string& user) {
+  const config::Layers none;
+  const auto text =
+      stored.find(MechanismKeys(none, listener, security::kPlainMechanism).jaas_key());
+  if (text == stored.end()) return false;
+  const auto entry = security::parse_jaas_config(text->second);
+  return entry && entry->module == security::kPlainLoginModule && !entry->option("user_" + user);
+}
+
 std::expected<security::SaslLogin, std::string> node_login_of(const config::Layers& layers,
                                                               const JaasFile& file,
                                                               const std::string& listener,

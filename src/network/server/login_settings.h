@@ -68,6 +68,15 @@ using JaasFile = std::expected<security::JaasSections, std::string>;
 [[nodiscard]] std::expected<LoginSettings, std::string> login_settings_of(
     const config::Layers& layers, const JaasFile& file, const std::string& listener);
 
+// For a listener that login_settings_of() refuses: only the mechanisms whose users are not in
+// doubt.
+[[nodiscard]] LoginSettings remaining_login_settings(const config::Layers& layers,
+                                                     const JaasFile& file,
+                                                     const std::string& listener);
+// Whether these stored settings of a node give the listener PLAIN users, and not that one.
+[[nodiscard]] bool stores_other_users(const config::Values& stored, const std::string& listener,
+                                      const std::string& user);
+
 // `mechanism_key` says with which mechanism this node logs in at that listener of others.
 [[nodiscard]] std::expected<security::SaslLogin, std::string> node_login_of(
     const config::Layers& layers, const JaasFile& file, const std::string& listener,

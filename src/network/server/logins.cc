@@ -13,6 +13,7 @@
 #include "rt/sleep.h"
 #include "rt/work.h"
 #include "security/sasl_messages.h"
+#include "wire/plain_token_tag.h"
 
 namespace moldau::broker {
 namespace {
@@ -87,10 +88,65 @@ void Logins::set_users_at_start(ScramUsers users, base::Offset end) {
 
 void Logins::follow(const config::Layers& layers, const config::NetworkConfig& network) {
   for (const std::string& problem : configure(layers, network)) {
-    LOG_ERROR(scope_.loop().log(), "login", "{error}; who may log in there stays as it was",
-              problem);
+    LOG_ERROR(
+        scope_.loop().log(), "login",
+        "{error}; that mechanism lets no client in there until you set or unset the stored value",
+        problem);
   }
   accounts_changed();
+}
+
+std::expected<void, std::string> Logins::try_out(const config::Layers& before,
+                                                 const config::Layers& after) const {
+  const config::LoadedConfig anew = config::load_anew(after);
+  const config::NetworkConfig& network = anew.ok() ? anew.config.network : options_.config->network;
+  for (const auto* listeners : {&network.broker_listeners, &network.controller_listeners}) {
+    for (const config::Listener& listener : *listeners) {
+      if (!has_sasl(listener.protocol)) continue;
+      const auto next = login_settings_of(after, jaas_file_, listener.name);
+      if (next) continue;
+      const auto now = login_settings_of(before, jaas_file_, listener.name);
+      if (now || now.error() != next.error() || of(listener.name) == nullptr)
+        return std::unexpected(next.error());
+    }
+  }
+  return {};
+}
+
+// Without it the cluster would fall apart, and nobody could mend the setting.
+void Logins::add_own_user(const std::string& listener, LoginSettings& settings) const {
+  const config::BrokerConfig& config = *options_.config;
+  if (options_.remote_accounts != nullptr) return;
+  const bool of_brokers = listener == config.network.inter_broker_listener;
+  if (!of_brokers && listener != config.network.controller_listener_names.front()) return;
+  const auto own = node_login_of(
+      config.layers, jaas_file_, listener,
+      of_brokers ? "sasl.mechanism.inter.broker.protocol" : "sasl.mechanism.controller.protocol");
+  if (!own || own->mechanism != security::kPlainMechanism || settings.has(own->mechanism)) return;
+  settings.mechanisms.push_back(own->mechanism);
+  settings.plain_users[own->user] = own->password;
+}
+
+// Only the nodes know their PLAIN users, so the controller cannot revoke such a token.
+const wire::DelegationTokenRecord* Logins::find_token(const metadata::Image& image,
+                                                      const std::string& id) const {
+  const wire::DelegationTokenRecord* token = image.tokens().find(id);
+  if (token == nullptr || !wire::has_tag(token->unknown_tags, wire::kPlainTokenTag)) return token;
+  const std::string user = token->requester.substr(token->requester.find(':') + 1);
+  const auto listeners = listeners_.load();
+  for (const auto& [name, listener] : *listeners) {
+    if (listener->settings.plain_users.contains(user)) return token;
+  }
+  const Standing moved = standing_in(image, {.kind = Account::Kind::kScram, .name = user});
+  return moved == Standing::kDeleted ? nullptr : token;
+}
+
+Account Logins::plain_account(std::string listener, std::string user, base::Secret password) const {
+  return {.kind = Account::Kind::kPlain,
+          .name = std::move(user),
+          .verifier = std::move(password),
+          .node = options_.config->node_id,
+          .listener = std::move(listener)};
 }
 
 void Logins::accounts_changed() {
@@ -128,14 +184,14 @@ Standing Logins::standing_of(const Account& account, const ListenerInfo& listene
   // The broker behind an edge watches the cluster's accounts for it.
   if (options_.remote_accounts != nullptr) return Standing::kValid;
   if (account.kind == Kind::kDelegationToken) {
-    return options_.image()->tokens().contains(account.name) ? Standing::kValid
-                                                             : Standing::kDeleted;
+    const auto image = options_.image();
+    return find_token(*image, account.name) != nullptr ? Standing::kValid : Standing::kDeleted;
   }
   Standing standing = Standing::kDeleted;
   for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
     const auto found = find_user(listener.kind, mechanism, account.name);
     if (!found) continue;
-    if (found->stored_key.text() == account.verifier.reveal()) return Standing::kValid;
+    if (verifier_of(*found) == account.verifier) return Standing::kValid;
     standing = Standing::kChanged;
   }
   return standing;
@@ -178,13 +234,16 @@ std::vector<std::string> Logins::configure(const config::Layers& layers,
     auto settings = login_settings_of(layers, jaas_file_, listener.name);
     if (!settings) {
       problems.push_back(std::move(settings.error()));
-      if (auto before = of(listener.name)) made[listener.name] = std::move(before);
-      return;
+      settings = remaining_login_settings(layers, jaas_file_, listener.name);
+      add_own_user(listener.name, *settings);
     }
     const std::optional<KeySetSettings> wanted = settings->key_set;
     auto key_set = wanted ? key_set_for(*wanted, made) : nullptr;
-    made[listener.name] = std::make_shared<const ListenerLogins>(ListenerLogins{
-        .kind = kind, .settings = std::move(*settings), .key_set = std::move(key_set)});
+    made[listener.name] =
+        std::make_shared<const ListenerLogins>(ListenerLogins{.name = listener.name,
+                                                              .kind = kind,
+                                                              .settings = std::move(*settings),
+                                                              .key_set = std::move(key_set)});
   };
   for (const auto& each : network.broker_listeners) add(each, ListenerKind::kBroker);
   for (const auto& each : network.controller_listeners) add(each, ListenerKind::kController);
@@ -305,11 +364,11 @@ rt::Task<ScramAccount> Logins::scram_account(rt::Loop* loop, ListenerKind listen
     co_return account;
   }
   const auto image = options_.image();
-  const wire::DelegationTokenRecord* token = image->tokens().find(user);
+  const wire::DelegationTokenRecord* token = find_token(*image, user);
   if (token_secret().empty()) {
     account.refusal = "delegation.token.secret.key is not set on this node";
   } else if (token == nullptr) {
-    account.refusal = "the delegation token is unknown";
+    account.refusal = "the delegation token is unknown, or its PLAIN user was removed";
   } else if (std::min(token->expiration_timestamp, token->max_timestamp) <= loop->wall_now()) {
     account.refusal = "the delegation token has expired";
   } else {
@@ -338,9 +397,13 @@ rt::Task<std::expected<security::Bearer, std::string_view>> Logins::bearer_of(
 rt::Task<LoginResult> Logins::check_password(rt::Loop* loop, std::string user,
                                              std::string password) {
   const std::vector<ListenerLoginsRef> listeners = for_http();
-  const Principal principal{.type = "User", .name = user};
+  const auto principal = [&user](Account account) {
+    return Principal{.name = user, .account = std::make_shared<const Account>(std::move(account))};
+  };
   for (const ListenerLoginsRef& listener : listeners) {
-    if (listener->knows_plain(user, password)) co_return principal;
+    if (listener->knows_plain(user, password)) {
+      co_return principal(plain_account(listener->name, user, {}));
+    }
   }
   // The time of the hashing must not tell whether the user exists.
   const base::Instant failure_at = loop->now() + times_.failure_delay;
@@ -356,7 +419,7 @@ rt::Task<LoginResult> Logins::check_password(rt::Loop* loop, std::string user,
     const security::ScramCredential given = co_await stretch(
         loop, mechanism, password, std::string(known->salt.text()), known->iterations);
     if (security::same_secret(given.stored_key.text(), known->stored_key.text()))
-      co_return principal;
+      co_return principal({.kind = Account::Kind::kScram, .name = user});
   }
   co_await rt::sleep_until(*loop, failure_at);
   co_return std::unexpected(std::string(kWrongUserOrPassword));

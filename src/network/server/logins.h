@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "config/broker_config.h"
@@ -41,6 +42,7 @@ namespace moldau::broker {
 using LoginResult = std::expected<Principal, std::string>;
 
 struct ListenerLogins {
+  std::string name;
   ListenerKind kind = ListenerKind::kBroker;
   LoginSettings settings;
   std::shared_ptr<KeySet> key_set;  // with OAUTHBEARER
@@ -100,9 +102,20 @@ class Logins {
   // image. Their listeners take these users until the image has all that lies below `end`. Loop 0,
   // before those serve.
   void set_users_at_start(ScramUsers users, base::Offset end);
-  // Takes settings that have changed while the node runs; a listener whose new ones cannot be
-  // honoured keeps those it has, and a new one lets nobody in. Loop 0.
+  // Takes settings that have changed while the node runs. A mechanism whose settings cannot be
+  // honoured lets nobody in but this node's own user. Loop 0.
   void follow(const config::Layers& layers, const config::NetworkConfig& network);
+  // Why follow() could not honour `after`, unless that is so with `before` too. Any loop.
+  [[nodiscard]] std::expected<void, std::string> try_out(const config::Layers& before,
+                                                         const config::Layers& after) const;
+  // Whether the image has what the quorum has committed. A login of a time when it had not ends if
+  // it is no longer valid once it has (AccountWatch).
+  void set_current(bool current) { current_ = current; }
+  [[nodiscard]] bool is_current() const { return current_; }
+  // True once, when a listener has SASL: that caller is to call set_current(). Loop 0.
+  [[nodiscard]] bool begin_watch() {
+    return !listeners_.load()->empty() && !std::exchange(watched_, true);
+  }
   // The image in force has other SCRAM users or delegation tokens. Loop 0.
   void accounts_changed();
   // Loop 0. Logins that are under way may go on.
@@ -121,6 +134,8 @@ class Logins {
   [[nodiscard]] SessionLimits session_limits(const std::string& listener) const;
   // Whether this node logs in as that user at that listener of other brokers.
   [[nodiscard]] bool is_nodes_login(const std::string& listener, const std::string& user) const;
+  [[nodiscard]] Account plain_account(std::string listener, std::string user,
+                                      base::Secret password) const;
   [[nodiscard]] std::vector<wire::PlainUser> plain_users() const;
 
   // Null when the listener has no SASL.
@@ -147,6 +162,11 @@ class Logins {
   // Yields what is wrong, one sentence for each listener.
   std::vector<std::string> configure(const config::Layers& layers,
                                      const config::NetworkConfig& network);
+  void add_own_user(const std::string& listener, LoginSettings& settings) const;
+  // Null also when the PLAIN user that has created the token is gone.
+  [[nodiscard]] const wire::DelegationTokenRecord* find_token(const metadata::Image& image
+                                                              [[clang::lifetimebound]],
+                                                              const std::string& id) const;
   rt::Task<> wake_waiters(rt::Loop* loop);
   std::shared_ptr<KeySet> key_set_for(const KeySetSettings& settings, const ByListener& made);
   [[nodiscard]] std::vector<ListenerLoginsRef> for_http() const;
@@ -168,6 +188,8 @@ class Logins {
   rt::Published<ByListener> listeners_;
   rt::Published<std::map<std::string, SessionLimits>> session_limits_;  // by listener
   std::atomic<std::uint64_t> version_{0};
+  bool watched_ = false;
+  std::atomic<bool> current_{true};
   std::atomic<bool> awaited_{false};                    // somebody has waited for a change
   std::vector<std::unique_ptr<rt::Signal>> changed_;    // by loop
   std::vector<std::unique_ptr<rt::Mutex>> stretching_;  // by loop

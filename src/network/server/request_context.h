@@ -25,6 +25,7 @@ namespace moldau::broker {
 
 enum class ListenerKind : std::uint8_t { kBroker, kController };
 
+struct Account;
 struct ListenerTls;
 
 struct ListenerInfo {
@@ -48,6 +49,8 @@ struct Principal {
   std::string type = "User";
   std::string name = "ANONYMOUS";
   bool by_token = false;  // it has logged in with a delegation token
+  // What its login rests on. Null for a node, and for what the cluster cannot revoke.
+  std::shared_ptr<const Account> account = nullptr;
 
   [[nodiscard]] std::string to_string() const { return type + ":" + name; }
 };

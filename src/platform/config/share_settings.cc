@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "config/internal/known_values.h"
+#include "config/letter_keys.h"
 #include "config/properties.h"
 #include "config/table.h"
 
@@ -84,9 +85,9 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
   settings.offset_reset = offset_reset_of(text("share.auto.offset.reset"));
   settings.read_committed = text("share.isolation.level") == "read_committed";
   settings.renews = flag("share.renew.acknowledge.enable").value_or(true);
-  settings.dead_letter_topic = text("errors.deadletterqueue.topic.name");
-  settings.dead_letter_copies_record =
-      flag("errors.deadletterqueue.copy.record.enable").value_or(false);
+  settings.dead_letter_topic = text(kLetterTopicKey);
+  settings.dead_letters_ordered_by = text(kLettersOrderedByKey);
+  settings.dead_letter_copies_record = flag(kLetterCopyKey).value_or(false);
   settings.dead_letter_prefix =
       trim(broker.get("errors.deadletterqueue.topic.name.prefix").value_or(""));
   constexpr std::string_view kCreates = "errors.deadletterqueue.auto.create.topics.enable";

@@ -66,6 +66,7 @@ rt::Task<rt::ConnectionPtr> SyslogLoop::shake_hands(rt::ConnectionPtr connection
   while (tls->start == broker::ListenerTls::Start::kProvisional) {
     if (!co_await rt::sleep_for(*loop_, kSyslogRetry, scope_.token())) co_return nullptr;
   }
+  if (tls->shut) co_return nullptr;
   auto secured =
       co_await loop_->net().start_tls(std::move(connection), tls->context,
                                       {.host = {}, .timeout = kSyslogHandshakeMax}, scope_.token());

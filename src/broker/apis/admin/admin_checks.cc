@@ -4,7 +4,6 @@
 #include <map>
 
 #include "apis/append.h"
-#include "apis/may.h"
 
 namespace moldau::broker {
 namespace {
@@ -13,10 +12,6 @@ using wire::ErrorCode;
 using Type = ResourceType;
 
 constexpr std::string_view kDenied = "Authorization failed.";
-
-bool may_all(const ApiContext& shard, const RequestContext& context, Operation operation) {
-  return shard.authorizer().allows(context, operation, Type::kCluster, kClusterResource);
-}
 
 // How often each name is in the request, however the request names topics.
 class Names {
@@ -45,13 +40,13 @@ void deny(wire::DeleteTopicsResponse& refused, std::optional<base::TopicName> na
 
 }  // namespace
 
-wire::CreateTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
+wire::CreateTopicsResponse take_refused(const AdminCaller& caller,
                                         wire::CreateTopicsRequest& request) {
   wire::CreateTopicsResponse refused;
-  if (may_all(shard, context, Operation::kCreate)) return refused;
+  if (caller.may_all(Operation::kCreate)) return refused;
   const Names names = names_of(request);
   std::erase_if(request.topics, [&](const auto& topic) {
-    if (!names.once(topic.name) || may(shard, context, Operation::kCreate, topic.name)) {
+    if (!names.once(topic.name) || caller.may(Operation::kCreate, topic.name)) {
       return false;
     }
     auto& entry = refused.topics.emplace_back();
@@ -79,11 +74,11 @@ void add_refused(const ApiContext& shard, const RequestContext& context,
 }
 
 // The core gets only what may be deleted: it may know a topic that this image does not have yet.
-wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
+wire::DeleteTopicsResponse take_refused(const AdminCaller& caller,
                                         wire::DeleteTopicsRequest& request) {
   wire::DeleteTopicsResponse refused;
-  if (may_all(shard, context, Operation::kDelete)) return refused;
-  const ImagePtr image = shard.image();
+  if (caller.may_all(Operation::kDelete)) return refused;
+  const metadata::Image* image = caller.image;
   Names names;
   for (const base::TopicName& name : request.topic_names) names.add(name);
   for (const auto& topic : request.topics) {
@@ -91,10 +86,10 @@ wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestCo
   }
   const auto deny_name = [&](const base::TopicName& name) {
     if (!names.once(name)) return false;
-    const bool visible = may(shard, context, Operation::kDescribe, name);
+    const bool visible = caller.may(Operation::kDescribe, name);
     if (visible && image->topic(name.view()) == nullptr) {
       deny(refused, name, {}, ErrorCode::kUnknownTopicOrPartition);
-    } else if (visible && may(shard, context, Operation::kDelete, name)) {
+    } else if (visible && caller.may(Operation::kDelete, name)) {
       return false;
     } else {
       deny(refused, name, {});
@@ -110,9 +105,10 @@ wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestCo
       deny(refused, std::nullopt, topic.topic_id, ErrorCode::kUnknownTopicId);
       return true;
     }
-    if (may(shard, context, Operation::kDelete, found->name)) return false;
+    if (caller.may(Operation::kDelete, found->name)) return false;
     // Only who may see the topic learns the name behind the id.
-    const bool visible = may_see(shard, context, found->name);
+    const bool visible = caller.rights->allows(*caller.context, Operation::kDescribe, Type::kTopic,
+                                               found->name.view());
     deny(refused, visible ? std::optional(found->name) : std::nullopt, topic.topic_id);
     return true;
   });
@@ -131,12 +127,12 @@ void add_refused(const ApiContext&, const RequestContext& context,
   append(response.responses, std::move(refused.responses));
 }
 
-wire::CreatePartitionsResponse take_refused(const ApiContext& shard, const RequestContext& context,
+wire::CreatePartitionsResponse take_refused(const AdminCaller& caller,
                                             wire::CreatePartitionsRequest& request) {
   wire::CreatePartitionsResponse refused;
   const Names names = names_of(request);
   std::erase_if(request.topics, [&](const auto& topic) {
-    if (!names.once(topic.name) || may(shard, context, Operation::kAlter, topic.name)) return false;
+    if (!names.once(topic.name) || caller.may(Operation::kAlter, topic.name)) return false;
     auto& entry = refused.results.emplace_back();
     entry.name = topic.name;
     entry.error_code = ErrorCode::kTopicAuthorizationFailed;
@@ -154,8 +150,7 @@ namespace {
 
 // A resource that appears twice, and a type that nobody knows, are left to the core.
 template <class Response, class AlterRequest>
-Response take_refused_changes(const ApiContext& shard, const RequestContext& context,
-                              AlterRequest& request) {
+Response take_refused_changes(const AdminCaller& caller, AlterRequest& request) {
   Response refused;
   std::map<std::pair<std::int8_t, std::string>, int> count;
   for (const auto& resource : request.resources) {
@@ -182,7 +177,8 @@ Response take_refused_changes(const ApiContext& shard, const RequestContext& con
       return false;
     }
     if (count.at({resource.resource_type, resource.resource_name}) > 1) return false;
-    if (shard.authorizer().authorize(context, Operation::kAlterConfigs, type, name)) return false;
+    if (caller.rights->authorize(*caller.context, Operation::kAlterConfigs, type, name))
+      return false;
     auto& entry = refused.responses.emplace_back();
     entry.error_code = error;
     entry.error_message = message;
@@ -195,15 +191,14 @@ Response take_refused_changes(const ApiContext& shard, const RequestContext& con
 
 }  // namespace
 
-wire::IncrementalAlterConfigsResponse take_refused(const ApiContext& shard,
-                                                   const RequestContext& context,
+wire::IncrementalAlterConfigsResponse take_refused(const AdminCaller& caller,
                                                    wire::IncrementalAlterConfigsRequest& request) {
-  return take_refused_changes<wire::IncrementalAlterConfigsResponse>(shard, context, request);
+  return take_refused_changes<wire::IncrementalAlterConfigsResponse>(caller, request);
 }
 
-wire::AlterConfigsResponse take_refused(const ApiContext& shard, const RequestContext& context,
+wire::AlterConfigsResponse take_refused(const AdminCaller& caller,
                                         wire::AlterConfigsRequest& request) {
-  return take_refused_changes<wire::AlterConfigsResponse>(shard, context, request);
+  return take_refused_changes<wire::AlterConfigsResponse>(caller, request);
 }
 
 void add_refused(const ApiContext&, const RequestContext&, wire::AlterConfigsResponse& response,

@@ -1,28 +1,44 @@
 // Admin requests that the controller executes: what the principal may change is asked name by name,
 // in Kafka's order, before the core sees the request; what is refused is taken out of it and
 // answered beside the rest. Names that appear twice stay, since that error comes first. Runs on the
-// loop of the connection. Source: core/.../server/ControllerApis.scala (4.4).
+// loop of the connection, and again just before the decision. Source:
+// core/.../server/ControllerApis.scala (4.4).
 #pragma once
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "apis/security/commit_rights.h"
+#include "apis/security/letter_orders.h"
 #include "controller_server/controller_answers.h"
 #include "rt/call.h"
 #include "server/request_context.h"
 
 namespace moldau::broker {
 
+// Who asks, and by what that is judged.
+struct AdminCaller {
+  const RequestContext* context;
+  const Authorizer* rights;
+  const metadata::Image* image;
+
+  [[nodiscard]] bool may(Operation operation, const base::TopicName& topic) const {
+    return rights->authorize(*context, operation, ResourceType::kTopic, topic.view());
+  }
+  [[nodiscard]] bool may_all(Operation operation) const {
+    return rights->allows(*context, operation, ResourceType::kCluster, kClusterResource);
+  }
+};
+
 // Takes what is not allowed out of the request, and yields the answers for it.
-wire::CreateTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
+wire::CreateTopicsResponse take_refused(const AdminCaller& caller,
                                         wire::CreateTopicsRequest& request);
-wire::DeleteTopicsResponse take_refused(const ApiContext& shard, const RequestContext& context,
+wire::DeleteTopicsResponse take_refused(const AdminCaller& caller,
                                         wire::DeleteTopicsRequest& request);
-wire::CreatePartitionsResponse take_refused(const ApiContext& shard, const RequestContext& context,
+wire::CreatePartitionsResponse take_refused(const AdminCaller& caller,
                                             wire::CreatePartitionsRequest& request);
-wire::IncrementalAlterConfigsResponse take_refused(const ApiContext& shard,
-                                                   const RequestContext& context,
+wire::IncrementalAlterConfigsResponse take_refused(const AdminCaller& caller,
                                                    wire::IncrementalAlterConfigsRequest& request);
-wire::AlterConfigsResponse take_refused(const ApiContext& shard, const RequestContext& context,
+wire::AlterConfigsResponse take_refused(const AdminCaller& caller,
                                         wire::AlterConfigsRequest& request);
 
 // Puts the core's answer together with that, and hides what the principal may not read.
@@ -58,10 +74,20 @@ inline constexpr bool kOfNodes = Request::kApiKey == wire::ApiKey::kBrokerHeartb
                                  Request::kApiKey == wire::ApiKey::kAllocateProducerIds ||
                                  Request::kApiKey == wire::ApiKey::kAssignReplicasToDirs;
 
+// The arguments outlive the decision.
+template <class Request>
+LastCheck<Request> needs_on_cluster(const BrokerServices& broker, const RequestContext& context,
+                                    Operation operation) {
+  if constexpr (kOfNodes<Request>) return nullptr;
+  return [&broker, &context, operation](const metadata::Image& image, Request&) {
+    return CommitRights(broker, image).check_cluster(context, operation);
+  };
+}
+
 // On loop 0, where the controller lives. The log tells what has changed.
 template <class Request>
 rt::Task<ResponseOf<Request>> decide(BrokerServices& broker, RequestContext context,
-                                     Request request) {
+                                     Request request, LastCheck<Request> check) {
   if constexpr (!kOfNodes<Request>) co_await broker.controller().take_turn();
   const RequestRoute route{.forwarded = context.forwarded,
                            .attempt = context.forward_id,
@@ -69,13 +95,13 @@ rt::Task<ResponseOf<Request>> decide(BrokerServices& broker, RequestContext cont
   AdminChanges changes;
   ResponseOf<Request> response;
   if constexpr (kStrictQuotaSince<Request> < 0) {
-    response = co_await broker.controller().template serve<Request>(std::move(request), nullptr,
-                                                                    &changes, route);
+    response = co_await broker.controller().template serve<Request>(
+        std::move(request), nullptr, &changes, route, std::move(check));
   } else {
     const bool strict = context.api_version >= kStrictQuotaSince<Request>;
     Quotas::Mutations quota(broker.shard(0).quotas(), context, strict);
-    response = co_await broker.controller().template serve<Request>(std::move(request), &quota,
-                                                                    &changes, route);
+    response = co_await broker.controller().template serve<Request>(
+        std::move(request), &quota, &changes, route, std::move(check));
     response.throttle_time_ms = quota.pause();
   }
   tell(broker.shard(0).admin_log(), context, changes);
@@ -85,9 +111,21 @@ rt::Task<ResponseOf<Request>> decide(BrokerServices& broker, RequestContext cont
 template <class Request>
 rt::Task<ResponseOf<Request>> handle_admin(ApiContext& shard, RequestContext context,
                                            Request request) {
-  ResponseOf<Request> refused = take_refused(shard, context, request);
-  auto response = co_await rt::call(shard.loop(), shard.broker().loop0(),
-                                    decide<Request>(shard.broker(), context, std::move(request)));
+  ResponseOf<Request> refused =
+      take_refused({&context, &shard.authorizer(), shard.image().get()}, request);
+  ResponseOf<Request> revoked;
+  const auto check = [&](const metadata::Image& image, Request& rest) {
+    const CommitRights rights(shard.broker(), image);
+    if (!rights.has_account(context)) return wire::ErrorCode::kClusterAuthorizationFailed;
+    revoked = take_refused({&context, &rights, &image}, rest);
+    if constexpr (requires { rest.resources; })
+      sign_letter_orders(shard.broker(), image, context, rest);
+    return wire::ErrorCode::kNone;
+  };
+  auto response =
+      co_await rt::call(shard.loop(), shard.broker().loop0(),
+                        decide<Request>(shard.broker(), context, std::move(request), check));
+  add_refused(shard, context, refused, std::move(revoked));
   add_refused(shard, context, response, std::move(refused));
   co_return response;
 }

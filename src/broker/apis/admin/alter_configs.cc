@@ -21,6 +21,7 @@
 #include "config/unused_settings.h"
 #include "controller_server/controller_answers.h"
 #include "rt/call.h"
+#include "server/logins.h"
 
 namespace moldau::broker {
 namespace {
@@ -133,18 +134,19 @@ std::optional<ConfigRefusal> check_broker_change(const ApiContext& shard,
   return std::nullopt;
 }
 
-// A store that cannot be used is refused before the cluster keeps its name.
+// Logins and stores that this node cannot use are refused before the cluster keeps them.
 template <class Resource>
-rt::Task<std::optional<ConfigRefusal>> check_tls_change(ApiContext* shard,
-                                                        const Resource* resource) {
-  const auto is_tls = [](const auto& config) { return config.name.contains("ssl."); };
-  if (resource->resource_name.empty() || std::ranges::none_of(resource->configs, is_tls)) {
-    co_return std::nullopt;
-  }
-  config::Layers layers = layers_of(*shard, *shard->image());
+rt::Task<std::optional<ConfigRefusal>> try_security(ApiContext* shard, const Resource* resource) {
+  if (parse_node_name(resource->resource_name) != shard->node_id()) co_return std::nullopt;
+  const config::Layers before = layers_of(*shard, *shard->image());
+  config::Layers layers = before;
   auto altered = altered_values(layers.dynamic_broker, *resource);
   if (!altered) co_return altered.error();
   layers.dynamic_broker = std::move(*altered);
+  if (auto usable = shard->logins().try_out(before, layers); !usable)
+    co_return bad_change(usable.error());
+  const auto is_tls = [](const auto& config) { return config.name.contains("ssl."); };
+  if (std::ranges::none_of(resource->configs, is_tls)) co_return std::nullopt;
   BrokerServices* node = &shard->broker();
   const auto usable =
       co_await rt::call(shard->loop(), node->loop0(), node->try_tls(std::move(layers)));
@@ -176,6 +178,29 @@ rt::Task<Verdict> judge_logger(ApiContext& shard, RequestContext context, Increm
   co_return Verdict{.answered = true, .refusal = std::move(refusal)};
 }
 
+// The right comes first: the other refusals tell of the node's settings and files.
+template <class Resource>
+rt::Task<std::optional<ConfigRefusal>> judge_broker(ApiContext* shard, RequestContext context,
+                                                    const Resource* resource) {
+  if (!shard->authorizer().authorize(context, Operation::kAlterConfigs, ResourceType::kCluster,
+                                     kClusterResource)) {
+    co_return ConfigRefusal{.code = wire::ErrorCode::kClusterAuthorizationFailed,
+                            .message = "Cluster authorization failed."};
+  }
+  if (auto refusal = check_broker_change(*shard, *resource)) co_return refusal;
+  co_return co_await try_security(shard, resource);
+}
+
+bool may_alter_brokers(const ApiContext& shard, const RequestContext& context) {
+  return shard.authorizer().allows(context, Operation::kAlterConfigs, ResourceType::kCluster,
+                                   kClusterResource);
+}
+
+template <class Resource>
+bool is_about_broker(const Resource& resource) {
+  return static_cast<ConfigType>(resource.resource_type) == ConfigType::kBroker;
+}
+
 template <class Resource>
 rt::Task<Verdict> judge_change(ApiContext& shard, RequestContext context, Resource resource,
                                bool validate_only) {
@@ -184,12 +209,8 @@ rt::Task<Verdict> judge_change(ApiContext& shard, RequestContext context, Resour
   if (!refusal && type == ConfigType::kBrokerLogger) {
     co_return co_await judge_logger(shard, std::move(context), std::move(resource), validate_only);
   }
-  if (!refusal && type == ConfigType::kBroker) refusal = check_broker_change(shard, resource);
-  // The controller refuses who lacks the right; such a client must not learn which files exist.
-  if (!refusal && type == ConfigType::kBroker &&
-      shard.authorizer().allows(context, Operation::kAlterConfigs, ResourceType::kCluster,
-                                kClusterResource)) {
-    refusal = co_await check_tls_change(&shard, &resource);
+  if (!refusal && type == ConfigType::kBroker) {
+    refusal = co_await judge_broker(&shard, std::move(context), &resource);
   }
   const bool known = type == ConfigType::kBroker || type == ConfigType::kTopic ||
                      type == ConfigType::kGroup || type == ConfigType::kClientMetrics;
@@ -208,6 +229,12 @@ ResourceName resource_of(const Resource& resource) {
 template <class Request>
 rt::Task<std::vector<Verdict>> judge_changes(ApiContext& shard, RequestContext context,
                                              const Request& request) {
+  // The right may have been granted a moment ago, through another broker.
+  if (std::ranges::any_of(request.resources,
+                          [](const auto& one) { return is_about_broker(one); }) &&
+      !may_alter_brokers(shard, context)) {
+    co_await rt::call(shard.loop(), shard.broker().loop0(), catch_up(&shard.broker()));
+  }
   std::map<ResourceName, int> count;
   for (const auto& resource : request.resources) ++count[resource_of(resource)];
   std::vector<Verdict> verdicts;
@@ -323,19 +350,26 @@ rt::Task<Answer> serve_incremental_alter_configs(ApiContext& shard, Request requ
 
 rt::Task<wire::IncrementalAlterConfigsResponse> handle_controllers_alter_configs(
     ApiContext& shard, RequestContext context, wire::IncrementalAlterConfigsRequest request) {
-  wire::IncrementalAlterConfigsResponse levels;
-  const auto is_logger = [](const Incremental& resource) {
-    return static_cast<ConfigType>(resource.resource_type) == ConfigType::kBrokerLogger;
-  };
-  for (const Incremental& resource : request.resources) {
-    if (!is_logger(resource)) continue;
-    const Verdict verdict = co_await judge_logger(shard, context, resource, request.validate_only);
-    levels.responses.push_back(answer_for<wire::IncrementalAlterConfigsResponse>(
-        resource_of(resource), verdict.refusal.value_or(kNoRefusal)));
+  wire::IncrementalAlterConfigsResponse own;
+  for (Incremental& resource : std::exchange(request.resources, {})) {
+    std::optional<ConfigRefusal> said;
+    if (static_cast<ConfigType>(resource.resource_type) == ConfigType::kBrokerLogger) {
+      const Verdict verdict =
+          co_await judge_logger(shard, context, resource, request.validate_only);
+      said = verdict.refusal.value_or(kNoRefusal);
+    } else if (is_about_broker(resource) && !context.forwarded && !check_names(resource) &&
+               may_alter_brokers(shard, context) && altered_values({}, resource)) {
+      said = co_await try_security(&shard, &resource);
+    }
+    if (said) {
+      own.responses.push_back(answer_for<wire::IncrementalAlterConfigsResponse>(
+          resource_of(resource), std::move(*said)));
+    } else {
+      request.resources.push_back(std::move(resource));
+    }
   }
-  std::erase_if(request.resources, is_logger);
   auto response = co_await handle_admin(shard, std::move(context), std::move(request));
-  append(response.responses, std::move(levels.responses));
+  append(response.responses, std::move(own.responses));
   co_return response;
 }
 

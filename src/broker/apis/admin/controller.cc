@@ -134,6 +134,7 @@ rt::Task<Answer> serve_envelope(ApiContext& shard, Request request) {
   Request inner{
       .context = outer, .frame = frame, .body_from = in.position(), .share = request.share};
   inner.context.principal = *principal;
+  inner.context.principal.account = account_in(envelope.unknown_tags);
   inner.context.peer = {.host = *client};  // the Envelope has no port
   inner.context.client_id = header.client_id.value_or("");
   inner.context.api_key = api->key;

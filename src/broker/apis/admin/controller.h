@@ -24,7 +24,8 @@ rt::Task<ResponseOf<Request>> handle_by_controller(ApiContext& shard, RequestCon
   }
   co_return co_await rt::call(
       shard.loop(), shard.broker().loop0(),
-      decide<Request>(shard.broker(), std::move(context), std::move(request)));
+      decide<Request>(shard.broker(), context, std::move(request),
+                      needs_on_cluster<Request>(shard.broker(), context, kOperation)));
 }
 
 // The same, and the log tells what was moved.

@@ -30,9 +30,23 @@ bool is_only_broker(const metadata::Image& image, base::BrokerId id) {
          !image.controllers().contains(id);
 }
 
-rt::Task<raft::VoterChangeResponse> ask_quorum(ApiContext* shard, raft::VoterChangeRequest change) {
-  co_return co_await rt::call(shard->loop(), shard->broker().loop0(),
-                              shard->broker().raft().change_voters(std::move(change)));
+rt::Task<raft::VoterChangeResponse> change_voters_for(BrokerServices* broker,
+                                                      RequestContext context,
+                                                      raft::VoterChangeRequest change) {
+  if (context.api_key != wire::ApiKey::kUpdateRaftVoter && broker->controller().active()) {
+    raft::VoterChangeResponse refused;
+    refused.error = CommitRights(*broker, broker->controller().image())
+                        .check_cluster(context, Operation::kAlter);
+    if (refused.error != wire::ErrorCode::kNone) co_return refused;
+  }
+  co_return co_await broker->raft().change_voters(std::move(change));
+}
+
+rt::Task<raft::VoterChangeResponse> ask_quorum(ApiContext* shard, RequestContext context,
+                                               raft::VoterChangeRequest change) {
+  co_return co_await rt::call(
+      shard->loop(), shard->broker().loop0(),
+      change_voters_for(&shard->broker(), std::move(context), std::move(change)));
 }
 
 }  // namespace
@@ -61,7 +75,7 @@ rt::Task<Answer> serve_voter_change(ApiContext* shard, Request request) {
   } else {
     if (adds) add_registered_listeners(*shard->image(), change.voter);
     const std::string voter = std::to_string(change.voter.key.id.value());
-    outcome = co_await ask_quorum(shard, std::move(change));
+    outcome = co_await ask_quorum(shard, context, std::move(change));
     // A voter updates its own addresses at each start.
     if (outcome.error == wire::ErrorCode::kNone && operation == Operation::kAlter) {
       shard->audit().change(AuditKind::kChange, context,
@@ -102,7 +116,7 @@ rt::Task<wire::UpdateFeaturesResponse> handle_update_features(ApiContext* shard,
         *shard, std::move(trial_context), trial);
     if (tried.error_code != wire::ErrorCode::kNone) co_return tried;
     const raft::VoterChangeResponse raised = co_await ask_quorum(
-        shard,
+        shard, context,
         {.kind = raft::VoterChangeRequest::Kind::kUpgrade, .validate_only = request.validate_only});
     if (raised.error != wire::ErrorCode::kNone) {
       auto refused = refuse_all(request, raised.error == wire::ErrorCode::kNotLeaderOrFollower

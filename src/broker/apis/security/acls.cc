@@ -68,9 +68,11 @@ rt::Task<Answer> serve_acl_change(ApiContext* shard, Request request) {
     for (auto& result : acl_results(response))
       result.error_message = "No Authorizer is configured.";
   } else {
-    response =
-        co_await rt::call(shard->loop(), shard->broker().loop0(),
-                          decide<Message>(shard->broker(), request.context, std::move(message)));
+    response = co_await rt::call(
+        shard->loop(), shard->broker().loop0(),
+        decide<Message>(
+            shard->broker(), request.context, std::move(message),
+            needs_on_cluster<Message>(shard->broker(), request.context, Operation::kAlter)));
   }
   Answer answered = answer(*shard, request.context, response);
   answered.not_controller = says_not_controller(response);

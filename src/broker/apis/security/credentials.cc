@@ -41,14 +41,13 @@ Principal token_owner(const RequestContext& context,
 }
 
 template <class Message>
-wire::ErrorCode token_refusal(const ApiContext& shard, const RequestContext& context,
+wire::ErrorCode token_refusal(const Authorizer& rights, const RequestContext& context,
                               const Message& message) {
   if (!may_handle_tokens(context)) return wire::ErrorCode::kDelegationTokenRequestNotAllowed;
   if constexpr (std::is_same_v<Message, wire::CreateDelegationTokenRequest>) {
     const std::string owner = token_owner(context, message).to_string();
     if (owner != context.principal.to_string() &&
-        !shard.authorizer().authorize(context, Operation::kCreateTokens, ResourceType::kUser,
-                                      owner)) {
+        !rights.authorize(context, Operation::kCreateTokens, ResourceType::kUser, owner)) {
       return wire::ErrorCode::kDelegationTokenAuthorizationFailed;
     }
   }
@@ -144,7 +143,7 @@ rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
   Message& message = sent;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
   ResponseOf<Message> response;
-  response.error_code = token_refusal(*shard, context, message);
+  response.error_code = token_refusal(shard->authorizer(), context, message);
   if (response.error_code != wire::ErrorCode::kNone) {
     response.expiry_timestamp_ms = base::kNoTimestamp;
     if constexpr (kCreates) {
@@ -155,9 +154,20 @@ rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
     co_return co_await forward<Message>(shard, std::move(request));
   } else {
     sent.principal = context.principal.to_string();
-    response =
-        co_await rt::call(shard->loop(), shard->broker().loop0(),
-                          decide<controller::SentBy<Message>>(shard->broker(), context, sent));
+    const Account* account = context.principal.account.get();
+    sent.by_plain = account != nullptr && account->kind == Account::Kind::kPlain;
+    const auto check = [&](const metadata::Image& image, const Message& asked) {
+      const CommitRights rights(shard->broker(), image);
+      // A token would outlast the session of a password that was replaced.
+      if (!rights.has_account(context) ||
+          (kCreates && account != nullptr && standing_in(image, *account) != Standing::kValid)) {
+        return wire::ErrorCode::kDelegationTokenAuthorizationFailed;
+      }
+      return token_refusal(rights, context, asked);
+    };
+    response = co_await rt::call(
+        shard->loop(), shard->broker().loop0(),
+        decide<controller::SentBy<Message>>(shard->broker(), context, sent, check));
   }
   if constexpr (kCreates) {
     const Principal owner = token_owner(context, message);

@@ -16,6 +16,7 @@
 #include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
 #include "metadata/reserved_topics.h"
+#include "security/jaas.h"
 
 namespace moldau::controller {
 namespace {
@@ -120,6 +121,17 @@ ApiError check_reserved_tier(const View& view, std::string_view topic, const Con
   return {.code = error->code, .message = error->message};
 }
 
+// A request can reach the controller without the node that would have tried it.
+std::expected<void, std::string> check_jaas_values(const config::Values& values) {
+  for (const auto& [key, text] : values) {
+    if (!key.ends_with("sasl.jaas.config")) continue;
+    if (const auto entry = security::parse_jaas_config(text); !entry) {
+      return std::unexpected(key + " cannot be read: " + entry.error());
+    }
+  }
+  return {};
+}
+
 ApiError check_values(const View& view, const Context& context, const ConfigResource& resource,
                       const Changed& changed, const ConfigValues& next,
                       const ConfigValues& before) {
@@ -155,6 +167,7 @@ ApiError check_values(const View& view, const Context& context, const ConfigReso
       }
       auto valid = config::check_dynamic_broker(set, resource.name.empty());
       if (valid) valid = config::check_stored_references(set);
+      if (valid) valid = check_jaas_values(set);
       return valid ? ApiError() : bad_request(valid.error());
     }
     default:
