@@ -12,5 +12,5 @@ USER 10001
 WORKDIR /var/lib/moldau
 VOLUME /var/lib/moldau
 EXPOSE 8081 9092 9644
-ENTRYPOINT ["/usr/bin/moldau"]
+ENTRYPOINT ["/usr/bin/moldau-entrypoint"]
 CMD ["start", "--config", "/etc/moldau/server.properties"]

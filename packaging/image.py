@@ -4,9 +4,9 @@
 usage: packaging/image.py BINARY FOLDER
        packaging/image.py --unpacked BINARY FOLDER     only its files, for the Dockerfile; as root
 
-It holds the binary, the three libraries that it is linked to, Debian's bundle of authorities, their
-licences, its settings and its user. `podman load`, `skopeo copy oci-archive:` and `docker load`
-take it. The same input makes the same bytes.
+It holds the binary, a shell for Testcontainers, their libraries, Debian's bundle of authorities,
+their licences, its settings and its user. `podman load`, `skopeo copy oci-archive:` and
+`docker load` take it. The same input makes the same bytes.
 """
 
 import gzip
@@ -34,6 +34,20 @@ TIER = "/var/lib/moldau-tier"
 FOREIGN_DATA = ["/var/lib/kafka", "/var/lib/kafka/data", "/bitnami", "/bitnami/kafka",
                 "/bitnami/kafka/data", "/tmp/kafka-logs", "/tmp/kraft-combined-logs"]
 AUTHORITIES = pathlib.Path("/usr/share/ca-certificates/mozilla")
+ENTRYPOINT = "/usr/bin/moldau-entrypoint"
+# Testcontainers learns the published port only when the container runs. So it starts a shell that
+# waits for a script, which calls these programs and the start scripts of other images of Kafka.
+PROGRAMS = ["/bin/bash", "/bin/sleep", "/bin/hostname", "/usr/bin/cut"]
+PACKAGES_OF_PROGRAMS = ["bash", "libtinfo6", "coreutils", "hostname"]
+START = f"exec /usr/bin/moldau start --config {SETTINGS}"
+SCRIPTS = {
+    ENTRYPOINT: 'case $1 in sh | bash | /*) exec "$@" ;; *) exec /usr/bin/moldau "$@" ;; esac',
+    "/etc/kafka/docker/run": START,
+    "/etc/confluent/docker/run": START,
+    "/etc/confluent/docker/launch": START,
+    "/etc/confluent/docker/bash-config": "",
+    "/etc/confluent/docker/configure": "",
+}
 
 
 def output_of(*command):
@@ -61,14 +75,14 @@ class Tar:
         self.tar = tarfile.open(fileobj=self.bytes, mode="w", format=tarfile.PAX_FORMAT)
         self.folders = set()
 
-    def folder(self, name, mode=0o755, owner=0, group=0):
+    def folder(self, name, mode=0o755, owner=0):
         name = name.strip("/")
         if name in self.folders or name in ("", "."):
             return
         self.folder(str(pathlib.PurePosixPath(name).parent))
         self.folders.add(name)
         entry = tarfile.TarInfo(name)
-        entry.type, entry.mode, entry.uid, entry.gid = tarfile.DIRTYPE, mode, owner, group
+        entry.type, entry.mode, entry.uid = tarfile.DIRTYPE, mode, owner
         self.tar.addfile(entry)
 
     def file(self, name, content, mode=0o644):
@@ -76,6 +90,11 @@ class Tar:
         entry = tarfile.TarInfo(name.strip("/"))
         entry.size, entry.mode = len(content), mode
         self.tar.addfile(entry, io.BytesIO(content))
+
+    def link(self, name, target):
+        entry = tarfile.TarInfo(name.strip("/"))
+        entry.type, entry.linkname, entry.mode = tarfile.SYMTYPE, target, 0o777
+        self.tar.addfile(entry)
 
     def close(self):
         self.tar.close()
@@ -88,21 +107,25 @@ def layer_of(binary):
         stripped = pathlib.Path(folder) / "moldau"
         output_of("strip", "-o", str(stripped), str(binary))
         layer.file("/usr/bin/moldau", stripped.read_bytes(), 0o755)
-    for library in libraries_of(binary):
-        layer.file(library, pathlib.Path(library).resolve().read_bytes(), 0o755)
+    libraries = {library for program in [binary, *PROGRAMS] for library in libraries_of(program)}
+    for name in *PROGRAMS, *sorted(libraries):
+        layer.file(name, pathlib.Path(name).read_bytes(), 0o755)
+    # Not dash, which drops variables such as KAFKA_LISTENER_NAME_A_SCRAM-SHA-256_SASL_JAAS_CONFIG.
+    layer.link("/bin/sh", "bash")
+    for name, line in SCRIPTS.items():
+        layer.file(name, f"#!/bin/sh\n{line}\n".encode(), 0o755)
+    layer.folder("/usr/sbin")  # Testcontainers for Go puts its script here.
     layer.file("/etc/ssl/certs/ca-certificates.crt", bundle_of_authorities())
-    packages = [*share.linked_packages(binary), "libc6", "ca-certificates"]
+    packages = [*share.linked_packages(binary), *PACKAGES_OF_PROGRAMS, "libc6", "ca-certificates"]
     for name, content in share.licences(packages).items():
         layer.file(f"/usr/share/{name}", content)
     layer.file(SETTINGS, (HERE / "image.properties").read_bytes())
     layer.file("/etc/passwd", f"moldau:x:{USER}:{USER}::{DATA}:/usr/sbin/nologin\n".encode())
     layer.file("/etc/group", f"moldau:x:{USER}:\n".encode())
     layer.folder("/tmp", 0o1777)
-    layer.folder(DATA, 0o750, USER, USER)
-    layer.folder(TIER, 0o770, USER)
-    # A container that runs as the owner of an old volume has the group 0.
-    for name in FOREIGN_DATA:
-        layer.folder(name, 0o775, USER)
+    # The platform may choose any user and group, and a container has no second user.
+    for name in DATA, TIER, *FOREIGN_DATA:
+        layer.folder(name, 0o1777, USER)
     return layer.close()
 
 
@@ -163,7 +186,7 @@ def main():
     packed = image.add("layer.v1.tar+gzip", gzip.compress(layer, mtime=0))
     config = image.add("config.v1+json", json.dumps({
         "architecture": architecture, "os": "linux",
-        "config": {"User": str(USER), "Entrypoint": ["/usr/bin/moldau"],
+        "config": {"User": str(USER), "Entrypoint": [ENTRYPOINT],
                    "Cmd": ["start", "--config", SETTINGS], "WorkingDir": DATA,
                    "ExposedPorts": {"8081/tcp": {}, "9092/tcp": {}, "9644/tcp": {}},
                    "Volumes": {DATA: {}},

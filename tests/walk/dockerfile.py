@@ -67,7 +67,7 @@ def main():
     user, entrypoint = settings["USER"], json.loads(settings["ENTRYPOINT"])
     copy([HERE / "serves.sh"], root)
     run(HERE / "root.sh", "run-offline", root, shlex.join(
-        ["/serves.sh", f"/scratch{entrypoint[0]}", "chroot", f"--userspec={user}:{user}",
+        ["/serves.sh", "/scratch/usr/bin/moldau", "chroot", f"--userspec={user}:{user}",
          "/scratch", *entrypoint, *json.loads(settings["CMD"])]))
 
 
