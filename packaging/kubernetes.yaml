@@ -1,7 +1,12 @@
 # Three combined nodes, for Kubernetes 1.28 or newer:  kubectl apply -f packaging/kubernetes.yaml
 # Clients in the cluster use moldau:9092. Push the image to your registry and name it below.
-# No Kubernetes has run this file: the tests check it against Kubernetes' schemas, and start three
-# processes with its variables.
+# docs/operating/kubernetes.md says how this file is tested.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: moldau
+automountServiceAccountToken: false
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -49,10 +54,13 @@ spec:
     metadata:
       labels: {app: moldau}
     spec:
+      serviceAccountName: moldau
       enableServiceLinks: false
       terminationGracePeriodSeconds: 120
       securityContext:
         runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
+        # Change these two only together. On OpenShift, delete both.
         runAsUser: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
@@ -67,6 +75,9 @@ spec:
       containers:
         - name: moldau
           image: moldau:0.11.0
+          # Further variables, such as the key of a bucket.
+          envFrom:
+            - secretRef: {name: moldau-variables, optional: true}
           env:
             - name: NAMESPACE
               valueFrom:
@@ -112,6 +123,11 @@ spec:
               drop: [ALL]
           volumeMounts:
             - {name: data, mountPath: /var/lib/moldau}
+            - {name: files, mountPath: /etc/moldau/files, readOnly: true}
+      volumes:
+        # Further files, such as a private authority's certificate.
+        - name: files
+          secret: {secretName: moldau-files, optional: true}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -31,6 +31,10 @@ EVERYTHING = {
     "users": {"secretName": "logins"}, "oneAddress": {"host": "kafka.example.com"},
     "settings": {"log.retention.ms": 86400000000, "auto.create.topics.enable": False},
     "registry": {"enabled": True},
+    "serviceAccount": {"annotations": {"eks.amazonaws.com/role-arn": "arn:aws:iam::1:role/kafka"}},
+    "extraEnv": [{"name": "KAFKA_NUM_PARTITIONS", "value": "2"}], "userId": 1000680000,
+    "extraVolumes": [{"name": "ca", "configMap": {"name": "ca"}}],
+    "extraVolumeMounts": [{"name": "ca", "mountPath": "/etc/moldau/ca"}],
     "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "kafka", "operator": "Exists"}]}
 LOGINS = {"users": "admin,app", "passwords": "first,second", "node-password": 'a "node\\'}
 
@@ -70,8 +74,11 @@ def chart_schema(folder):
         objects = list(yaml.safe_load_all(done.stdout))
         pod = next(each for each in objects if each["kind"] == "StatefulSet")["spec"]["template"]
         expect_our_image(pod["spec"]["containers"][0]["image"])
-        expect(len(objects) == (5 if values else 4), [each["kind"] for each in objects])
+        expect(len(objects) == (6 if values else 5), [each["kind"] for each in objects])
         for each in objects:
+            if each["kind"] == "ServiceAccount":
+                expect(each["metadata"]["name"] == pod["spec"]["serviceAccountName"], each)
+                continue
             selector = each["spec"]["selector"].get("matchLabels", each["spec"]["selector"])
             expect(selector.items() <= pod["metadata"]["labels"].items(),
                    f"{each['kind']} {each['metadata']['name']} does not select the pods")
@@ -81,6 +88,9 @@ def chart_refuses_values(folder):
     for values, word in (({"tls": {"secret": "misspelt"}}, "secret"), ({"replicas": 0}, "replicas"),
                          ({"tls": {"clientAuth": "required"}}, "tls.secretName"),
                          ({"registry": {"enabled": True}, "tls": {"secretName": "tls"}}, "neither"),
+                         ({"userId": 0}, "userId"),
+                         ({"serviceAccount": {"create": False, "annotations": {"a": "b"}}},
+                          "Annotate that account"),
                          ({"racks": {"enabled": True}}, "racks.podsHaveLabel")):
         done = helm(folder, values, "1.34")
         expect(done.returncode != 0 and word in done.stderr, f"{values}: {done.stderr}")
@@ -89,9 +99,8 @@ def chart_refuses_values(folder):
 def chart_refuses_to_stop_voters(folder):
     """Without a cluster `lookup` finds nothing, so a copy of the chart gets its result."""
     chart = shutil.copytree(CHART, folder / "chart")
-    nodes = chart / "templates/nodes.yaml"
-    nodes.write_text(re.sub(r"\(lookup [^)]*\)", '(dict "spec" (dict "replicas" 4))',
-                            nodes.read_text()))
+    file = chart / "templates/_identity.tpl"
+    file.write_text(re.sub(r"lookup [^|]*", 'dict "spec" (dict "replicas" 4) ', file.read_text()))
     for values, is_refused in (({"replicas": 3}, False), ({"replicas": 2}, True),
                                ({"replicas": 1, "voters": 1}, False),
                                ({"replicas": 4, "voters": 5}, False)):
@@ -136,10 +145,12 @@ def chart_rollout(folder):
         expect(other.id in cluster.partitions("orders", other)[0]["isr"], "ready too early")
 
 
-def mount_certificates(folder, nodes, pods):
-    """Returns the authority."""
-    authority = Authority(folder)
-    pem = authority.issue("node").read_text()
+def mount_certificates(folder, nodes, pods, authority=None):
+    """Returns the authority. With that of an earlier call, the certificate stays the same."""
+    if not authority:
+        authority = Authority(folder)
+        authority.issue("node")
+    pem = (folder / "node.pem").read_text()
     split = pem.index("-----BEGIN CERTIFICATE")
     secret = {"ca.crt": authority.pem.read_text(), "tls.key": pem[:split],
               "tls.crt": pem[split:], "tls-combined.pem": pem}

@@ -455,6 +455,9 @@ def packages():
     for name, group in ("deployments", "schemas"), ("chart", "helm"):
         yield program("packages", name, "${MOLDAU_SCHEMAS}/python", f"tests/packages/{name}.py",
                       logs, needs=tools("schemas", group), **breadth)
+    yield program("packages", "growth", "${MOLDAU_SCHEMAS}/python",
+                  "tests/packages/chart_changes.py", logs, "grows_from_one_pod",
+                  needs=tools("schemas", "helm"), **breadth)
     as_root = ["sudo", "-n"] if os.getuid() else []
     root = Job("packages", "root", [*as_root, "true"], step=Step.FETCHES)
     # The packages go into a folder of the user's, whose other files must stay.
@@ -468,6 +471,16 @@ def packages():
     yield built
     yield Job("packages", "packages", [*as_root, "tests/packages/run.py", logs / "packages", logs],
               needs=[built, root, tool("service")], is_long=True, **breadth)
+    yield program("packages", "image", *as_root, "tests/packages/image_starts.py", MOLDAU, logs,
+                  needs=[built, root], **breadth)
+
+
+@tier
+def kubernetes():
+    """a real API server admits the chart's pods and takes its upgrades; each change of values"""
+    for name, groups in ("admission", ["etcd", "kubernetes"]), ("chart_changes", []):
+        yield program("kubernetes", name, "${MOLDAU_SCHEMAS}/python", f"tests/packages/{name}.py",
+                      LOGS / "kubernetes", needs=tools("schemas", "helm", *groups), level=Level.ALL)
 
 
 @tier

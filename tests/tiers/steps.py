@@ -14,7 +14,8 @@ TOOLS, NEWEST = "4.3.1", "4.4.0"
 # A build of an earlier release takes up to 20 minutes, and its tests 10.
 RELEASE_BUILD_LAST_MINUTE = 55
 # micromamba installs these, and tools/setup.sh goes on without it.
-FROM_CONDA = {"minio": "MOLDAU_MINIO", "seaweedfs": "MOLDAU_SEAWEEDFS", "helm": "MOLDAU_HELM"}
+FROM_CONDA = {"minio": "MOLDAU_MINIO", "seaweedfs": "MOLDAU_SEAWEEDFS", "helm": "MOLDAU_HELM",
+              "etcd": "MOLDAU_ETCD", "kubernetes": "MOLDAU_KUBE_APISERVER"}
 # What a part of tests/clients/build.sh needs: groups of tools/setup.sh, and other parts.
 CLIENT_PARTS = {"java": (["java"], []), "go": (["go"], []), "python": (["python"], []),
                 "node": (["node"], ["python"]), "rust": (["rust"], ["node"])}

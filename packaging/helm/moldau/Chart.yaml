@@ -1,5 +1,4 @@
-# No Kubernetes has run this chart: the tests render it, check it against Kubernetes' schemas, and
-# start processes with its variables.
+# docs/operating/kubernetes.md says how to use this chart, and how it is tested.
 apiVersion: v2
 name: moldau
 description: Apache Kafka in C++, one binary

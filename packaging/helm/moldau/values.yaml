@@ -4,7 +4,8 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Every pod is a broker. Drain the last ones before you lower this: moldau cluster drain
+# Every pod is a broker. After raising this from 1 or 2: moldau cluster replicate --execute
+# Before lowering it, see docs/operating/kubernetes.md.
 replicas: 3
 # The first so many pods also vote in the metadata quorum, at most all.
 voters: 3
@@ -54,6 +55,23 @@ registry:
 
 # Any further keys, such as log.retention.hours: 24. They win over those of the chart.
 settings: {}
+
+# Secrets and files, such as the key of a bucket and a private authority, in Kubernetes' own syntax.
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+
+serviceAccount:
+  create: true
+  name: ""         # The default is the release's name. An upgrade leaves pods with the account "default".
+  annotations: {}  # Such as eks.amazonaws.com/role-arn
+
+# The pods' user and the group of their volumes: a number, or platform to name none.
+# auto is 10001, but platform on OpenShift, where an upgrade keeps what existing pods have.
+userId: auto
+# RuntimeDefault, which the level "restricted" demands; Unconfined; or platform to name none.
+seccompProfile: RuntimeDefault
 
 resources:
   requests: {cpu: 500m, memory: 1Gi}

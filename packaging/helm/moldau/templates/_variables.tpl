@@ -15,6 +15,9 @@
 - name: KAFKA_CFG_{{ $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
   value: {{ $value | toString | replace "$" "$$" | quote }}
 {{- end }}
+{{- range .Values.extraEnv }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{- define "moldau.clusterVariables" }}

@@ -1,6 +1,6 @@
-{{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) -}}
+{{- $running := include "moldau.installed" . | fromJson | dig "spec" "replicas" 0 -}}
 {{- if lt (int .Values.replicas) (min $running .Values.voters) -}}
-{{- fail (printf "replicas=%d stops pods that vote, and the rest may be no majority. Remove each pod from %d on with moldau cluster remove, and then set voters=%d too" (int .Values.replicas) (int .Values.replicas) (int .Values.replicas)) -}}
+{{- fail (printf "replicas=%d stops pods that vote, and the rest may be no majority. First set only voters=%d, and take each pod from %d on out with moldau quorum remove: see docs/operating/kubernetes.md" (int .Values.replicas) (int .Values.replicas) (int .Values.replicas)) -}}
 {{- end -}}
 {{- $scheme := include "moldau.httpScheme" . -}}
 apiVersion: apps/v1
@@ -21,16 +21,13 @@ spec:
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
       enableServiceLinks: false
+      serviceAccountName: {{ include "moldau.serviceAccount" . | quote }}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 120
       imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
+      securityContext: {{- include "moldau.podSecurityContext" . | nindent 8 }}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -52,6 +49,9 @@ spec:
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           env: {{- include "moldau.variables" . | nindent 12 }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}
@@ -84,9 +84,15 @@ spec:
               drop: [ALL]
           volumeMounts:
             - {name: data, mountPath: /var/lib/moldau}
-      {{- if .Values.tls.secretName }}
+            {{- if .Values.tls.secretName }}
             - {name: certs, mountPath: /etc/moldau/certs, readOnly: true}
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      {{- if or .Values.tls.secretName .Values.extraVolumes }}
       volumes:
+        {{- if .Values.tls.secretName }}
         - name: certs
           secret:
             secretName: {{ .Values.tls.secretName | quote }}
@@ -99,6 +105,10 @@ spec:
               - {key: tls.crt, path: kafka.keystore.pem}
               - {key: tls.key, path: kafka.keystore.key}
               {{- end }}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:
