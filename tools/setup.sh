@@ -19,6 +19,7 @@
 #   lint      clang-tidy, ruff, mypy and shellcheck
 #   duckdb    DuckDB for Python, to compare `moldau sql` with
 #   serde     json-schema-test-suite, and the Avro, Protobuf and JSON Schema libraries of Python
+#   ceph      Ceph's monitor, OSD and gateway
 #   schemas   the schemas of compose and Kubernetes files
 #   minio, seaweedfs, helm                   these programs, if micromamba is there
 #   etcd, kubernetes                         the same, for Kubernetes' API server
@@ -357,6 +358,7 @@ missing_of() {
     duckdb) missing_packages python3-venv ca-certificates ;;
     serde) missing_packages python3-venv ca-certificates json-schema-test-suite ;;
     schemas) missing_packages python3-venv ca-certificates ;;
+    ceph) missing_commands ceph-mon=ceph-mon ceph-osd=ceph-osd radosgw=radosgw openssl=openssl ;;
     minio | seaweedfs) missing_commands openssl=openssl ;;
     lint) missing_packages clang-tidy-19 python3-venv ca-certificates git ;;
     helm | etcd) ;;

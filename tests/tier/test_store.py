@@ -11,7 +11,7 @@ import time
 import urllib.parse
 
 from driver import Driver
-from stores import (ACCESS_KEY, SECRET_KEY, Mock, Proxy, Reply, S3Server, expect, s3_error)
+from stores import (ACCESS_KEY, SECRET_KEY, SERVER, Mock, Proxy, Reply, S3Server, expect, s3_error)
 from harness import guards
 
 LARGE = random.Random(1).randbytes((16 << 20) + 1)  # three parts
@@ -59,6 +59,8 @@ def check_promises(folder, settings):
             store.fails("refused", "put", key, b"x", saying="cannot name an object")
         store.do("probe", "probes/")
         expect(store.pages("probes/") == [[]], "the probe has left an object")
+        store.fails("condition_failed", "put_if", "absent", b"5", second)
+        store.fails("absent", "size", "absent")
         store.do("remove", "copies/a/b/large")
 
 
@@ -70,7 +72,9 @@ def check_racing_processes(folder, settings):
                 version = store.do("get", "counter", b"")
                 number = int(store.file.read_text().split()[0])
                 kind, text = store.ask("put_if", "counter", b"%d %d" % (number + 1, name), version)
-                expect(kind in ("ok", "condition_failed"), text)
+                # Ceph's 500 does not tell a loser that its write was not applied. The count does.
+                lost = SERVER == "ceph" and kind == "unknown" and "412" in text
+                expect(kind in ("ok", "condition_failed") or lost, text)
                 wins += kind == "ok"
         return wins
 
@@ -155,6 +159,7 @@ def test_the_server_sees_bytes_that_change_on_the_way(folder):
 def test_a_conditional_write_whose_response_is_lost(folder):
     s3 = empty_bucket(folder)
     with Proxy(s3) as proxy, Driver(folder, s3.settings(proxy)) as store:
+        store.do("probe", "probes/")
         version = None
         for content in [b"created", b"replaced"]:
             proxy.once(proxy.drop, "PUT")
@@ -208,6 +213,35 @@ def test_each_failure_has_its_kind(folder):
         store.fails("unavailable", "put_if", "a", b"x", None, saying="be reached", timeout=0.2)
 
 
+def test_a_server_that_refuses_the_crc_gets_an_md5(folder):
+    s3 = empty_bucket(folder)
+    with Proxy(s3) as proxy:
+        def has_crc(request):
+            return any(name.startswith("x-amz-checksum") for name in request.fields)
+
+        def refuse(request):
+            if has_crc(request) or b"<ChecksumCRC32C>" in request.body:
+                return s3_error(400, "InvalidArgument")
+            return proxy.forward(request)
+
+        with Driver(folder, s3.settings(proxy)) as store:
+            proxy.rule = s3_error(400, "KMS.DisabledException")
+            store.fails("refused", "put", "a", b"x")
+            proxy.heal()
+            store.do("put", "a", b"x")
+            expect(has_crc(proxy.requests[-1]), "another error has ended the CRC")
+        proxy.rule = refuse
+        for content in [b"small", LARGE[:9 << 20]]:
+            proxy.requests.clear()
+            with Driver(folder, s3.settings(proxy)) as store:
+                store.do("put", "a", content)
+                store.do("probe", "probes/")
+            expect(s3.get("a") == content, "the object differs")
+            expect(sum(map(has_crc, proxy.requests)) == 1, "the refusal is not remembered")
+            expect(all("content-md5" in each.fields for each in proxy.requests
+                       if each.method == "PUT"), "an upload has no checksum")
+
+
 def test_a_wrong_clock_is_corrected(folder):
     ahead = time.time() + 86400
 
@@ -250,6 +284,11 @@ def test_a_sweep_aborts_only_old_uploads(folder):
     with Proxy(s3) as proxy, Driver(folder, s3.settings(proxy)) as store:
         s3.call("POST", "p/begun", {"uploads": ""})
         expect(store.do("sweep", "p/", 3600_000) == "0", "a new upload was aborted")
+        # SeaweedFS does not say when an upload began.
+        if SERVER != "seaweedfs":
+            s3.call("POST", "q/begun", {"uploads": ""})
+            counts = [store.do("sweep", prefix, -3600_000) for prefix in ("p/", "p/", "q/")]
+            expect(counts == ["1", "0", "1"], counts)
         proxy.requests.clear()
         proxy.once(uploads("<IsTruncated>true</IsTruncated><NextKeyMarker>k</NextKeyMarker>",
                            ("p/old", 2020), ("p/new", 2999)), "GET")
@@ -353,6 +392,55 @@ def test_a_web_identity_is_exchanged_and_renewed(folder):
             leases.lease()
             token.write_text("jwt+2\n")
             store.do("put", "c", b"x")
+    del variables["AWS_ENDPOINT_URL_STS"]
+
+    def serve_both(request):
+        return assume_role(request) if request.method == "POST" else leases.respond(request)
+
+    with Mock(leases.respond) as s3, Mock(serve_both) as both:
+        for endpoints in [{"AWS_ENDPOINT_URL_S3": both.url}, {"AWS_ENDPOINT_URL": both.url},
+                          {"AWS_ENDPOINT_URL_S3": s3.url, "AWS_ENDPOINT_URL": both.url}]:
+            token.write_text(f"jwt+{leases.count}")
+            with Driver(folder, {"moldau.tier.url": "s3://b"}, variables | endpoints) as store:
+                store.do("put", "a", b"x")
+        expect([each.method for each in s3.requests] == ["PUT"], "the token has gone to S3")
+
+
+def test_a_container_gets_keys_from_its_agent(folder):
+    leases, token, target = Leases(), folder / "token", "/v1/credentials?id=a%2Fb"
+
+    def agent(request):
+        if (request.target, request.fields["authorization"]) != (target, f"Pod {leases.count}"):
+            return Reply(401, request.fields["authorization"].encode())
+        name, session, expires = leases.lease()
+        return Reply(200, (f'{{"AccessKeyId": "{name}", "SecretAccessKey": "s", '
+                           f'"Token": "{session}", "Expiration": "{expires}"}}').encode())
+
+    with Mock(leases.respond) as s3, Mock(agent) as mock:
+        settings = {"moldau.tier.url": "s3://b", "moldau.tier.s3.endpoint": s3.url}
+        variables = {"AWS_CONTAINER_CREDENTIALS_FULL_URI": mock.url + target,
+                     "AWS_CONTAINER_AUTHORIZATION_TOKEN": "Pod 0"}
+        with Driver(folder, settings, variables) as store:
+            store.do("put", "a", b"x")
+        variables["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = str(token)
+        for text, saying in [("Pod wrong", "401"), ("Pod 1\r\nmore: 1", "one line")]:
+            token.write_text(text)
+            with Driver(folder, settings, variables) as store:
+                said = store.fails("refused", "put", "a", b"x", saying=saying)
+                expect("Pod" not in said, "the token is shown")
+        with Driver(folder, settings, variables) as store:
+            for _ in range(2):
+                token.write_text(f"Pod {leases.count}\n")
+                store.do("put", "a", b"x")
+                leases.lease()
+
+
+def test_a_silent_instance_is_explained_by_the_hop_limit(folder):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        with Driver(folder, {"moldau.tier.url": "s3://b", "moldau.tier.s3.endpoint": url,
+                             "moldau.tier.s3.instance.endpoint": url}) as store:
+            store.fails("unavailable", "put", "a", b"x", saying="hop limit", timeout=2)
 
 
 @guards("access")

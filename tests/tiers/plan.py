@@ -161,16 +161,29 @@ def links():
                                      *map(client, ("java", "go", "python"))])
 
 
+def store_needs(server):
+    return [client("python"), helper("store_driver"), tool(server)]
+
+
+def on_other_store(tier, server):
+    """The second opinion is about the store, so it takes the files that use one."""
+    for test in read("tests/tier/test_*.py"):
+        if "S3Server" in (ROOT / test.name.partition(":")[0]).read_text():
+            yield python_job(tier, test, store_needs(server), variant=server,
+                             environment={"TIER_SERVER": server})
+
+
 @tier
 def tier_():
     """tiered storage and restores, in a directory, on MinIO and on SeaweedFS"""
-    needs = [client("python"), helper("store_driver")]
-    yield from python_jobs("tier", [*needs, tool("minio")])
-    # The second opinion is about the store, so it takes the files that use one.
-    for test in read("tests/tier/test_*.py"):
-        if "S3Server" in (ROOT / test.name.partition(":")[0]).read_text():
-            yield python_job("tier", test, [*needs, *tools("minio", "seaweedfs")],
-                             variant="seaweedfs", environment={"TIER_SERVER": "seaweedfs"})
+    yield from python_jobs("tier", store_needs("minio"))
+    yield from on_other_store("tier", "seaweedfs")
+
+
+@tier
+def ceph():
+    """tiered storage and restores on Ceph's gateway, from Debian's packages"""
+    yield from on_other_store("ceph", "ceph")
 
 
 @tier

@@ -1,0 +1,124 @@
+"""Servers that differ from S3 at AWS, each as a small mock."""
+
+import hashlib
+import threading
+
+from driver import Driver
+from stores import Mock, Reply, expect, s3_error
+from harness import guards
+
+
+class Bucket(Mock):
+    """Whole objects, and the conditions of AWS."""
+
+    def __init__(self):
+        super().__init__(self.serve)
+        self.objects, self.lock = {}, threading.RLock()
+        self.settings = {"moldau.tier.url": "s3://b", "moldau.tier.s3.endpoint": self.url,
+                         "moldau.tier.s3.access.key": "a", "moldau.tier.s3.secret.key": "s"}
+
+    def etag(self, key):
+        return f'"{hashlib.md5(self.objects[key]).hexdigest()}"'
+
+    def matches(self, said, etag):
+        return said == etag
+
+    def holds(self, key, fields):
+        if "if-match" in fields:
+            return key in self.objects and self.matches(fields["if-match"], self.etag(key))
+        return "if-none-match" not in fields or key not in self.objects
+
+    def serve(self, request):
+        key = request.target
+        with self.lock:
+            if request.method == "DELETE":
+                self.objects.pop(key, None)
+                return Reply(204)
+            if request.method == "PUT":
+                if not self.holds(key, request.fields):
+                    return s3_error(412, "PreconditionFailed")
+                self.objects[key] = request.body
+            if key not in self.objects:
+                return s3_error(404, "NoSuchKey")
+            body = self.objects[key] if request.method == "GET" else b""
+            return Reply(200, body, {"etag": self.etag(key)})
+
+
+class WantsBare(Bucket):
+    def matches(self, said, etag):
+        return said == etag.strip('"')
+
+
+class GivesBareWantsQuoted(Bucket):
+    def etag(self, key):
+        return super().etag(key).strip('"')
+
+    def matches(self, said, etag):
+        return said == f'"{etag}"'
+
+
+class FailsLosers(Bucket):
+    """The first attempt of each loser of the probe's races gets 500."""
+
+    def __init__(self):
+        super().__init__()
+        self.failed = set()
+
+    def serve(self, request):
+        reply = super().serve(request)
+        if reply.status != 412 or b" " not in request.body or request.body in self.failed:
+            return reply
+        self.failed.add(request.body)
+        return s3_error(500, "UnknownError")
+
+
+class AppliesLosers(FailsLosers):
+    def serve(self, request):
+        reply = super().serve(request)
+        if reply.status == 500:
+            self.objects[request.target] = request.body
+        return reply
+
+
+class IgnoresBare(Bucket):
+    def matches(self, said, _):
+        return '"' not in said
+
+
+class Google(Bucket):
+    def holds(self, *_):
+        return True
+
+    def serve(self, request):
+        reply = super().serve(request)
+        reply.fields["x-guploader-uploadid"] = "1"
+        return reply
+
+
+@guards("tier")
+def test_each_writer_uses_the_form_that_the_store_wants(folder):
+    for kind in (WantsBare, GivesBareWantsQuoted, FailsLosers):
+        for probes in (True, False):
+            with kind() as bucket, Driver(folder, bucket.settings) as store:
+                if probes:
+                    store.do("probe", "c/probes/")
+                first = store.do("put_if", "c/a", b"1", None)
+                second = store.do("put_if", "c/a", b"2", first)
+                store.fails("condition_failed", "put_if", "c/a", b"3", first)
+                bucket.requests.clear()
+                store.do("put_if", "c/a", b"4", second)
+                expect(len(bucket.requests) == 1, bucket.requests)
+                expect(bucket.objects == {"/b/c/a": b"4"}, bucket.objects)
+
+
+@guards("tier")
+def test_no_form_is_learnt_that_is_not_safe(folder):
+    with IgnoresBare() as bucket, Driver(folder, bucket.settings) as store:
+        store.fails("refused", "probe", "probes/", saying="is not safe to use")
+        store.do("put_if", "a", b"1", None)
+        store.fails("condition_failed", "put_if", "a", b"2", '"stale"')
+    for kind, saying in [(AppliesLosers, "is not safe to use"),
+                         (Google, "Google Cloud Storage is not supported")]:
+        with kind() as bucket, Driver(folder, bucket.settings) as store:
+            store.fails("refused", "probe", "probes/", saying=saying)
+            expect(not bucket.objects, bucket.objects)
