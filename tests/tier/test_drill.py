@@ -1,4 +1,4 @@
-"""The drill of docs/operating/tiered-storage.md, with the page's own commands."""
+"""The drill of docs/operating/restore.md, with the page's own commands."""
 
 import os
 import pathlib
@@ -15,7 +15,7 @@ from pages import read_blocks
 
 @guards("restore", short=True)
 def test_drill(folder):
-    blocks = [block for block in read_blocks("operating/tiered-storage.md")
+    blocks = [block for block in read_blocks("operating/restore.md")
               if "--profile" in block.text]
     (folder / "bin").mkdir()
     (folder / "bin" / "moldau").symlink_to(pathlib.Path(MOLDAU).resolve())
