@@ -1,4 +1,4 @@
-"""Voters that come back with another disk, and the steps of docs/operating/quorum-recovery.md."""
+"""Voters that come back with another disk, and the steps of docs/operating/recovery.md."""
 
 import shutil
 import subprocess

@@ -13,7 +13,7 @@ import subprocess
 
 from harness import MOLDAU, WAIT_SECONDS_MAX, Failure, expect
 from machines import MemoryDisk, Network
-from pages import Block
+from pages import Block, output_of
 from polling import wait_for
 
 
@@ -25,6 +25,12 @@ def relocated(text):
 
 def expect_equal(found, wanted):
     expect(found == wanted, f"expected {wanted!r}, found {found!r}")
+
+
+def wording(line):
+    """A line of output without its spacing, ids, hosts, numbers and units."""
+    line = re.sub(r"(?<![\w-])[\w-]{22}(?![\w-])|\S+:\d{4}\b", "0", line)
+    return " ".join(re.sub(r"-?\d[\d.,]*( ([kMG]?B|[mu]?s|min)\b)?", "0", line).split())
 
 
 def eventually(probe, wanted=True):
@@ -61,6 +67,13 @@ class Site:
             self.used |= source.places()
             return relocated(source.text)
         return relocated(source)
+
+    def expect_shown(self, block, printed):
+        """Each line of output that the page shows was printed."""
+        lines = [wording(line) for line in printed.splitlines()]
+        for shown in self.text_of(block).splitlines():
+            expect(shown == "..." or any(wording(shown) in line for line in lines),
+                   f"{block.place} shows '{shown}', and the output is:\n{printed}")
 
 
 class Job:
@@ -142,6 +155,13 @@ class Host:
     def run(self, source, status=0, **variables):
         job = self.start(source, **variables)
         job.expect_status(status)
+        return job.output()
+
+    def run_as_shown(self, block, status=0, **variables):
+        """Like run(), and compares the output with that below the block."""
+        job = self.start(block, **variables)
+        job.expect_status(status)
+        self.site.expect_shown(output_of(block), job.output() + job.err.read_text())
         return job.output()
 
     def launch(self, source="moldau start --config server.properties", **variables):

@@ -41,6 +41,19 @@ def start_three_machines(site):
     return a, b, c
 
 
+def start_together(*hosts):
+    for host in hosts:
+        host.launch()
+    for host in hosts:
+        host.wait_until_started()
+
+
+def stop_all(hosts):
+    """The last node would wait for a controller to take its leaderships."""
+    for host in hosts:
+        host.node.stop(signal.SIGKILL)
+
+
 def expect_whole(hosts, lost, more=()):
     """The cluster is healthy, and has all records and takes more without the host `lost`."""
     first, second = (host for host in hosts if host is not lost)
@@ -53,7 +66,7 @@ def expect_whole(hosts, lost, more=()):
 
 
 def recipe_local_cluster(site):
-    start, _ = section(CLUSTER, "Start a cluster")
+    (start,) = section(CLUSTER, "Start a cluster")
     host = site.host("laptop").launch(start)
     host.node.wait_until(host.node.output)
     host.wait_until_safe()
@@ -64,21 +77,6 @@ def recipe_local_cluster(site):
     host.launch(start).node.wait_until(host.node.output)
     host.wait_until_safe()
     eventually(lambda: host.values("orders"), ORDERS)
-
-
-def recipe_replace_a_dead_node(site):
-    remove_voter, start, add_voter = section(CLUSTER, "Replace a dead node")
-    a, b, c = start_three_machines(site)
-    write_orders(a)
-    cluster_id = a.query("cluster")["cluster_id"]
-    c.node.stop(signal.SIGKILL)
-    eventually(lambda: a.query("quorum")["leader"] in (1, 2))
-    a.run(remove_voter)
-    eventually(a.voters, [1, 2])
-    c = configured_host(site, 3).launch(start, id=cluster_id).wait_until_started()
-    a.expect_finding("controller-not-voter")
-    a.run(add_voter)
-    expect_whole((a, b, c), lost=a)
 
 
 def recipe_grow_a_node(site):
@@ -99,6 +97,7 @@ def recipe_grow_a_node(site):
     eventually(lambda: a.health()["can_lose_a_node"], False)
     a.run(replicate)
     a.wait_until_safe()
+    eventually(lambda: "\nhealthy" in a.run(section(CLUSTER, "Is the cluster healthy?")[0]))
     eventually(lambda: {each[0] for each in replicas(a, "orders")}, {1, 2, 3})
     a.node.stop(signal.SIGKILL)
     b.run("echo 2 | moldau produce payments --transactional-id pay")
@@ -172,26 +171,8 @@ def recipe_nearest_replica(site):
     eventually(brokers_that_serve, {"3"})
 
 
-def recipe_elect_the_newest_log(site):
-    elect, _ = section(CLUSTER, "Elections on demand")
-    _, start, _ = section(CLUSTER, "Replace a dead node")
-    hosts = dict(enumerate(start_three_machines(site), start=1))
-    write_orders(hosts[1], "--replication-factor 2 --config min.insync.replicas=1")
-    cluster_id = hosts[1].query("cluster")["cluster_id"]
-    last, behind = replicas(hosts[1], "orders")[0]
-    hosts[behind].node.stop()
-    hosts[last].node.stop(signal.SIGKILL)
-    other = hosts[behind].launch().wait_until_started()
-    eventually(lambda: other.query("quorum")["leader"] != last)
-    other.run(f"moldau quorum remove {last}")
-    configured_host(site, last).launch(start, id=cluster_id).wait_until_started()
-    expect(other.query("topic describe orders")[0]["partitions"][0]["leader"] < 0, "a leader")
-    other.run(elect)
-    eventually(lambda: other.values("orders"), ORDERS)
-
-
 def recipe_eligible_replicas(site):
-    (upgrade,) = section(CLUSTER, "Who may lead")
+    (upgrade,) = section(CLUSTER, "Turn on eligible leader replicas")
     feature = "eligible.leader.replicas.version"
     a = configured_host(site, 1)
     a.run('moldau storage format -t "$(moldau storage random-uuid)" -c server.properties '

@@ -1,4 +1,4 @@
-"""The recipes of docs/operating/disks.md."""
+"""The recipes of docs/operating/disks.md, and those of recovery.md for one disk."""
 
 import pathlib
 import shutil
@@ -7,7 +7,7 @@ import subprocess
 
 from harness import kafka_tool
 from hosts import eventually, expect_equal
-from pages import DISKS, section
+from pages import DISKS, RECOVERY, output_of, section
 from recipes_cluster import expect_whole, start_three_machines, write_orders
 
 NO_LOG = "its metadata log is not in"
@@ -52,7 +52,8 @@ def recipe_add_a_disk_and_remove_the_first(site):
 
 
 def recipe_replace_each_disk(site):
-    remove_voter, start, add_voter = section(DISKS, "Replace the disk of the metadata log")
+    (start_with_new_disk,) = section(RECOVERY, "Replace a data disk")
+    remove_voter, start, add_voter = section(RECOVERY, "Replace the disk of the metadata log")
     a, _, c = hosts = start_three_machines(site)
     add_a_disk(c)
     write_orders(a)
@@ -64,12 +65,13 @@ def recipe_replace_each_disk(site):
         a.expect_finding("voter-behind")
 
     lose("/srv/moldau")
-    c.run(section(DISKS, "Add a disk")[-1])
-    c.launch().wait_until_started().wait_until_safe()
+    c.launch(start_with_new_disk, id=cluster_id).wait_until_started().wait_until_safe()
+    site.expect_shown(output_of(start_with_new_disk), c.node.output())
     lose("/var/lib/moldau")
     c.expect_refusal(NO_LOG, CLUSTER_ID=cluster_id)
     # Step 1 comes late, so that the node first runs beside its former self.
     c.launch(start, id=cluster_id).wait_until_started()
+    site.expect_shown(output_of(start), c.node.output())
     a.expect_finding("voter-replaced")
     a.run(remove_voter)
     a.expect_finding("controller-not-voter")

@@ -1,45 +1,66 @@
-"""The recipes of docs/operating/damage.md and quorum-recovery.md."""
+"""The recipes of docs/operating/recovery.md for lost nodes, and of quorum-recovery.md."""
 
+import re
 import shutil
 import signal
 import subprocess
 
 from harness import expect
-from hosts import eventually, expect_equal
-from pages import CLUSTER, DAMAGE, RECOVERY, block_with, section
-from recipes_cluster import expect_whole, replicas, start_three_machines, write_orders
+from hosts import eventually, expect_equal, relocated
+from pages import CLUSTER, OPERATIONS, RECOVERY, block_with, section
+from recipes_cluster import (
+    ORDERS,
+    configured_host,
+    expect_whole,
+    replicas,
+    start_three_machines,
+    start_together,
+    stop_all,
+    write_orders,
+)
 
-DATA, FIRST_SEGMENT = "/var/lib/moldau", f"{0:020}.log"
-BATCH_HEADER_BYTES = 61
+DATA, SECURITY = "/var/lib/moldau", "/etc/moldau/security"
+REBUILD, FROM_STORE = "Rebuild the quorum from its last voter", "Restore from the store"
 
 
-def damage(host, log, position):
-    segment = host.path(f"{DATA}/{log}/{FIRST_SEGMENT}")
-    content = bytearray(segment.read_bytes())
-    content[position] ^= 0xFF
-    segment.write_bytes(content)
+def secured_host(admin, node_id):
+    """An empty machine with the files of `security init`, and a folder as its object store."""
+    site = admin.site
+    host = site.host("abc"[node_id - 1])
+    for name in "ca.pem", f"node{node_id}.pem", "admin.properties":
+        admin.copy_to(host, f"{SECURITY}/{name}")
+    admin.copy_to(host, f"{SECURITY}/node{node_id}.properties", "server.properties")
+    tier = site.text_of(section(RECOVERY, FROM_STORE)[0])
+    host.configure(tier.replace("s3://BUCKET/PREFIX", f"file://{site.folder}/store"))
+    host.variables["MOLDAU_PROFILE"] = relocated(f"{SECURITY}/admin.properties")
+    return host
 
 
-def start_together(*hosts):
+def start_secured(site):
+    """Returns the administrator's machine, and the three nodes."""
+    admin = site.host("admin")
+    printed = admin.run(f"moldau security init {SECURITY} --node a --node b --node c")
+    ids = re.search(r"--cluster-id .*", printed)[0]
+    hosts = [secured_host(admin, node_id) for node_id in (1, 2, 3)]
     for host in hosts:
-        host.launch()
-    for host in hosts:
-        host.wait_until_started()
+        host.run(f"moldau storage format -c server.properties {ids}")
+    start_together(*hosts)
+    hosts[0].wait_until_safe()
+    return admin, hosts
 
 
-def stop_all(hosts):
-    """The last node would wait for a controller to take its leaderships."""
-    for host in hosts:
-        host.node.stop(signal.SIGKILL)
+def stored_cluster_id(host):
+    return re.search(r"cluster\.id=(.*)", host.path(f"{DATA}/meta.properties").read_text())[1]
 
 
 def back_up(host):
-    host.run(f"cp -a {DATA} /backup/whole")
+    host.run(section(OPERATIONS, "Back up")[0])
 
 
 def restore(host):
-    host.run(f"rm -r {DATA}; mv /backup/whole {DATA}")
-    host.run(block_with(RECOVERY, "moldau.restored"))
+    shutil.rmtree(host.path(DATA))
+    for block in section(RECOVERY, "Restore from copies of the disks"):
+        host.run(block)
 
 
 def wait_for_line(host, words):
@@ -51,149 +72,133 @@ def accept_the_loss(host, other):
     for each in host, other:
         wait_for_line(each, f"moldau storage accept-loss --data-dir {DATA}")
         expect("leader in epoch" not in each.node.err.read_text(), each.node.describe())
-    host.run(block_with(RECOVERY, "accept-loss"))
+    host.run_as_shown(block_with(RECOVERY, "accept-loss"))
     for each in host, other:
         each.wait_until_started()
 
 
 def elect_the_newest_logs(host):
     eventually(lambda: host.health()["brokers"], ["up"] * 3)
-    host.run(block_with(RECOVERY, "cluster elect"))
+    for block in section(RECOVERY, "Elect the newest log"):
+        host.run(block)
 
 
-def recipe_damaged_files_of_one_node(site):
-    check, repair = block_with(DAMAGE, "log check").lines()[:2]
-    remove_voter, start, add_voter = section(CLUSTER, "Replace a dead node")
-    a, _, c = hosts = start_three_machines(site)
+def recipe_replace_a_dead_node(site):
+    remove_voter, start, add_voter = section(RECOVERY, "Replace a dead node")
+    (check,) = section(RECOVERY, "Check the result")
+    admin, (a, b, c) = start_secured(site)
     write_orders(a)
-    cluster_id = a.query("cluster")["cluster_id"]
-    c.node.stop()
-    c.run(check)
-    damage(c, "orders-0", -2)
-    c.run(check, status=1)
-    expect("orders-0" in c.run(repair), "the repair would change nothing")
-    c.run(block_with(DAMAGE, f"mv {DATA}/orders-0"))
-    c.launch().wait_until_started().wait_until_safe()
-    c.node.stop()
-    c.run(check)
-    expect_equal(*(host.path(f"{DATA}/orders-0/{FIRST_SEGMENT}").read_bytes() for host in (a, c)))
-    damage(c, "__cluster_metadata-0", BATCH_HEADER_BYTES + 8)
-    c.expect_refusal("__cluster_metadata-0")
-    a.run(remove_voter)
-    shutil.rmtree(c.path(DATA))
-    c.launch(start, id=cluster_id).wait_until_started()
-    a.run(add_voter)
-    expect_whole(hosts, lost=a)
+    c.node.stop(signal.SIGKILL)
+    eventually(lambda: a.query("quorum")["leader"] in (1, 2))
+    a.run_as_shown(remove_voter)
+    eventually(a.voters, [1, 2])
+    c = secured_host(admin, 3).launch(start, id=stored_cluster_id(a)).wait_until_started()
+    a.expect_finding("controller-not-voter")
+    a.run_as_shown(add_voter)
+    eventually(lambda: bool(a.run_as_shown(check)))
+    expect_whole((a, b, c), lost=a)
 
 
-def create_orders_on_1_and_2(host, options=""):
-    host.run(f"moldau topic create orders --partitions 1 --replication-factor 2 {options}")
-    host.run("moldau cluster drain 3 --execute")
-    eventually(lambda: sorted(replicas(host, "orders")[0]), [1, 2])
+def recipe_elect_the_newest_log(site):
+    compare, elect = section(RECOVERY, "Elect the newest log")
+    _, start, _ = section(RECOVERY, "Replace a dead node")
+    hosts = dict(enumerate(start_three_machines(site), start=1))
+    write_orders(hosts[1], "--replication-factor 2 --config min.insync.replicas=1")
+    cluster_id = hosts[1].query("cluster")["cluster_id"]
+    last, behind = replicas(hosts[1], "orders")[0]
+    hosts[behind].node.stop()
+    hosts[last].node.stop(signal.SIGKILL)
+    other = hosts[behind].launch().wait_until_started()
+    eventually(lambda: other.query("quorum")["leader"] != last)
+    other.run(f"moldau quorum remove {last}")
+    configured_host(site, last).launch(start, id=cluster_id).wait_until_started()
+    expect(other.query("topic describe orders")[0]["partitions"][0]["leader"] < 0, "a leader")
+    eventually(lambda: bool(other.run_as_shown(compare)))
+    other.run(elect)
+    eventually(lambda: other.values("orders"), ORDERS)
 
 
-def recipe_read_dropped_records(site):
-    dump, remove = section(DAMAGE, "Records that a replica drops")[0].lines()
-    a, b, c = hosts = start_three_machines(site)
-    create_orders_on_1_and_2(a, "--config min.insync.replicas=1")
-    a.run("seq 50 | moldau produce orders")
-    b.node.stop()
-    a.run("seq 51 100 | moldau produce orders")
-    a.node.stop()
-    start_together(b)
-    eventually(lambda: c.query("topic describe orders")[0]["partitions"][0]["leader"] < 0)
-    c.run("moldau cluster elect --without 1 --execute")
-    start_together(a)
-
-    def is_reported():
-        return "records-dropped" in c.run("moldau check --json || true")
-
-    eventually(is_reported)
-    (file,) = a.path(DATA).glob("orders-0.50-99.*.dropped")
-    dump, remove = (line._replace(text=line.text.replace("1c2d3e4f", file.name.split(".")[2]))
-                    for line in (dump, remove))
-    printed = a.run(dump)
-    expect(all(f": {number}\n" in printed for number in range(51, 101)), printed)
-    a.run("seq 51 60 | moldau produce orders")
-    a.run(remove)
-    eventually(is_reported, False)
-    c.run("moldau cluster replicate --execute")
-    expect_whole(hosts, lost=b)
-
-
-def give_up_damaged_records(site, command):
-    """Broker 1 has damage in its first record, and broker 2 with the other replica is down."""
-    a, b, c = hosts = start_three_machines(site)
-    create_orders_on_1_and_2(a)
-    a.run("echo damaged | moldau produce orders; seq 60 | moldau produce orders")
-    b.node.stop()
-    a.node.stop()
-    damage(a, "orders-0", BATCH_HEADER_BYTES + 8)
-    a.launch().wait_until_started()
-    # A read finds the damage.
-    reader = a.start("kcat -b a:9092 -C -t orders -p 0 -o 0")
-    eventually(lambda: "orders-0 has no leader" in a.node.err.read_text())
-    reader.stop(signal.SIGKILL)
-    expect(not c.health()["healthy"], "healthy while a replica waits")
-    c.run(command)
-    eventually(lambda: c.query("topic describe orders")[0]["partitions"][0]["leader"], 1)
-    c.run("moldau config set topic orders unclean.leader.election.enable=false")
-    b.launch().wait_until_started()
-    eventually(lambda: c.health()["healthy"])
-    c.run("moldau cluster replicate --execute")
-    # Broker 2 has brought the damaged record back. Zeros follow the batches of a last segment.
-    eventually(lambda: len({host.path(f"{DATA}/orders-0/{FIRST_SEGMENT}").read_bytes().rstrip(b"\0")
-                            for host in hosts}), 1)
-    expect_whole(hosts, lost=a, more=["damaged"])
-
-
-def line_with(page, words):
-    return next(line for line in block_with(page, words).lines() if words in line.text)
-
-
-def recipe_elect_a_damaged_replica(site):
-    give_up_damaged_records(site, line_with(DAMAGE, "--without 2"))
-
-
-def recipe_let_a_damaged_replica_lead(site):
-    give_up_damaged_records(site, line_with(DAMAGE, "unclean.leader.election.enable=true"))
-
-
-def empty_all_voters_but_the_last(site):
-    """Afterwards the intact voter runs."""
-    a, b, c = hosts = start_three_machines(site)
-    write_orders(a)
-    cluster_id = a.query("cluster")["cluster_id"]
-    voters = ",".join(f"{node['node']}@{node['address']}:{node['directory_id']}"
-                      for node in a.query("quorum")["nodes"] if node["role"] != "observer")
+def start_the_last_voter(hosts):
+    """Returns the page's variables, from the files and the log of that voter alone."""
+    last = hosts[-1]
     stop_all(hosts)
-    for host in a, b:
-        shutil.rmtree(host.path(DATA))
-        host.run(block_with(RECOVERY, "--initial-controllers"), id=cluster_id, voters=voters)
-    wait_for_line(c.launch(), "the voters are")
-    return hosts
+    last.run(section(RECOVERY, REBUILD)[0])
+    wait_for_line(last.launch(), "the metadata quorum has no leader")
+    line = re.findall(r"the voters are .*", last.node.err.read_text())[-1]
+    voter = re.compile(r" (\d)-([\w-]{22})")
+    shown = last.site.text_of(section(RECOVERY, REBUILD, is_output=True)[0])
+    expect_equal(voter.sub("", line), voter.sub("", shown.strip()))
+    return {"id": stored_cluster_id(last)} | {f"dir{node}": each
+                                              for node, each in voter.findall(line)}
 
 
 def recipe_rebuild_the_quorum(site):
-    a, b, c = hosts = empty_all_voters_but_the_last(site)
-    start_together(a, b)
+    _, start = section(RECOVERY, REBUILD)
+    admin, hosts = start_secured(site)
+    c = hosts[-1]
+    write_orders(c)
+    c.run("moldau topic create tiered --config remote.storage.enable=true")
+    c.run("echo 1 | moldau produce tiered; moldau tier sync; echo 2 | moldau produce tiered")
+    c.wait_until_safe()
+    variables = start_the_last_voter(hosts)
+    a, b = (secured_host(admin, node_id).launch(start, **variables) for node_id in (1, 2))
+    for host in a, b, c:
+        host.wait_until_started()
     elect_the_newest_logs(c)
-    expect_whole(hosts, lost=c)
+    c.run("moldau tier sync --take-over")
+    expect_whole((a, b, c), lost=c)
+    eventually(lambda: a.values("tiered"), ["1", "2"])
 
 
 def recipe_rebuild_the_quorum_without_one_voter(site):
-    a, b, c = hosts = empty_all_voters_but_the_last(site)
-    accept_the_loss(c, a.launch())
-    start_together(b)
-    elect_the_newest_logs(c)
-    expect_whole(hosts, lost=c)
+    _, start = section(RECOVERY, REBUILD)
+    _, replace, _ = section(RECOVERY, "Replace a dead node")
+    _, _, c = hosts = start_three_machines(site)
+    write_orders(c)
+    variables = start_the_last_voter(hosts)
+    a = configured_host(site, 1).launch(start, **variables)
+    accept_the_loss(c, a)
+    eventually(lambda: c.health()["brokers"], ["up", "away", "up"])
+    c.run("moldau cluster elect --without 2 --execute")
+    eventually(lambda: a.values("orders"), ORDERS)
+    c.run("moldau quorum remove 2")
+    b = configured_host(site, 2).launch(replace, **variables).wait_until_started()
+    c.run("moldau quorum add 2")
+    expect_whole((a, b, c), lost=c)
+
+
+def recipe_restore_from_the_store(site):
+    _, make_ids, start, list_clusters, take_over, check = section(RECOVERY, FROM_STORE)
+    admin, hosts = start_secured(site)
+    a = hosts[0]
+    write_orders(a, "--config remote.storage.enable=true")
+    a.run("echo secret | moldau user set billing; moldau acl allow billing read topic:orders")
+    a.run("moldau consume orders --group billing --from beginning --exit; moldau tier sync")
+    old, acls = stored_cluster_id(a), a.query("acl list")
+    stop_all(hosts)
+    admin.run(make_ids)
+    a, _, _ = hosts = [secured_host(admin, node_id) for node_id in (1, 2, 3)]
+    for host in hosts:
+        admin.copy_to(host, "new-ids")
+        host.launch(start)
+    for host in hosts:
+        host.wait_until_started()
+    a.wait_until_safe()
+    expect(old in a.run_as_shown(list_clusters, status=1), "the list lacks the lost cluster")
+    a.run_as_shown(take_over, old=old)
+    a.run(check)
+    expect_equal(a.group_total("billing", "committed"), len(ORDERS))
+    expect_equal(a.query("acl list"), acls)
+    a.run(f"moldau topic list -b a:9092 --tls-ca {SECURITY}/ca.pem --sasl-user billing",
+          MOLDAU_PASSWORD="secret")
+    expect_whole(hosts, lost=a)
 
 
 def back_up_one_by_one(hosts):
     for host in hosts:
         host.node.stop()
         back_up(host)
-        host.launch().wait_until_started().wait_until_safe()
+        host.launch(block_with(OPERATIONS, "moldau start")).wait_until_started().wait_until_safe()
 
 
 def recipe_restore_a_whole_cluster(site):

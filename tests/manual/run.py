@@ -18,18 +18,22 @@ sys.path += [str(TESTS / folder) for folder in ("", "cluster", "network")]
 
 import pages
 import recipes_cluster
+import recipes_damage
 import recipes_data
 import recipes_disks
 import recipes_patterns
 import recipes_recovery
+import recipes_region
 import recipes_security
+import recipes_upgrade
 from hosts import Site
 from isolation import ISOLATED, why_forbidden
 from machines import MemoryDisk
 
 RECIPES = {name.removeprefix("recipe_"): recipe
-           for module in (recipes_security, recipes_cluster, recipes_disks,
-                          recipes_recovery, recipes_patterns, recipes_data)
+           for module in (recipes_security, recipes_cluster, recipes_disks, recipes_damage,
+                          recipes_recovery, recipes_region, recipes_upgrade, recipes_patterns,
+                          recipes_data)
            for name, recipe in vars(module).items() if name.startswith("recipe_")}
 AT_ONCE = 2
 RECIPE_SECONDS_MAX = 400

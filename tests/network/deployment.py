@@ -174,7 +174,7 @@ class Deployment(Cluster):
         return self.nodes[node.id]
 
     def join_again(self, node):
-        """'Replace a dead node' of cluster.md, for a node that is down with an empty disk."""
+        """'Replace a dead node' of recovery.md, for a node that is down with an empty disk."""
         via = self.others(node)[0]
 
         def change(verb, is_voter):

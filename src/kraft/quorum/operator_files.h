@@ -1,5 +1,5 @@
 // Empty files beside the metadata log by which an operator tells a voter what no witness can. The
-// names are frozen; see docs/operating/quorum-recovery.md.
+// names are frozen; see docs/operating/recovery.md.
 #pragma once
 
 #include <string_view>

@@ -1,6 +1,6 @@
 // Who may lead a partition. status_of() says what the metadata knows of a replica, and may_lead()
 // is the one rule that every election follows. Its table is "Who may lead" in
-// docs/operating/cluster.md. Pure; any loop.
+// docs/internals/elections.md. Pure; any loop.
 #pragma once
 
 #include <cstdint>

@@ -26,7 +26,7 @@ std::string row_of(ReplicaStatus status) {
   return row;
 }
 
-// The table "Who may lead" of docs/operating/cluster.md.
+// The table "Who may lead" of docs/internals/elections.md.
 // Guards: empty-disk, restored-disk
 TEST(ReplicaStatus, WhoMayLead) {
   const std::pair<Records, const char*> rows[] = {

@@ -1,5 +1,5 @@
 // What a broker that registers again has kept of the records that it acknowledged. Its table is
-// "a broker comes back" in docs/operating/cluster.md. Pure; any loop.
+// "a broker comes back" in docs/internals/elections.md. Pure; any loop.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The table "a broker comes back" of docs/operating/cluster.md.
+// The table "a broker comes back" of docs/internals/elections.md.
 #include "controller/internal/comeback.h"
 
 #include <gtest/gtest.h>
