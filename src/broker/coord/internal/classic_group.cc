@@ -252,15 +252,14 @@ void ClassicGroup::count_protocols(const Member& member, int by) {
 void ClassicGroup::read_subscriptions() {
   subscribed_.reset();
   if (protocol_type_ != kConsumerProtocolType) return;
-  std::set<base::TopicName> topics;
-  for (const auto& [id, member] : members_) {
-    if (!read_subscribed_topics(member.metadata(*protocol_), topics)) return;
-  }
-  subscribed_ = std::move(topics);
+  std::vector<base::SharedBytes> metadata;
+  metadata.reserve(members_.size());
+  for (const auto& [id, member] : members_) metadata.push_back(member.metadata(*protocol_));
+  subscribed_ = ClassicTopics::read(metadata);
 }
 
 bool ClassicGroup::is_subscribed_to(const base::TopicName& topic) const {
-  if (subscribed_) return subscribed_->contains(topic);
+  if (subscribed_) return subscribed_->contains(topic.view());
   return protocol_type_ == kConsumerProtocolType;
 }
 

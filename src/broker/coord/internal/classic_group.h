@@ -25,6 +25,7 @@
 #include "base/time.h"
 #include "coord/group_coordinator.h"
 #include "coord/internal/memory.h"
+#include "coord/internal/subscription.h"
 #include "wire/group_metadata_value.h"
 #include "wire/last_rebalance.h"
 
@@ -153,9 +154,7 @@ class ClassicGroup {
   // Of the protocols that all members know, the one that most of them prefer.
   [[nodiscard]] std::string select_protocol() const;
   [[nodiscard]] bool is_subscribed_to(const base::TopicName& topic) const;
-  [[nodiscard]] const std::optional<std::set<base::TopicName>>& subscribed() const {
-    return subscribed_;
-  }
+  [[nodiscard]] const std::optional<ClassicTopics>& subscribed() const { return subscribed_; }
   [[nodiscard]] bool has_static_members() const { return !static_members_.empty(); }
   [[nodiscard]] bool knows_subscriptions() const { return subscribed_.has_value(); }
 
@@ -204,7 +203,7 @@ class ClassicGroup {
   // How many members know each protocol.
   std::map<std::string, std::size_t, std::less<>> protocol_counts_;
   // Of a consumer group; nothing when a subscription cannot be read.
-  std::optional<std::set<base::TopicName>> subscribed_;
+  std::optional<ClassicTopics> subscribed_;
   JoinTimer join_timer_;
   base::Instant sync_end_ = base::kNever;
   base::Instant wake_at_ = base::kNever;

@@ -20,7 +20,8 @@ namespace {
 // A later version begins as the last one that we know.
 template <class Message>
 std::optional<Message> read_embedded(const base::SharedBytes& bytes) {
-  wire::Reader in(bytes);
+  constexpr std::size_t kEmbeddedBytesMax = std::size_t{8} << 20;  // decoded
+  wire::Reader in(bytes, kEmbeddedBytesMax);
   const std::int16_t version = in.i16();
   Message message;
   if (!in.ok() || version < 0 || !decode(message, std::min(version, Message::kMaxVersion), in)) {

@@ -39,17 +39,17 @@ void doubt_members(Shard& shard, const base::GroupId& group, base::Instant now) 
 
 void doubt_static_members(Shard& shard, const metadata::Image& next) {
   if (next.configs().same_as(shard.image->configs())) return;
-  const auto takes_step = [&](const base::TopicName& topic) {
-    const config::Values& before =
-        shard.image->configs(metadata::ResourceType::kTopic, topic.view());
+  const auto takes_step = [&](std::string_view topic) {
+    const config::Values& before = shard.image->configs(metadata::ResourceType::kTopic, topic);
     return before.contains(config::kLinkSinceKey) &&
            config::text_at(before, config::kLinkStepKey) !=
-               config::text_at(next.configs(metadata::ResourceType::kTopic, topic.view()),
+               config::text_at(next.configs(metadata::ResourceType::kTopic, topic),
                                config::kLinkStepKey);
   };
   shard.live.for_each([&](ClassicGroup& group) {
     const auto& topics = group.subscribed();
-    if (!group.has_static_members() || !topics || std::ranges::none_of(*topics, takes_step)) return;
+    if (!group.has_static_members() || !topics || std::ranges::none_of(topics->names(), takes_step))
+      return;
     for (auto& [id, member] : group.members()) {
       if (!member.join && !member.sync) member.doubted = true;
     }
