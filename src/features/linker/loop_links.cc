@@ -261,7 +261,7 @@ void LoopLinks::keep_pullers(Wanted& wanted) {
       puller = std::make_unique<Puller>(*replicas_, *home_, own_, work.link,
                                         std::get<PullKind>(key), std::get<2>(key));
     }
-    puller->limit_fetches(fetch_bytes_max_ / std::ssize(wanted.by_key));
+    puller->limit_fetches(fetch_bytes_max_ / std::ssize(wanted.by_key), large_turns_);
     puller->limit_rate(wanted.rates[work.link.name]);
     puller->follow(std::move(work.link), std::move(work.targets));
   }

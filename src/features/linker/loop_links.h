@@ -79,6 +79,9 @@ class LoopLinks {
   Home* home_;  // of loop 0
   std::string cluster_id_;
   std::int64_t fetch_bytes_max_;
+  // Enough that a few slow sources do not hold up the others.
+  static constexpr std::size_t kLargeResponsesMax = 8;
+  rt::Semaphore large_turns_{replicas_->loop(), kLargeResponsesMax};
   std::size_t window_keys_max_;
   OwnCluster own_;
   LeftOutTopics left_out_;

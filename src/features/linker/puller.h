@@ -82,8 +82,12 @@ class Puller {
 
   // The link has the same connection() as before.
   void follow(links::LinkSpec link, std::vector<PullTarget> targets);
-  // Of each fetch, where the memory is short of the usual size.
-  void limit_fetches(std::int64_t bytes) { fetch_bytes_max_ = bytes; }
+  // Of each fetch, where the memory is short of the usual size. A first batch comes in any case,
+  // so a response that is larger all the same needs one of `turns`.
+  void limit_fetches(std::int64_t bytes, rt::Semaphore& turns) {
+    fetch_bytes_max_ = bytes;
+    large_turns_ = &turns;
+  }
   // Null: no limit.
   void limit_rate(std::shared_ptr<broker::ReplicationThrottle> rate) { rate_ = std::move(rate); }
   // Nothing when it does not pull that partition.
@@ -259,6 +263,7 @@ class Puller {
   links::LinkSpec link_;
   PullKind kind_;
   std::int64_t fetch_bytes_max_ = INT64_MAX;
+  rt::Semaphore* large_turns_ = nullptr;
   std::string region_;
   broker::PacedLog log_;
   std::map<base::TopicIdPartition, PullRef> pulls_;

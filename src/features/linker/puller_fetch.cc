@@ -13,6 +13,8 @@ namespace {
 constexpr base::Milliseconds32 kPullWait{500};
 constexpr std::int32_t kPullBytesMin = 256 << 10;
 constexpr std::int32_t kPullBytesMax = 16 << 20;
+// Of a response, beside its records.
+constexpr std::size_t kPullOverheadBytes = std::size_t{32} << 10;
 constexpr std::int32_t kNearPullPartitionBytes = 4 << 20;
 // Under a limit a fetch asks for the bytes of half a second. A first batch comes in any case.
 constexpr std::int64_t kFetchesInLimitedSecond = 2;
@@ -111,6 +113,12 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
   }
   wire::FetchRequest request = request_for(pulls, **channel, version);
   session.state.shorten(request, version);
+  std::shared_ptr<client::ResponseTurn> turn;
+  if (large_turns_ != nullptr && fetch_bytes_max_ < kPullBytesMax) {
+    turn = std::make_shared<client::ResponseTurn>(
+        *large_turns_, static_cast<std::size_t>(fetch_bytes_max_) + kPullOverheadBytes);
+    (*channel)->read_in_turn(turn);
+  }
   const base::Instant asked = loop_->now();
   auto response = co_await (*channel)->call<wire::FetchResponse>(std::move(request), version);
   if (!response) {
@@ -131,6 +139,7 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
   // A source that does not wait must not make the lane spin.
   const bool in_vain = response->responses.empty() && loop_->now() - asked < kPullWait / 2;
   co_await take_all(&session, std::move(pulls), std::move(*response));
+  turn.reset();
   if (throttled.count() > 0 || in_vain) {
     co_await rt::sleep_for(*loop_, std::max(throttled, kPullBackoffMin), scope_.token());
   }

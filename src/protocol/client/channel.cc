@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "base/block_growth.h"
 #include "base/endian.h"
@@ -97,7 +98,7 @@ struct Channel::Watchdog : rt::Timer {
     auto& self = static_cast<Watchdog&>(job);
     Channel& owner = *self.channel;
     const base::Instant now = owner.loop_->now();
-    if (self.progress() != self.seen) {
+    if (self.progress() != self.seen || owner.awaits_turn_) {
       self.silent_steps = 0;
     } else if (now >= self.step_ends) {
       ++self.silent_steps;
@@ -397,6 +398,13 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::read_frame() {
                    "a response of " + std::to_string(size) + " bytes is outside the limits");
   }
   receiving_ = true;
+  if (const auto turn = turn_.lock();
+      turn && !turn->held_ && std::cmp_greater(size, turn->free_bytes_)) {
+    awaits_turn_ = true;
+    turn->held_ = co_await turn->turns_->acquire(1, scope_.token());
+    awaits_turn_ = false;
+    if (!turn->held_) co_return std::unexpected(broken());
+  }
   base::ByteBuffer buffer;
   for (auto left = static_cast<std::size_t>(size); left > 0;) {
     buffer.reserve(base::next_capacity(buffer.size() + left, buffer.size(), kReadStepBytes));

@@ -65,6 +65,25 @@ struct ChannelOptions {
   ChannelTarget target = {};
 };
 
+// Lets channels take turns with large responses. One above `free_bytes` stays in the socket until
+// it has a unit of `turns`, which the destructor gives back.
+class ResponseTurn {
+ public:
+  ResponseTurn(rt::Semaphore& turns, std::size_t free_bytes)
+      : turns_(&turns), free_bytes_(free_bytes) {}
+  ResponseTurn(const ResponseTurn&) = delete;
+  ResponseTurn& operator=(const ResponseTurn&) = delete;
+  ~ResponseTurn() {
+    if (held_) turns_->release(1);
+  }
+
+ private:
+  friend class Channel;
+  rt::Semaphore* turns_;
+  std::size_t free_bytes_;
+  bool held_ = false;
+};
+
 class Channel {
  public:
   using Connected = ClientResult<std::unique_ptr<Channel>>;
@@ -115,6 +134,9 @@ class Channel {
   // How much a fetch should ask of one partition. Only one fetch is under way at a time, so a far
   // broker has to send more for each than the `near` bytes that suit a near one.
   [[nodiscard]] std::int32_t fetch_bytes(std::int32_t near) const;
+
+  // For as long as the caller keeps `turn`.
+  void read_in_turn(const std::shared_ptr<ResponseTurn>& turn) { turn_ = turn; }
 
   // Sets the request timeout. While calls are in flight it only grows: responses come in order.
   void allow_silence(base::Duration timeout);
@@ -173,6 +195,8 @@ class Channel {
   std::uint64_t received_bytes_ = 0;
   std::uint64_t sent_pieces_ = 0;  // of large requests
   bool receiving_ = false;         // a response has begun to arrive
+  std::weak_ptr<ResponseTurn> turn_;
+  bool awaits_turn_ = false;
   std::optional<base::Duration> quickest_fetch_;
   std::int32_t next_correlation_id_ = 0;
   bool closed_ = false;
