@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "base/json_values.h"
 #include "metadata/schemas_topic.h"
 #include "registry/internal/calls.h"
 
@@ -81,6 +82,12 @@ Result<json::object> body_of(const Turn& turn) {
   }
   if (text.empty())
     return refuse(Code::kMalformedBody, "The call needs a JSON object as its body.");
+  if (base::count_json_values(text) > kBodyValuesMax) {
+    return refuse(Code::kOverLimit,
+                  fmt::format("The body has more than {} values of JSON, which would take too much "
+                              "memory. Send less metadata and fewer rules.",
+                              kBodyValuesMax));
+  }
   auto object = parse_object(text);
   if (object) return std::move(*object);
   return refuse(Code::kBadRequest,

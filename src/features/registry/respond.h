@@ -18,6 +18,8 @@ namespace moldau::registry {
 inline constexpr std::size_t kSubjectBytesMax = 1024;
 // Metadata, a rule set, or the configuration of a subject.
 inline constexpr std::size_t kContractBytesMax = std::size_t{256} << 10;
+// In the JSON of a call, where a schema is one. Metadata and rules of that size have fewer.
+inline constexpr std::size_t kBodyValuesMax = 100'000;
 // A schema with all that it refers to, also through others.
 inline constexpr std::size_t kBundleBytesMax = std::size_t{4} << 20;
 // The schemas that one call parses.

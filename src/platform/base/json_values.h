@@ -1,0 +1,30 @@
+// Tells before a text of JSON is parsed how many values it has. Two bytes of text can be a value,
+// which takes far more in a document. Any thread.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace moldau::base {
+
+// In a document of Boost.JSON, with its key and its place on the parser's stack.
+inline constexpr std::size_t kParsedJsonValueBytes = 96;
+
+// An empty array or object counts twice.
+[[nodiscard]] constexpr std::size_t count_json_values(std::string_view text) {
+  std::size_t count = 1;
+  bool in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '"') {
+      in_string = !in_string;
+    } else if (in_string) {
+      if (c == '\\') ++i;
+    } else if (c == ',' || c == '[' || c == '{') {
+      ++count;
+    }
+  }
+  return count;
+}
+
+}  // namespace moldau::base
