@@ -1,6 +1,8 @@
 #include "apis/api.h"
 
 #include <algorithm>
+#include <functional>
+#include <string>
 
 #include "apis/api_context.h"
 #include "apis/handlers.h"
@@ -14,24 +16,41 @@ namespace {
 
 // tests/memory/test_every_request.py holds these against what the handlers take.
 constexpr std::size_t kEntryBytes = 512;
-constexpr std::size_t kCopiesOfInheritedBytes = 2;
+constexpr std::size_t kCopiesOfInheritedBytes = 3;
+// Those copies for one entry, with the longest name of a topic and a long client id.
+constexpr std::size_t kUsualNameBytes = 1024;
 // Up to here a request is not worth the search for its row.
 constexpr std::size_t kFewEntries = 16;
 
-std::size_t entry_bytes_of(ApiContext& shard, const RequestContext& context) {
-  const Api* api =
-      shard.apis().find(static_cast<std::int16_t>(context.api_key), context.listener->kind);
-  return api == nullptr ? kEntryBytes : api->entry_bytes.value_or(kEntryBytes);
+// Null for a request with few entries.
+const Api* row_to_charge(ApiContext& shard, const RequestContext& context, std::size_t entries) {
+  if (entries <= kFewEntries) return nullptr;
+  return shard.apis().find(static_cast<std::int16_t>(context.api_key), context.listener->kind);
 }
 
 // The protocol has no response that refuses a request without listing its entries.
 Answer refuse_unfit(ApiContext& shard, const RequestContext& context, std::string_view why) {
   shard.peer_log().write(base::LogLevel::kWarn,
-                         "closing the connection from {}: the {} request of {} names more than the "
-                         "node has memory for: {}",
+                         "closing the connection from {}: the {} request of {} does not fit into "
+                         "the node's memory: {}",
                          {context.peer.to_string(), wire::find_api(context.api_key)->name,
                           context.principal.to_string(), why});
   return {.frame = std::nullopt, .close = true};
+}
+
+// A loop starts no large request while others take its budget. But each loop may start one of any
+// size, and a request that parks holds back nobody.
+bool reserve_on_node(ApiContext& shard, const Request& request, std::size_t bytes,
+                     bool has_long_names) {
+  const RequestContext& context = request.context;
+  const bool of_node = context.forwarded || (context.listener->kind == ListenerKind::kBroker &&
+                                             request.share->is_of(shard.frame_budget_of_nodes()));
+  const std::size_t of_one = shard.limits().served_bytes_max;
+  if (may_wait_for_others(context.api_key)) {
+    return !has_long_names || request.share->reserve(bytes, of_one);
+  }
+  return of_node || bytes <= shard.frame_budget().bytes_max() ||
+         request.share->reserve(bytes, 2 * of_one);
 }
 
 }  // namespace
@@ -40,26 +59,43 @@ std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
                                      const wire::Reader& in) {
   if (request.share == nullptr) return std::nullopt;
   const RequestContext& context = request.context;
-  const std::size_t each = in.entries() <= kFewEntries ? 0 : entry_bytes_of(shard, context);
-  std::size_t bytes = in.decoded_bytes() * kServedPerDecodedByte;
-  if (each > 0) {
-    bytes = std::max(bytes, in.entries() * each) + (in.inherited_bytes() * kCopiesOfInheritedBytes);
-    const std::size_t most = shard.limits().served_bytes_max;
-    if (bytes > most) {
+  const std::size_t entries = in.entries();
+  const Api* api = row_to_charge(shard, context, entries);
+  const std::size_t each = api == nullptr ? 0 : api->entry_bytes.value_or(kEntryBytes);
+  const std::size_t copies = api == nullptr || api->copies_names ? kCopiesOfInheritedBytes : 0;
+  const std::size_t names = (in.inherited_bytes() * copies) + (entries * context.client_id.size());
+  const std::size_t long_names = names - std::min(names, entries * kUsualNameBytes);
+  const std::size_t bytes = (in.decoded_bytes() * kServedPerDecodedByte) + (entries * each) + names;
+  if (each > 0 || long_names > 0) {
+    if (const std::size_t most = shard.limits().served_bytes_max; bytes > most) {
       return refuse_unfit(shard, context,
-                          "its " + std::to_string(in.entries()) + " entries would take " +
-                              std::to_string(bytes) + " bytes of " + std::to_string(most) +
+                          "its " + std::to_string(entries) + " entries would take " +
+                              std::to_string(bytes) + " bytes, and the limit is " +
+                              std::to_string(most) +
                               "; send it in parts, or raise socket.request.max.bytes");
     }
-    const bool of_node = context.forwarded || (context.listener->kind == ListenerKind::kBroker &&
-                                               request.share->is_of(shard.frame_budget_of_nodes()));
-    if (!of_node && !request.share->reserve(bytes, 2 * most)) {
+    if (!reserve_on_node(shard, request, bytes, long_names > 0)) {
       return refuse_unfit(shard, context, "other large requests hold it; send it again");
     }
   }
-  request.share->add(in.decoded_bytes(), bytes);
+  // Long names count like the frame, which also holds without a container and while it is parked.
+  request.share->add(in.decoded_bytes() + long_names, bytes);
   if (may_wait_for_others(context.api_key)) request.share->park();
   return std::nullopt;
+}
+
+std::optional<Answer> charge_member(ApiContext& shard, const Request& request,
+                                    const base::GroupId& group, std::string_view member) {
+  const bool counts = shard.limits().in_container && request.overdrawn != nullptr;
+  // A routed listener reads a request twice.
+  if (!counts || member.empty() || *request.overdrawn) return std::nullopt;
+  // With the principal, or anybody could use up the count of another's member.
+  std::string key = request.context.principal.name;
+  key.append(1, '\0').append(group.view()).append(1, '\0').append(member);
+  *request.overdrawn = shard.answer_budget().count_for_member(std::hash<std::string>()(key));
+  if (*request.overdrawn) return std::nullopt;
+  return refuse_unfit(shard, request.context,
+                      "its member has other requests under way; read their responses first");
 }
 
 void encode_response_header(const RequestContext& context, wire::Writer& out) {

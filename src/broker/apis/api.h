@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "apis/routing.h"
@@ -90,6 +91,8 @@ struct Api {
   // What the handler and the response take for each entry of the request's lists. Without a value
   // it is kEntryBytes of api.cc. With 0 only the decoded size counts.
   std::optional<std::size_t> entry_bytes = std::nullopt;
+  // The handler may copy the strings around a list for each of its entries.
+  bool copies_names = true;
   ResponseBytes response_bytes = nullptr;
   bool awaits_nodes = false;  // while it holds response_bytes
 
@@ -133,6 +136,17 @@ inline constexpr std::size_t kDecodedBytesMin = std::size_t{64} << 10;
 [[nodiscard]] std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
                                                    const wire::Reader& in);
 
+// The response may hold the member's assignment, or all members of its group.
+[[nodiscard]] constexpr bool repeats_group(wire::ApiKey key) {
+  using enum wire::ApiKey;
+  return key == kJoinGroup || key == kSyncGroup || key == kConsumerGroupHeartbeat ||
+         key == kShareGroupHeartbeat || key == kStreamsGroupHeartbeat;
+}
+// In a container, refuses such a request of a member that has too many under way.
+[[nodiscard]] std::optional<Answer> charge_member(ApiContext& shard, const Request& request,
+                                                  const base::GroupId& group,
+                                                  std::string_view member);
+
 // Decodes and charges the body; nothing, or the answer that refuses it. Bytes that are left over
 // are ignored, as Kafka does.
 template <class RequestType>
@@ -141,6 +155,10 @@ template <class RequestType>
   wire::Reader in(request.frame.slice(request.body_from), decoded_bytes_max(request));
   if (!decode(message, request.context.api_version, in)) {
     return refuse_malformed(shard, request.context, in);
+  }
+  if constexpr (repeats_group(RequestType::kApiKey)) {
+    if (auto refused = charge_member(shard, request, message.group_id, message.member_id))
+      return refused;
   }
   return charge_request(shard, request, in);
 }

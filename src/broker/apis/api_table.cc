@@ -66,6 +66,9 @@ constexpr Serve kDescribeScram = serve<&handle_describe_scram_credentials>();
 constexpr Serve kRaftFetch = by_raft<wire::FetchRequest, wire::FetchResponse, &RaftDriver::fetch>();
 constexpr Serve kDescribeQuorum = serve_forwarded<&handle_describe_quorum>();
 
+// An entry that becomes a record.
+constexpr std::size_t kWrittenEntryBytes = 768;
+
 constexpr auto kRows = std::to_array<Api>({
     {.key = ApiKey::kProduce,
      .min_version = wire::ProduceRequest::kMinVersion,
@@ -77,7 +80,7 @@ constexpr auto kRows = std::to_array<Api>({
     routed(kLeader, row<wire::FetchRequest>(&serve_fetch, kRaftFetch)),
     routed(kLeader, by_broker<&handle_list_offsets>()),
     listing(&sizes::of_metadata, routed(kView, by_broker<&handle_metadata>())),
-    routed(kGroup, by_broker<&handle_offset_commit>()),
+    per_entry(kWrittenEntryBytes, routed(kGroup, by_broker<&handle_offset_commit>())),
     listing(&sizes::of_offsets, routed(kGroup, by_broker<&handle_offset_fetch>())),
     routed(kView, by_broker<&handle_find_coordinator>()),
     routed(kGroup, by_broker<&handle_join_group>()),
@@ -97,8 +100,8 @@ constexpr auto kRows = std::to_array<Api>({
     routed(kTransaction, by_broker<&handle_add_partitions_to_txn>()),
     routed(kTransaction, by_broker<&handle_add_offsets_to_txn>()),
     routed(kTransaction, by_broker<&handle_end_txn>()),
-    routed(kLeader, by_broker<&handle_write_txn_markers>()),
-    routed(kGroup, by_broker<&handle_txn_offset_commit>()),
+    per_entry(kWrittenEntryBytes, routed(kLeader, by_broker<&handle_write_txn_markers>())),
+    per_entry(kWrittenEntryBytes, routed(kGroup, by_broker<&handle_txn_offset_commit>())),
     listing(&sizes::of_acls, on_both<wire::DescribeAclsRequest>(kEntry, &serve_describe_acls)),
     routed(kController, row<wire::CreateAclsRequest>(&forward<wire::CreateAclsRequest>,
                                                      &serve_acl_change<wire::CreateAclsRequest>)),
@@ -137,7 +140,7 @@ constexpr auto kRows = std::to_array<Api>({
                             serve_forwarded<&handle_alter_reassignments>())),
     gathering(&sizes::of_topics,
               forwarded<wire::ListPartitionReassignmentsRequest, Operation::kDescribe>()),
-    routed(kGroup, by_broker<&handle_offset_delete>()),
+    per_entry(kWrittenEntryBytes, routed(kGroup, by_broker<&handle_offset_delete>())),
     listing(&sizes::of_quotas, routed(kEntry, by_broker<&handle_describe_client_quotas>())),
     forwarded<wire::AlterClientQuotasRequest, Operation::kAlterConfigs>(),
     listing(&sizes::of_users,
@@ -179,7 +182,7 @@ constexpr auto kRows = std::to_array<Api>({
     listing(&sizes::of_transactions, routed(kAllNodes, by_broker<&handle_list_transactions>())),
     controller_only<wire::AllocateProducerIdsRequest>(
         by_controller<wire::AllocateProducerIdsRequest, Operation::kClusterAction>()),
-    routed(kGroup, by_broker<&handle_consumer_group_heartbeat>()),
+    copying_no_names(routed(kGroup, by_broker<&handle_consumer_group_heartbeat>())),
     listing(&sizes::of_groups, routed(kGroup, by_broker<&handle_consumer_group_describe>())),
     controller_only<wire::ControllerRegistrationRequest>(
         by_controller<wire::ControllerRegistrationRequest, Operation::kClusterAction>()),

@@ -65,6 +65,12 @@ constexpr Api per_entry(std::size_t bytes, Api api) {
   return api;
 }
 
+// For a request that has a long pattern before a long list.
+constexpr Api copying_no_names(Api api) {
+  api.copies_names = false;
+  return api;
+}
+
 // The response holds what this node stores.
 constexpr Api listing(ResponseBytes bytes, Api api) {
   api.response_bytes = bytes;

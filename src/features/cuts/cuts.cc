@@ -173,8 +173,9 @@ void NodeCuts::add_apis(broker::ApiTable& table) {
   const auto cut_bytes = [](broker::ApiContext& shard, const broker::Request& request) {
     return broker::sizes::of_topics(shard, request) + broker::sizes::of_groups(shard, request);
   };
-  table.add(gathering(cut_bytes,
-                      routed(broker::Routing::kEntry, broker::by_broker<&handle_take_cut>(this))));
+  table.add(
+      gathering(cut_bytes, copying_no_names(routed(broker::Routing::kEntry,
+                                                   broker::by_broker<&handle_take_cut>(this)))));
   table.add(routed(broker::Routing::kEntry, broker::by_broker<&handle_step_cut>()));
 }
 

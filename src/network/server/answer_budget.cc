@@ -105,6 +105,16 @@ bool AnswerBudget::Hold::try_batch(std::size_t bytes) {
   return true;
 }
 
+Allowance::Charge AnswerBudget::count_for_member(std::uint64_t member) {
+  // A client has one, and maybe some on connections that it has given up.
+  constexpr std::size_t kResponsesOfMemberMax = 4;
+  if (by_member_.size() > 2 * members_after_sweep_) {
+    std::erase_if(by_member_, [](const auto& entry) { return entry.second.used() == 0; });
+    members_after_sweep_ = by_member_.size();
+  }
+  return by_member_[member].try_take(1, kResponsesOfMemberMax);
+}
+
 void AnswerBudget::note_sent(Recipient& recipient, std::size_t bytes, base::Duration time) {
   using enum Recipient::Pace;
   // The socket takes less at once, however slow its reader is.

@@ -16,6 +16,7 @@
 #include <atomic>
 #include <cstddef>
 #include <list>
+#include <map>
 
 #include "rt/sync.h"
 #include "rt/task.h"
@@ -79,6 +80,10 @@ class AnswerBudget {
   // What a fetch that has found no room reads from the reserve, before it knows the size of its
   // batch. It shrinks as the reserve fills, so that slow consumers of small batches leave room.
   [[nodiscard]] std::size_t small_fetch_bytes() const;
+
+  // The response to a member repeats what its group has stored, and must not wait for room. So a
+  // member has only a few under way: the result counts one, and is empty beyond them.
+  [[nodiscard]] Allowance::Charge count_for_member(std::uint64_t member);
 
   // One answer each.
   void add(std::size_t bytes);
@@ -165,6 +170,8 @@ class AnswerBudget {
   Allowance prompt_;
   Allowance on_trial_;
   base::Instant next_trial_;
+  std::map<std::uint64_t, Allowance> by_member_;
+  std::size_t members_after_sweep_ = 0;
   std::list<Waiter*> line_;  // of large reads
   rt::Semaphore small_line_;
   rt::Semaphore overdraft_line_;

@@ -75,7 +75,7 @@ void FrameBudget::Share::add(std::size_t decoded_bytes, std::size_t served_bytes
 }
 
 bool FrameBudget::Share::reserve(std::size_t served_bytes, std::size_t most) {
-  if (!budget_->is_tight() || served_bytes <= budget_->bytes_max_ || reserved_) return true;
+  if (!budget_->is_tight() || reserved_) return true;
   reserved_ = budget_->overdraft_->served.try_take(served_bytes, most);
   return static_cast<bool>(reserved_);
 }

@@ -81,8 +81,8 @@ class FrameBudget {
     // What a complete frame has decoded to, and what serving it takes in all. Never waits, so the
     // budget may be overdrawn: new frames and requests wait then.
     void add(std::size_t decoded_bytes, std::size_t served_bytes);
-    // In a container, requests that each take more than a loop's budget have `most` on all loops
-    // together. False when this is one of them, and the others have left too little.
+    // For a request that the loop's budget does not hold back. In a container, those have `most`
+    // on all loops together: false when the others have left too little.
     [[nodiscard]] bool reserve(std::size_t served_bytes, std::size_t most);
     [[nodiscard]] std::size_t charged_bytes() const { return bytes_ + served_bytes_; }
     [[nodiscard]] bool is_of(const FrameBudget& budget) const { return budget_ == &budget; }

@@ -67,6 +67,7 @@ class FollowerFetchOperation {
     deadline_ = shard_->loop().now() + (waits ? request.max_wait_ms : base::Milliseconds32(0));
     const std::int32_t bytes_max = shard_->broker().config().fetch.bytes_max;
     bytes_max_ = static_cast<std::size_t>(std::clamp(request.max_bytes, 0, bytes_max));
+    if (shard_->limits().in_container) bytes_max_ = std::min(bytes_max_, share_of_session());
     broker_epoch_ = request.replica_state.replica_epoch;
   }
 
@@ -93,6 +94,18 @@ class FollowerFetchOperation {
   [[nodiscard]] wire::FetchResponse& response() { return response_; }
 
  private:
+  // Followers never wait for room, and may have more memory than their leader. So their sessions
+  // divide what one request may take.
+  [[nodiscard]] std::size_t share_of_session() const {
+    // Followers that restart leave sessions behind.
+    constexpr std::size_t kLiveSessionsOfBroker = 4;
+    const std::size_t here =
+        std::min<std::size_t>(shard_->replicas().follower_sessions().size(),
+                              kLiveSessionsOfBroker * image_->brokers().size());
+    const std::size_t sessions = by_loop_.size() * std::max<std::size_t>(here, 1);
+    return std::max(shard_->limits().served_bytes_max / sessions, AnswerBudget::kBatchBytesUsual);
+  }
+
   [[nodiscard]] FoundTopic find(const base::TopicName& name, const base::TopicId& id) const {
     return find_topic(*image_, name, id, context_->api_version >= kFetchTopicIdVersion);
   }

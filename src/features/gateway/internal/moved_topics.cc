@@ -1,6 +1,7 @@
 // The signs that a producer is at the wrong cluster.
 #include "gateway/internal/moved_topics.h"
 
+#include "apis/api.h"
 #include "apis/api_context.h"
 #include "config/link_settings.h"
 #include "server/client_connection.h"
@@ -42,7 +43,7 @@ void MovedTopics::tried_to_write(const base::TopicName& topic) {
 }
 
 void MovedTopics::look_at(const Request& request) {
-  wire::Reader in(request.frame.slice(request.body_from));
+  wire::Reader in(request.frame.slice(request.body_from), decoded_bytes_max(request));
   const std::int16_t version = request.context.api_version;
   if (request.context.api_key == wire::ApiKey::kAddPartitionsToTxn) {
     wire::AddPartitionsToTxnRequest add;
