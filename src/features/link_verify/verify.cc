@@ -104,12 +104,7 @@ rt::Task<ClientResult<std::vector<Digest>>> PartitionVerifier::read_on(Reading* 
     }
     reading->read = {.start = piece.start, .end = std::max(from, next)};
     reading->end = piece.end;
-    if (told_.compacted) {
-      std::vector<links::AbortedFrom> aborted;
-      aborted.reserve(piece.aborted.size());
-      for (const auto& one : piece.aborted) aborted.push_back({one.producer_id, one.first_offset});
-      links::keep_committed(*batches, std::move(aborted));
-    }
+    if (told_.compacted) links::keep_committed(*batches, links::aborted_from(piece.aborted));
     auto digests =
         digests_of(*batches, from, is_source ? told_.source_origin : told_.own_origin, contexts_);
     if (!digests) co_return unreadable(digests.error());

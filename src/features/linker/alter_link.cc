@@ -13,14 +13,6 @@ namespace {
 
 constexpr int kAlterTriesMax = 5;
 
-wire::ManageLinkResponse alter_refused(std::string message,
-                                       wire::ErrorCode code = wire::ErrorCode::kInvalidRequest) {
-  wire::ManageLinkResponse response;
-  response.error_code = code;
-  response.error_message = std::move(message);
-  return response;
-}
-
 std::string alter_refusal(const Home& home, const metadata::Image& image, const std::string& name,
                           const config::Values& given) {
   for (const links::LocalTopic& topic : links::topics_of_link(image, name)) {
@@ -75,29 +67,25 @@ rt::Task<std::expected<links::LinkSpec, std::string>> ready_to_store(Home* home,
   co_return co_await encrypt_link(&home->loop(), node, std::move(link));
 }
 
-rt::Task<wire::ManageLinkResponse> alter_link(Home* home, wire::ManageLinkRequest request) {
+rt::Task<Planned<wire::ManageLinkResponse>> alter_link(Home* home,
+                                                       wire::ManageLinkRequest request) {
   config::Values given;
   for (const auto& setting : request.settings) given[setting.name] = setting.value;
   co_await broker::catch_up(&home->broker());
   for (int tries = 1;; ++tries) {
     const broker::ImagePtr image = home->broker().image();
-    const std::optional<links::LinkSpec> stored = links::find_link(*image, request.name);
-    if (!stored) {
-      co_return alter_refused(
-          "There is no link " + request.name + "; moldau link list shows the links.",
-          wire::ErrorCode::kResourceNotFound);
-    }
+    const links::LinkSpec stored = CO_TRY(existing_link(*image, request.name));
     if (std::string why = alter_refusal(*home, *image, request.name, given); !why.empty()) {
-      co_return alter_refused(std::move(why));
+      co_return refuse_command(std::move(why));
     }
-    const auto wanted = co_await with_settings(home, *stored, &given);
-    if (!wanted) co_return alter_refused(wanted.error());
-    std::vector<links::Change> changes = {links::link_replacement(*stored, *wanted)};
+    const auto wanted = co_await with_settings(home, stored, &given);
+    if (!wanted) co_return refuse_command(wanted.error());
+    std::vector<links::Change> changes = {links::link_replacement(stored, *wanted)};
     const std::vector<Home::Result> results = co_await home->store(std::move(changes));
     const Home::Result& result = results.front();
     if (result.error_code == wire::ErrorCode::kNone) co_return wire::ManageLinkResponse();
     if (result.error_code != wire::ErrorCode::kInvalidUpdateVersion || tries == kAlterTriesMax) {
-      co_return alter_refused(result.error_message, result.error_code);
+      co_return refuse_command(result.error_message, result.error_code);
     }
   }
 }

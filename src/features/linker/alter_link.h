@@ -5,6 +5,7 @@
 #include <string>
 
 #include "linker/home.h"
+#include "linker/intent.h"
 #include "wire/manage_link_request.h"
 #include "wire/manage_link_response.h"
 
@@ -16,6 +17,6 @@ namespace moldau::linker {
 rt::Task<std::expected<links::LinkSpec, std::string>> ready_to_store(Home* home,
                                                                      links::LinkSpec link);
 
-rt::Task<wire::ManageLinkResponse> alter_link(Home* home, wire::ManageLinkRequest request);
+rt::Task<Planned<wire::ManageLinkResponse>> alter_link(Home* home, wire::ManageLinkRequest request);
 
 }  // namespace moldau::linker

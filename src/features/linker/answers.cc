@@ -43,7 +43,6 @@ void refuse_visit(wire::VisitSourceResponse::Topic& answer, wire::ErrorCode erro
   answer.error_message = std::move(message);
 }
 
-// `change` is what the visit has stored on the topic, if anything.
 void tell_visit(Home& home, const broker::AdmittedVisit& visit,
                 const wire::VisitSourceRequest::Topic& asked, const links::TopicState& before,
                 const links::TopicState& after) {
@@ -82,8 +81,7 @@ rt::Task<> store_visit(Home* home, const broker::AdmittedVisit* visit,
       refuse_visit(response->topics[i], wire::ErrorCode::kPolicyViolation, planned.error());
     } else if (std::optional<links::Change>& change = *planned) {
       // The link's region was held against this rule, which nobody may tighten meanwhile.
-      change->expected.emplace_back().name = config::kResidencyKey;
-      change->expected.back().value = std::string(topic.get(config::kResidencyKey));
+      links::expect_setting(*change, config::kResidencyKey, topic.get(config::kResidencyKey));
       changes.push_back(std::move(*change));
       places.push_back(i);
     } else {

@@ -29,28 +29,18 @@ using wire::LinkCommand;
 
 constexpr int kCommandTriesMax = 5;
 
-// Holds only while the name stands for the link with this id, or for none.
-links::Change change_of_link(const std::string& name, std::string_view id) {
-  links::Change change;
-  change.of_link = true;
-  change.name = name;
-  change.expected.emplace_back().name = links::kLinkIdSetting;
-  change.expected.back().value = std::string(id);
-  return change;
-}
-
 // A controller of an older release would store the change unnoticed, if it did not have to find
 // this.
 void expect_encrypting_controller(links::Change& change, const links::LinkSpec& link) {
   if (links::key_id_of(link).empty()) return;
-  change.expected.emplace_back().name = metadata::kMoldauVersionFeature;
-  change.expected.back().value = std::to_string(metadata::kEncryptedLinksLevel);
+  links::expect_setting(change, metadata::kMoldauVersionFeature,
+                        std::to_string(metadata::kEncryptedLinksLevel));
 }
 
 // `wanted` is the link with its credentials encrypted anew, or decrypted.
 Planned<Intent> plan_encryption(const metadata::Image& image, const links::LinkSpec& wanted) {
   const links::LinkSpec stored = TRY(existing_link(image, wanted.name));
-  links::Change change = change_of_link(wanted.name, wanted.get(links::kLinkIdSetting));
+  links::Change change = wanted.change();
   expect_encrypting_controller(change, wanted);
   const auto concerns = [](std::string_view key) {
     return key == wire::link_setting::kEncrypted || wire::link_setting::is_credential(key);
@@ -66,8 +56,8 @@ Planned<Intent> plan_encryption(const metadata::Image& image, const links::LinkS
   if (change.settings.empty())
     return refuse_command("The link " + wanted.name + " has no credentials.");
   // Of two such commands at once, the later one must see which settings the other has left.
-  change.expected.emplace_back().name = wire::link_setting::kEncrypted;
-  change.expected.back().value = std::string(stored.get(wire::link_setting::kEncrypted));
+  links::expect_setting(change, wire::link_setting::kEncrypted,
+                        stored.get(wire::link_setting::kEncrypted));
   return Intent{.changes = {std::move(change)}};
 }
 
@@ -79,7 +69,7 @@ Planned<Intent> plan_creation(const metadata::Image& image, const links::LinkSpe
         "The link " + link.name + " exists. Change it with: moldau link alter " + link.name,
         ErrorCode::kDuplicateResource);
   }
-  links::Change change = change_of_link(link.name, "");
+  links::Change change = links::LinkSpec{.name = link.name}.change();
   expect_encrypting_controller(change, link);
   for (const auto& [key, value] : link.settings) links::set(change, key, value);
   return Intent{.changes = {std::move(change)}};
@@ -89,7 +79,7 @@ Planned<Intent> plan_link_change(const metadata::Image& image,
                                  const wire::ManageLinkRequest& request) {
   const auto command = static_cast<LinkCommand>(request.command);
   const links::LinkSpec link = TRY(existing_link(image, request.name));
-  links::Change change = change_of_link(link.name, link.get(links::kLinkIdSetting));
+  links::Change change = link.change();
   if (command == LinkCommand::kResume) {
     const bool skips = std::ranges::count(request.settings, wire::link_setting::kSkipLost,
                                           &wire::ManageLinkRequest::Setting::name) > 0;
@@ -129,7 +119,7 @@ Planned<Intent> plan_end_of_stops(const metadata::Image& image,
   Intent intent{.changes = std::move(*changes)};
   for (const links::Change& change : intent.changes) intent.topics.emplace_back(change.name);
   if (!rejoins && link.paused()) {
-    intent.changes.push_back(change_of_link(link.name, link.get(links::kLinkIdSetting)));
+    intent.changes.push_back(link.change());
     links::set(intent.changes.back(), links::kPausedSetting, std::nullopt);
   }
   return intent;
@@ -246,6 +236,7 @@ wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings)
 rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
     Home* home, const wire::ManageLinkRequest* request) {
   const auto command = static_cast<LinkCommand>(request->command);
+  if (command == LinkCommand::kAlter) co_return co_await alter_link(home, *request);
   if (!config::is_plain_name(request->name)) {
     co_return refuse_command("A name has up to 64 letters, digits, '.', '_' and '-'.");
   }
@@ -291,9 +282,6 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
 }  // namespace
 
 rt::Task<wire::ManageLinkResponse> run_command(Home* home, wire::ManageLinkRequest request) {
-  if (static_cast<LinkCommand>(request.command) == LinkCommand::kAlter) {
-    co_return co_await alter_link(home, std::move(request));
-  }
   auto done = co_await carry_out_command(home, &request);
   if (done) co_return std::move(*done);
   wire::ManageLinkResponse response;

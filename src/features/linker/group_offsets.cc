@@ -7,11 +7,10 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/find_coordinator.h"
 #include "client/group_admin.h"
 #include "linker/link_pattern.h"
 #include "rt/call_all.h"
-#include "wire/find_coordinator_request.h"
-#include "wire/find_coordinator_response.h"
 #include "wire/leave_group_request.h"
 #include "wire/leave_group_response.h"
 #include "wire/offset_commit_request.h"
@@ -219,12 +218,12 @@ rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* 
   Coordinators found;
   std::set<base::BrokerId> brokers;
   for (std::size_t from = 0; from < groups.size(); from += kGroupsInRequestMax) {
-    wire::FindCoordinatorRequest request;
+    std::vector<std::string> keys;
     for (std::size_t i = from; i < std::min(groups.size(), from + kGroupsInRequestMax); ++i) {
-      request.coordinator_keys.push_back(groups[i].value());
+      keys.push_back(groups[i].value());
     }
-    const auto response = CO_TRY(co_await own->call_any<wire::FindCoordinatorResponse>(
-        std::move(request), own->default_deadline()));
+    const auto response = CO_TRY(co_await client::find_coordinator(
+        own, client::CoordinatorOf::kGroup, std::move(keys), own->default_deadline()));
     for (const auto& told : response.coordinators) {
       if (told.error_code != wire::ErrorCode::kNone) continue;
       found[base::GroupId(told.key)] = told.node_id;

@@ -8,7 +8,6 @@
 #include "config/memory_budget.h"
 #include "config/tier_settings.h"
 #include "config/tls_settings.h"
-#include "linker/commands.h"
 #include "linker/cut_failover.h"
 #include "links/filling_plan.h"
 #include "links/residency_plan.h"
@@ -331,14 +330,6 @@ rt::Task<> LinkNode::stop_all() {
 
 rt::Task<> LinkNode::join() { co_await scope_.join(); }
 
-rt::Task<wire::ManageLinkResponse> LinkNode::manage(wire::ManageLinkRequest request) {
-  co_return co_await run_command(&home_, std::move(request));
-}
-
-rt::Task<wire::DescribeLinksResponse> LinkNode::describe(wire::DescribeLinksRequest request) {
-  co_return co_await describe_links(&home_, std::move(request));
-}
-
 rt::Task<wire::DescribeResidencyResponse> LinkNode::describe_residency(bool all_topics) {
   broker::BrokerServices& broker = home_.broker();
   wire::DescribeResidencyResponse response;
@@ -421,10 +412,6 @@ rt::Task<cuts::Result<cuts::Taken>> LinkNode::stored_cut(std::vector<base::Topic
   }
   const base::Milliseconds64 age(home_.loop().wall_now() - cut.time);
   co_return cuts::Taken{.cut = std::move(cut), .age = age};
-}
-
-rt::Task<wire::VisitSourceResponse> LinkNode::visit(broker::AdmittedVisit visit) {
-  co_return co_await receive_visit(&home_, std::move(visit));
 }
 
 }  // namespace moldau::linker

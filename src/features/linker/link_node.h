@@ -37,12 +37,9 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   // Of every link, also one of which this broker leads no partition. In link_metrics.cc.
   rt::Task<broker::MetricFamilies> metrics() override;
 
-  rt::Task<wire::ManageLinkResponse> manage(wire::ManageLinkRequest request);
-  rt::Task<wire::DescribeLinksResponse> describe(wire::DescribeLinksRequest request);
   rt::Task<wire::DescribeResidencyResponse> describe_residency(bool all_topics);
   [[nodiscard]] SourceReads& source_reads() { return reads_; }
   rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request);
-  rt::Task<wire::VisitSourceResponse> visit(broker::AdmittedVisit visit);
   rt::Task<wire::VisitSourceResponse> census(broker::RequestContext context, bool with_hidden);
   rt::Task<cuts::Result<cuts::Taken>> stored_cut(std::vector<base::TopicId> topics) override;
   [[nodiscard]] Home& home() { return home_; }

@@ -13,6 +13,7 @@
 #include "apis/security/commit_rights.h"
 #include "apis/security/residency_gate.h"
 #include "linker/access_export.h"
+#include "linker/commands.h"
 #include "linker/link_node.h"
 #include "linker/surveyor.h"
 #include "rt/call.h"
@@ -103,8 +104,8 @@ rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiC
     co_return refused;
   }
   const std::string text = link_change_text(request);
-  auto response = co_await with_cluster_right(shard, context, Operation::kAlter,
-                                              links->manage(std::move(request)));
+  auto response = co_await with_cluster_right(
+      shard, context, Operation::kAlter, linker::run_command(&links->home(), std::move(request)));
   if (response.error_code != wire::ErrorCode::kNone || only_looks) co_return response;
   AdminChanges changes;
   if (response.topics.empty()) changes.add(text);
@@ -155,7 +156,8 @@ rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiCont
     }
   }
   BrokerServices& broker = shard->broker();
-  auto response = co_await rt::call(shard->loop(), broker.loop0(), links->visit(std::move(visit)));
+  auto response = co_await rt::call(shard->loop(), broker.loop0(),
+                                    linker::receive_visit(&links->home(), std::move(visit)));
   for (auto& topic : refused) response.topics.push_back(std::move(topic));
   add_survey(*shard, context, request.digests, response);
   co_return response;
@@ -173,7 +175,7 @@ rt::Task<wire::DescribeLinksResponse> handle_describe_links(linker::LinkNode* li
                                                             RequestContext context,
                                                             wire::DescribeLinksRequest request) {
   co_return co_await with_cluster_right(shard, std::move(context), Operation::kDescribe,
-                                        links->describe(std::move(request)));
+                                        linker::describe_links(&links->home(), std::move(request)));
 }
 
 rt::Task<wire::ReportLinksResponse> handle_report_links(linker::LinkNode* links, ApiContext* shard,

@@ -242,10 +242,7 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
     if (pull->new_start >= base::Offset(0)) co_await move_start(pull);
   } else {
     std::vector<links::AbortedFrom> aborted;
-    for (const auto& txn : data.aborted_transactions.value_or(
-             std::vector<wire::FetchResponse::AbortedTransaction>())) {
-      aborted.push_back({.producer_id = txn.producer_id, .first_offset = txn.first_offset});
-    }
+    if (data.aborted_transactions) aborted = links::aborted_from(*data.aborted_transactions);
     taken = co_await take_merged(pull, std::move(*batches), std::move(aborted));
   }
   if (!taken) co_return;

@@ -256,11 +256,7 @@ rt::Task<std::expected<links::Batches, std::string>> Puller::read_own(PullRef pu
   }
   auto batches = links::whole_batches(read->batches);
   if (!batches) co_return std::unexpected("Its log here cannot be read.");
-  std::vector<links::AbortedFrom> aborted;
-  for (const logstate::AbortedTxn& txn : read->aborted) {
-    aborted.push_back({.producer_id = txn.producer_id, .first_offset = txn.first_offset});
-  }
-  links::keep_committed(*batches, std::move(aborted));
+  links::keep_committed(*batches, links::aborted_from(read->aborted));
   *from = read->next_offset > first ? read->next_offset : end;
   co_return batches;
 }

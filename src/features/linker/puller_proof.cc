@@ -21,7 +21,6 @@ constexpr std::size_t kSearchesAtOnceMax = 8;
 constexpr std::size_t kSearchReadBytes = std::size_t{256} << 10;
 // A log may have no import of an origin at all.
 constexpr int kRecallReadsMax = 80;
-constexpr std::int16_t kFetchByNameVersion = 12;
 constexpr base::Duration kCommitLook = std::chrono::milliseconds(20);
 
 // Null unless the client knows that very topic, and a leader of the partition.
@@ -62,24 +61,13 @@ rt::Task<links::EndsByTopic> ask_beginnings(client::Cluster* cluster,
 rt::Task<std::optional<record::BatchHeader>> source_batch_at(client::Cluster* cluster,
                                                              const PullTarget* target,
                                                              base::Offset offset) {
-  const client::PartitionInfo* info = leader_of(*cluster, *target);
-  if (info == nullptr) co_return std::nullopt;
-  wire::FetchRequest request;
-  request.min_bytes = 1;  // So the source waits a little for a download from its tier.
-  request.max_bytes = 1;
-  request.topics.emplace_back().topic = target->source_name;
-  auto& asked = request.topics.back().partitions.emplace_back();
-  asked.partition = target->id.partition;
-  asked.current_leader_epoch = info->leader_epoch;
-  asked.fetch_offset = offset;
-  asked.partition_max_bytes = 1;
-  const auto told = co_await cluster->call_broker<wire::FetchResponse>(
-      info->leader, std::move(request), kFetchByNameVersion);
-  if (!told || told->responses.empty() || told->responses.front().partitions.empty()) {
-    co_return std::nullopt;
-  }
-  const auto batches = links::whole_batches(
-      told->responses.front().partitions.front().records.value_or(base::ByteChain()));
+  // With a minimum, the source waits a little for a download from its tier.
+  WantedBatches wanted{.topic = target->source_name,
+                       .topic_id = target->source_id,
+                       .partition = target->id.partition,
+                       .from = offset,
+                       .bytes_min = 1};
+  const auto batches = co_await fetch_batches(cluster, std::move(wanted));
   if (!batches || batches->empty()) co_return std::nullopt;
   co_return batches->front().header();
 }

@@ -8,7 +8,6 @@
 namespace moldau::linker {
 namespace {
 
-constexpr std::int16_t kLastFetchVersionWithNames = 12;
 constexpr std::int32_t kPurgedSearchBytes = 1 << 20;
 
 // Whether the source has a batch of the producer, from the request's offset on and below `upto`.
@@ -18,13 +17,8 @@ rt::Task<std::optional<bool>> has_batch_of(std::shared_ptr<client::Channel> chan
                                            base::ProducerId producer, base::Offset upto) {
   base::Offset& from = request.topics.front().partitions.front().fetch_offset;
   while (from < upto) {
-    const auto told =
-        co_await channel->call<wire::FetchResponse>(wire::FetchRequest(request), version);
-    if (!told || told->responses.empty() || told->responses.front().partitions.empty()) {
-      co_return std::nullopt;
-    }
-    const auto batches = links::whole_batches(
-        told->responses.front().partitions.front().records.value_or(base::ByteChain()));
+    const auto batches = batches_in(
+        co_await channel->call<wire::FetchResponse>(wire::FetchRequest(request), version));
     if (!batches || batches->empty() || batches->back().header().next_offset() <= from) {
       co_return std::nullopt;
     }
@@ -54,8 +48,8 @@ rt::Task<std::optional<std::set<base::ProducerId>>> Puller::find_purged(
   if (partition == nullptr || channel == nullptr) co_return std::nullopt;
   // A skipped gap aborts them all.
   if (partition->log()->end_offset() != end) co_return purged;
-  const std::int16_t newest = pull->target.source_id.is_zero() ? kLastFetchVersionWithNames
-                                                               : wire::FetchRequest::kStableVersion;
+  const std::int16_t newest =
+      pull->target.source_id.is_zero() ? kFetchByNameVersion : wire::FetchRequest::kStableVersion;
   const std::int16_t version =
       channel->common_version(wire::ApiKey::kFetch, wire::FetchRequest::kMinVersion, newest)
           .value_or(newest);

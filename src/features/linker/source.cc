@@ -11,6 +11,7 @@
 #include "linker/key_file.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
+#include "wire/fetch_request.h"
 #include "wire/link_commands.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
@@ -72,11 +73,6 @@ std::expected<std::shared_ptr<const client::Login>, std::string> login_of(
     }
   }
   return std::make_shared<const client::Login>(std::move(login));
-}
-
-rt::Task<client::ClientResult<wire::ListOffsetsResponse>> list_offsets_at(
-    client::Cluster* cluster, base::BrokerId leader, wire::ListOffsetsRequest request) {
-  co_return co_await cluster->call_broker<wire::ListOffsetsResponse>(leader, std::move(request));
 }
 
 void take_offsets(client::Cluster& cluster, const wire::ListOffsetsResponse& response,
@@ -177,12 +173,47 @@ rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
   for (auto& [leader, request] : requests) {
     request.replica_id = base::kNoBroker;
     request.isolation_level = edge == Edge::kStableEnd ? 1 : 0;
-    calls.add(cluster->loop(), list_offsets_at(cluster, leader, std::move(request)));
+    calls.add(cluster->loop(),
+              cluster->call_broker<wire::ListOffsetsResponse>(leader, std::move(request)));
   }
   for (const auto& response : co_await calls) {
     if (response) take_offsets(*cluster, *response, found);
   }
   co_return found;
+}
+
+rt::Task<std::expected<links::Batches, std::string>> fetch_batches(client::Cluster* cluster,
+                                                                   WantedBatches wanted) {
+  const client::TopicInfo* info = cluster->cached_topic(wanted.topic);
+  const auto index = static_cast<std::size_t>(wanted.partition.value());
+  if (info == nullptr || info->id != wanted.topic_id || index >= info->partitions.size() ||
+      info->partitions[index].leader == base::kNoBroker) {
+    co_return std::unexpected("Its leader is not known.");
+  }
+  wire::FetchRequest request;
+  request.min_bytes = wanted.bytes_min;
+  request.max_bytes = wanted.bytes_max;
+  request.topics.emplace_back().topic = wanted.topic;
+  auto& asked = request.topics.back().partitions.emplace_back();
+  asked.partition = wanted.partition;
+  asked.current_leader_epoch = info->partitions[index].leader_epoch;
+  asked.fetch_offset = wanted.from;
+  asked.partition_max_bytes = wanted.bytes_max;
+  co_return batches_in(co_await cluster->call_broker<wire::FetchResponse>(
+      info->partitions[index].leader, std::move(request), kFetchByNameVersion));
+}
+
+std::expected<links::Batches, std::string> batches_in(
+    const client::ClientResult<wire::FetchResponse>& response) {
+  if (!response) return std::unexpected(response.error().message);
+  if (response->responses.empty() || response->responses.front().partitions.empty()) {
+    return std::unexpected("Its leader responds without it.");
+  }
+  const auto& data = response->responses.front().partitions.front();
+  if (data.error_code != wire::ErrorCode::kNone) {
+    return std::unexpected("Its leader responds with " + wire::to_string(data.error_code) + ".");
+  }
+  return links::whole_batches(data.records.value_or(base::ByteChain()));
 }
 
 }  // namespace moldau::linker

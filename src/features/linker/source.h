@@ -10,10 +10,12 @@
 
 #include "client/cluster.h"
 #include "config/residency.h"
+#include "links/batches.h"
 #include "links/description.h"
 #include "links/link_spec.h"
 #include "replication/replica_manager.h"
 #include "rt/scope.h"
+#include "wire/fetch_response.h"
 
 namespace moldau::linker {
 
@@ -63,5 +65,23 @@ enum class Edge : std::uint8_t { kStart, kEnd, kStableEnd };
 // Of all partitions of these topics, by the leaders that the cluster knows; -1 where none has told.
 rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
                                         std::vector<base::TopicName> topics, Edge edge);
+
+inline constexpr std::int16_t kFetchByNameVersion = 12;  // the last one with names
+
+struct WantedBatches {
+  base::TopicName topic;
+  base::TopicId topic_id;
+  base::PartitionIndex partition;
+  base::Offset from;
+  std::int32_t bytes_min = 0;
+  std::int32_t bytes_max = 1;  // a first batch comes in any case
+};
+
+// One fetch from the leader that the cluster knows. The errors of both are sentences.
+rt::Task<std::expected<links::Batches, std::string>> fetch_batches(client::Cluster* cluster,
+                                                                   WantedBatches wanted);
+// Of the response to a fetch of one partition.
+[[nodiscard]] std::expected<links::Batches, std::string> batches_in(
+    const client::ClientResult<wire::FetchResponse>& response);
 
 }  // namespace moldau::linker

@@ -6,19 +6,17 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/find_coordinator.h"
 #include "wire/describe_transactions_request.h"
 #include "wire/describe_transactions_response.h"
 #include "wire/end_txn_request.h"
 #include "wire/end_txn_response.h"
-#include "wire/find_coordinator_request.h"
-#include "wire/find_coordinator_response.h"
 
 namespace moldau::linker {
 namespace {
 
 // To find the coordinator, and as long again for its responses.
 constexpr base::Duration kTransactionAskTime = std::chrono::seconds(3);
-constexpr std::int8_t kTransactionKeyType = 1;
 constexpr std::int16_t kEndRaisesEpochVersion = 5;
 
 using Described = client::ClientResult<txn::AtSource>;
@@ -70,11 +68,9 @@ rt::Task<Described> settle_transaction(client::Channel* channel,
 rt::Task<Described> ask_its_coordinator(BriefSource* source, const TransactionQuestion* question) {
   client::Cluster* cluster = source->get();
   CO_TRY(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
-  wire::FindCoordinatorRequest request;
-  request.key_type = kTransactionKeyType;
-  request.coordinator_keys.push_back(question->id.value());
-  const auto found = CO_TRY(co_await cluster->call_any<wire::FindCoordinatorResponse>(
-      std::move(request), cluster->default_deadline()));
+  const auto found = CO_TRY(co_await client::find_coordinator(
+      cluster, client::CoordinatorOf::kTransaction, std::vector(1, question->id.value()),
+      cluster->default_deadline()));
   if (found.coordinators.empty()) co_return txn::AtSource();
   const auto& coordinator = found.coordinators.front();
   if (coordinator.error_code != wire::ErrorCode::kNone) co_return untold(coordinator.error_code);

@@ -9,14 +9,11 @@
 #include "record/placeholder.h"
 #include "rt/call_all.h"
 #include "rt/work.h"
-#include "wire/fetch_request.h"
-#include "wire/fetch_response.h"
 
 namespace moldau::linker {
 namespace {
 
 constexpr std::size_t kTableSearchesAtOnceMax = 8;
-constexpr std::int16_t kTableFetchVersion = 12;  // the last one with names
 constexpr std::int32_t kTableScanBytes = 4 << 20;
 constexpr base::Duration kTableScanInRoundMax = std::chrono::seconds(1);
 
@@ -27,6 +24,12 @@ struct TableCopy {
   base::TopicId id;
   links::Offsets starts;
   links::Offsets ends;
+
+  [[nodiscard]] WantedBatches at(std::size_t partition, base::Offset from,
+                                 std::int32_t bytes) const {
+    const base::PartitionIndex index(static_cast<std::int32_t>(partition));
+    return {.topic = name, .topic_id = id, .partition = index, .from = from, .bytes_max = bytes};
+  }
 };
 
 rt::Task<bool> learn_edges(TableCopy* copy) {
@@ -35,36 +38,6 @@ rt::Task<bool> learn_edges(TableCopy* copy) {
   copy->starts = (co_await offsets_at(copy->cluster, names, Edge::kStart))[copy->name];
   copy->ends = (co_await offsets_at(copy->cluster, names, Edge::kEnd))[copy->name];
   co_return !copy->starts.empty() && !copy->ends.empty();
-}
-
-rt::Task<std::expected<links::Batches, std::string>> fetch_of_copy(const TableCopy* copy,
-                                                                   std::size_t partition,
-                                                                   base::Offset offset,
-                                                                   std::int32_t bytes) {
-  const client::TopicInfo* info = copy->cluster->cached_topic(copy->name);
-  if (info == nullptr || info->id != copy->id || partition >= info->partitions.size() ||
-      info->partitions[partition].leader == base::kNoBroker) {
-    co_return std::unexpected("Its leader is not known.");
-  }
-  wire::FetchRequest request;
-  request.max_bytes = bytes;
-  request.topics.emplace_back().topic = copy->name;
-  auto& asked = request.topics.back().partitions.emplace_back();
-  asked.partition = base::PartitionIndex(static_cast<std::int32_t>(partition));
-  asked.current_leader_epoch = info->partitions[partition].leader_epoch;
-  asked.fetch_offset = offset;
-  asked.partition_max_bytes = bytes;
-  const auto told = co_await copy->cluster->call_broker<wire::FetchResponse>(
-      info->partitions[partition].leader, std::move(request), kTableFetchVersion);
-  if (!told) co_return std::unexpected(told.error().message);
-  if (told->responses.empty() || told->responses.front().partitions.empty()) {
-    co_return std::unexpected("Its leader responds without it.");
-  }
-  const auto& data = told->responses.front().partitions.front();
-  if (data.error_code != wire::ErrorCode::kNone) {
-    co_return std::unexpected("Its leader responds with " + wire::to_string(data.error_code) + ".");
-  }
-  co_return links::whole_batches(data.records.value_or(base::ByteChain()));
 }
 
 rt::Task<std::expected<base::Offset, std::string>> shown_upto(const TableCopy* own,
@@ -81,9 +54,10 @@ rt::Task<std::expected<base::Offset, std::string>> shown_upto(const TableCopy* o
   links::CommonBatchSearch search(std::max(edges[0], edges[1]),
                                   std::min({edges[2], edges[3], boundary}));
   while (const std::optional<base::Offset> at = search.next()) {
-    auto here = co_await fetch_of_copy(own, partition, *at, search.fetch_bytes());
+    auto here = co_await fetch_batches(own->cluster, own->at(partition, *at, search.fetch_bytes()));
     if (!here) co_return std::unexpected(which + " here: " + here.error());
-    auto there = co_await fetch_of_copy(theirs, partition, *at, search.fetch_bytes());
+    auto there =
+        co_await fetch_batches(theirs->cluster, theirs->at(partition, *at, search.fetch_bytes()));
     if (!there) co_return std::unexpected(which + " at the source: " + there.error());
     auto compare = [before = search, ours = std::move(*here), others = std::move(*there)] {
       links::CommonBatchSearch after = before;
@@ -110,7 +84,8 @@ rt::Task<std::expected<links::Offsets, std::string>> before_damage(const TableCo
                                 " at the source is read up to offset " +
                                 std::to_string(at.value()) + ".";
       if (advanced && theirs->cluster->loop().now() >= deadline) co_return std::unexpected(which);
-      const auto batches = co_await fetch_of_copy(theirs, i, at, kTableScanBytes);
+      const auto batches =
+          co_await fetch_batches(theirs->cluster, theirs->at(i, at, kTableScanBytes));
       if (!batches) co_return std::unexpected(which + " " + batches.error());
       if (batches->empty()) co_return std::unexpected(which);
       for (const record::BatchView& batch : *batches) {

@@ -37,11 +37,6 @@ Ledger entries_under(const config::Values& settings, std::string_view prefix) {
   return ledger;
 }
 
-const config::Values& stored_settings(const metadata::Image& image [[clang::lifetimebound]],
-                                      std::string_view link) {
-  return image.configs(static_cast<metadata::ResourceType>(config::kLinkResourceType), link);
-}
-
 }  // namespace
 
 AccessId id_of(const metadata::AccessItem& item) { return short_hash(metadata::identity_of(item)); }
@@ -98,7 +93,7 @@ std::string page_value(const Ledger& entries) { return base::to_base64(encode_le
 
 config::Values ledger_settings(const metadata::Image& image, std::string_view link) {
   config::Values settings;
-  for (const auto& [key, value] : stored_settings(image, link)) {
+  for (const auto& [key, value] : stored_link(image, link)) {
     if (key.starts_with("ledger.cut")) continue;  // stored_cut.h
     if (key.starts_with(wire::link_setting::kLedgerPrefix)) settings.emplace(key, value);
   }
@@ -141,7 +136,7 @@ Ledger taken_from(const metadata::Image& image, std::string_view cluster_id,
                   metadata::AccessKind kind) {
   Ledger taken;
   for (const LinkSpec& link : links_in(image)) {
-    const config::Values& stored = stored_settings(image, link.name);
+    const config::Values& stored = stored_link(image, link.name);
     if (!link.copies(kind) || config::text_at(stored, kLedgerSourceSetting) != cluster_id) continue;
     for (const auto& [id, entry] : ledger_in(stored, kind)) {
       if (entry.copied) taken.emplace(id, entry);

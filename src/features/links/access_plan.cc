@@ -173,11 +173,6 @@ bool is_outdated(const AccessSituation& situation, AccessId id, const Versions& 
   return !acl || is_permission(acl);
 }
 
-void expect_setting(Change& change, std::string_view name, std::string_view value) {
-  change.expected.emplace_back().name = name;
-  change.expected.back().value = std::string(value);
-}
-
 }  // namespace
 
 bool waits_for(AccessStage stage, AccessStage failed) {

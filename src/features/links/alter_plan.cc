@@ -112,12 +112,11 @@ Change link_replacement(const LinkSpec& stored, const LinkSpec& wanted) {
   }
   // No link stores this one, so a controller that predates encryption refuses the change.
   if (wanted.settings.contains(wire::link_setting::kEncrypted)) {
-    change.expected.emplace_back().name = metadata::kMoldauVersionFeature;
-    change.expected.back().value = std::to_string(metadata::kEncryptedLinksLevel);
+    expect_setting(change, metadata::kMoldauVersionFeature,
+                   std::to_string(metadata::kEncryptedLinksLevel));
   }
   for (const auto& [key, value] : all) {
-    change.expected.emplace_back().name = key;
-    change.expected.back().value = std::string(stored.get(key));
+    expect_setting(change, key, stored.get(key));
     const bool stays = wanted.settings.contains(key);
     if (stays == stored.settings.contains(key) && wanted.get(key) == stored.get(key)) continue;
     set(change, key, stays ? std::optional(wanted.get(key)) : std::nullopt);

@@ -31,6 +31,13 @@ struct AbortedFrom {
   base::Offset first_offset;
 };
 
+// From the list of a response, or of a log.
+[[nodiscard]] std::vector<AbortedFrom> aborted_from(const auto& transactions) {
+  std::vector<AbortedFrom> aborted;
+  for (const auto& one : transactions) aborted.push_back({one.producer_id, one.first_offset});
+  return aborted;
+}
+
 // Removes markers, empty batches and those of aborted transactions.
 void keep_committed(Batches& batches, std::vector<AbortedFrom> aborted);
 

@@ -20,4 +20,9 @@ inline void set(Change& change, std::string_view key, std::optional<std::string_
   setting.value = value ? std::optional(std::string(*value)) : std::nullopt;
 }
 
+// The change holds only while the key has this value. An empty value stands for none.
+inline void expect_setting(Change& change, std::string_view key, std::string_view value) {
+  change.expected.push_back({.name = std::string(key), .value = std::string(value)});
+}
+
 }  // namespace moldau::links

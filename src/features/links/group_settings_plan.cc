@@ -62,11 +62,7 @@ void GroupLedger::agree(const base::GroupId& group, const GroupSetting& setting)
 
 std::optional<Change> GroupLedger::change(const LinkSpec& link) const {
   if (next_ == before_) return std::nullopt;
-  Change change;
-  change.of_link = true;
-  change.name = link.name;
-  change.expected.push_back(
-      {.name = std::string(kLinkIdSetting), .value = std::string(link.get(kLinkIdSetting))});
+  Change change = link.change();
   std::vector<Ledger> pages(kGroupPages);
   for (const auto& entry : next_) pages[entry.first % kGroupPages].insert(entry);
   for (std::size_t i = 0; i < pages.size(); ++i) {

@@ -185,6 +185,16 @@ std::expected<void, std::string> LinkSpec::check() const {
   return check_own_settings(get(setting::kOwnSettings));
 }
 
+Change LinkSpec::change() const {
+  Change change{.of_link = true, .name = name};
+  expect_setting(change, kLinkIdSetting, get(kLinkIdSetting));
+  return change;
+}
+
+const config::Values& stored_link(const metadata::Image& image, std::string_view name) {
+  return image.configs(kStoredLink, name);
+}
+
 std::vector<LinkSpec> links_in(const metadata::Image& image) {
   std::vector<LinkSpec> found;
   const auto& configs = image.configs();
@@ -196,7 +206,7 @@ std::vector<LinkSpec> links_in(const metadata::Image& image) {
 }
 
 std::optional<LinkSpec> find_link(const metadata::Image& image, std::string_view name) {
-  const config::Values& settings = image.configs(kStoredLink, name);
+  const config::Values& settings = stored_link(image, name);
   if (settings.empty()) return std::nullopt;
   return LinkSpec{.name = std::string(name), .settings = without_ledger(settings)};
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "config/value.h"
+#include "links/change.h"
 #include "metadata/access_item.h"
 #include "metadata/image.h"
 #include "wire/link_commands.h"
@@ -49,10 +50,16 @@ struct LinkSpec {
   [[nodiscard]] std::string connection() const;
   // Whether a client may create a link with these settings.
   [[nodiscard]] std::expected<void, std::string> check() const;
+  // An empty change. It holds only while the name stands for the link with this id, or for none.
+  [[nodiscard]] Change change() const;
 
   friend bool operator==(const LinkSpec&, const LinkSpec&) = default;
 };
 
+// With the ledger. Empty when there is no such link.
+[[nodiscard]] const config::Values& stored_link(const metadata::Image& image
+                                                [[clang::lifetimebound]],
+                                                std::string_view name);
 // By name.
 [[nodiscard]] std::vector<LinkSpec> links_in(const metadata::Image& image);
 [[nodiscard]] std::optional<LinkSpec> find_link(const metadata::Image& image,

@@ -50,23 +50,20 @@ bool is_fork_in_place(const config::Values& settings, std::string_view cluster_i
          });
 }
 
+bool have_id_in_common(const std::vector<base::TopicId>& some,
+                       const std::vector<base::TopicId>& others) {
+  return std::ranges::find_first_of(some, others) != some.end();
+}
+
 // Whether a restored topic has records that the other one has written or merged too.
 bool is_restored_beside(const TopicState& restored, const TopicState& other,
                         const Lineage& of_other) {
   std::vector<base::TopicId> held = other.restored_ids;
-  const auto holds_one_of = [&](const std::vector<base::TopicId>& ids) {
-    return std::ranges::find_first_of(held, ids) != held.end();
-  };
   for (const Term& term : of_other.terms()) held.push_back(term.topic_id());
   // A merge does not pass on what it has imported, so a peer that both have had does no harm.
-  if (holds_one_of(restored.restored_peers)) return true;
+  if (have_id_in_common(held, restored.restored_peers)) return true;
   for (const auto& [link, peer] : other.peers) held.push_back(peer.topic_id);
-  return holds_one_of(restored.restored_ids);
-}
-
-bool have_id_in_common(const std::vector<base::TopicId>& some,
-                       const std::vector<base::TopicId>& others) {
-  return std::ranges::find_first_of(some, others) != some.end();
+  return have_id_in_common(held, restored.restored_ids);
 }
 
 // The topics whose clients have written a log's own batches.

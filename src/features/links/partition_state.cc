@@ -163,8 +163,7 @@ Skip CopyNote::compaction_accepted() const {
 }
 
 void StoredNote::replace(Change& change, const CopyNote& next) const {
-  change.expected.emplace_back().name = key;
-  change.expected.back().value = text;
+  expect_setting(change, key, text);
   change.settings.emplace_back().name = key;
   change.settings.back().value =
       std::to_string(step) + " " + source_id.to_string() + " " + next.text();

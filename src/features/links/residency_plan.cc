@@ -20,9 +20,7 @@ void replace_rule(Change& change, const config::Values& own, const config::Resid
   set(change, config::kResidencyKey, rule.list());
   if (change.topic_id.is_zero()) return;
   // An operator may have changed it since.
-  auto& expected = change.expected.emplace_back();
-  expected.name = config::kResidencyKey;
-  expected.value = std::string(config::text_at(own, config::kResidencyKey));
+  expect_setting(change, config::kResidencyKey, config::text_at(own, config::kResidencyKey));
 }
 
 }  // namespace

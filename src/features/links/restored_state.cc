@@ -32,10 +32,7 @@ void note_restore(config::Values& settings, const config::Values& old, const Res
   next.restored = std::move(lineage);
   Change change;
   write_state(change, settings, kept, next);
-  for (const auto& setting : change.settings) {
-    settings.erase(setting.name);
-    if (setting.value) settings.emplace(setting.name, *setting.value);
-  }
+  settings = settings_after(std::move(settings), change);
 }
 
 }  // namespace moldau::links

@@ -19,9 +19,7 @@ std::string share_page_of(const base::GroupId& group) {
 
 std::string_view share_page_in(const metadata::Image& image [[clang::lifetimebound]],
                                const LinkSpec& link, const base::GroupId& group) {
-  return config::text_at(
-      image.configs(static_cast<metadata::ResourceType>(config::kLinkResourceType), link.name),
-      share_page_of(group));
+  return config::text_at(stored_link(image, link.name), share_page_of(group));
 }
 
 }  // namespace
@@ -51,11 +49,7 @@ std::optional<Change> note_share_beginnings(const metadata::Image& image, const 
   const std::string page = page_value(entries);
   const std::string_view before = share_page_in(image, link, group);
   if (page == before) return std::nullopt;
-  Change change;
-  change.of_link = true;
-  change.name = link.name;
-  change.expected.push_back(
-      {.name = std::string(kLinkIdSetting), .value = std::string(link.get(kLinkIdSetting))});
+  Change change = link.change();
   set(change, share_page_of(group),
       page.empty() ? std::nullopt : std::optional<std::string_view>(page));
   if (!before.empty()) return change;

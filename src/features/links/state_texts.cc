@@ -238,7 +238,6 @@ std::string print(const Inherited& value) {
   return can_store(value.held) ? value.term + ";" + print(value.held) : "";
 }
 
-// The key alone says that the mirror is not whole, and its link finds out the rest again.
 bool parse(std::string_view text, Compacted& value) {
   return text == config::kCompactedToEnd || parse(text, value.upto);
 }
@@ -247,6 +246,7 @@ std::string print(const Compacted& value) {
   return text.empty() ? std::string(config::kCompactedToEnd) : text;
 }
 
+// The key alone says that the mirror is not whole, and its link finds out the rest again.
 bool parse(std::string_view text, Filling& value) {
   value = text == "true" ? Filling::kCopiesWholeSource : Filling::kAwaitsWholeSource;
   return true;

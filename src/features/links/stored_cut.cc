@@ -18,11 +18,6 @@ constexpr std::int64_t kHoldIgnoredMs = 2'000;
 constexpr std::size_t kCutPartitionsInPage = 64;
 constexpr std::size_t kCutOffsetsPageBytes = 8'000;
 
-const config::Values& ledger_of_link(const metadata::Image& image [[clang::lifetimebound]],
-                                     std::string_view link) {
-  return image.configs(static_cast<metadata::ResourceType>(config::kLinkResourceType), link);
-}
-
 struct CutPlace {
   const config::Values* values = nullptr;
   std::string prefix;
@@ -33,7 +28,7 @@ struct CutPlace {
 };
 
 CutPlace place_of_cut(const metadata::Image& image, const LocalTopic& topic) {
-  const config::Values& ledger = ledger_of_link(image, topic.link());
+  const config::Values& ledger = stored_link(image, topic.link());
   if (ledger.empty()) return {&topic.settings(), std::string(kBequeathedPrefix)};
   return {&ledger, std::string(kLedgerCutPrefix)};
 }
@@ -178,7 +173,7 @@ bool is_cut_of(const TopicCut& cut, const LocalTopic& topic) {
 }
 
 TopicCuts cuts_in_ledger(const metadata::Image& image, std::string_view link) {
-  const CutPlace place{&ledger_of_link(image, link), std::string(kLedgerCutPrefix)};
+  const CutPlace place{&stored_link(image, link), std::string(kLedgerCutPrefix)};
   TopicCuts cuts;
   for (const auto& [key, value] : *place.values) {
     if (!key.starts_with(place.prefix) || !key.ends_with('/')) continue;
@@ -254,13 +249,9 @@ std::optional<Change> make_up_for_hold(const LocalTopic& topic, base::Millisecon
 Change pin_cut(const metadata::Image& image, const LinkSpec& link) {
   // Its text keeps its length, so that a cluster with full metadata can fail over.
   constexpr std::int64_t kFirstSerial = 1'000'000'000'000;
-  const std::string_view serial = config::text_at(ledger_of_link(image, link.name), kCutSerialKey);
-  Change change;
-  change.of_link = true;
-  change.name = link.name;
-  change.expected = {
-      {.name = std::string(kLinkIdSetting), .value = std::string(link.get(kLinkIdSetting))},
-      {.name = std::string(kCutSerialKey), .value = std::string(serial)}};
+  const std::string_view serial = config::text_at(stored_link(image, link.name), kCutSerialKey);
+  Change change = link.change();
+  expect_setting(change, kCutSerialKey, serial);
   set(change, kCutSerialKey,
       std::to_string(base::parse_integer(serial).value_or(kFirstSerial) + 1));
   return change;
@@ -268,7 +259,7 @@ Change pin_cut(const metadata::Image& image, const LinkSpec& link) {
 
 std::optional<Change> store_cuts(const metadata::Image& image, const LinkSpec& link,
                                  const TopicCuts& cuts, std::optional<base::Timestamp> time) {
-  const CutPlace place{&ledger_of_link(image, link.name), std::string(kLedgerCutPrefix)};
+  const CutPlace place{&stored_link(image, link.name), std::string(kLedgerCutPrefix)};
   config::Values wanted;
   for (const auto& [name, cut] : cuts) write_topic_cut(wanted, place.prefix + name, cut);
   const std::string when = time ? std::to_string(time->value()) : std::string(place.text("time"));

@@ -240,14 +240,6 @@ struct FieldWriter {
   }
 };
 
-config::Values settings_after(config::Values settings, const Change& change) {
-  for (const auto& setting : change.settings) {
-    settings.erase(setting.name);
-    if (setting.value) settings.emplace(setting.name, *setting.value);
-  }
-  return settings;
-}
-
 }  // namespace
 
 std::optional<base::Offset> Rewinding::end_of(std::size_t partition) const {
@@ -299,9 +291,15 @@ void write_first_state(Change& change, const TopicState& state) {
 }
 
 void expect_step(Change& change, const config::Values& settings) {
-  auto& expected = change.expected.emplace_back();
-  expected.name = config::kLinkStepKey;
-  expected.value = std::string(config::text_at(settings, config::kLinkStepKey));
+  expect_setting(change, config::kLinkStepKey, config::text_at(settings, config::kLinkStepKey));
+}
+
+config::Values settings_after(config::Values settings, const Change& change) {
+  for (const auto& setting : change.settings) {
+    settings.erase(setting.name);
+    if (setting.value) settings.emplace(setting.name, *setting.value);
+  }
+  return settings;
 }
 
 TopicState state_after(config::Values settings, const Change& change) {

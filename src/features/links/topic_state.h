@@ -300,7 +300,8 @@ void write_state(Change& change, const config::Values& settings, const TopicStat
 void write_first_state(Change& change, const TopicState& state);
 // The change then holds only while the topic is in the step that these settings tell.
 void expect_step(Change& change, const config::Values& settings);
-// The topic's state once the change is stored.
+// The topic's settings, and its state, once the change is stored.
+[[nodiscard]] config::Values settings_after(config::Values settings, const Change& change);
 [[nodiscard]] TopicState state_after(config::Values settings, const Change& change);
 // The part of a topic's state that other clusters are told.
 [[nodiscard]] config::Values state_to_tell(const config::Values& settings, const Offsets& began);

@@ -10,6 +10,7 @@
 #include "base/number_text.h"
 #include "base/result.h"
 #include "base/utf8.h"
+#include "config/link_settings.h"
 #include "registry/internal/calls.h"
 
 namespace moldau::registry {
@@ -62,16 +63,6 @@ constexpr Pattern kPatterns[] = {
 };
 
 using Parts = std::vector<std::string_view>;
-
-Parts split_at(std::string_view text, char separator) {
-  Parts parts;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find(separator), text.size());
-    parts.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return parts;
-}
 
 Result<std::string> unescaped(std::string_view text, base::Plus plus) {
   base::PercentDecoded decoded = base::percent_decode(text, plus);
@@ -143,10 +134,10 @@ Result<Call> Call::parse(std::string_view method, std::string_view target) {
   if (!target.starts_with('/')) return refuse(Code::kBadRequest, "A target begins with a slash.");
   const std::size_t path_end = std::min(target.find('?'), target.size());
   // It is split before it is unescaped, because a subject may contain slashes.
-  const Parts parts = split_at(target.substr(1, path_end - 1), '/');
+  const Parts parts = config::fields_of(target.substr(1, path_end - 1), '/');
   bool has_path = false;
   for (const Pattern& pattern : kPatterns) {
-    const Parts wanted = split_at(pattern.path, '/');
+    const Parts wanted = config::fields_of(pattern.path, '/');
     const auto fits = [](std::string_view one, std::string_view part) {
       return one.size() == 1 || one == part;
     };
@@ -160,7 +151,8 @@ Result<Call> Call::parse(std::string_view method, std::string_view target) {
       const std::string part = TRY(unescaped(parts[i], base::Plus::kStays));
       TRY(read_part(wanted[i][0], part, call));
     }
-    for (const auto pair : split_at(target.substr(std::min(path_end + 1, target.size())), '&')) {
+    for (const auto pair :
+         config::fields_of(target.substr(std::min(path_end + 1, target.size())), '&')) {
       const std::size_t end = std::min(pair.find('='), pair.size());
       std::string value =
           TRY(unescaped(pair.substr(std::min(end + 1, pair.size())), base::Plus::kIsSpace));

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "client/find_coordinator.h"
 #include "client/internal/refusal.h"
 #include "rt/call_all.h"
 #include "wire/alter_share_group_offsets_request.h"
@@ -20,8 +21,6 @@
 #include "wire/describe_groups_response.h"
 #include "wire/describe_share_group_offsets_request.h"
 #include "wire/describe_share_group_offsets_response.h"
-#include "wire/find_coordinator_request.h"
-#include "wire/find_coordinator_response.h"
 #include "wire/list_groups_request.h"
 #include "wire/list_groups_response.h"
 #include "wire/offset_commit_request.h"
@@ -44,7 +43,6 @@ using wire::ErrorCode;
 
 // The newest versions that name topics and do not ask for their ids.
 constexpr std::int16_t kOffsetsByNameVersion = 9;
-constexpr std::int8_t kGroupKeyType = 0;
 constexpr std::int8_t kClassicMemberType = 0;
 
 std::string named(const base::GroupId& group) { return "group " + group.value(); }
@@ -223,11 +221,8 @@ rt::Task<ClientResult<base::BrokerId>> GroupAdmin::coordinator(base::GroupId gro
   const base::Instant deadline = cluster_->default_deadline();
   Backoff delays = cluster_->backoff();
   for (;;) {
-    wire::FindCoordinatorRequest request;
-    request.key_type = kGroupKeyType;
-    request.coordinator_keys.push_back(group.value());
-    const auto answer = CO_TRY(
-        co_await cluster_->call_any<wire::FindCoordinatorResponse>(std::move(request), deadline));
+    const auto answer = CO_TRY(co_await find_coordinator(cluster_, CoordinatorOf::kGroup,
+                                                         std::vector(1, group.value()), deadline));
     if (answer.coordinators.size() != 1) {
       co_return fail(ClientErrorKind::kMalformed, "FindCoordinator: not one coordinator in it");
     }
