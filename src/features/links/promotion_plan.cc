@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/planted.h"
 #include "links/epoch_plan.h"
 #include "links/former_table.h"
@@ -121,6 +122,11 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   }
   // No offset is above the boundary's, so this much fits. Rewinding::end_of() knows the rest.
   if (!can_store(cut)) cut.resize(boundary.size());
+  const bool saved = is_tail_saved(*situation.image, topic);
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    const bool truncates = offset_at(cut, i) < reports[i]->end;
+    ASSERT(!truncates || (saved && std::ranges::binary_search(with_tail, i)));
+  }
   TopicState next = topic.next_step(
       Rewinding{.boundary = boundary, .cut = std::move(cut), .rejoins = saving.rejoins});
   if (!with_tail.empty()) {
@@ -170,6 +176,11 @@ Change create_side_topic(const LocalTopic& topic, const Offsets& boundary) {
                              .tails = topic.stored().tails,
                              .tail_of = tail_mark(topic)});
   return change;
+}
+
+bool is_tail_saved(const metadata::Image& image, const LocalTopic& topic) {
+  const std::optional<LocalTopic> side = LocalTopic::find(image, side_topic_name(topic));
+  return side && side->stored().tail_of == tail_mark(topic) && !config::is_copying(side->state());
 }
 
 std::optional<std::vector<Change>> await_side_topic(const Situation& situation,

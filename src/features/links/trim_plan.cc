@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "links/description.h"
 #include "links/stored_cut.h"
 #include "links/succession.h"
@@ -106,6 +107,7 @@ std::vector<Change> plan_trim(const Situation& situation, const LocalTopic& topi
     const auto side = LocalTopic::find(*situation.image, side_topic_name(topic));
     if (!side) return {side_topic_for_tails(topic)};
     if (auto steps = await_side_topic(situation, topic, *side, with_tail)) return std::move(*steps);
+    ASSERT(is_tail_saved(*situation.image, topic));
     next.trim.stage = Trim::Stage::kRewinding;
     note_rewind(next, situation, topic);
     return {topic.change_to(next)};

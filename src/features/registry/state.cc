@@ -180,6 +180,15 @@ std::string_view State::setting(KeyKind kind, std::string_view subject) const {
   return found == settings_.end() ? std::string_view() : found->second;
 }
 
+std::int32_t State::next_id() const {
+  ASSERT(ids_.highest < INT32_MAX);
+  const std::int32_t id = ids_.highest + 1;
+  // Records may carry any id that was replayed, also that of a deleted schema.
+  ASSERT(id > saved_id_);
+  ASSERT(places_.empty() || id > places_.rbegin()->first);
+  return id;
+}
+
 bool State::ids_unsaved() const {
   return ids_.highest > saved_id_ && with_id(ids_.highest) == nullptr;
 }

@@ -83,6 +83,8 @@ class State {
   [[nodiscard]] std::string_view setting(KeyKind kind, std::string_view subject) const;
 
   [[nodiscard]] const IdsValue& ids() const { return ids_; }
+  // The id for a new schema. ids().highest must be below INT32_MAX.
+  [[nodiscard]] std::int32_t next_id() const;
   // After compaction a replay would come to a lower id, unless ids().record() is written.
   [[nodiscard]] bool ids_unsaved() const;
 

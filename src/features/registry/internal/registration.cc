@@ -487,7 +487,7 @@ Result<SchemaValue> value_for(Turn& turn, const Candidate& candidate, const Plac
   if (candidate.id == 0 && state.ids().highest == kNumberMax) {
     return refuse(Code::kOverLimit, "The registry has given out its highest id, 2147483647.");
   }
-  value.id = candidate.id > 0 ? candidate.id : state.ids().highest + 1;
+  value.id = candidate.id > 0 ? candidate.id : state.next_id();
   value.definition = candidate.completed;
   value.guid = guid_of(value.definition);
   // The digest leaves the type out, so an Avro schema and a JSON Schema can have the same.
