@@ -26,6 +26,7 @@
 #include "base/time.h"
 #include "client/client_error.h"
 #include "client/cluster.h"
+#include "client/read_epochs.h"
 #include "record/reader.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
@@ -139,7 +140,8 @@ class Consumer {
     std::string cluster_id;       // that has told the topic's id
     base::LeaderEpoch asked_epoch = base::kNoLeaderEpoch;    // of the leader in the last fetch
     base::LeaderEpoch fetched_epoch = base::kNoLeaderEpoch;  // in which fetch_from was last valid
-    bool has_fetched = false;                                // records
+    ReadEpochs read_epochs{};
+    bool has_fetched = false;  // records
     std::optional<Backoff> backoff;
     base::Instant not_before{};
     bool turned = false;  // to a mirror or a restored topic

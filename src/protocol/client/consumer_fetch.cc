@@ -50,6 +50,7 @@ void Consumer::start_fetches() {
           std::int64_t{partition.asked_epoch.value()} - partition.fetched_epoch.value();
       partition.turned = partition.fetched_epoch != base::kNoLeaderEpoch &&
                          (before != partition.cluster_id || rise >= kEpochsOfRestoreMin);
+      partition.read_epochs = {};
       if (!partition.turned) partition.fetched_epoch = base::kNoLeaderEpoch;
     }
     wanted[info->partitions[index].leader].push_back(id);
@@ -148,7 +149,9 @@ void Consumer::take(const wire::FetchResponse& answer, const Wanted& wanted) {
       if (said.error_code != wire::ErrorCode::kNone) {
         take_error(found->first, found->second, said.error_code);
       } else if (said.diverging_epoch.end_offset != base::kNoOffset) {
-        take_truncation(found->first, found->second, said.diverging_epoch.end_offset);
+        take_truncation(found->first, found->second,
+                        found->second.read_epochs.cut(said.diverging_epoch.epoch,
+                                                      said.diverging_epoch.end_offset));
       } else {
         take_partition(found->first, found->second, said);
       }
@@ -173,6 +176,10 @@ void Consumer::take_partition(const base::TopicPartition& id, Partition& partiti
     const auto batch = batches.next();
     if (!batch) break;  // Reported when it is taken.
     if (!*batch) break;
+    if (const base::LeaderEpoch epoch = (*batch)->header().partition_leader_epoch;
+        epoch <= partition.asked_epoch) {
+      partition.read_epochs.note(epoch, std::max(from, (*batch)->header().base_offset));
+    }
     partition.fetch_from = std::max(partition.fetch_from, (*batch)->header().next_offset());
     partition.has_fetched = true;
   }
@@ -231,6 +238,7 @@ void Consumer::take_error(const base::TopicPartition& id, Partition& partition,
                                std::to_string(partition.fetch_from.value()) + ": " +
                                internal::fetch_error_text(code)};
   if (code == wire::ErrorCode::kOffsetOutOfRange && options_.out_of_range != OutOfRange::kFail) {
+    partition.read_epochs = {};
     partition.fetching = true;
     scope_.spawn(reset(
         id, {.kind = options_.out_of_range == OutOfRange::kEarliest ? StartAt::Kind::kEarliest

@@ -1,0 +1,45 @@
+// Where each leader epoch began in what a consumer has read of a partition. After two unclean
+// elections the leader may have more of an old epoch than that log had, so the end that it tells of
+// lies behind the first record that differs (KIP-279). A value; one owner.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+#include "base/ids.h"
+
+namespace moldau::client {
+
+class ReadEpochs {
+ public:
+  // For each batch. No checksum covers its epoch, so a later batch overrules a higher one.
+  void note(base::LeaderEpoch epoch, base::Offset from) {
+    while (!starts_.empty() && (starts_.back().epoch > epoch || starts_.back().offset >= from))
+      starts_.pop_back();
+    if (!starts_.empty() && starts_.back().epoch == epoch) return;
+    if (starts_.size() == kEpochsMax) starts_.erase(starts_.begin());
+    starts_.push_back({.epoch = epoch, .offset = from});
+  }
+
+  // Up to where the leader has the same records, if the last epoch that it shares ends there.
+  // Forgets the later epochs.
+  [[nodiscard]] base::Offset cut(base::LeaderEpoch epoch, base::Offset end) {
+    while (epoch != base::kNoLeaderEpoch && !starts_.empty() && starts_.back().epoch > epoch) {
+      end = std::min(end, starts_.back().offset);
+      starts_.pop_back();
+    }
+    return end;
+  }
+
+ private:
+  static constexpr std::size_t kEpochsMax = 32;
+
+  struct Start {
+    base::LeaderEpoch epoch;
+    base::Offset offset;
+  };
+  std::vector<Start> starts_;
+};
+
+}  // namespace moldau::client
