@@ -94,8 +94,8 @@ bool demands_schemas(const config::TopicConfig& topic) {
 
 class SchemaRules final : public RecordRules {
  public:
-  SchemaRules(const Partition& partition, PacedLookup& leader)
-      : partition_(&partition), leader_(&leader) {}
+  SchemaRules(const Partition& partition, PacedLookup& leader, bool has_acls)
+      : partition_(&partition), leader_(&leader), has_acls_(has_acls) {}
 
   [[nodiscard]] std::unique_ptr<BatchCheck> new_check() override {
     const config::TopicConfig& topic = partition_->config();
@@ -103,7 +103,8 @@ class SchemaRules final : public RecordRules {
     return std::make_unique<SchemaBatchCheck>(SchemaDemands{.topic = partition_->topic().view(),
                                                             .key = topic.key_schema,
                                                             .value = topic.value_schema,
-                                                            .naming = topic.subject_naming},
+                                                            .naming = topic.subject_naming,
+                                                            .discreet = has_acls_},
                                               *leader_);
   }
   [[nodiscard]] bool reads_all_bytes() const override {
@@ -115,25 +116,29 @@ class SchemaRules final : public RecordRules {
  private:
   const Partition* partition_;
   PacedLookup* leader_;
+  bool has_acls_;
 };
 
 class ProduceChecks final : public PartitionFeature {
  public:
-  ProduceChecks(SchemaLookup& lookup, rt::Loop& loop) : leader_(lookup, loop) {}
+  ProduceChecks(SchemaLookup& lookup, rt::Loop& loop, bool has_acls)
+      : leader_(lookup, loop), has_acls_(has_acls) {}
 
   void configure(Partition& partition) override {
     if (!demands_schemas(partition.config()) || partition.has_record_rules()) return;
-    partition.set_record_rules(std::make_unique<SchemaRules>(partition, leader_));
+    partition.set_record_rules(std::make_unique<SchemaRules>(partition, leader_, has_acls_));
   }
 
  private:
   PacedLookup leader_;
+  bool has_acls_;
 };
 
 }  // namespace
 
-std::unique_ptr<PartitionFeature> make_produce_checks(SchemaLookup& lookup, rt::Loop& loop) {
-  return std::make_unique<ProduceChecks>(lookup, loop);
+std::unique_ptr<PartitionFeature> make_produce_checks(SchemaLookup& lookup, rt::Loop& loop,
+                                                      bool has_acls) {
+  return std::make_unique<ProduceChecks>(lookup, loop, has_acls);
 }
 
 }  // namespace moldau::broker

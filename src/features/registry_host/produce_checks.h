@@ -17,6 +17,6 @@ inline constexpr std::chrono::milliseconds kPauseAfterFruitlessLookup{2};
 
 // `lookup` is used only while requests run.
 [[nodiscard]] std::unique_ptr<PartitionFeature> make_produce_checks(SchemaLookup& lookup,
-                                                                    rt::Loop& loop);
+                                                                    rt::Loop& loop, bool has_acls);
 
 }  // namespace moldau::broker

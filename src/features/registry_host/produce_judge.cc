@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/utf8.h"
+#include "registry/call.h"
 
 namespace moldau::broker {
 namespace {
@@ -20,6 +21,7 @@ constexpr std::size_t kObjectionBytesMax = 1000;
 SchemaJudge::SchemaJudge(const SchemaDemands& demands, SchemaLookup& lookup, base::Instant now)
     : topic_(demands.topic),
       naming_(demands.naming),
+      discreet_(demands.discreet),
       lookup_(&lookup),
       now_(now),
       key_{.demand = demands.key, .word = "key", .header = serde::kKeySchemaHeader},
@@ -105,7 +107,7 @@ bool SchemaJudge::judge_named(Side& side, Named& named, const serde::Framed& fra
   const bool full = side.demand == config::SchemaDemand::kFull;
   if ((by_type || full) && !known.schema) {
     return refuse(fmt::format("The {} names the schema with {}, which is not valid: {}", side.word,
-                              serde::describe(named.name), known.schema.error().text()));
+                              serde::describe(named.name), detail_of(named, known.schema.error())));
   }
   const base::Bytes payload = by_type || full ? serde::payload_of(framed, scratch_) : base::Bytes();
   std::string_view type;
@@ -130,7 +132,8 @@ bool SchemaJudge::judge_named(Side& side, Named& named, const serde::Framed& fra
       return refuse(
           fmt::format("The {} names the schema with {}, which is no version of the "
                       "subject {}. Register it under that subject.",
-                      side.word, serde::describe(named.name), subject));
+                      side.word, serde::describe(named.name),
+                      by_type && !may_quote(named) ? subject_of(side, "TYPE") : subject));
     }
     side.granted = &known;
     side.granted_type = type;
@@ -153,7 +156,7 @@ bool SchemaJudge::judge_bytes(const Side& side, const Named& named, base::Bytes 
 
 bool SchemaJudge::misfit(const Side& side, const Named& named, const serde::Error& error) {
   return refuse(fmt::format("The {} does not fit the schema with {}: {}", side.word,
-                            serde::describe(named.name), error.text()));
+                            serde::describe(named.name), detail_of(named, error)));
 }
 
 SchemaJudge::Named* SchemaJudge::find_named(const serde::SchemaName& name) {
@@ -167,6 +170,16 @@ SchemaJudge::Named* SchemaJudge::find_named(const serde::SchemaName& name) {
 std::string SchemaJudge::subject_of(const Side& side, std::string_view type) const {
   if (naming_ == config::SubjectNaming::kRecord) return std::string(type);
   return std::string(topic_).append("-").append(type.empty() ? side.word : type);
+}
+
+bool SchemaJudge::may_quote(const Named& named) const {
+  return !discreet_ || std::ranges::count(named.known->subjects, topic_, registry::topic_of) > 0;
+}
+
+std::string SchemaJudge::detail_of(const Named& named, const serde::Error& error) const {
+  return may_quote(named)
+             ? error.text()
+             : "the reason is left out, because that schema has other ACLs than the topic.";
 }
 
 void SchemaJudge::doubt(Named& named) {

@@ -29,6 +29,9 @@ struct SchemaDemands {
   config::SchemaDemand key = config::SchemaDemand::kNone;
   config::SchemaDemand value = config::SchemaDemand::kNone;
   config::SubjectNaming naming = config::SubjectNaming::kTopic;
+  // With ACLs: an objection quotes only schemas of the topic's own subjects, which a producer may
+  // read.
+  bool discreet = false;
 };
 
 class SchemaJudge {
@@ -83,11 +86,14 @@ class SchemaJudge {
   // Null when the batch names too many schemas.
   [[nodiscard]] Named* find_named(const serde::SchemaName& name);
   [[nodiscard]] std::string subject_of(const Side& side, std::string_view type) const;
+  [[nodiscard]] bool may_quote(const Named& named) const;
+  [[nodiscard]] std::string detail_of(const Named& named, const serde::Error& error) const;
   void doubt(Named& named);
   [[nodiscard]] bool refuse(std::string why);
 
   std::string_view topic_;
   config::SubjectNaming naming_;
+  bool discreet_;
   SchemaLookup* lookup_;
   base::Instant now_;
   bool on_loop_ = false;

@@ -115,7 +115,8 @@ class SchemaRegistry final : public Feature {
                    this))));
   }
   std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
-    replicas.add_feature(make_produce_checks(known_, replicas.loop()));
+    replicas.add_feature(
+        make_produce_checks(known_, replicas.loop(), broker_->config().access.acls));
     return make_registry_leaders(replicas, status_);
   }
   rt::Task<std::expected<void, std::string>> start() override {

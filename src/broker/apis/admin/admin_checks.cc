@@ -38,6 +38,17 @@ void deny(wire::DeleteTopicsResponse& refused, std::optional<base::TopicName> na
   entry.error_code = error;
 }
 
+// The text is Kafka's.
+void hide_colliding_topic(const ApiContext& shard, const RequestContext& context,
+                          std::string& text) {
+  constexpr std::string_view kCollides = "' collides with existing topic: ";
+  const std::size_t at = text.find(kCollides);
+  if (at == std::string::npos) return;
+  const std::string other = text.substr(at + kCollides.size());
+  if (shard.authorizer().allows(context, Operation::kDescribe, Type::kTopic, other)) return;
+  text.replace(at, std::string::npos, "' collides with an existing topic. Choose another name.");
+}
+
 }  // namespace
 
 wire::CreateTopicsResponse take_refused(const AdminCaller& caller,
@@ -61,6 +72,7 @@ wire::CreateTopicsResponse take_refused(const AdminCaller& caller,
 void add_refused(const ApiContext& shard, const RequestContext& context,
                  wire::CreateTopicsResponse& response, wire::CreateTopicsResponse refused) {
   for (auto& topic : response.topics) {
+    if (topic.error_message) hide_colliding_topic(shard, context, *topic.error_message);
     if (topic.error_code != ErrorCode::kNone) continue;
     const std::string_view name = topic.name.view();
     if (shard.authorizer().allows(context, Operation::kDescribeConfigs, Type::kTopic, name))

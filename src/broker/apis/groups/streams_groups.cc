@@ -130,6 +130,31 @@ rt::Task<std::string> create_internal_topics(ApiContext* shard, RequestContext c
   co_return failed.empty() ? std::string() : "; Creation failed: " + errors + ".";
 }
 
+// A member with an older topology has shown no right on the topics of the group's. Yields whether
+// it is such a member.
+bool hide_newer_topology(const ApiContext& shard, const RequestContext& context,
+                         TaskBeatResponse& response) {
+  using enum coord::StreamsStatusCode;
+  const auto code_of = [](const auto& status) {
+    return coord::StreamsStatusCode{status.status_code};
+  };
+  if (!shard.broker().config().access.acls || !response.status ||
+      std::ranges::count(*response.status, kStaleTopology, code_of) == 0)
+    return false;
+  for (TaskBeatResponse::Status& status : *response.status) {
+    if (code_of(status) < kMissingSourceTopics || code_of(status) > kMissingInternalTopics)
+      continue;
+    status.status_detail = "Only members with the group's topology are told which topics.";
+  }
+  if (!response.partitions_by_user_endpoint) return true;
+  const auto hidden = [&](const auto& one) { return !may_see(shard, context, one.topic); };
+  for (auto& endpoint : *response.partitions_by_user_endpoint) {
+    std::erase_if(endpoint.active_partitions, hidden);
+    std::erase_if(endpoint.standby_partitions, hidden);
+  }
+  return true;
+}
+
 }  // namespace
 
 std::string_view why_no_streams_groups(const ApiContext& shard) {
@@ -174,10 +199,11 @@ rt::Task<TaskBeatResponse> handle_streams_group_heartbeat(ApiContext* shard, Req
       shard->loop(), place->shard->loop(),
       streams_beat_here(place->shard, place->id, caller_of(context), std::move(request)));
   TaskBeatResponse response = std::move(outcome.response);
+  const bool stale = hide_newer_topology(*shard, context, response);
   if (response.error_code != wire::ErrorCode::kNone || outcome.missing.empty()) co_return response;
   const std::string trouble =
       co_await create_internal_topics(shard, context, std::move(outcome.missing));
-  if (!response.status) co_return response;
+  if (stale || !response.status) co_return response;
   for (TaskBeatResponse::Status& status : *response.status) {
     if (coord::StreamsStatusCode{status.status_code} ==
         coord::StreamsStatusCode::kMissingInternalTopics) {

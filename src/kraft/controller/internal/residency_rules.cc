@@ -105,9 +105,9 @@ ApiError check_wider_residency(const View& view, const metadata::Topic& topic,
   if (residency_of(view, topic).covers(rule)) return {};
   const metadata::Topic* origin = metadata::origin_of(view.image(), settings);
   if (origin != nullptr && !residency_of(view, *origin).covers(rule)) {
-    return against_residency("The topic holds records that have the rule " +
-                             residency_of(view, *origin).rule_of(origin->name.view()) +
-                             ". Change that rule first.");
+    // The caller may see that name among this topic's settings, but perhaps not its rule.
+    return against_residency("The topic holds records of topic " + origin->name.value() +
+                             ", whose moldau.residency is stricter. Change that rule first.");
   }
   for (auto at = settings.lower_bound(config::kSourceRulePrefix);
        at != settings.end() && at->first.starts_with(config::kSourceRulePrefix); ++at) {
