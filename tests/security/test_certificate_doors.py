@@ -181,7 +181,7 @@ def test_a_stored_trust_store_counts_from_the_start(folder):
         cluster, node, narrow = doors.cluster, doors.node, joined(folder, "narrow.pem", "ca.pem")
         guest = client_context(cluster.authority, guests.issue("guest", "/CN=guest"))
         own = client_context(cluster.authority, cluster.own)
-        names = ("HTTP", "SYSLOG", "PLAINTEXT")
+        names = ("HTTP", "SYSLOG", "PLAINTEXT", "CONTROLLER")
         cluster.run("config", "set", "broker", 1, *(
             f"listener.name.{door.lower()}.ssl.truststore.location={narrow}" for door in names))
         node.stop()
@@ -193,6 +193,7 @@ def test_a_stored_trust_store_counts_from_the_start(folder):
                                          server_hostname="127.0.0.1", do_handshake_on_connect=False)
                  for door in names}
         early["HTTP"].do_handshake()
+        early["CONTROLLER"].do_handshake()
         for door in "SYSLOG", "PLAINTEXT":
             early[door].settimeout(0)
         go_on_with_handshakes(early.values())
@@ -214,8 +215,9 @@ def test_a_stored_trust_store_counts_from_the_start(folder):
             doors.wait_for_entry(door, "failed-login", "CN=guests is not trusted")
 
         node.stop()
-        narrow.unlink()
-        node.launch()
-        expect(node.process.wait(WAIT_SECONDS_MAX) != 0, "it starts without its trust store")
-        node.process = None
+        for spoil in (lambda: narrow.write_text("no certificate"), narrow.unlink):
+            spoil()
+            node.launch()
+            expect(node.process.wait(WAIT_SECONDS_MAX) != 0, "it starts without its trust store")
+            node.process = None
         expect("moldau config unset broker 1 listener.name" in node.log.read_text(), node.tail())

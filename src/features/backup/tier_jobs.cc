@@ -8,6 +8,7 @@
 
 #include "apis/may.h"
 #include "apis/response_sizes.h"
+#include "apis/security/commit_rights.h"
 #include "apis/security/residency_gate.h"
 #include "backup/job.h"
 #include "backup/older_rules.h"
@@ -222,6 +223,19 @@ rt::Task<wire::ManageTierResponse> TierJobs::manage(RequestContext context,
   const Key key(request.job, context.principal.to_string());
   const bool cancel = request.cancel;
   const bool restores = request.command == std::to_underlying(TierCommand::kRestore);
+  // These change the cluster in this broker's name.
+  if (!jobs_.contains(key) && (restores || request.take_over)) {
+    const wire::ErrorCode error = co_await broker::confirm_administrator(&node_->shard(0), context);
+    if (error == wire::ErrorCode::kClusterAuthorizationFailed) {
+      co_return wire::ManageTierResponse{
+          .error_code = error, .error_message = "this needs the permission Alter on the cluster"};
+    }
+    if (error != wire::ErrorCode::kNone) {
+      co_return wire::ManageTierResponse{
+          .error_code = error,
+          .error_message = "no controller has confirmed the caller's rights; run moldau check"};
+    }
+  }
   if (!jobs_.contains(key)) {
     const bool elsewhere =
         request.broker_id != base::kNoBroker && request.broker_id != node_->node_id();

@@ -10,6 +10,7 @@
 #include "base/endian.h"
 #include "rt/sleep.h"
 #include "server/client_software.h"
+#include "server/listener_tls.h"
 #include "server/login_session.h"
 #include "server/processor.h"
 #include "server/proxy_header.h"
@@ -314,17 +315,28 @@ rt::Task<bool> ClientConnection::pause_ends() {
 
 // Nodes keep their connections as in Kafka. Otherwise one wrong `user delete` would take the
 // cluster apart, and nobody could create the user again.
+bool ClientConnection::is_between_nodes() const {
+  if (stream_ != nullptr) return false;
+  if (listener_->kind == ListenerKind::kController) return of_node_;
+  return of_cluster_ || processor_->logins().is_nodes_login(listener_->name, account().name);
+}
+
+bool ClientConnection::has_stale_login() {
+  return account_.standing() == Standing::kStale ||
+         (early_ && listener_->tls->start == ListenerTls::Start::kReplaced);
+}
+
 bool ClientConnection::has_lost_account() {
-  if (account_.standing() != Standing::kDeleted) return false;
-  if (stream_ != nullptr) return true;
-  if (listener_->kind == ListenerKind::kController) return !of_node_;
-  return !of_cluster_ && !processor_->logins().is_nodes_login(listener_->name, account().name);
+  const Standing standing = account_.standing();
+  if (standing == Standing::kValid && !early_) return false;
+  return has_stale_login() || (standing == Standing::kDeleted && !is_between_nodes());
 }
 
 void ClientConnection::close_for_lost_account() {
-  const std::string why = account().kind == Account::Kind::kDelegationToken
-                              ? "its delegation token is gone"
-                              : "its user " + account().name + " was deleted";
+  std::string why = account().kind == Account::Kind::kDelegationToken
+                        ? "its delegation token is gone"
+                        : "its user " + account().name + " was deleted";
+  if (has_stale_login()) why = "it was let in by metadata that has turned out to be outdated";
   processor_->peer_log().write(base::LogLevel::kInfo,
                                "closing the connection from {} on listener {}: {}",
                                {peer().to_string(), listener_->name, why});
@@ -334,6 +346,7 @@ void ClientConnection::close_for_lost_account() {
 bool ClientConnection::may_keep_link(bool of_node) {
   const Standing standing = account_.standing();
   if (standing == Standing::kValid) return true;
+  if (standing == Standing::kStale) return false;
   return (of_node || standing == Standing::kChanged) && login_->is_current();
 }
 
@@ -464,6 +477,10 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   request.share = &slot.share;
   request.overdrawn = &slot.overdrawn;
   request.recipient = &recipient_;
+  const bool may_commit = api->key != wire::ApiKey::kProduce && !fetches_records(api->key);
+  if (may_commit && account_.shared() != nullptr && !is_between_nodes()) {
+    request.context.principal.account = account_.shared();
+  }
   if (stream_ != nullptr) speak_for_client(request.context, !api->pipelined);
   ++running_;
   processor_->request_began(may_wait_for_others(api->key));
@@ -527,8 +544,8 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   } else {
     slot.answer = co_await std::move(handler);
   }
-  // The user may have been deleted meanwhile. A fetch would bring it later records, and the
-  // deletion has not revoked a token that came after it.
+  // The user may have been deleted meanwhile. A fetch would bring it later records, and an older
+  // controller makes a token that comes after the deletion.
   const bool fetches = fetches_records(api.key);
   if ((fetches || api.key == wire::ApiKey::kCreateDelegationToken) && has_lost_account()) {
     close_for_lost_account();

@@ -67,6 +67,8 @@ class ClientConnection {
   void hand_back();
   // The host name from a PROXY header, which counts when TLS tells none. Before run().
   void set_authority(std::string name) { authority_ = std::move(name); }
+  // Its TLS handshake began before the node knew what the cluster stores. Before run().
+  void mark_early() { early_ = true; }
   // The client has logged in to another part of this node. Before run().
   void vouch_for(Principal principal) { vouched_ = std::move(principal); }
   // The peer may be another node; with `only`, it is closed unless it says so. Before run().
@@ -119,7 +121,10 @@ class ClientConnection {
   [[nodiscard]] bool asks_for_link(const base::SharedBytes& frame) const;
   // Completes the request's context; nothing when the connection has to be closed.
   [[nodiscard]] std::optional<ServedApi> read_header(Request& request);
-  // Its user is deleted or its token revoked, and it is no connection between nodes.
+  [[nodiscard]] bool is_between_nodes() const;
+  // Only outdated metadata has let it in.
+  [[nodiscard]] bool has_stale_login();
+  // That, or its user is deleted or its token revoked and it is no connection between nodes.
   [[nodiscard]] bool has_lost_account();
   void close_for_lost_account();
   rt::Task<> close_without_login();
@@ -159,6 +164,7 @@ class ClientConnection {
   tunnel::Stream* stream_;
   std::uint64_t stream_requests_ = 0;
   bool is_link_ = false;
+  bool early_ = false;
   AccountWatch account_;
   std::unique_ptr<LoginSession> login_;  // on a listener with SASL
   FrameReader frames_;

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "rt/sleep.h"
+#include "server/listener_tls.h"
 #include "server/processor.h"
 
 namespace moldau::broker {
@@ -128,12 +129,15 @@ rt::Task<> Server::run_client(rt::ConnectionPtr connection, std::string authorit
 rt::Task<> Server::run_connection(rt::ConnectionPtr connection, std::string authority) {
   const std::optional<Seat> seat = processor_->take_seat(&listener_, connection->peer());
   if (!seat) co_return connection->close();
+  const bool early =
+      listener_.tls != nullptr && listener_.tls->start == ListenerTls::Start::kProvisional;
   if (listener_.tls != nullptr) {
     connection = co_await tls_gate_.pass(std::move(connection));
     if (connection == nullptr) co_return;
   }
   connections_.emplace_front(*processor_, listener_, std::move(connection));
   const auto here = connections_.begin();
+  if (early) here->mark_early();
   here->set_authority(std::move(authority));
   if (processor_->has_nodes(listener_)) here->expect_nodes(seat->only_for_nodes);
   if (scope_.stop_requested()) here->close();

@@ -17,6 +17,11 @@ rt::Task<rt::ConnectionPtr> TlsGate::pass(rt::ConnectionPtr connection) {
   RequestContext context;
   context.listener = listener_;
   context.peer = connection->peer();
+  if (tls->shut) {
+    refuse(context, "its stored trust store or ssl.client.auth cannot be used; set or unset that",
+           false);
+    co_return nullptr;
+  }
   const auto place = under_way_.emplace(under_way_.end());
   place->began = processor_->loop().now();
   auto secured = co_await processor_->loop().net().start_tls(
