@@ -92,6 +92,9 @@ rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiC
   if (!only_looks) {
     wire::ManageLinkResponse refused;
     refused.error_code = co_await confirm_administrator(shard, context);
+    if (refused.error_code == wire::ErrorCode::kRequestTimedOut) {
+      refused.error_message = "No controller has confirmed the caller's rights. Run moldau check.";
+    }
     if (refused.error_code != wire::ErrorCode::kNone) co_return refused;
   }
   // ACLs and users need the right that every command needs.
