@@ -88,7 +88,7 @@ def count_there_and_back(folder, *protocol):
             both.writer.wait("the counts", lambda step=step: len(counts()) >= 10 * step)
         expect(counts() == sorted([1, 2, 3] * 10), counts())
         # Only a member of a streams group that was fenced while it left may lose its thread:
-        # see the limits in docs/operating/running-clients.md.
+        # see the limits in docs/reference/promotions.md.
         *ended, _ = streams.log.read_text(errors="replace").split("replacing the thread")
         expect(all("from PREPARE_LEAVING to UNSUBSCRIBED" in life for life in ended),
                f"a thread has ended for another reason: see {streams.log}")

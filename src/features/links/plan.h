@@ -1,6 +1,6 @@
 // What is to be done next with a linked topic. Each function compares what is with what should be,
 // and yields at most one change for each topic. So every step can be repeated after a crash, by any
-// broker. docs/operating/links.md has the states. Pure; any loop.
+// broker. docs/reference/links.md has the states. Pure; any loop.
 #pragma once
 
 #include <cstdint>
