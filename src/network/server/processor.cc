@@ -31,8 +31,11 @@ std::size_t served_bytes_of(const config::BrokerConfig& config) {
   constexpr std::int64_t kServedBytesMax = std::int64_t{2} << 30;
   const auto memory = config::memory_limit(config.layers);
   const std::int64_t share = memory ? std::min(*memory / 8, kServedBytesMax) : kServedBytesMax;
+  const std::int64_t metadata =
+      config.layers.is_set("moldau.metadata.bytes") ? config.controller.metadata_bytes_max : 0;
   return static_cast<std::size_t>(std::max<std::int64_t>(
-      {share, config.network.request_bytes_max, config.network.queued_request_bytes_max}));
+      {share, std::min(metadata, kServedBytesMax), config.network.request_bytes_max,
+       config.network.queued_request_bytes_max}));
 }
 
 NetworkLimits limits_of(const config::BrokerConfig& config, std::size_t loops) {
