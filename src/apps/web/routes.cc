@@ -5,6 +5,7 @@
 #include <deque>
 #include <memory>
 
+#include "base/json_values.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
 #include "survey/settings_rules.h"
@@ -23,6 +24,9 @@ using console::Response;
 constexpr std::size_t kLooksMax = 16;
 constexpr std::size_t kScansMax = 4;
 constexpr std::size_t kChangeBodyBytesMax = std::size_t{1} << 20;
+constexpr std::size_t kChangeValuesMax = 10'000;
+// A value of a change: parsed, and as an entry of a request and of its response.
+constexpr std::size_t kChangeValueBytes = 256;
 // A broker that hangs holds a view up for so long.
 constexpr auto kViewTimeout = std::chrono::seconds(5);
 constexpr auto kChangeTimeout = std::chrono::seconds(30);
@@ -168,6 +172,12 @@ rt::Task<Refusable<json::object>> read_change(Exchange* exchange) {
     co_return refusal(415, "Send the body as application/json.");
   }
   const std::string text = CO_TRY(co_await exchange->read_body(kChangeBodyBytesMax));
+  const std::size_t values = base::count_json_values(text);
+  if (values > kChangeValuesMax) {
+    co_return refusal(413, "The body has more than " + std::to_string(kChangeValuesMax) +
+                               " values of JSON. Nothing was changed: send it in parts.");
+  }
+  CO_TRY(exchange->take_memory(text.size() + (values * kChangeValueBytes)));
   json::error_code error;
   json::value body = json::parse(text, error);
   if (error) co_return refusal(400, "The body is not JSON: " + error.message() + ".");

@@ -7,9 +7,6 @@
 
 namespace moldau::base {
 
-// In a document of Boost.JSON, with its key and its place on the parser's stack.
-inline constexpr std::size_t kParsedJsonValueBytes = 96;
-
 // An empty array or object counts twice.
 [[nodiscard]] constexpr std::size_t count_json_values(std::string_view text) {
   std::size_t count = 1;
