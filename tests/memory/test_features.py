@@ -7,6 +7,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "links"))
 
 import loads
+import test_stored
 from container import LIMIT, Connection, Watch, array, contained, frame, string
 from harness import expect, guards, thorough
 from test_batches import plain_batch
@@ -48,24 +49,31 @@ def test_key_tables_and_filters_at_their_limits(folder):
 
 
 @contextlib.contextmanager
-def linked(folder):
+def linked(folder, settings=None):
     """A source without a limit, and a receiver in a container."""
+    settings = {**QUICK_DISK, **LIMIT, "moldau.cores": 2, **(settings or {})}
     with (Region(folder, "us", settings=QUICK_DISK) as source,
-          Region(folder, "eu", settings={**QUICK_DISK, **LIMIT, "moldau.cores": 2}) as receiver,
+          Region(folder, "eu", settings=settings) as receiver,
           Watch("the receiver", receiver[1])):
         yield source, receiver
 
 
 @thorough
-def test_as_many_links_as_may_be_copy_at_once(folder):
+def test_as_many_links_as_may_be_copy_at_once_while_stored_state_is_full(folder):
     topics = [f"t{number}" for number in range(100)]
     batch = plain_batch([(b"k", bytes(900_000))])
-    with linked(folder) as (source, receiver):
+    with linked(folder, SETTINGS) as (source, receiver):
         for topic in topics:
             source.create_topic(topic, 4)
             receiver.run("link", "create", topic, "--source", source.bootstrap, "--topics", topic)
         for topic in topics:
             receiver.wait_for_no_lag(topic, topic)
+        connection = test_stored.connect(receiver)
+        test_stored.create_topics(connection, ["written"], 200)
+        test_stored.fill_offsets(receiver, connection)
+        test_stored.fill_transactions(connection)
+        test_stored.fill_producers(receiver, connection)
+        test_stored.fill_acls(receiver, connection)
         receiver[1].stop()
         for topic in topics * 2:
             write_to(source, topic, range(4), batch)
