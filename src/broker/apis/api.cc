@@ -78,8 +78,10 @@ std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
       return refuse_unfit(shard, context, "other large requests hold it; send it again");
     }
   }
+  // A routed listener also cuts it into parts, and merges their responses.
+  const std::size_t of_parts = context.listener->routed ? bytes / 2 : 0;
   // Long names count like the frame, which also holds without a container and while it is parked.
-  request.share->add(in.decoded_bytes() + long_names, bytes);
+  request.share->add(in.decoded_bytes() + long_names, bytes + of_parts);
   if (may_wait_for_others(context.api_key)) request.share->park();
   return std::nullopt;
 }

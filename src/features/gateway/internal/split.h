@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <span>
 #include <utility>
@@ -129,12 +130,14 @@ inline constexpr Merge kMergeLists = &merge_by<Response, &add_items<Response, kI
 // Each topic appears once: some clients take a second entry for an error of the broker.
 template <class Topic, class Name>
 void move_topics(std::vector<Topic>& into, std::vector<Topic>& from, Name Topic::* name) {
+  std::map<Name, std::size_t> places;
+  for (std::size_t i = 0; i < into.size(); ++i) places.try_emplace(into[i].*name, i);
   for (Topic& topic : from) {
-    const auto known = std::ranges::find(into, topic.*name, name);
-    if (known == into.end()) {
+    const auto [place, is_new] = places.try_emplace(topic.*name, into.size());
+    if (is_new) {
       into.push_back(std::move(topic));
     } else {
-      move_items(known->partitions, topic.partitions);
+      move_items(into[place->second].partitions, topic.partitions);
     }
   }
 }

@@ -1,4 +1,6 @@
 // Requests about partitions: each goes to its leader.
+#include <map>
+#include <utility>
 #include <vector>
 
 #include "gateway/internal/split.h"
@@ -64,13 +66,19 @@ void sift_markers(Markers& request, Sieve& sieve) {
 
 void add_markers(MarkerResults& whole, MarkerResults& part, base::BrokerId /*node*/) {
   using Result = MarkerResults::WritableTxnMarkerResult;
-  for (Result& marker : part.markers) {
-    const auto known = std::ranges::find(whole.markers, marker.producer_id, &Result::producer_id);
-    if (known == whole.markers.end()) {
+  move_items(whole.markers, part.markers);
+  std::map<base::ProducerId, std::size_t> places;
+  for (Result& marker : std::exchange(whole.markers, {})) {
+    const auto [place, is_new] = places.try_emplace(marker.producer_id, whole.markers.size());
+    if (is_new) {
       whole.markers.push_back(std::move(marker));
     } else {
-      move_topics(known->topics, marker.topics, &MarkerResults::WritableTxnMarkerTopicResult::name);
+      move_items(whole.markers[place->second].topics, marker.topics);
     }
+  }
+  for (Result& marker : whole.markers) {
+    auto topics = std::exchange(marker.topics, {});
+    move_topics(marker.topics, topics, &MarkerResults::WritableTxnMarkerTopicResult::name);
   }
 }
 
