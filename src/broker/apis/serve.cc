@@ -8,7 +8,7 @@ struct HandlerAwaiter {
   HandlerCall* call;
 
   [[nodiscard]] bool await_ready() const { return false; }
-  [[nodiscard]] std::coroutine_handle<> await_suspend(std::coroutine_handle<> caller) const {
+  [[nodiscard]] std::coroutine_handle<> await_suspend(rt::Awaiting caller) const {
     return call->start(caller);
   }
   void await_resume() const { call->finish(); }

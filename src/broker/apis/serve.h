@@ -22,7 +22,7 @@ class HandlerCall {
   [[nodiscard]] virtual std::optional<Answer> prepare(void* owner, ApiContext& shard,
                                                       const Request& request) = 0;
   // The handler's coroutine, which resumes `caller` when it returns.
-  [[nodiscard]] virtual std::coroutine_handle<> start(std::coroutine_handle<> caller) = 0;
+  [[nodiscard]] virtual std::coroutine_handle<> start(rt::Awaiting caller) = 0;
   // Keeps the response, and frees the handler's frame with the request.
   virtual void finish() = 0;
   [[nodiscard]] virtual bool obeys_quotas() const { return true; }
@@ -68,7 +68,7 @@ class TypedCall : public HandlerCall {
     }
     return std::nullopt;
   }
-  std::coroutine_handle<> start(std::coroutine_handle<> caller) final {
+  std::coroutine_handle<> start(rt::Awaiting caller) final {
     return awaiter().await_suspend(caller);
   }
   void finish() final {

@@ -41,6 +41,7 @@ struct RemoteRun {
 
     Loop* from = nullptr;
     Job* back = nullptr;
+ Bill* bill = nullptr;
   };
 
   std::coroutine_handle<promise_type> handle;
@@ -83,9 +84,10 @@ class [[nodiscard]] Call {
   }
 
   [[nodiscard]] bool await_ready() const { return false; }
-  void await_suspend(std::coroutine_handle<> waiter) {
+  void await_suspend(Awaiting waiter) {
     ASSERT(from_->is_current());
-    back_.waiter = waiter;
+    back_.waiter = waiter.handle;
+ run_.promise().bill = waiter.bill;
     run_.promise().from = from_;
     run_.promise().back = &back_;
     start_.waiter = run_;

@@ -30,10 +30,13 @@ class CallAll {
   void add(Loop& to, Task<T> task) { calls_.emplace_back(*this, to, std::move(task)); }
 
   [[nodiscard]] bool await_ready() const { return calls_.empty(); }
-  void await_suspend(std::coroutine_handle<> waiter) {
-    waiter_ = waiter;
+  void await_suspend(Awaiting waiter) {
+    waiter_ = waiter.handle;
     running_ = calls_.size();
-    for (One& call : calls_) call.to->post(call.start);
+    for (One& call : calls_) {
+call.run.promise().bill = waiter.bill;
+call.to->post(call.start);
+}
   }
   std::vector<T> await_resume() {
     std::vector<T> results;

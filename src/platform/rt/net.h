@@ -151,6 +151,12 @@ inline bool NetAwait::await_suspend(std::coroutine_handle<> waiter) {
   return !connection_->submit(operation_);
 }
 
+// Of the process. Connections are accepted while fewer than `max` are open; 0: there is no limit.
+struct Descriptors {
+  std::size_t open = 0;  // at least
+  std::size_t max = 0;
+};
+
 class Listener {
  public:
   virtual ~Listener() = default;
@@ -158,6 +164,8 @@ class Listener {
   // retry.
   [[nodiscard]] virtual Task<IoResult<ConnectionPtr>> accept(StopToken token) = 0;
   virtual void close() = 0;
+  // When the connection came that accept() gave last.
+ [[nodiscard]] virtual Descriptors descriptors() const { return {}; }
   // With the port that was chosen when 0 was asked for.
   [[nodiscard]] virtual const Endpoint& local() const = 0;
 };

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "rt/bill.h"
 
 namespace moldau::rt {
 
@@ -32,6 +33,7 @@ struct TaskFinal {
 
 struct TaskPromiseBase {
   std::coroutine_handle<> continuation = std::noop_coroutine();
+  Bill* bill = nullptr;
 
   std::suspend_always initial_suspend() noexcept { return {}; }
   TaskFinal final_suspend() noexcept { return {}; }
@@ -85,8 +87,9 @@ class [[nodiscard, clang::coro_return_type, clang::coro_lifetimebound]] Task {
    public:
     explicit Awaiter(Handle handle) : handle_(handle) {}
     [[nodiscard]] bool await_ready() const noexcept { return false; }
-    std::coroutine_handle<> await_suspend(std::coroutine_handle<> awaiting) noexcept {
-      handle_.promise().continuation = awaiting;
+    std::coroutine_handle<> await_suspend(Awaiting awaiting) noexcept {
+      handle_.promise().continuation = awaiting.handle;
+ if (handle_.promise().bill == nullptr) handle_.promise().bill = awaiting.bill;
       return handle_;
     }
     T await_resume() { return handle_.promise().take(); }
@@ -94,6 +97,12 @@ class [[nodiscard, clang::coro_return_type, clang::coro_lifetimebound]] Task {
    private:
     Handle handle_;
   };
+
+  // In place of its awaiter's bill. The bill outlives the task.
+  [[clang::coro_wrapper, clang::coro_disable_lifetimebound]] Task billed_to(Bill* bill) && {
+    handle_.promise().bill = bill;
+    return std::move(*this);
+  }
 
   // Awaiting consumes the task: write co_await std::move(task) or co_await make_task().
   Awaiter operator co_await() && {

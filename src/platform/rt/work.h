@@ -2,7 +2,7 @@
 // reads. auto result = co_await rt::run_work(loop, fn). The function runs once on another thread
 // (in the simulator: at a moment drawn from the seed) and touches only what it was given; its
 // result is moved back to the loop. The queue is bounded; a full one makes the caller wait its
-// turn.
+// turn. The time goes on the bill of the caller.
 #pragma once
 
 #include <coroutine>
@@ -12,6 +12,7 @@
 
 #include "rt/job.h"
 #include "rt/loop.h"
+#include "rt/bill.h"
 
 namespace moldau::rt {
 
@@ -19,6 +20,8 @@ namespace moldau::rt {
 // the loop that submitted it.
 struct WorkItem : ResumeJob {
   virtual void execute() = 0;
+  Bill* bill = nullptr;
+  base::PoolOwner owner{};  // of the bill, when the item was submitted
   WorkItem* runtime_next = nullptr;  // the runtime's own
   bool cancelled = false;            // the simulator's: the waiting frame is gone
 
@@ -48,8 +51,10 @@ class [[nodiscard]] WorkAwait {
   }
 
   [[nodiscard]] bool await_ready() const { return false; }
-  void await_suspend(std::coroutine_handle<> waiter) {
-    item_.waiter = waiter;
+  void await_suspend(Awaiting waiter) {
+    item_.waiter = waiter.handle;
+ item_.bill = waiter.bill;
+ item_.owner = owner_of(waiter.bill);
     in_flight_ = true;
     loop_->work().submit(item_);
   }

@@ -86,6 +86,11 @@ void Acceptor::close() {
 
 void Acceptor::on_ready(std::uint32_t) { accept_some(); }
 
+std::size_t Acceptor::descriptors_max() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur - limit.rlim_cur / 4 : 0;
+}
+
 // New descriptors get the lowest free number, so that tells how many there are.
 bool Acceptor::leaves_room(const Descriptor& newest) const {
   rlimit limit{};

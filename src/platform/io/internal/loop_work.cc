@@ -3,13 +3,38 @@
 #include "base/assert.h"
 #include "io/internal/event_loop.h"
 #include "io/internal/shared.h"
+#include <algorithm>
+#include <ctime>
+#include <thread>
 
 namespace moldau::io::internal {
+namespace {
+
+base::Duration cpu_of_this_worker() {
+  timespec time{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+void execute_and_bill(rt::WorkItem& item) {
+  if (item.bill == nullptr) return item.execute();
+  const base::Duration began = cpu_of_this_worker();
+  item.execute();
+  item.bill->add(cpu_of_this_worker() - began);
+}
+
+// Enough to keep all threads busy.
+std::size_t items_of_owner_max() {
+  static const std::size_t most = std::max(8U, 2 * std::thread::hardware_concurrency());
+  return most;
+}
+
+}  // namespace
 
 LoopWork::Slot::Slot(LoopWork& work)
     : PoolTask([](PoolTask& task) {
         auto& slot = static_cast<Slot&>(task);
-        slot.item->execute();
+        execute_and_bill(*slot.item);
         slot.owner->loop_->post(slot);
       }),
       rt::Job([](rt::Job& job) {
@@ -23,6 +48,15 @@ LoopWork::~LoopWork() = default;
 
 void LoopWork::submit(rt::WorkItem& item) {
   ASSERT(loop_->is_current());
+  if (item.owner != base::PoolOwner::kNobody) {
+    Owned& owned = owned_[item.owner];
+    if (owned.in_line == items_of_owner_max()) return owned.waiting.push_back(&item);
+    ++owned.in_line;
+  }
+  line_up(item);
+}
+
+void LoopWork::line_up(rt::WorkItem& item) {
   item.runtime_next = nullptr;
   (last_ == nullptr ? first_ : last_->runtime_next) = &item;
   last_ = &item;
@@ -56,6 +90,15 @@ void LoopWork::finished(Slot& slot) {
   slot.item = nullptr;
   free_slots_.push_back(&slot);
   --in_flight_;
+  if (const auto found = owned_.find(item.owner); found != owned_.end()) {
+    Owned& owned = found->second;
+    if (!owned.waiting.empty()) {
+      line_up(*owned.waiting.front());
+      owned.waiting.pop_front();
+    } else if (--owned.in_line == 0) {
+      owned_.erase(found);
+    }
+  }
   loop_->post(item);
 }
 

@@ -1,0 +1,54 @@
+// PoolReserve keeps one principal from taking all of a pool. The last eighth is the reserve, and a
+// principal may hold as much of it as it leaves free: the first gets 15/16 of the pool, the next
+// half of the rest, and so on. Nothing is counted below the reserve, and nobody says whose things
+// are returned, so it also serves stored state, which names no owner. Any thread.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <map>
+
+#include "base/pool_owner.h"
+
+namespace moldau::base {
+
+// In any unit.
+struct PoolLevel {
+  std::size_t used = 0;
+  std::size_t max = 0;
+
+  [[nodiscard]] std::size_t free() const { return max - std::min(used, max); }
+  [[nodiscard]] std::size_t reserve_from() const {
+    return max - std::min(max, std::max<std::size_t>(max / 8, 2));
+  }
+};
+
+class PoolReserve {
+ public:
+  [[nodiscard]] bool try_take(PoolOwner owner, std::size_t amount, PoolLevel level);
+  // Also adds the amount to `used`, which other threads take from at the same time.
+  [[nodiscard]] bool try_take(PoolOwner owner, std::size_t amount, std::atomic<std::size_t>& used,
+                              std::size_t max);
+
+  // For a caller who learns the amount only afterwards. What it lets an owner take beyond its room
+  // does not lessen the room of others, so the pool may then exceed its limit by the reserve.
+  [[nodiscard]] std::size_t room(PoolOwner owner, PoolLevel level);
+  void took(PoolOwner owner, std::size_t amount, PoolLevel before);
+
+ private:
+  class Hold;
+
+  [[nodiscard]] bool is_far(std::size_t amount, PoolLevel level) const;
+  void follow(PoolLevel level);
+  [[nodiscard]] std::size_t room_of(PoolOwner owner, PoolLevel level) const;
+  void count(PoolOwner owner, std::size_t amount, PoolLevel before);
+
+  std::atomic<bool> entered_ = false;  // while false, the members below are empty
+  std::atomic_flag busy_;
+  std::map<PoolOwner, std::size_t> held_;  // of the reserve; never 0
+  std::size_t beyond_ = 0;
+  std::size_t last_used_ = 0;
+};
+
+}  // namespace moldau::base
