@@ -200,6 +200,8 @@ class Admin {
   // on the connection's loop, which may be any.
   virtual void audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,
                                std::string_view failure) = 0;
+  // Workers have spent that time for a caller of HTTP. It counts for request_percentage. Loop 0.
+  virtual void count_time(const LocalClient& /*who*/, base::Duration /*spent*/) {}
   // An admission may be remembered only while this stays the same (server/logins.h).
   [[nodiscard]] virtual std::uint64_t logins_version() const = 0;
   // For a Kafka client that speaks for `who` to every broker (gateway/local_clients.h). Nothing on

@@ -22,6 +22,7 @@
 #include "config/broker_config.h"
 #include "controller_server/controller_driver.h"
 #include "coordinator/group_count.h"
+#include "coordinator/transaction_host.h"
 #include "membership/clock_keeper.h"
 #include "membership/disk_probe.h"
 #include "membership/lifecycle.h"
@@ -233,9 +234,9 @@ class Broker final : public BrokerServices {
   LargeDecisions large_decisions_;
   NodeSecurity security_;
   Logins logins_;
-  Admissions admissions_;   // before the servers, whose connections wait in it
-  GroupCount group_count_;  // before the shards, whose coordinators count in it
-  std::atomic<std::size_t> transaction_bytes_ = 0;  // likewise
+  Admissions admissions_;                // before the servers, whose connections wait in it
+  GroupCount group_count_;               // before the shards, whose coordinators count in it
+  TransactionMemory transaction_bytes_;  // likewise
   SessionLease session_lease_;
   ClockKeeper clock_{loops_, config_.node_id};
   ReplicationThrottles throttles_;

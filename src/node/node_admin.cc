@@ -242,6 +242,14 @@ rt::Task<HttpAdmission> NodeAdmin::admit(HttpCaller caller, HttpRoute route,
   co_return co_await admit_http(broker_, std::move(caller), route, std::move(rights));
 }
 
+void NodeAdmin::count_time(const LocalClient& who, base::Duration spent) {
+  const ListenerInfo door;
+  const RequestContext context{
+      .listener = &door, .principal = who.principal, .client_id = who.client_id};
+  Quotas& quotas = broker_->shard(0).quotas();
+  if (const auto owner = quotas.owner_of_time(context)) quotas.add_time(*owner, spent);
+}
+
 void NodeAdmin::audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,
                                 std::string_view failure) {
   ListenerInfo door;

@@ -23,6 +23,7 @@ class NodeAdmin final : public Admin {
                                               std::vector<HttpRight> rights) override;
   void audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,
                        std::string_view failure) override;
+  void count_time(const LocalClient& who, base::Duration spent) override;
   [[nodiscard]] std::uint64_t logins_version() const override;
   [[nodiscard]] std::optional<client::ClusterOptions> client_options(
       rt::Loop& loop, const LocalClient& who) override;

@@ -9,7 +9,7 @@
 namespace moldau::broker {
 
 Shard::Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& network,
-             GroupCount& groups, std::atomic<std::size_t>& transaction_bytes)
+             GroupCount& groups, TransactionMemory& transaction_bytes)
     : ApiContext(broker, loop, network, &replica_manager_, &group_host_, &transaction_host_),
       replica_manager_(broker, loop, traffic()),
       group_host_(replica_manager_, broker.config(), groups),

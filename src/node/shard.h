@@ -18,7 +18,7 @@ namespace moldau::broker {
 class Shard final : public ApiContext, private TransactionServices {
  public:
   Shard(BrokerServices& broker, rt::Loop& loop, const SharedNetwork& network, GroupCount& groups,
-        std::atomic<std::size_t>& transaction_bytes);
+        TransactionMemory& transaction_bytes);
 
   [[nodiscard]] LoopListeners listeners() {
     return {.replicas = &replica_manager_, .groups = &group_host_, .quotas = &quotas()};

@@ -13,11 +13,13 @@
 #include <string>
 #include <vector>
 
+#include "base/pool_reserve.h"
 #include "http/client_pool.h"
 #include "http/route.h"
 #include "rt/net.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
+#include "rt/turns.h"
 
 namespace moldau::console {
 
@@ -41,6 +43,8 @@ inline constexpr base::Duration kStopPatience = std::chrono::seconds(3);
 struct HttpMemory {
   std::size_t queued_bytes = 0;
   std::size_t response_bytes = 0;
+  base::PoolReserve queued_reserve;
+  base::PoolReserve response_reserve;
 };
 
 struct HttpLimits {
@@ -95,6 +99,7 @@ class HttpServer {
   [[nodiscard]] Refusable<Match> find_route(const HttpRequest& request) const;
   // While a connection is on this list, it may have to give way to a new one.
   [[nodiscard]] std::uint64_t begin_waiting(rt::Connection& connection);
+  [[nodiscard]] std::size_t busy_max() const { return options_.limits.connections_max / 4 * 3; }
   rt::Task<> accept_loop();
   rt::Task<> serve(rt::ConnectionPtr connection);
   rt::Task<rt::ConnectionPtr> secure(rt::ConnectionPtr connection);
@@ -109,10 +114,13 @@ class HttpServer {
   std::map<std::uint64_t, rt::Connection*> waiting_;  // the oldest first
   std::uint64_t tickets_ = 0;
   std::list<HttpConnection*> connections_;
-  std::size_t busy_ = 0;  // requests of routes that are not vital
+  std::size_t busy_ = 0;      // requests of routes that are not vital
+  std::size_t admitted_ = 0;  // of those, with a principal
+  base::PoolReserve admitted_reserve_;
   std::size_t streams_ = 0;
+  base::PoolReserve stream_reserve_;
   HttpMemory* memory_ = options_.limits.taken.get();
-  rt::Mutex unpacking_;  // a body is counted only once it is unpacked, so one at a time
+  rt::Turns unpacking_;  // a body is counted only once it is unpacked, so one at a time
   base::Instant told_of_tls_ = base::kNever;
   rt::Scope scope_;  // last: its frames use the members above
 };

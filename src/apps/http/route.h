@@ -71,6 +71,9 @@ class Exchange {
   // /v1 begins with it. It may be called again, for further rights.
   [[nodiscard]] virtual rt::Task<Refusable<broker::Principal>> admit(
       std::vector<broker::HttpRight> rights) = 0;
+  // Counts the request for its caller, and refuses one who has its share. admit() does so by
+  // itself.
+  [[nodiscard]] virtual Refusable<void> count_for(const broker::Principal& principal) = 0;
   // After admit(): a Kafka client that is the caller's alone until the handler returns. It reaches
   // every broker as the caller's principal and address, so ACLs and quotas apply. The handler
   // closes the producers and consumers that it makes of it, but not the Cluster, which is used

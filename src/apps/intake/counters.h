@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "base/pool_reserve.h"
 #include "metrics/metrics_text.h"
 
 namespace moldau::intake {
@@ -20,6 +21,7 @@ struct Counters {
   Count syslog_refused = 0;    // the cluster did not take them
   Count syslog_overflown = 0;  // the kernel had no room for the datagram
   Count syslog_connections = 0;
+  base::PoolReserve syslog_reserve;  // of those, by address: most senders have no login
 
   void write(console::MetricsText& text) const;
 };

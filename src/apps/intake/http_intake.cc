@@ -12,6 +12,7 @@
 #include "client/partitioner.h"
 #include "intake/internal/posting.h"
 #include "logformat/otlp.h"
+#include "rt/turns.h"
 #include "rt/work.h"
 
 namespace moldau::intake {
@@ -158,7 +159,7 @@ class HttpIntake {
   const config::IntakeSettings* settings_;
   Counters* counters_;
   // What a parser makes is counted only afterwards. The node's own work needs the threads, too.
-  rt::Mutex parsing_;
+  rt::Turns parsing_;
 };
 
 rt::Task<Refusable<logformat::BodyValues>> HttpIntake::split(Exchange* exchange,
@@ -169,7 +170,7 @@ rt::Task<Refusable<logformat::BodyValues>> HttpIntake::split(Exchange* exchange,
   if (body.size() <= kParsedOnLoopBytes) {
     values = work();
   } else {
-    const auto turn = co_await parsing_.lock();
+    const auto turn = co_await parsing_.take();
     if (exchange->closed()) co_return refusal(503, "The connection is closed.");
     values = co_await rt::run_work(exchange->loop(), work);
   }
@@ -231,7 +232,7 @@ rt::Task<Refusable<logformat::OtlpLogs>> HttpIntake::read_logs(Exchange* exchang
       .source = exchange->caller().peer.host,
       .now = exchange->admin().stamp_time(exchange->loop()).value() * 1000,
       .bytes_max = made_bytes_max()};
-  const auto turn = co_await parsing_.lock();
+  const auto turn = co_await parsing_.take();
   // A small body can take long, and a stop would otherwise wait for each one in the queue.
   if (exchange->closed()) co_return refusal(503, "The connection is closed.");
   auto logs =

@@ -85,13 +85,13 @@ struct Web {
   Web(rt::Loop& loop, WebOptions given)
       : options(std::move(given)),
         door(options.node_id),
-        looks(loop, kLooksMax),
-        scans(loop, kScansMax) {}
+        looks(loop, kLooksMax, kLooksMax - 1),
+        scans(loop, kScansMax, kScansMax) {}
 
   WebOptions options;
   Door door;
-  rt::Semaphore looks;
-  rt::Semaphore scans;
+  rt::Turns looks;
+  rt::Turns scans;
 };
 
 Response guarded(Response response, std::string_view caching = "no-store") {
@@ -186,12 +186,9 @@ rt::Task<Refusable<json::object>> read_change(Exchange* exchange) {
 }
 
 rt::Task<Reply> take_turn(Web* web, const ApiRow* row, Call* call) {
-  if (!co_await web->looks.acquire(1, call->cluster->token())) {
-    co_return refusal(client::Cluster::stopped());
-  }
-  Reply reply = co_await row->serve(call);
-  web->looks.release(1);
-  co_return reply;
+  const auto turn = co_await web->looks.take(call->cluster->token());
+  if (!turn) co_return refusal(client::Cluster::stopped());
+  co_return co_await row->serve(call);
 }
 
 rt::Task<Outcome> serve_call(Web* web, const ApiRow* row, Exchange* exchange) {
@@ -314,7 +311,8 @@ rt::Task<Outcome> serve_events(Web* web, Exchange* exchange) {
   rt::Scope scope(exchange->loop());
   for (std::size_t i = 0; i < views.size(); ++i) {
     views[i].second.cluster = client.cluster();
-    scope.spawn(stream.follow(i, views[i].first, &views[i].second));
+    rt::Bill* bill = co_await rt::CurrentBill();
+    scope.spawn(stream.follow(i, views[i].first, &views[i].second).billed_to(bill));
   }
   co_await stream.keep_alive();
   co_await scope.join();

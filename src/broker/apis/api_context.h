@@ -14,6 +14,7 @@
 #include "apis/transactions/txn_verifier.h"
 #include "coordinator/group_host.h"
 #include "replication/replica_manager.h"
+#include "rt/turns.h"
 #include "server/authorizer.h"
 #include "server/paced_log.h"
 #include "server/processor.h"
@@ -36,7 +37,8 @@ class ApiContext : public Processor {
                                                     ListenerKind listener) const override;
   rt::Task<Answer> serve_request(Request request) override;
   [[nodiscard]] ResponseEstimate estimate_response(const Request& request) override;
-  // These three are in tunnel_rules.cc.
+  // These four are in tunnel_rules.cc.
+  [[nodiscard]] bool may_be_node(const RequestContext& asker) const override;
   [[nodiscard]] tunnel::Welcome welcome(const RequestContext& asker,
                                         const tunnel::Hello& hello) const override;
   [[nodiscard]] bool may_keep_tunnel(const RequestContext& asker,
@@ -64,7 +66,7 @@ class ApiContext : public Processor {
   [[nodiscard]] NewerLeaders& newer_leaders() { return newer_leaders_; }
   [[nodiscard]] HeartbeatConnections& heartbeat_connections() { return heartbeat_connections_; }
   // For match_names().
-  [[nodiscard]] rt::Mutex& pattern_turns() { return pattern_turns_; }
+  [[nodiscard]] rt::Turns& pattern_turns() { return pattern_turns_; }
   // Stopped once the coordinators have: nobody needs the result of a long match then.
   [[nodiscard]] rt::StopSource& matching() { return matching_; }
   // For what admin requests change.
@@ -86,7 +88,7 @@ class ApiContext : public Processor {
   NewerLeaders newer_leaders_{*this};
   HeartbeatConnections heartbeat_connections_;
   rt::StopSource matching_;
-  rt::Mutex pattern_turns_{loop()};
+  rt::Turns pattern_turns_{loop()};
   AdminLog admin_log_;
   AdminLog purge_log_;
   std::optional<StandardAuthorizer> acls_;

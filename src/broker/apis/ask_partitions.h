@@ -51,9 +51,10 @@ rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_here(
     ApiContext& shard, std::vector<PartitionQuestion<Answer, Terms>> questions,
     AskPartition<Answer, Terms, Context> ask) {
   std::size_t next = 0;
+  rt::Bill* bill = co_await rt::CurrentBill();
   rt::Scope asking(shard.loop());
   for (std::size_t i = 0; i < std::min(kAskedAtOnceMax, questions.size()); ++i) {
-    asking.spawn(ask_next(questions, next, ask));
+    asking.spawn(ask_next(questions, next, ask).billed_to(bill));
   }
   co_await asking.join();
   co_return std::move(questions);
@@ -85,9 +86,10 @@ rt::Task<std::vector<PartitionQuestion<Answer, Terms>>> ask_partitions(
     own->push_back(std::move(question));
   }
   questions.clear();
+  rt::Bill* bill = co_await rt::CurrentBill();
   rt::Scope calls(asking.loop());
   for (Questions& own : by_shard) {
-    calls.spawn(internal::ask_shard(asking, std::move(own), ask, questions));
+    calls.spawn(internal::ask_shard(asking, std::move(own), ask, questions).billed_to(bill));
   }
   co_await calls.join();
   co_return std::move(questions);

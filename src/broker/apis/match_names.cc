@@ -1,7 +1,6 @@
 #include "apis/match_names.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "base/result.h"
@@ -63,8 +62,8 @@ rt::Task<std::expected<std::vector<std::size_t>, std::string>> match_names(rt::L
   std::size_t next = 0;
   std::uint64_t steps = kSliceStepsMin;
   do {
-    std::optional<rt::Mutex::Guard> turn;
-    if (question.turns != nullptr) turn.emplace(co_await question.turns->lock());
+    rt::Turns::Turn turn;
+    if (question.turns != nullptr) turn = co_await question.turns->take();
     if (question.stop.stop_requested()) co_return std::unexpected("nobody waits for it any more");
     const base::Instant began = loop->now();
     const auto matches = co_await rt::run_work(

@@ -13,8 +13,8 @@
 
 #include "pattern/pattern.h"
 #include "rt/loop.h"
-#include "rt/sync.h"
 #include "rt/task.h"
+#include "rt/turns.h"
 
 namespace moldau::broker {
 
@@ -25,7 +25,7 @@ struct NameQuestion {
   std::string_view expression;
   pattern::Origin origin = pattern::Origin::kClient;
   std::span<const std::string_view> names;
-  rt::Mutex* turns = nullptr;  // those who share it have one slice under way at a time
+  rt::Turns* turns = nullptr;  // those who share it have one slice under way at a time
   rt::StopToken stop = {};
 };
 

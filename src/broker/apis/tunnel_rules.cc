@@ -1,9 +1,10 @@
-// Who may open a link to this node, and for whom its streams may speak.
+// Who is a node, who may open a link to this one, and for whom its streams may speak.
 #include <algorithm>
 #include <string>
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "server/logins.h"
 #include "tunnel/opening.h"
 
 namespace moldau::broker {
@@ -28,6 +29,19 @@ std::string edge_link_refusal(const RequestContext& asker) {
 }
 
 }  // namespace
+
+bool ApiContext::may_be_node(const RequestContext& asker) const {
+  const ListenerInfo& listener = *asker.listener;
+  if (edge_link_refusal(asker).empty()) return true;
+  if (listener.kind == ListenerKind::kBroker) {
+    if (listener.name != broker_->config().network.inter_broker_listener) return false;
+    if (logins().is_nodes_login(listener.name, asker.principal.name)) return true;
+    // Without ACLs every user has ClusterAction.
+    if (!acls_ && has_sasl(listener.protocol)) return false;
+  }
+  return authorizer().allows(asker, Operation::kClusterAction, ResourceType::kCluster,
+                             kClusterResource);
+}
 
 tunnel::Welcome ApiContext::welcome(const RequestContext& asker, const tunnel::Hello& hello) const {
   tunnel::Welcome welcome;

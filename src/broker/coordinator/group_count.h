@@ -7,6 +7,8 @@
 #include <atomic>
 #include <cstddef>
 
+#include "base/pool_reserve.h"
+
 namespace moldau::broker {
 
 class GroupCount {
@@ -16,7 +18,11 @@ class GroupCount {
 
   [[nodiscard]] std::size_t count() const { return count_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t count_max() const { return count_max_; }
-  [[nodiscard]] bool full() const { return count() >= count_max_; }
+  // Nearer to moldau.groups.max than to the bytes that new groups may have.
+  [[nodiscard]] bool full() const {
+    return count() >= count_max_ || (count() > base::PoolLevel{0, count_max_}.reserve_from() &&
+                                     bytes_left() > bytes_max_ / 8);
+  }
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
   // New members and offsets leave an eighth to the members that are in already.
@@ -29,6 +35,20 @@ class GroupCount {
   [[nodiscard]] std::size_t assured_bytes() const {
     const std::size_t quarter = bytes_max_ / 4;
     return quarter - std::min(member_bytes_.load(std::memory_order_relaxed), quarter);
+  }
+  // What an owner may add, and what it has added.
+  struct Amount {
+    std::size_t groups = 0;
+    std::size_t bytes = 0;
+  };
+  [[nodiscard]] Amount room(base::PoolOwner owner) {
+    return {group_reserve_.room(owner, {count(), count_max_}),
+            byte_reserve_.room(owner, {bytes(), bytes_max_ / 8 * 7})};
+  }
+  // Before change() and change_bytes().
+  void took(base::PoolOwner owner, Amount amount) {
+    group_reserve_.took(owner, amount.groups, {count(), count_max_});
+    byte_reserve_.took(owner, amount.bytes, {bytes(), bytes_max_ / 8 * 7});
   }
   void change_member_bytes(std::size_t before, std::size_t now) {
     member_bytes_.fetch_add(now - before, std::memory_order_relaxed);
@@ -51,6 +71,8 @@ class GroupCount {
   std::atomic<std::size_t> count_ = 0;
   std::atomic<std::size_t> bytes_ = 0;
   std::atomic<std::size_t> member_bytes_ = 0;  // of bytes_
+  base::PoolReserve group_reserve_;
+  base::PoolReserve byte_reserve_;
 };
 
 }  // namespace moldau::broker

@@ -102,13 +102,19 @@ void GroupDriver::topics_deleted(std::span<const coord::DeletedTopic> topics) {
   submit(std::nullopt);
 }
 
-bool GroupDriver::groups_full() const { return host_->count().full(); }
-
-std::size_t GroupDriver::bytes_left() const { return host_->count().bytes_left(); }
-
-std::size_t GroupDriver::reserve_bytes() const { return host_->count().reserve_bytes(); }
-
-std::size_t GroupDriver::assured_bytes() const { return host_->count().assured_bytes(); }
+coord::Caller GroupDriver::caller_for(const GroupCaller& caller, base::PoolOwner owner,
+                                      Waiting& waiting) const {
+  GroupCount& count = host_->count();
+  const GroupCount::Amount room = count.room(owner);
+  return {.token = reinterpret_cast<coord::Token>(&waiting),
+          .version = caller.version,
+          .client_id = caller.client_id,
+          .client_host = caller.client_host,
+          .groups_full = room.groups == 0,
+          .bytes_left = room.bytes,
+          .reserve_bytes = count.reserve_bytes(),
+          .assured_bytes = count.assured_bytes()};
+}
 
 void GroupDriver::count_groups() {
   const std::size_t bytes = core_ == nullptr ? 0 : core_->memory_bytes();
@@ -123,7 +129,12 @@ void GroupDriver::count_groups() {
   if (now != counted_) host_->count().change(std::exchange(counted_, now), now);
 }
 
-void GroupDriver::take(coord::Output output) {
+void GroupDriver::take(coord::Output output, base::PoolOwner owner) {
+  if (owner != base::PoolOwner::kNobody) {
+    host_->count().took(
+        owner, {.groups = std::max(core_->group_count(), counted_) - counted_,
+                .bytes = std::max(core_->memory_bytes(), counted_bytes_) - counted_bytes_});
+  }
   count_groups();
   if (output.group_refused) host_->tell_full();
   for (coord::Answer& answer : output.answers) {

@@ -89,11 +89,10 @@ class GroupDriver final : public CoordinatorRuntime {
   void tick() override;
   void resign() override;
 
-  [[nodiscard]] bool groups_full() const;
-  [[nodiscard]] std::size_t bytes_left() const;
-  [[nodiscard]] std::size_t reserve_bytes() const;
-  [[nodiscard]] std::size_t assured_bytes() const;
-  void take(coord::Output output);
+  [[nodiscard]] coord::Caller caller_for(const GroupCaller& caller, base::PoolOwner owner,
+                                         Waiting& waiting) const;
+  // What the groups have grown by counts for `owner`.
+  void take(coord::Output output, base::PoolOwner owner = {});
   void count_groups();
 
   GroupHost* host_;
@@ -112,15 +111,8 @@ rt::Task<GroupResponse<Request>> GroupDriver::serve(GroupCaller caller, Request 
     co_return coord::refusal(request, caller.version, error);
   }
   Waiting waiting(loop());
-  take(core_->step(coord::Caller{.token = reinterpret_cast<coord::Token>(&waiting),
-                                 .version = caller.version,
-                                 .client_id = caller.client_id,
-                                 .client_host = caller.client_host,
-                                 .groups_full = groups_full(),
-                                 .bytes_left = bytes_left(),
-                                 .reserve_bytes = reserve_bytes(),
-                                 .assured_bytes = assured_bytes()},
-                   request, terms..., moment()));
+  const base::PoolOwner owner = rt::owner_of(co_await rt::CurrentBill());
+  take(core_->step(caller_for(caller, owner, waiting), request, terms..., moment()), owner);
   co_await waiting.done.wait();
   co_return std::get<GroupResponse<Request>>(std::move(*waiting.response));
 }

@@ -14,18 +14,26 @@ TransactionDriver::TransactionDriver(TransactionHost& host, ReplicaManager& repl
     : CoordinatorRuntime(host.kind_, replicas, partition), host_(&host) {}
 
 void TransactionDriver::ask(const txn::Request& request, base::ProducerId unused_id,
-                            TransactionWait& wait) {
-  take(core_->step({.token = reinterpret_cast<coord::Token>(&wait),
-                    .unused_id = unused_id,
-                    .node_bytes = host_->node_bytes()},
-                   request, moment()));
+                            base::PoolOwner owner, TransactionWait& wait) {
+  // Leaders add partitions for their producers, so all open transactions count as one owner.
+  constexpr base::PoolOwner kOpenTransactions{1};
+  if (!std::holds_alternative<txn::Init>(request.body)) owner = kOpenTransactions;
+  base::PoolReserve& reserve = host_->memory_->reserve;
+  const base::PoolLevel level{host_->node_bytes(), txn::new_ids_bytes_max(host_->settings_)};
+  txn::Output output = core_->step({.token = reinterpret_cast<coord::Token>(&wait),
+                                    .unused_id = unused_id,
+                                    .node_bytes = level.used,
+                                    .room_for_id = reserve.room(owner, level)},
+                                   request, moment());
+  reserve.took(owner, std::max(core_->memory_bytes(), counted_bytes_) - counted_bytes_, level);
+  take(std::move(output));
 }
 
 void TransactionDriver::count_bytes(std::size_t bytes) {
   if (bytes == counted_bytes_) return;
   // Unsigned numbers wrap round, so this subtracts too.
-  host_->node_bytes_->fetch_add(bytes - std::exchange(counted_bytes_, bytes),
-                                std::memory_order_relaxed);
+  host_->memory_->bytes.fetch_add(bytes - std::exchange(counted_bytes_, bytes),
+                                  std::memory_order_relaxed);
 }
 
 void TransactionDriver::take(txn::Output output) {

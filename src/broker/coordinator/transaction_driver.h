@@ -31,7 +31,8 @@ class TransactionDriver final : public CoordinatorRuntime, private MarkerOwner {
 
   using CoordinatorRuntime::refusal_error;
   // Only while refusal_error() is kNone.
-  void ask(const txn::Request& request, base::ProducerId unused_id, TransactionWait& wait);
+  void ask(const txn::Request& request, base::ProducerId unused_id, base::PoolOwner owner,
+           TransactionWait& wait);
   [[nodiscard]] const txn::TransactionCoordinator& core() const { return *core_; }
 
  private:

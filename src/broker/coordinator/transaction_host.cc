@@ -10,11 +10,10 @@ namespace moldau::broker {
 
 TransactionHost::TransactionHost(ReplicaManager& replicas,
                                  const config::TransactionSettings& settings,
-                                 TransactionServices& services,
-                                 std::atomic<std::size_t>& node_bytes)
+                                 TransactionServices& services, TransactionMemory& memory)
     : replicas_(&replicas),
       services_(&services),
-      node_bytes_(&node_bytes),
+      memory_(&memory),
       settings_{.timeout_max = settings.timeout_max,
                 .id_expiration = settings.id_expiration,
                 .abort_check_interval = settings.abort_check_interval,
@@ -86,13 +85,14 @@ rt::Task<txn::Reply> TransactionHost::serve(base::TopicIdPartition id, txn::Requ
       request.superseded = co_await promotions_->has_successor(request.id);
     }
   }
+  const base::PoolOwner owner = rt::owner_of(co_await rt::CurrentBill());
   base::ProducerId unused_id = base::kNoProducerId;
   for (;;) {
     // In each round: the driver may be gone after any await.
     const auto driver = active_driver(id);
     if (!driver) co_return txn::Reply{.error = driver.error()};
     TransactionWait wait(replicas_->loop());
-    (*driver)->ask(request, unused_id, wait);
+    (*driver)->ask(request, unused_id, owner, wait);
     co_await wait.done.wait();
     if (wait.reply.next == txn::Next::kRespond) co_return std::move(wait.reply);
     if (wait.reply.next == txn::Next::kAskAgain) continue;

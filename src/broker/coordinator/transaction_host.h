@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/pool_reserve.h"
 #include "config/transaction_settings.h"
 #include "coordinator/coordinator_runtime.h"
 #include "coordinator/marker_sender.h"
@@ -23,11 +24,16 @@
 
 namespace moldau::broker {
 
+// What the coordinators of all loops keep.
+struct TransactionMemory {
+  std::atomic<std::size_t> bytes = 0;
+  base::PoolReserve reserve;
+};
+
 class TransactionHost final : public CoordinatorHost {
  public:
-  // `node_bytes`: what the coordinators of all loops keep.
   TransactionHost(ReplicaManager& replicas, const config::TransactionSettings& settings,
-                  TransactionServices& services, std::atomic<std::size_t>& node_bytes);
+                  TransactionServices& services, TransactionMemory& memory);
 
   void hold(Partition& partition) override;
   rt::Task<> release(Partition& partition) override;
@@ -51,7 +57,7 @@ class TransactionHost final : public CoordinatorHost {
   // Any loop.
   [[nodiscard]] const txn::Settings& settings() const { return settings_; }
   [[nodiscard]] std::size_t node_bytes() const {
-    return node_bytes_->load(std::memory_order_relaxed);
+    return memory_->bytes.load(std::memory_order_relaxed);
   }
   // Since the start of the node.
   [[nodiscard]] const txn::Outcomes& outcomes() const { return outcomes_; }
@@ -66,7 +72,7 @@ class TransactionHost final : public CoordinatorHost {
   ReplicaManager* replicas_;
   TransactionServices* services_;
   Promotions* promotions_ = nullptr;
-  std::atomic<std::size_t>* node_bytes_;
+  TransactionMemory* memory_;
   txn::Settings settings_;
   txn::Outcomes outcomes_;
   CoordinatorKind kind_;

@@ -161,12 +161,14 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
   if (session->uses_topic_ids_ != (version >= kFetchTopicIdVersion)) {
     return std::unexpected(wire::ErrorCode::kFetchSessionTopicIdError);
   }
+  const std::size_t before = bytes_;
   bytes_ -= session->bytes_;
   for (FetchTarget& target : targets_of(request)) session->put(std::move(target));
   session->forget(request);
   bytes_ += session->bytes_;
   session->last_used_ = now;
-  if (bytes_ > bytes_max_) {
+  if (bytes_ > before &&
+      !byte_reserve_.try_take(session->owner_, bytes_ - before, {before, bytes_max_})) {
     // The client begins again with a full fetch, which needs no session.
     erase(request.session_id);
     return std::unexpected(wire::ErrorCode::kFetchSessionIdNotFound);
@@ -190,19 +192,23 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
 }
 
 std::int32_t FetchSessionCache::create(const FetchPlan& plan, const wire::FetchResponse& response,
-                                       std::int16_t version, base::Instant now) {
+                                       std::int16_t version, base::Instant now,
+                                       base::PoolOwner owner) {
   std::size_t bytes = 0;
   for (const FetchTarget& target : plan.targets) bytes += FetchSession::bytes_of(target.topic);
-  if (!make_room(bytes, now)) return 0;
+  if (!make_room(owner, bytes, now)) return 0;
   std::int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) {
     id = static_cast<std::int32_t>(rng_.below(std::numeric_limits<std::int32_t>::max())) + 1;
   }
   FetchSession& session = sessions_[id];
   session.id_ = id;
+  session.owner_ = owner;
   session.uses_topic_ids_ = version >= kFetchTopicIdVersion;
   session.last_used_ = now;
   for (const FetchTarget& target : plan.targets) session.put(target);
+  slot_reserve_.took(owner, 1, {sessions_.size() - 1, slots_});
+  byte_reserve_.took(owner, session.bytes_, {bytes_, bytes_max_});
   bytes_ += session.bytes_;
   for (const auto& topic : response.responses) {
     for (const auto& data : topic.partitions) {
@@ -228,9 +234,10 @@ void FetchSessionCache::erase(std::int32_t id) {
   sessions_.erase(found);
 }
 
-bool FetchSessionCache::make_room(std::size_t bytes, base::Instant now) {
+bool FetchSessionCache::make_room(base::PoolOwner owner, std::size_t bytes, base::Instant now) {
   if (bytes > bytes_max_) return false;
-  while (sessions_.size() >= slots_ || bytes_ + bytes > bytes_max_) {
+  while (slot_reserve_.room(owner, {sessions_.size(), slots_}) == 0 ||
+         byte_reserve_.room(owner, {bytes_, bytes_max_}) < bytes) {
     const auto oldest = std::min_element(
         sessions_.begin(), sessions_.end(),
         [](const auto& a, const auto& b) { return a.second.last_used_ < b.second.last_used_; });

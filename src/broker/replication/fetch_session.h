@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/pool_reserve.h"
 #include "base/rng.h"
 #include "base/time.h"
 #include "wire/error_code.h"
@@ -117,6 +118,7 @@ class FetchSession {
   void forget(const wire::FetchRequest& request);
 
   std::int32_t id_ = 0;
+  base::PoolOwner owner_{};
   std::int32_t next_epoch_ = 1;
   bool uses_topic_ids_ = false;
   base::Instant last_used_;
@@ -151,18 +153,20 @@ class FetchSessionCache {
                                                                base::Instant now);
   // Makes a session of a full fetch's partitions and what was answered; 0 when there is no room.
   std::int32_t create(const FetchPlan& plan, const wire::FetchResponse& response,
-                      std::int16_t version, base::Instant now);
+                      std::int16_t version, base::Instant now, base::PoolOwner owner = {});
   [[nodiscard]] FetchSession* find(std::int32_t id);
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
   [[nodiscard]] std::size_t memory_bytes() const;
 
  private:
-  [[nodiscard]] bool make_room(std::size_t bytes, base::Instant now);
+  [[nodiscard]] bool make_room(base::PoolOwner owner, std::size_t bytes, base::Instant now);
   void erase(std::int32_t id);
 
   std::size_t slots_;
   std::size_t bytes_max_;
   std::size_t bytes_ = 0;  // of the partitions of all sessions
+  base::PoolReserve slot_reserve_;
+  base::PoolReserve byte_reserve_;
   base::Rng rng_;
   std::map<std::int32_t, FetchSession> sessions_;
 };

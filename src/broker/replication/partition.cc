@@ -641,7 +641,7 @@ void Partition::append(Validation validation, SequenceVerdict verdict, const Pro
   const auto origin = verdict == SequenceVerdict::kBeginsAnew ? logstate::AppendOrigin::kCoordinator
                                                               : logstate::AppendOrigin::kClient;
   const auto info = log_->append_as_leader(std::move(validation->batch), replica_->leader_epoch(),
-                                           origin, verified);
+                                           origin, verified, terms.owner);
   if (!info) {
     outcome.error = to_wire(info.error().code);
     outcome.message = info.error().message;

@@ -70,6 +70,7 @@ struct ProduceTerms {
   // The wall clock when the tickets were taken: append times follow the order of the tickets,
   // however long a batch is validated.
   base::Timestamp arrived{0};
+  base::PoolOwner owner{};                   // of the state of a new producer
   std::uint64_t guard = logstate::kNoGuard;  // for a batch that opens a transaction
 };
 

@@ -7,6 +7,15 @@
 
 namespace moldau::share {
 
+std::optional<std::vector<Acknowledgement>> runs_of(std::span<const AckBatch> batches) {
+  std::vector<Acknowledgement> runs;
+  for (const AckBatch& batch : batches) {
+    if (!add_batch(runs, batch.first, batch.last, batch.types, batch.may_renew))
+      return std::nullopt;
+  }
+  return runs;
+}
+
 bool add_batch(std::vector<Acknowledgement>& runs, base::Offset first, base::Offset last,
                std::span<const std::int8_t> types, bool may_renew) {
   // No log gets so far, and sizes cannot overflow below it.
@@ -22,6 +31,7 @@ bool add_batch(std::vector<Acknowledgement>& runs, base::Offset first, base::Off
   for (const std::int8_t number : types) {
     const auto type = static_cast<AckType>(number);
     if (runs.empty() || runs.back().type != type || runs.back().offsets.end != first) {
+      if (runs.size() == kAckRunsMax) return false;
       runs.push_back({{first, first}, type});
     }
     first += step;

@@ -130,7 +130,9 @@ ErrorCode TransactionCoordinator::check_room(Step& step, const Caller& caller,
                                 " partitions: write to fewer in one transaction");
     return ErrorCode::kUnknownServerError;
   }
-  const std::size_t limit = known == nullptr ? settings_.bytes_max / 4 * 3 : settings_.bytes_max;
+  const std::size_t for_id =
+      caller.room_for_id ? caller.node_bytes + *caller.room_for_id : new_ids_bytes_max(settings_);
+  const std::size_t limit = known == nullptr ? for_id : settings_.bytes_max;
   if (caller.node_bytes + memory_of(id, &next) <= limit + memory_of(id, known)) {
     return ErrorCode::kNone;
   }

@@ -67,10 +67,17 @@ struct Settings {
 // What is wrong with a request whoever coordinates its id.
 [[nodiscard]] wire::ErrorCode check_request(const Settings& settings, const Request& request);
 
+// The rest is for the open transactions of ids that exist.
+[[nodiscard]] inline std::size_t new_ids_bytes_max(const Settings& settings) {
+  return settings.bytes_max / 4 * 3;
+}
+
 struct Caller {
   coord::Token token = 0;
   base::ProducerId unused_id = base::kNoProducerId;  // after Next::kBringProducerId
   std::size_t node_bytes = 0;                        // memory_bytes() of all its coordinators
+  // What it may take of new_ids_bytes_max(). Nothing: all that is left.
+  std::optional<std::size_t> room_for_id{};
 };
 
 struct Answer {

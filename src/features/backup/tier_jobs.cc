@@ -14,6 +14,7 @@
 #include "backup/older_rules.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
+#include "base/pool_reserve.h"
 #include "controller/topic_name.h"
 #include "metadata/reserved_topics.h"
 #include "rt/call.h"
@@ -151,6 +152,7 @@ class TierJobs final : public broker::Feature {
   BackupWriter writer_;
   OlderRules rules_;
   std::map<Key, Running> jobs_;
+  base::PoolReserve reserve_;
   rt::Signal changed_;
   rt::Scope scope_;  // last: its frames use the members above
 };
@@ -205,7 +207,9 @@ std::optional<Refusal> TierJobs::begin(const Key& key, RequestContext context,
                    "the tier is off on " + name +
                        ": start the brokers with remote.log.storage.system.enable=true");
   }
-  if (request.cancel || scope_.stop_requested() || jobs_.size() >= kTierJobsMax) {
+  const base::PoolOwner owner = node_->shard(0).owner_of(context.principal);
+  if (request.cancel || scope_.stop_requested() ||
+      !reserve_.try_take(owner, 1, {jobs_.size(), kTierJobsMax})) {
     return Refusal(wire::ErrorCode::kBrokerNotAvailable,
                    name + " takes no job now: it is stopping, or has too many");
   }

@@ -60,7 +60,8 @@ rt::Task<ForkStagings::Status> ForkStagings::stage(base::TopicIdPartition source
   const base::TopicIdPartition id{.topic_id = terms.id, .partition = source.partition};
   if (!jobs_.contains(id)) {
     if (scope_.stop_requested()) co_return Status{.error = staging_error("the broker stops")};
-    if (jobs_.size() >= kStagedPartitionsMax) {
+    const base::PoolOwner owner = rt::owner_of(co_await rt::CurrentBill());
+    if (!reserve_.try_take(owner, 1, {jobs_.size(), kStagedPartitionsMax})) {
       co_return Status{.error = staging_error("too many forks are being made; try again later")};
     }
     const auto begun = std::make_shared<Job>();

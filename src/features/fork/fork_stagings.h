@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/ids.h"
+#include "base/pool_reserve.h"
 #include "base/time.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
@@ -69,6 +70,7 @@ class ForkStagings {
 
   ApiContext* shard_;
   std::map<base::TopicIdPartition, JobRef> jobs_;  // by the fork's partition
+  base::PoolReserve reserve_;
   rt::Semaphore working_;
   rt::Semaphore barrier_;  // partitions share one, because each adds a metadata record
   std::optional<base::Instant> metadata_as_of_;  // when the last barrier that passed began

@@ -102,9 +102,11 @@ RegistryReply RegistryLeader::not_ready(const Visit& visit) const {
 rt::Task<registry::Outcome> RegistryLeader::decide(Visit visit) {
   const RegistryQuestion* question = visit.question;
   const std::shared_ptr<const registry::State> state = state_;
+  rt::Bill* bill = co_await rt::CurrentBill();
+  const base::PoolLevel level{state->bytes(), status_->bytes_max};
   registry::Circumstances circumstances{
       .read_only = read_only(),
-      .bytes_max = status_->bytes_max,
+      .bytes_max = std::min(level.max, level.used + reserve_.room(rt::owner_of(bill), level)),
       .built_bytes_max = built_schema_bytes_max(visit.shard->broker()),
       .chance = replicas_->loop().rng().next(),
       .may_see = {}};
@@ -115,8 +117,12 @@ rt::Task<registry::Outcome> RegistryLeader::decide(Visit visit) {
     circumstances.may_see = [&visit](std::string_view subject) {
       return sees_subject(*visit.shard, *visit.question, subject);
     };
-    co_return respond();
+    const base::Duration began = Quotas::clock(replicas_->loop());
+    registry::Outcome outcome = respond();
+    if (bill != nullptr) bill->add(Quotas::clock(replicas_->loop()) - began);
+    co_return outcome;
   }
+  const auto turn = co_await heavy_turns_.take();
   static_cast<void>(co_await readers_.acquire(1));
   registry::Outcome outcome = co_await rt::run_work(replicas_->loop(), respond);
   readers_.release(1);
@@ -139,7 +145,7 @@ rt::Task<RegistryReply> RegistryLeader::confirmed(Visit visit, RegistryReply rep
 rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
   RegistryReply reply;
   {
-    const auto turn = co_await changing_.lock();
+    const auto turn = co_await changing_.take();
     if (!lasts(visit.term)) co_return not_ready(visit);
     if (replicas_->loop().now() >= visit.deadline) {
       co_return not_done("The leader of _schemas is busy with other changes.");
@@ -157,6 +163,7 @@ rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
       if (std::string lack = lack_of_replicas(); !lack.empty()) co_return not_done(std::move(lack));
       if (may_be_behind_store() && !std::exchange(change_waits_, true)) changed_.notify_all();
       if (ids_need_record()) co_return not_done("The topic _schemas takes no records at present.");
+      const base::PoolLevel before{state_->bytes(), status_->bytes_max};
       const auto appended = append(outcome.records);
       if (!appended) co_return append_refused(appended.error());
       // It has waited for its turn, and for a worker; the commit gets time of its own.
@@ -166,7 +173,11 @@ rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
                  "a new schema of subject {subject}: {warning}", visit.question->call.subject,
                  outcome.warning);
       }
-      if (co_await wait_for_replay(visit, *appended)) co_return reply;
+      if (co_await wait_for_replay(visit, *appended)) {
+        const base::PoolOwner owner = rt::owner_of(co_await rt::CurrentBill());
+        reserve_.took(owner, std::max(state_->bytes(), before.used) - before.used, before);
+        co_return reply;
+      }
       co_return outcome_unknown("The replicas of _schemas have not confirmed the change.");
     }
   }

@@ -157,6 +157,7 @@ template <class Request, class Response>
 rt::Task<Response> SchemaRegistry::serve_call(SchemaRegistry* self, ApiContext* shard,
                                               RequestContext context, Request request) {
   auto call = registry::Call::parse(request.method, request.target);
+  rt::Bill forwarded;  // goes back to the broker that has the caller
   RegistryReply reply;
   if (!call) {
     reply.response = call.error().response();
@@ -172,8 +173,10 @@ rt::Task<Response> SchemaRegistry::serve_call(SchemaRegistry* self, ApiContext* 
                               .call = std::move(*call),
                               .caller = std::nullopt};
     if (request.forwarded) {
-      reply = co_await self->serve_broker(shard, std::move(context), std::move(question),
-                                          std::move(request.principal), std::move(request.host));
+      reply = co_await self
+                  ->serve_broker(shard, std::move(context), std::move(question),
+                                 std::move(request.principal), std::move(request.host))
+                  .billed_to(&forwarded);
     } else {
       reply = co_await self->serve_client(shard, std::move(context), std::move(question));
     }
@@ -182,6 +185,7 @@ rt::Task<Response> SchemaRegistry::serve_call(SchemaRegistry* self, ApiContext* 
   response.status = reply.response.status;
   response.body = base::SharedBytes::copy_of(reply.response.body);
   if (request.forwarded) {
+    response.busy_ns = std::chrono::nanoseconds(forwarded.settle()).count();
     response.fate = std::to_underlying(reply.fate);
     response.change = std::move(reply.change);
     response.subjects = std::move(reply.subjects);
@@ -221,6 +225,7 @@ rt::Task<RegistryReply> SchemaRegistry::serve_broker(ApiContext* shard, RequestC
     context.principal = {.type = principal.substr(0, colon), .name = principal.substr(colon + 1)};
     context.peer.host = std::move(host);
     context.forwarded = true;
+    (co_await rt::CurrentBill())->owner = shard->owner_of(context.principal);
     question.caller = std::move(context);
   }
   co_return co_await routers_.of(*shard).ask_here(&question);

@@ -66,6 +66,7 @@ RegistryLeader::RegistryLeader(ReplicaManager& replicas, Partition& partition,
       changed_(replicas.loop()),
       progress_(replicas.loop()),
       readers_(replicas.loop(), kHeavyCallsMax),
+      heavy_turns_(replicas.loop(), kHeavyCallsMax, kHeavyCallsMax),
       changing_(replicas.loop()) {}
 
 bool RegistryLeader::leads() const {

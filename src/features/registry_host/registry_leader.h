@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 
+#include "base/pool_reserve.h"
 #include "coordinator/load_coordinator.h"
 #include "registry/state.h"
 #include "registry_host/id_witness.h"
@@ -19,6 +20,7 @@
 #include "replication/partition_feature.h"
 #include "rt/published.h"
 #include "rt/sync.h"
+#include "rt/turns.h"
 
 namespace moldau::broker {
 
@@ -118,7 +120,9 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   rt::Signal changed_;
   rt::Signal progress_;
   rt::Semaphore readers_;
-  rt::Mutex changing_;
+  rt::Turns heavy_turns_;  // ahead of readers_
+  rt::Turns changing_;
+  base::PoolReserve reserve_;  // of the bytes that it stores
 };
 
 // Gives the partition of _schemas its RegistryLeader.

@@ -154,8 +154,13 @@ rt::Task<RegistryReply> RegistryRouter::forward_to(base::BrokerId leader,
     request.principal = question->caller->principal.to_string();
     request.host = question->caller->peer.host;
   }
+  rt::Turns::Turn turn;
+  if (question->call.is_heavy()) turn = co_await heavy_turns_.take();
+  if (stop_.stop_requested()) co_return not_done("The broker is stopping.");
   auto response = co_await channels_for(question->call).call<Response>(leader, std::move(request));
   if (response) {
+    if (rt::Bill* bill = co_await rt::CurrentBill())
+      bill->add(std::chrono::nanoseconds(response->busy_ns));
     co_return RegistryReply{
         .response = {.status = response->status, .body = std::string(response->body.text())},
         .fate = static_cast<Fate>(response->fate),

@@ -11,6 +11,7 @@
 #include "registry_host/registry_reply.h"
 #include "rt/stop.h"
 #include "rt/task.h"
+#include "rt/turns.h"
 
 namespace moldau::broker {
 
@@ -20,7 +21,8 @@ inline constexpr std::int16_t kSchemasReplicasMax = 3;
 
 class RegistryRouter {
  public:
-  explicit RegistryRouter(ApiContext& shard) : shard_(&shard) {}
+  explicit RegistryRouter(ApiContext& shard)
+      : shard_(&shard), heavy_turns_(shard.loop(), kForwardedMax, 2) {}
 
   // Begins no attempt after the deadline. The fate is kUnknown if that of any attempt was, unless
   // a later one has committed the change.
@@ -36,7 +38,10 @@ class RegistryRouter {
   rt::Task<RegistryReply> forward_to(base::BrokerId leader, const RegistryQuestion* question);
   [[nodiscard]] BrokerChannels& channels_for(const registry::Call& call);
 
+  static constexpr std::size_t kForwardedMax = 64;
+
   ApiContext* shard_;
+  rt::Turns heavy_turns_;  // the leader serves one connection in order
   rt::StopSource stop_;
   // Made at first use. Apart, so that slow calls hold up neither transactions nor reads by id.
   std::unique_ptr<BrokerChannels> light_;

@@ -77,7 +77,7 @@ std::shared_ptr<SharePartition> LoopShares::find(const SharePartitionKey& key) c
 }
 
 std::expected<std::shared_ptr<SharePartition>, Problem> LoopShares::find_or_make(
-    const SharePartitionKey& key) {
+    const SharePartitionKey& key, base::PoolOwner owner) {
   if (Problem problem = check_leader({key.topic, key.partition})) {
     return std::unexpected(std::move(problem));
   }
@@ -89,10 +89,11 @@ std::expected<std::shared_ptr<SharePartition>, Problem> LoopShares::find_or_make
                           kSharePartitionsMax * bytes_each);
     partitions_max_ = static_cast<std::size_t>(std::max<std::int64_t>(bytes / bytes_each, 1));
   }
-  if (partitions_.size() >= partitions_max_) {
-    const std::string why = "A core of this broker has loaded " + std::to_string(partitions_max_) +
-                            " partitions of share groups, which is its limit; add brokers, cores "
-                            "or memory.";
+  if (!reserve_.try_take(owner, 1, {partitions_.size(), partitions_max_})) {
+    const std::string why =
+        "A core of this broker has loaded " + std::to_string(partitions_.size()) +
+        " partitions of share groups, which is its limit for this user; add brokers, cores "
+        "or memory.";
     log_.write(base::LogLevel::kWarn, "refusing a share fetch: {}", {why});
     return std::unexpected(Problem{wire::ErrorCode::kUnknownServerError, why});
   }

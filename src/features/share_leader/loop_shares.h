@@ -15,6 +15,7 @@
 #include "apis/broker_services.h"
 #include "apis/health.h"
 #include "apis/share/share_state_client.h"
+#include "base/pool_reserve.h"
 #include "config/share_settings.h"
 #include "rt/published.h"
 #include "rt/scope.h"
@@ -79,7 +80,7 @@ class LoopShares {
   // Null when it is not there.
   [[nodiscard]] std::shared_ptr<SharePartition> find(const SharePartitionKey& key) const;
   [[nodiscard]] std::expected<std::shared_ptr<SharePartition>, Problem> find_or_make(
-      const SharePartitionKey& key);
+      const SharePartitionKey& key, base::PoolOwner owner);
   // Releases the session's locks, on all loops.
   rt::Task<> release(base::GroupId group, std::uint64_t session, share::Partitions partitions);
 
@@ -104,6 +105,7 @@ class LoopShares {
   NodeShares* node_;
   ApiContext* shard_;
   std::size_t partitions_max_ = 0;  // from the first use on
+  base::PoolReserve reserve_;
   std::weak_ptr<const metadata::Image> settings_of_;
   std::map<base::GroupId, std::shared_ptr<const GroupSettings>> settings_;
   ShareCounts counts_;
@@ -127,6 +129,10 @@ struct NodeShares {
 
   std::atomic<std::size_t> sessions = 0;
   std::atomic<std::size_t> session_partitions = 0;
+  std::atomic<std::size_t> session_strays = 0;
+  base::PoolReserve session_reserve;
+  base::PoolReserve partition_reserve;
+  base::PoolReserve stray_reserve;
   std::vector<std::unique_ptr<LoopShares>> loops;
 };
 

@@ -1,6 +1,8 @@
 // Finds a session on the loop that has it. Source: SharePartitionManager.java (4.4).
 #include "share_leader/sessions.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "rt/call.h"
@@ -25,6 +27,7 @@ struct Sessions::Entry final : rt::StopCallback {
   std::uint64_t id;
   Entries::iterator place;
   share::Session session;
+  share::Partitions strays;
 };
 
 Sessions::Sessions(LoopShares& shares) : shares_(&shares) {}
@@ -76,12 +79,11 @@ Sessions::Result Sessions::open(Key key, const SessionStep& step, std::optional<
   }
   // Another connection of the member may have opened one while the other loops were asked.
   if (const auto twin = entries_.find(key); twin != entries_.end()) id = remove(twin).id;
-  if (node.sessions.fetch_add(1) >= sessions_max_) {
-    node.sessions.fetch_sub(1);
+  if (!node.session_reserve.try_take(step.owner, 1, node.sessions, sessions_max_)) {
     shares_->log().write(base::LogLevel::kWarn,
-                         "refusing a share session: {} are open, which is "
-                         "group.share.max.share.sessions",
-                         {sessions_max_});
+                         "refusing a share session: {} are open, and its user gets no more of "
+                         "group.share.max.share.sessions ({})",
+                         {node.sessions.load(), sessions_max_});
     return std::unexpected(wire::ErrorCode::kShareSessionLimitReached);
   }
   const std::uint64_t new_id = ++opened_ * node.loops.size() + shares_->loop().index();
@@ -106,18 +108,37 @@ Sessions::Result Sessions::update(Entries::iterator place, const SessionStep& st
   } else {
     added = next.update(step.named, step.forgotten);
   }
-  const std::size_t before = entry.session.partitions().size();
-  const std::size_t after = next.partitions().size();
-  std::atomic<std::size_t>& in_all = shares_->node().session_partitions;
-  if (after > before && (after > share::kSessionPartitionsMax ||
-                         in_all.load() + after - before > kPartitionsInSessionsMax)) {
-    shares_->log().write(base::LogLevel::kWarn,
-                         "refusing a share session with {} partitions: one may have {}, and all "
-                         "together {}",
-                         {after, share::kSessionPartitionsMax, kPartitionsInSessionsMax});
+  share::Partitions ever;
+  share::Partitions strays;
+  std::ranges::set_union(entry.strays, step.strays, std::back_inserter(ever));
+  std::ranges::set_intersection(ever, next.partitions(), std::back_inserter(strays));
+  const std::size_t before = entry.session.partitions().size() - entry.strays.size();
+  const std::size_t after = next.partitions().size() - strays.size();
+  NodeShares& node = shares_->node();
+  const std::size_t more = after - std::min(after, before);
+  const std::size_t more_strays = strays.size() - std::min(strays.size(), entry.strays.size());
+  bool fits =
+      next.partitions().size() <= share::kSessionPartitionsMax &&
+      (more == 0 || node.partition_reserve.try_take(step.owner, more, node.session_partitions,
+                                                    kPartitionsInSessionsMax));
+  if (fits && more_strays > 0) {
+    fits = node.stray_reserve.try_take(step.owner, more_strays, node.session_strays,
+                                       kStraysInSessionsMax);
+    if (!fits) node.session_partitions -= more;
+  }
+  if (!fits) {
+    shares_->log().write(
+        base::LogLevel::kWarn,
+        "refusing a share session with {} partitions, of which {} are unknown or may not be read: "
+        "one may have {}, and all users share {}, and {} of the latter kind",
+        {next.partitions().size(), strays.size(), share::kSessionPartitionsMax,
+         kPartitionsInSessionsMax, kStraysInSessionsMax});
     return std::unexpected(wire::ErrorCode::kShareSessionLimitReached);
   }
-  if (after != before) in_all.fetch_add(after - before);
+  if (after < before) node.session_partitions -= before - after;
+  if (strays.size() < entry.strays.size())
+    node.session_strays -= entry.strays.size() - strays.size();
+  entry.strays = std::move(strays);
   entry.session = std::move(next);
   return SessionView{entry.id, entry.session.partitions(), std::move(added)};
 }
@@ -125,7 +146,9 @@ Sessions::Result Sessions::update(Entries::iterator place, const SessionStep& st
 SessionView Sessions::remove(Entries::iterator place) {
   SessionView view{place->second->id, place->second->session.partitions()};
   shares_->node().sessions.fetch_sub(1);
-  shares_->node().session_partitions.fetch_sub(view.partitions.size());
+  shares_->node().session_partitions.fetch_sub(view.partitions.size() -
+                                               place->second->strays.size());
+  shares_->node().session_strays.fetch_sub(place->second->strays.size());
   entries_.erase(place);
   return view;
 }

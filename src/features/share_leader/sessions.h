@@ -22,6 +22,9 @@ namespace moldau::broker::share_leader {
 
 // Of all sessions of a node.
 inline constexpr std::size_t kPartitionsInSessionsMax = 250'000;
+// Apart from those: partitions that did not exist or could not be read when they were named. They
+// stay in their session, since a client does not name them again when the metadata has caught up.
+inline constexpr std::size_t kStraysInSessionsMax = 50'000;
 
 class LoopShares;
 
@@ -29,11 +32,13 @@ class LoopShares;
 struct SessionStep {
   base::GroupId group;
   std::string member;
+  base::PoolOwner owner{};
   std::int32_t epoch = 0;
   bool fetches = false;  // otherwise it is a ShareAcknowledge
   bool routed = false;
   rt::StopToken closed;  // of the connection
   share::Partitions named{};
+  share::Partitions strays{};  // of those, ascending
   share::Partitions forgotten{};
 };
 

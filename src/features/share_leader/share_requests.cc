@@ -39,6 +39,7 @@ std::expected<SessionStep, ErrorCode> step_of(const ApiContext& shard,
   return SessionStep{
       .group = message.group_id.value_or(base::GroupId()),
       .member = std::move(member),
+      .owner = shard.owner_of(context.principal),
       .epoch = message.share_session_epoch,
       .routed = context.listener->routed || context.listener->entry != base::kNoBroker,
       .closed = context.closed};
@@ -54,13 +55,15 @@ ShareItems items_of(const Message& message) {
       ShareItem& item = items.try_emplace(id, ShareItem{id}).first->second;
       for (const auto& batch : named.acknowledgement_batches) {
         item.acknowledges = true;
-        if (!share::add_batch(item.runs, batch.first_offset, batch.last_offset,
-                              batch.acknowledge_types, message.is_renew_ack)) {
-          item.acknowledge_problem = {ErrorCode::kInvalidRequest};
-        }
+        item.batches.push_back(
+            {batch.first_offset, batch.last_offset, batch.acknowledge_types, message.is_renew_ack});
       }
-      if (item.acknowledge_problem) item.runs.clear();
     }
+  }
+  for (auto& [id, item] : items) {
+    if (share::runs_of(item.batches)) continue;
+    item.acknowledge_problem = {ErrorCode::kInvalidRequest};
+    item.batches.clear();
   }
   return items;
 }
@@ -169,11 +172,13 @@ wire::ShareFetchResponse fetch_response_of(LoopShares& shares, const RequestCont
   return response;
 }
 
+// Fills `items`, but only for a member who may read the group.
 std::expected<SessionStep, ErrorCode> fetch_step_of(const ApiContext& shard,
                                                     const RequestContext& context,
                                                     const wire::ShareFetchRequest& message,
-                                                    const ShareItems& items) {
+                                                    ShareItems& items) {
   SessionStep step = TRY(step_of(shard, context, message));
+  items = items_of(message);
   const bool asks = message.max_bytes != 0 || message.min_bytes != 0 || message.max_records != 0 ||
                     message.max_wait_ms.count() != 0;
   const bool acknowledges =
@@ -183,7 +188,14 @@ std::expected<SessionStep, ErrorCode> fetch_step_of(const ApiContext& shard,
     return std::unexpected(ErrorCode::kInvalidRequest);
   }
   step.fetches = true;
-  for (const auto& [id, item] : items) step.named.push_back(id);
+  const ImagePtr image = shard.image();
+  for (const auto& [id, item] : items) {
+    step.named.push_back(id);
+    const bool readable = image->partition(id) != nullptr &&
+                          shard.authorizer().allows(context, Operation::kRead, ResourceType::kTopic,
+                                                    image->topic(id.topic_id)->name.view());
+    if (!readable) step.strays.push_back(id);
+  }
   if (step.epoch == share::kOpeningEpoch) return step;
   for (const auto& topic : message.forgotten_topics_data) {
     for (const auto index : topic.partitions) step.forgotten.push_back({topic.topic_id, index});
@@ -193,6 +205,7 @@ std::expected<SessionStep, ErrorCode> fetch_step_of(const ApiContext& shard,
 
 ShareTerms terms_of(const SessionStep& step, const SessionView& session) {
   return {.group = step.group,
+          .owner = step.owner,
           .acquire = {.holder = std::make_shared<const share::Holder>(
                           share::Holder{step.member, session.id})}};
 }
@@ -257,7 +270,7 @@ rt::Task<Answer> serve_share_fetch(NodeShares* node, ApiContext* shard, Request 
   LoopShares& shares = node->of(*shard);
   wire::ShareFetchRequest message;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
-  ShareItems items = items_of(message);
+  ShareItems items;
   const auto step = fetch_step_of(*shard, context, message, items);
   if (!step) co_return co_await refuse_share<Response>(shard, context, step.error());
   Sessions::Result session = co_await shares.sessions().take_step(&*step);

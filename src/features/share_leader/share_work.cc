@@ -71,7 +71,7 @@ rt::Task<> ShareWork::run(rt::StopToken token) {
   for (Part& part : parts_) {
     const bool needed = !has_records_ || left_.records_max > 0 ||
                         std::ranges::any_of(part.items, [](const ShareItem* item) {
-                          return item->joins || !item->runs.empty();
+                          return item->joins || !item->batches.empty();
                         });
     if (needed) co_await call(&part, visit_here(&part, &part == &parts_.back()));
   }
@@ -115,7 +115,7 @@ bool ShareWork::waits() const {
 
 rt::Task<> ShareWork::visit_here(Part* part, bool is_last) {
   for (ShareItem* item : part->items) {
-    if (!item->runs.empty()) acknowledge(*part, *item);
+    if (!item->batches.empty()) acknowledge(*part, *item);
     if (item->joins) {
       if (const auto partition = part->shares->find(key_of(*item))) partition->join();
     }
@@ -129,10 +129,12 @@ void ShareWork::acknowledge(Part& part, ShareItem& item) const {
   item.acknowledge_problem = part.shares->check_leader(item.id);
   if (item.acknowledge_problem) return;
   const auto partition = part.shares->find(key_of(item));
+  const auto runs = share::runs_of(item.batches);
+  if (!runs) UNREACHABLE();
   if (partition == nullptr) {
     item.acknowledge_problem = {wire::ErrorCode::kUnknownTopicOrPartition,
                                 "This leader has delivered no record of the partition lately."};
-  } else if (auto ticket = partition->acknowledge(terms_.acquire.holder->member, item.runs)) {
+  } else if (auto ticket = partition->acknowledge(terms_.acquire.holder->member, *runs)) {
     item.acknowledged = *ticket;
   } else {
     item.acknowledge_problem = std::move(ticket.error());
@@ -141,7 +143,7 @@ void ShareWork::acknowledge(Part& part, ShareItem& item) const {
 
 std::shared_ptr<SharePartition> ShareWork::prepare(Part& part, ShareItem& item, Outlook& outlook,
                                                    bool& may_read) const {
-  auto partition = part.shares->find_or_make(key_of(item));
+  auto partition = part.shares->find_or_make(key_of(item), terms_.owner);
   outlook = partition ? (*partition)->prepare(terms_.acquire.records_max, may_read)
                       : Outlook{.problem = partition.error()};
   if (!outlook.problem) return std::move(*partition);

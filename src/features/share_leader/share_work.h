@@ -25,7 +25,7 @@ struct ShareItem {
   bool fetches = false;
   bool joins = false;  // it is new in the session
   bool acknowledges = false;
-  std::vector<share::Acknowledgement> runs{};  // none when they are malformed
+  std::vector<share::AckBatch> batches{};  // into the request; none when they are malformed
 
   Problem acknowledge_problem{};
   Problem fetch_problem{};
@@ -38,6 +38,7 @@ struct ShareItem {
 
 struct ShareTerms {
   base::GroupId group;
+  base::PoolOwner owner{};
   // As for the first partition. With records_max = 0 nothing is fetched.
   share::AcquireTerms acquire{};
   std::size_t bytes_min = 0;

@@ -64,13 +64,17 @@ Controller::Controller(Settings settings)
 
 Controller::~Controller() = default;
 
-View Controller::view() const { return {*state_, settings_, sessions_}; }
+View Controller::view() const { return {*state_, settings_, sessions_, callers_room_}; }
 
 const metadata::Image& Controller::image() const { return state_->image; }
 
 base::Offset Controller::last_offset() const { return state_->last_offset; }
 
 std::int64_t Controller::stored_bytes() const { return state_->used_bytes(); }
+
+std::int64_t Controller::stored_bytes_max() const {
+  return view().settings.controller.metadata_bytes_max;
+}
 
 bool Controller::in_transaction() const { return state_->before_transaction != nullptr; }
 

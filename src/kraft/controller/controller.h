@@ -100,6 +100,16 @@ inline constexpr std::size_t kBatchesInFlightMax = 1'024;
 // As the previous epoch in a registration: the broker knows that it may have lost synced records.
 inline constexpr base::BrokerEpoch kEpochAfterLoss{-2};
 
+// Bytes of moldau.metadata.bytes that the caller of a decision may take.
+struct CallersRoom {
+  std::size_t bulk = 0;  // for topics, partitions and tokens
+  std::size_t any = 0;
+};
+
+[[nodiscard]] constexpr std::int64_t bulk_bytes_of(std::int64_t metadata_bytes_max) {
+  return metadata_bytes_max / 8 * 7;
+}
+
 struct Settings {
   base::BrokerId node_id{-1};
   bool combined = false;  // this node is a broker too
@@ -196,6 +206,9 @@ class Controller {
   [[nodiscard]] base::Offset last_offset() const;
   // What that state counts against moldau.metadata.bytes.
   [[nodiscard]] std::int64_t stored_bytes() const;
+  [[nodiscard]] std::int64_t stored_bytes_max() const;
+  // For the decisions that follow. Nothing: all that is left.
+  void set_callers_room(std::optional<CallersRoom> room) { callers_room_ = room; }
   // Whether that state has a metadata transaction that is still open.
   [[nodiscard]] bool in_transaction() const;
   [[nodiscard]] bool active() const { return active_; }
@@ -295,6 +308,7 @@ class Controller {
   std::shared_ptr<const State> state_;
   std::deque<InFlight> in_flight_;
   base::Offset committed_end_{0};
+  std::optional<CallersRoom> callers_room_;
   bool active_ = false;
   // Soft state.
   Sessions sessions_;

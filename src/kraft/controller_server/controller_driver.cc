@@ -79,6 +79,25 @@ ControllerDriver::Appended ControllerDriver::append(std::vector<metadata::Record
   return last;
 }
 
+ControllerDriver::OwnersShare::OwnersShare(ControllerDriver& driver, base::PoolOwner owner)
+    : driver_(&driver), owner_(owner) {
+  if (owner == base::PoolOwner::kNobody) return;
+  const auto used = static_cast<std::size_t>(driver.stored_bytes());
+  const std::int64_t max = driver.core_.stored_bytes_max();
+  bulk_ = {used, static_cast<std::size_t>(controller::bulk_bytes_of(max))};
+  all_ = {used, static_cast<std::size_t>(max)};
+  driver.core_.set_callers_room(controller::CallersRoom{
+      .bulk = driver.bulk_reserve_.room(owner, bulk_), .any = driver.reserve_.room(owner, all_)});
+}
+
+ControllerDriver::OwnersShare::~OwnersShare() {
+  driver_->core_.set_callers_room(std::nullopt);
+  const auto used = static_cast<std::size_t>(driver_->stored_bytes());
+  if (used <= all_.used) return;
+  driver_->bulk_reserve_.took(owner_, used - all_.used, bulk_);
+  driver_->reserve_.took(owner_, used - all_.used, all_);
+}
+
 bool ControllerDriver::is_large() const {
   return core_.image().partition_count() >= large_.partitions_min;
 }

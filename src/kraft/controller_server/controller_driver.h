@@ -19,6 +19,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "base/pool_reserve.h"
 #include "controller/clock_judge.h"
 #include "controller/controller.h"
 #include "controller_server/admin_changes.h"
@@ -33,6 +34,7 @@
 #include "rt/scope.h"
 #include "rt/sleep.h"
 #include "rt/sync.h"
+#include "rt/turns.h"
 #include "rt/work.h"
 
 namespace moldau::broker {
@@ -67,7 +69,7 @@ class ControllerDriver final : public RaftListener {
   // Lets one caller through in each turn of the loop. Clients' requests wait here before serve(),
   // so that heartbeats and the quorum's fetches wait for one decision and not for a flood of them.
   rt::Task<> take_turn() {
-    const auto turn = co_await turns_.lock();
+    const auto turn = co_await turns_.take();
     co_await rt::sleep_for(*loop_, {});
   }
   [[nodiscard]] const metadata::Image& image() const { return core_.image(); }
@@ -105,6 +107,20 @@ class ControllerDriver final : public RaftListener {
   Appended append(std::vector<metadata::Record>& records);
   Appended append_batch(std::span<const metadata::Record> records);
   Appended append(std::vector<metadata::Record>& records, AdminChanges& changes);
+  // While it lives, decisions keep within the owner's share of the metadata, and count for it.
+  class OwnersShare {
+   public:
+    OwnersShare(ControllerDriver& driver, base::PoolOwner owner);
+    OwnersShare(const OwnersShare&) = delete;
+    OwnersShare& operator=(const OwnersShare&) = delete;
+    ~OwnersShare();
+
+   private:
+    ControllerDriver* driver_;
+    base::PoolOwner owner_;
+    base::PoolLevel bulk_;
+    base::PoolLevel all_;
+  };
   [[nodiscard]] bool is_large() const;
   [[nodiscard]] bool leads_in(base::LeaderEpoch epoch) const {
     return core_.active() && epoch_ == epoch;
@@ -132,7 +148,9 @@ class ControllerDriver final : public RaftListener {
   void fail(std::string why);
 
   rt::Loop* loop_;
-  rt::Mutex turns_{*loop_};
+  rt::Turns turns_{*loop_};
+  base::PoolReserve bulk_reserve_;
+  base::PoolReserve reserve_;
   RaftDriver* raft_;
   base::BrokerId node_id_;
   std::vector<metadata::Record> bootstrap_;
@@ -226,6 +244,7 @@ rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQu
       return controller::Decision<Response>{.response = refuse_all(request, refusal)};
     });
   } else if (!kMayBeLarge<Request> || !is_large()) {
+    const OwnersShare share(*this, rt::owner_of(co_await rt::CurrentBill()));
     controller::Context asked = context(quota);
     asked.forwarded = route.forwarded;
     decision = decide_once<Response>(request, route, [&] { return core_.decide(asked, request); });

@@ -165,7 +165,8 @@ void Log::let_go() {
 void Log::prefetch() const { state_->prefetch(); }
 
 Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::LeaderEpoch leader_epoch,
-                                         logstate::AppendOrigin origin, bool verified) {
+                                         logstate::AppendOrigin origin, bool verified,
+                                         base::PoolOwner owner) {
   internal::LogState& log = *state_;
   TRY(internal::check_appendable(log));
   log.follows = false;
@@ -185,7 +186,7 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
                       .duplicate = true};
   }
   if (origin == logstate::AppendOrigin::kClient)
-    TRY(internal::check_room_for_producer(log, batch.header));
+    TRY(internal::check_room_for_producer(log, batch.header, owner));
   if (std::cmp_greater(batch.size(), log.options->segment_bytes)) {
     return error(ErrorCode::kRecordListTooLarge, "the batch has " + std::to_string(batch.size()) +
                                                      " bytes, segment.bytes is " +
@@ -195,7 +196,11 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
                         .last_offset = batch.header.last_offset(),
                         .timestamp = batch.header.max_timestamp,
                         .log_start_offset = internal::first_offset(log)};
+  const base::PoolLevel before = log.store->producer_level();
   TRY(internal::append_batches(log, {&batch, 1}));
+  if (const std::size_t now = log.store->stats.producer_bytes; now > before.used) {
+    log.store->producer_reserve.took(owner, now - before.used, before);
+  }
   return info;
 }
 

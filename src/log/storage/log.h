@@ -25,6 +25,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/pool_owner.h"
 #include "base/time.h"
 #include "logstate/aborted_txn.h"
 #include "logstate/leader_epoch_cache.h"
@@ -182,7 +183,8 @@ class Log {
   [[nodiscard]] Result<AppendInfo> append_as_leader(record::StoredBatch batch,
                                                     base::LeaderEpoch leader_epoch,
                                                     logstate::AppendOrigin origin,
-                                                    bool verified = false);
+                                                    bool verified = false,
+                                                    base::PoolOwner owner = {});
   // As follower, or when somebody else decided offsets and epochs (raft): they must start at or
   // after end_offset() and grow. The caller has checked the checksums.
   [[nodiscard]] Result<AppendInfo> append_as_follower(std::vector<record::StoredBatch> batches);

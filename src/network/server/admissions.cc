@@ -101,7 +101,14 @@ rt::Task<Admission> Admissions::admit(Arrival arrival, rt::StopToken token) {
   const auto found = limits_.per_address_overrides.find(address);
   const std::int32_t max =
       found == limits_.per_address_overrides.end() ? limits_.per_address_max : found->second;
-  if (from_there <= max) co_return turn_of(address);
+  if (from_there <= max) {
+    Admission admission = turn_of(address);
+    constexpr std::int32_t kNoLimit = std::numeric_limits<std::int32_t>::max();
+    admission.pools = {
+        {{&seats_, is_exempt(arrival.listener) ? kNoLimit : limits_.count_max},
+         {&by_listener_[arrival.listener].seats, limits_of(arrival.listener).count_max}}};
+    co_return admission;
+  }
   log_address_full_.write(base::LogLevel::kWarn,
                           "closing a new connection from {}: it has {} already, as many as "
                           "max.connections.per.ip allows it",

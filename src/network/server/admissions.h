@@ -8,6 +8,7 @@
 // Source: SocketServer.scala, ConnectionQuotas (4.4); KIP-612.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,7 @@
 #include "security/quota_rate.h"
 #include "security/quota_table.h"
 #include "server/paced_log.h"
+#include "server/seat.h"
 
 namespace moldau::broker {
 
@@ -38,6 +40,8 @@ struct Arrival {
 struct Admission {
   bool refused = false;  // to be closed after the pause, else served
   base::Duration pause{0};
+  // The limits that principals share: max.connections, and that of the listener.
+  std::array<std::pair<SeatPool*, std::int32_t>, 2> pools{};
 };
 
 class Admissions {
@@ -72,6 +76,7 @@ class Admissions {
  private:
   struct AtListener {
     std::int32_t count = 0;
+    SeatPool seats;
     base::Instant next_turn;  // under its own max.connection.creation.rate
   };
 
@@ -94,6 +99,7 @@ class Admissions {
   std::function<std::string_view()> exempt_;
   security::QuotaWindows windows_;
   std::int32_t count_ = 0;
+  SeatPool seats_;
   std::map<std::string, std::int32_t> by_address_;
   std::map<std::string, AtListener> by_listener_;
   std::atomic<std::int32_t> excess_ = 0;

@@ -73,10 +73,7 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
       connection_(std::move(connection)),
       stream_(stream),
       account_(processor.logins(), listener),
-      frames_(*connection_,
-              listener.kind == ListenerKind::kController ? processor.frame_budget_of_nodes()
-                                                         : processor.frame_budget(),
-              processor.limits().request_bytes_max),
+      frames_(*connection_, processor.frame_budget(), processor.limits().request_bytes_max),
       changed_(processor.loop()),
       of_cluster_(listener.kind == ListenerKind::kController),
       gate_(processor.loop()),
@@ -107,9 +104,28 @@ ClientConnection::~ClientConnection() {
   }
 }
 
-void ClientConnection::expect_nodes(bool only) {
-  frames_.expect_nodes(processor_->frame_budget_of_nodes());
-  only_for_nodes_ = only;
+void ClientConnection::set_seat(Seat& seat) {
+  seat_ = &seat;
+  if (of_cluster_ || processor_->has_nodes(*listener_)) {
+    frames_.expect_nodes(processor_->frame_budget_of_nodes(), of_cluster_);
+  }
+}
+
+bool ClientConnection::settle_seat(bool spoken) {
+  if (seat_ == nullptr || (login_ != nullptr && !login_->has_logged_in())) return true;
+  const RequestContext asker = context();
+  const bool may_be_node = processor_->may_be_node(asker);
+  frames_.set_may_be_node(may_be_node);
+  if (frames_.claims_node()) {
+    seat_->give_to_node();
+  } else if (!seat_->give_to(processor_->owner_of(asker.principal))) {
+    if (may_be_node && !spoken) return true;
+    seat_->only_for_nodes ? processor_->tell_no_seat(peer())
+                          : processor_->tell_has_share(asker.principal, peer());
+    return false;
+  }
+  seat_ = nullptr;
+  return true;
 }
 
 ClientConnection::Look ClientConnection::look(base::Instant now) {
@@ -134,8 +150,8 @@ ClientConnection::Look ClientConnection::look(base::Instant now) {
   return {.idle = now - moved_at_,
           .stalls_in_frame = frames_.waits_for_peer() && (stalls || keeps_others),
           .stalls_in_answer = sending_ && stalls,
-          .keeps_spare_seat =
-              only_for_nodes_ && !frames_.claims_node() && now - opened_at_ > kStallMax};
+          .keeps_spare_seat = seat_ != nullptr && (seat_->only_for_nodes || login_ == nullptr) &&
+                              !frames_.claims_node() && now - opened_at_ > kStallMax};
 }
 
 void ClientConnection::close() {
@@ -156,6 +172,8 @@ void ClientConnection::hand_back() {
 }
 
 rt::Task<> ClientConnection::run() {
+  const rt::CloseOnStop makes_way(*connection_, seat_ == nullptr ? rt::StopToken() : seat_->lost());
+  if (!settle_seat(false)) close();
   if (listener_->routed) session_ = processor_->open_session(*this);
   scope_.spawn(write_answers());
   if (login_ != nullptr) scope_.spawn(close_without_login());
@@ -429,7 +447,8 @@ std::optional<ServedApi> ClientConnection::read_header(Request& request) {
 
 rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   const base::Instant arrived = processor_->loop().now();
-  if (only_for_nodes_ && !frames_.claims_node()) {
+  if (!settle_seat(true)) co_return false;
+  if (seat_ != nullptr && seat_->only_for_nodes && !frames_.claims_node()) {
     processor_->tell_no_seat(peer());
     co_return false;
   }
@@ -536,14 +555,17 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   }
   Quotas& quotas = processor_->quotas();
   auto owner = quotas.enabled() ? quotas.owner_of_time(request.context) : std::nullopt;
+  rt::Bill bill(processor_->owner_of(request.context.principal));
   rt::Task<Answer> handler = slot.logs_in          ? login_->serve(std::move(request))
                              : session_ == nullptr ? processor_->serve_request(std::move(request))
                                                    : session_->serve(std::move(request));
   if (owner) {
-    slot.answer = co_await Quotas::FirstRun(quotas, std::move(*owner), std::move(handler));
+    slot.answer = co_await Quotas::FirstRun(quotas, *owner, std::move(handler).billed_to(&bill));
+    if (!slot.answer.to_follower) quotas.add_time(*owner, bill.settle());
   } else {
-    slot.answer = co_await std::move(handler);
+    slot.answer = co_await std::move(handler).billed_to(&bill);
   }
+  if (slot.logs_in && !settle_seat(true)) slot.answer = {.frame = std::nullopt, .close = true};
   // The user may have been deleted meanwhile. A fetch would bring it later records, and an older
   // controller makes a token that comes after the deletion.
   const bool fetches = fetches_records(api.key);
@@ -560,6 +582,7 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
 void ClientConnection::finish(const ServedApi& api, Slot& slot) {
   if (slot.answer.to_follower) {
     of_cluster_ = true;
+    frames_.set_may_be_node(true);  // The ACLs may have come after its login.
     frames_.prefer(kFollowerFrameBytes);
   }
   // Anybody can send such a request; only a node is served.
@@ -567,6 +590,7 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
       only_nodes_send_controllers(api.key, slot.request.api_version) && slot.answer.frame &&
       slot.answer.errors.empty()) {
     of_node_ = true;
+    frames_.set_may_be_node(true);
   }
   slot.ready = true;
   slot.request.ready = processor_->loop().now();

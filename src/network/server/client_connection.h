@@ -38,6 +38,7 @@ namespace moldau::broker {
 
 class Processor;
 class LoginSession;
+class Seat;
 
 inline constexpr std::size_t kPipelinedRequestsMax = 16;
 // Answers that the peer has not taken; the last one may lie beyond it.
@@ -71,8 +72,8 @@ class ClientConnection {
   void mark_early() { early_ = true; }
   // The client has logged in to another part of this node. Before run().
   void vouch_for(Principal principal) { vouched_ = std::move(principal); }
-  // The peer may be another node; with `only`, it is closed unless it says so. Before run().
-  void expect_nodes(bool only);
+  // Of a socket. It outlives the connection. Before run().
+  void set_seat(Seat& seat);
 
   [[nodiscard]] const Account& account() const { return account_.account(); }
   [[nodiscard]] Recipient& recipient() { return recipient_; }
@@ -128,6 +129,9 @@ class ClientConnection {
   [[nodiscard]] bool has_lost_account();
   void close_for_lost_account();
   rt::Task<> close_without_login();
+  // Once the principal is known. False when it has its share, which the log then says. A node
+  // that has not `spoken` yet cannot be told from a client, and keeps the seat until it does.
+  [[nodiscard]] bool settle_seat(bool spoken);
   void refuse_size(std::int32_t size);
   rt::Task<> become_link(Frame frame);
   void speak_for_client(RequestContext& context, bool alone);
@@ -177,7 +181,7 @@ class ClientConnection {
   bool alone_ = false;                // a request is served that others may not overlap
   bool of_cluster_ = false;           // a controller's or a follower's: it never waits for clients
   bool of_node_ = false;              // a controller has served it what only nodes send
-  bool only_for_nodes_ = false;
+  Seat* seat_ = nullptr;              // until it is given to a principal or a node
   std::optional<std::size_t> last_fetch_bytes_;  // of the response to its last Fetch or ShareFetch
   Recipient recipient_;
   rt::StopSource closed_;

@@ -108,8 +108,10 @@ rt::Task<std::expected<Frame, FrameError>> FrameReader::next(rt::StopToken token
   const std::size_t staged_first = std::min(frame_size, kFrameStagingBytes);
   if (staged().size() < staged_first) CO_TRY(co_await stage(staged_first));
   if (!known_ && of_nodes_ != nullptr && has_client_id_of_node(staged().first(staged_first))) {
-    budget_ = of_nodes_;
+    claims_node_ = true;
   }
+  const bool of_node = claims_node_ && may_be_node_.value_or(frame_size == staged_first);
+  budget_ = of_node ? of_nodes_ : of_clients_;
   Frame frame{.bytes = {}, .share = FrameBudget::Share(*budget_, known_, small_bytes_)};
   frame.share.expect(frame_size);
   const bool trusted = sends_large_ && budget_->is_ample();

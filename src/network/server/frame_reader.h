@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 
 #include "base/bytes.h"
 #include "rt/net.h"
@@ -45,7 +46,10 @@ struct Frame {
 class FrameReader {
  public:
   FrameReader(rt::Connection& connection, FrameBudget& budget, std::size_t frame_bytes_max)
-      : connection_(&connection), budget_(&budget), frame_bytes_max_(frame_bytes_max) {}
+      : connection_(&connection),
+        budget_(&budget),
+        of_clients_(&budget),
+        frame_bytes_max_(frame_bytes_max) {}
 
   // Returns when the next frame begins to arrive, or as next() does when none will. Only for who
   // wants to know before it wants the frame.
@@ -63,10 +67,15 @@ class FrameReader {
   void set_frame_bytes_max(std::size_t bytes) { frame_bytes_max_ = bytes; }
   // Frames up to that size wait for nobody.
   void prefer(std::size_t bytes) { small_bytes_ = std::max(small_bytes_, bytes); }
-  // A peer whose first frame has the client id of a node or an edge uses this budget. Anybody can
-  // claim that, so it has a limit too.
-  void expect_nodes(FrameBudget& budget) { of_nodes_ = &budget; }
-  [[nodiscard]] bool claims_node() const { return budget_ == of_nodes_; }
+  // A peer claims this budget by the client id of its first frame, or `at_once` by its listener.
+  // That only tells a node from the tools that share its login. Until set_may_be_node() has judged
+  // the login, a claim holds for frames that have arrived whole.
+  void expect_nodes(FrameBudget& budget, bool at_once = false) {
+    of_nodes_ = &budget;
+    claims_node_ = at_once;
+  }
+  void set_may_be_node(bool may) { may_be_node_ = may; }
+  [[nodiscard]] bool claims_node() const { return claims_node_ && may_be_node_.value_or(true); }
   [[nodiscard]] FrameBudget& budget() const { return *budget_; }
 
  private:
@@ -80,7 +89,10 @@ class FrameReader {
 
   rt::Connection* connection_;
   FrameBudget* budget_;
+  FrameBudget* of_clients_;
   FrameBudget* of_nodes_ = nullptr;
+  bool claims_node_ = false;
+  std::optional<bool> may_be_node_;
   std::size_t frame_bytes_max_;
   base::ByteBuffer staging_;  // empty while nothing is staged and nothing comes
   std::size_t staged_from_ = 0;

@@ -64,6 +64,14 @@ std::size_t building_bytes_of(const NetworkLimits& limits) {
   return limits.in_container ? limits.answer_bytes_max / 2 : 8 * limits.answer_bytes_max;
 }
 
+bool has_logins(const config::NetworkConfig& network) {
+  const auto is_secured = [](const config::Listener& listener) {
+    return listener.protocol != config::SecurityProtocol::kPlaintext;
+  };
+  return std::ranges::any_of(network.broker_listeners, is_secured) ||
+         std::ranges::any_of(network.controller_listeners, is_secured);
+}
+
 Quotas::Windows windows_of(const config::QuotaSettings& quotas) {
   return {.clients = {.count = quotas.window_count, .length = quotas.window_length},
           .mutations = {.count = quotas.mutation_window_count,
@@ -85,6 +93,7 @@ Processor::Processor(rt::Loop& loop, const SharedNetwork& shared)
     : loop_(&loop),
       shared_(shared),
       limits_(limits_of(*shared.config, shared.loops.size())),
+      has_logins_(has_logins(shared.config->network)),
       frame_budget_(loop, limits_.frame_bytes_max,
                     limits_.in_container ? &shared_.memory->large_frames : nullptr,
                     overdraft_bytes_of(*shared.config)),
@@ -130,23 +139,48 @@ bool Processor::has_nodes(const ListenerInfo& listener) const {
          !listener.relay.edges.empty();
 }
 
-std::optional<Seat> Processor::take_seat(const ListenerInfo* listener, const rt::Endpoint& peer) {
-  if (!limits_.in_container || shared_.admissions->has_count_max()) return Seat();
+bool Processor::take_seat(Seat& seat, const ListenerInfo* listener, const rt::Endpoint& peer) {
+  if (!limits_.in_container || shared_.admissions->has_count_max()) return true;
   SharedMemory& memory = *shared_.memory;
   const std::size_t most = limits_.connection_bytes_max;
   const bool tls = listener != nullptr && listener->tls != nullptr;
   const std::size_t bytes = tls ? kTlsConnectionBytes : kConnectionBytes;
-  Seat seat{.charge = memory.connections.try_take(bytes, most)};
-  if (!seat.charge && listener != nullptr) {
-    if (listener->kind == ListenerKind::kController) {
-      seat.charge = memory.spare_of_controllers.try_take(bytes, most / 4);
-    } else if (has_nodes(*listener)) {
-      seat = {.charge = memory.spare_of_brokers.try_take(bytes, most / 4), .only_for_nodes = true};
-    }
+  if (seat.try_take(memory.connections, bytes, most)) return true;
+  if (listener != nullptr && listener->kind == ListenerKind::kController) {
+    if (seat.try_take(memory.spare_of_controllers, bytes, most / 4)) return true;
+  } else if (listener != nullptr && has_nodes(*listener)) {
+    seat.only_for_nodes = true;
+    if (seat.try_take(memory.spare_of_brokers, bytes, most / 4)) return true;
   }
-  if (seat.charge) return seat;
   tell_no_seat(peer);
-  return std::nullopt;
+  return false;
+}
+
+void Processor::share_seat(Seat& seat, const Admission& admission, rt::Descriptors descriptors,
+                           const rt::Endpoint& peer) {
+  if (!has_logins_) return;
+  for (const auto& [pool, max] : admission.pools) {
+    if (pool != nullptr) seat.count_in(*pool, static_cast<std::size_t>(max));
+  }
+  if (descriptors.max > 0) {
+    SharedMemory& memory = *shared_.memory;
+    const std::size_t sockets = memory.descriptors.taken;
+    // Files have a third at most. A socket that fills a gap in the numbers sees too few of them.
+    std::size_t others =
+        std::min(descriptors.open - std::min(descriptors.open, sockets), descriptors.max / 3);
+    if (sockets > descriptors.max / 2) others = std::max(others, memory.other_descriptors.load());
+    memory.other_descriptors = others;
+    seat.count_in(memory.descriptors, descriptors.max - std::min(others, descriptors.max));
+  }
+  seat.await_login(strangers_, peer.host, shared_.loops.size());
+}
+
+void Processor::tell_has_share(const Principal& principal, const rt::Endpoint& peer) {
+  peer_log_.write(base::LogLevel::kWarn,
+                  "closing a new connection of {} from {}: the node is near its limit of "
+                  "connections, and keeps the rest for other users; close some, or raise "
+                  "max.connections, the memory or the limit of open files",
+                  {principal.to_string(), peer.to_string()});
 }
 
 void Processor::tell_no_seat(const rt::Endpoint& peer) {

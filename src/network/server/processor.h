@@ -23,6 +23,7 @@
 #include "server/request.h"
 #include "server/request_stats.h"
 #include "server/response_room.h"
+#include "server/seat.h"
 #include "server/session.h"
 #include "server/slow_requests.h"
 #include "tunnel/opening.h"
@@ -50,17 +51,13 @@ struct NetworkLimits {
 struct SharedMemory {
   Overdraft large_frames;
   Overdraft large_answers;
-  Allowance connections;
+  SeatPool connections;  // in bytes
   // For when clients have taken all of `connections`.
-  Allowance spare_of_brokers;
-  Allowance spare_of_controllers;
+  SeatPool spare_of_brokers;
+  SeatPool spare_of_controllers;
+  SeatPool descriptors;
+  std::atomic<std::size_t> other_descriptors = 0;  // the most that were seen beside those
   std::atomic<std::size_t> unread_in_tunnels = 0;
-};
-
-// The memory of one connection, or of one stream of a tunnel.
-struct Seat {
-  Allowance::Charge charge;
-  bool only_for_nodes = false;
 };
 
 // What the processors of a node share.
@@ -129,13 +126,22 @@ class Processor {
   // Waits until the node takes one more connection of a client, and counts it until leave().
   rt::Task<Admission> admit(Arrival arrival);
   rt::Task<> leave(Arrival arrival);
-  // Nothing when the container has no memory for one more, which the log then says. `listener` is
+  // False when the container has no memory for one more, which the log then says. `listener` is
   // null for a stream.
-  [[nodiscard]] std::optional<Seat> take_seat(const ListenerInfo* listener,
-                                              const rt::Endpoint& peer);
+  [[nodiscard]] bool take_seat(Seat& seat, const ListenerInfo* listener, const rt::Endpoint& peer);
+  // After that, for a socket: where there are logins, principals share the other limits too.
+  void share_seat(Seat& seat, const Admission& admission, rt::Descriptors descriptors,
+                  const rt::Endpoint& peer);
+  void tell_has_share(const Principal& principal, const rt::Endpoint& peer);
   void tell_no_seat(const rt::Endpoint& peer);
   // Brokers or edges connect to it.
   [[nodiscard]] bool has_nodes(const ListenerInfo& listener) const;
+  // Whether the principal is one that nodes or edges have on that listener.
+  [[nodiscard]] virtual bool may_be_node(const RequestContext& /*asker*/) const { return false; }
+  [[nodiscard]] base::PoolOwner owner_of(const Principal& principal) const {
+    return has_logins_ || !principal.is_anonymous() ? principal.as_owner()
+                                                    : base::PoolOwner::kNobody;
+  }
   // Open connections of this loop.
   [[nodiscard]] std::size_t connections() const { return connections_; }
   [[nodiscard]] std::uint64_t connections_accepted() const { return connections_accepted_; }
@@ -176,6 +182,8 @@ class Processor {
   rt::Loop* loop_;
   SharedNetwork shared_;
   NetworkLimits limits_;
+  bool has_logins_;  // a listener has SASL or TLS
+  Strangers strangers_;
   FrameBudget frame_budget_;
   FrameBudget frame_budget_of_nodes_;
   AnswerBudget answer_budget_;

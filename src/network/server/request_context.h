@@ -8,7 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "base/hash.h"
 #include "base/ids.h"
+#include "base/pool_owner.h"
 #include "config/broker_config.h"
 #include "config/relay_settings.h"
 #include "config/routing_settings.h"
@@ -53,6 +55,13 @@ struct Principal {
   std::shared_ptr<const Account> account = nullptr;
 
   [[nodiscard]] std::string to_string() const { return type + ":" + name; }
+  [[nodiscard]] bool is_anonymous() const { return name == "ANONYMOUS"; }
+  [[nodiscard]] base::PoolOwner as_owner() const {
+    base::Fnv64 hash;
+    hash.add(name);
+    hash.add(type);
+    return base::PoolOwner{hash.value()};
+  }
 };
 
 struct RequestContext {

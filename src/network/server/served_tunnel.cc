@@ -69,6 +69,7 @@ class ServedTunnel {
   RequestContext asker_;
   tunnel::Hello hello_;
   tunnel::Tunnel tunnel_;
+  SeatPool streams_;
   // Before the connections, which refer to them.
   std::list<ListenerInfo> listeners_;
   std::list<ClientConnection> clients_;
@@ -115,9 +116,18 @@ rt::Task<> ServedTunnel::serve(tunnel::StreamPtr stream) {
   if (opening.purpose == tunnel::Purpose::kScramAccount)
     co_return co_await tell_account(stream.get());
   // An edge asks for the broker's versions on a stream of its own.
-  const std::optional<Seat> seat =
-      opening.principal_type == "Edge" ? Seat() : processor_->take_seat(nullptr, opening.peer);
-  if (!seat) co_return stream->close_because("the broker has no memory for another connection");
+  Seat seat;
+  if (opening.principal_type != "Edge") {
+    if (!processor_->take_seat(seat, nullptr, opening.peer)) {
+      co_return stream->close_because("the broker has no memory for another connection");
+    }
+    seat.count_in(streams_, tunnel::kTunnelStreamsMax);
+    const Principal principal{.type = opening.principal_type, .name = opening.principal_name};
+    if (!seat.give_to(processor_->owner_of(principal))) {
+      processor_->tell_has_share(principal, opening.peer);
+      co_return stream->close_because("the broker keeps its last connections for other users");
+    }
+  }
   const auto listener = listeners_.insert(listeners_.end(), listener_of(opening));
   if (hello_.role == tunnel::Role::kEdge && opening.principal_type == "User") {
     note_login(*listener, opening);

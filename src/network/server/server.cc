@@ -121,25 +121,27 @@ rt::Task<> Server::run_client(rt::ConnectionPtr connection, std::string authorit
   if (over || admission.refused) {
     connection->close();
   } else {
-    co_await run_connection(std::move(connection), std::move(authority));
+    co_await run_connection(std::move(connection), admission, std::move(authority));
   }
   co_await processor_->leave(arrival);
 }
 
-rt::Task<> Server::run_connection(rt::ConnectionPtr connection, std::string authority) {
-  const std::optional<Seat> seat = processor_->take_seat(&listener_, connection->peer());
-  if (!seat) co_return connection->close();
+rt::Task<> Server::run_connection(rt::ConnectionPtr connection, Admission admission,
+                                  std::string authority) {
+  Seat seat;
+  if (!processor_->take_seat(seat, &listener_, connection->peer())) co_return connection->close();
+  processor_->share_seat(seat, admission, acceptor_->descriptors(), connection->peer());
   const bool early =
       listener_.tls != nullptr && listener_.tls->start == ListenerTls::Start::kProvisional;
   if (listener_.tls != nullptr) {
-    connection = co_await tls_gate_.pass(std::move(connection));
+    connection = co_await tls_gate_.pass(std::move(connection), seat.lost());
     if (connection == nullptr) co_return;
   }
   connections_.emplace_front(*processor_, listener_, std::move(connection));
   const auto here = connections_.begin();
   if (early) here->mark_early();
   here->set_authority(std::move(authority));
-  if (processor_->has_nodes(listener_)) here->expect_nodes(seat->only_for_nodes);
+  here->set_seat(seat);
   if (scope_.stop_requested()) here->close();
   co_await here->run();
   connections_.erase(here);

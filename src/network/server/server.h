@@ -13,6 +13,7 @@
 #include "rt/net.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
+#include "server/admissions.h"
 #include "server/client_connection.h"
 #include "server/paced_log.h"
 #include "server/proxy_gate.h"
@@ -53,7 +54,8 @@ class Server {
   rt::Task<> run_proxied(rt::ConnectionPtr connection);
   // `authority`: the host name that a PROXY header says the client has asked for.
   rt::Task<> run_client(rt::ConnectionPtr connection, std::string authority = {});
-  rt::Task<> run_connection(rt::ConnectionPtr connection, std::string authority = {});
+  rt::Task<> run_connection(rt::ConnectionPtr connection, Admission admission = {},
+                            std::string authority = {});
   rt::Task<> watch();
   void close_excess(base::Instant now);
 

@@ -10,7 +10,7 @@ namespace moldau::broker {
 TlsGate::TlsGate(Processor& processor, const ListenerInfo& listener)
     : processor_(&processor), listener_(&listener), ended_(processor.loop()) {}
 
-rt::Task<rt::ConnectionPtr> TlsGate::pass(rt::ConnectionPtr connection) {
+rt::Task<rt::ConnectionPtr> TlsGate::pass(rt::ConnectionPtr connection, rt::StopToken token) {
   using Kind = rt::TlsError::Kind;
   if (closed_) co_return nullptr;
   ListenerTls* tls = listener_->tls.get();
@@ -24,6 +24,7 @@ rt::Task<rt::ConnectionPtr> TlsGate::pass(rt::ConnectionPtr connection) {
   }
   const auto place = under_way_.emplace(under_way_.end());
   place->began = processor_->loop().now();
+  const rt::OnStop on_stop(token, [place] { place->stop.request_stop(); });
   auto secured = co_await processor_->loop().net().start_tls(
       std::move(connection), tls->context, {.host = {}, .timeout = kHandshakeTimeMax},
       rt::StopToken(place->stop));

@@ -28,7 +28,7 @@ class TlsGate {
   TlsGate(Processor& processor, const ListenerInfo& listener);
 
   // Null when the connection is refused; it is closed then.
-  [[nodiscard]] rt::Task<rt::ConnectionPtr> pass(rt::ConnectionPtr connection);
+  [[nodiscard]] rt::Task<rt::ConnectionPtr> pass(rt::ConnectionPtr connection, rt::StopToken token);
   [[nodiscard]] bool is_full() const { return under_way_.size() >= kHandshakesMax; }
   [[nodiscard]] rt::Task<> wait_for_room(rt::StopToken token);
   // About once a second.

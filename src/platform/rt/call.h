@@ -41,7 +41,7 @@ struct RemoteRun {
 
     Loop* from = nullptr;
     Job* back = nullptr;
- Bill* bill = nullptr;
+    Bill* bill = nullptr;
   };
 
   std::coroutine_handle<promise_type> handle;
@@ -87,7 +87,7 @@ class [[nodiscard]] Call {
   void await_suspend(Awaiting waiter) {
     ASSERT(from_->is_current());
     back_.waiter = waiter.handle;
- run_.promise().bill = waiter.bill;
+    run_.promise().bill = waiter.bill;
     run_.promise().from = from_;
     run_.promise().back = &back_;
     start_.waiter = run_;

@@ -34,9 +34,9 @@ class CallAll {
     waiter_ = waiter.handle;
     running_ = calls_.size();
     for (One& call : calls_) {
-call.run.promise().bill = waiter.bill;
-call.to->post(call.start);
-}
+      call.run.promise().bill = waiter.bill;
+      call.to->post(call.start);
+    }
   }
   std::vector<T> await_resume() {
     std::vector<T> results;

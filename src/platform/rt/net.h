@@ -165,7 +165,7 @@ class Listener {
   [[nodiscard]] virtual Task<IoResult<ConnectionPtr>> accept(StopToken token) = 0;
   virtual void close() = 0;
   // When the connection came that accept() gave last.
- [[nodiscard]] virtual Descriptors descriptors() const { return {}; }
+  [[nodiscard]] virtual Descriptors descriptors() const { return {}; }
   // With the port that was chosen when 0 was asked for.
   [[nodiscard]] virtual const Endpoint& local() const = 0;
 };

@@ -89,7 +89,7 @@ class [[nodiscard, clang::coro_return_type, clang::coro_lifetimebound]] Task {
     [[nodiscard]] bool await_ready() const noexcept { return false; }
     std::coroutine_handle<> await_suspend(Awaiting awaiting) noexcept {
       handle_.promise().continuation = awaiting.handle;
- if (handle_.promise().bill == nullptr) handle_.promise().bill = awaiting.bill;
+      if (handle_.promise().bill == nullptr) handle_.promise().bill = awaiting.bill;
       return handle_;
     }
     T await_resume() { return handle_.promise().take(); }

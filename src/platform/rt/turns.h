@@ -1,5 +1,6 @@
-// Turns lets so many tasks work at a time, fairly among the owners of their bills. Only `each` tasks
-// of one owner work or stand in the common line, so others never wait behind all of them. One loop.
+// Turns lets so many tasks work at a time, fairly among the owners of their bills. Only `each`
+// tasks of one owner work or stand in the common line, so others never wait behind all of them. One
+// loop.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +14,7 @@
 namespace moldau::rt {
 
 class Turns {
+  // It keeps its line, which a simulated crash may destroy first.
   struct Release {
     std::shared_ptr<Semaphore> kept;
     void operator()(Semaphore* line) const { line->release(1); }
@@ -28,7 +30,7 @@ class Turns {
   };
 
   explicit Turns(Loop& loop, std::size_t all = 1, std::size_t each = 1)
-      : loop_(&loop), each_(each), common_(loop, all) {}
+      : loop_(&loop), each_(each), common_(std::make_shared<Semaphore>(loop, all)) {}
 
   Task<Turn> take(StopToken token = {}) {
     Turn turn;
@@ -38,7 +40,7 @@ class Turns {
       if (!co_await own->acquire(1, token)) co_return turn;
       turn.own = Unit(own.get(), Release{own});
     }
-    if (co_await common_.acquire(1, token)) turn.common.reset(&common_);
+    if (co_await common_->acquire(1, token)) turn.common = Unit(common_.get(), Release{common_});
     co_return turn;
   }
 
@@ -53,7 +55,7 @@ class Turns {
 
   Loop* loop_;
   std::size_t each_;
-  Semaphore common_;
+  std::shared_ptr<Semaphore> common_;
   std::map<base::PoolOwner, std::weak_ptr<Semaphore>> lines_;
 };
 

@@ -10,9 +10,9 @@
 #include <type_traits>
 #include <utility>
 
+#include "rt/bill.h"
 #include "rt/job.h"
 #include "rt/loop.h"
-#include "rt/bill.h"
 
 namespace moldau::rt {
 
@@ -21,7 +21,7 @@ namespace moldau::rt {
 struct WorkItem : ResumeJob {
   virtual void execute() = 0;
   Bill* bill = nullptr;
-  base::PoolOwner owner{};  // of the bill, when the item was submitted
+  base::PoolOwner owner{};           // of the bill, when the item was submitted
   WorkItem* runtime_next = nullptr;  // the runtime's own
   bool cancelled = false;            // the simulator's: the waiting frame is gone
 
@@ -53,8 +53,8 @@ class [[nodiscard]] WorkAwait {
   [[nodiscard]] bool await_ready() const { return false; }
   void await_suspend(Awaiting waiter) {
     item_.waiter = waiter.handle;
- item_.bill = waiter.bill;
- item_.owner = owner_of(waiter.bill);
+    item_.bill = waiter.bill;
+    item_.owner = owner_of(waiter.bill);
     in_flight_ = true;
     loop_->work().submit(item_);
   }

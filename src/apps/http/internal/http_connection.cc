@@ -41,6 +41,14 @@ Response pointer_to_tls(const HttpRequest& head, const rt::Endpoint& local, bool
   return response;
 }
 
+// A request that is alone in the pool, with the `own` bytes that it has, may take any amount.
+bool take_share(base::PoolReserve& reserve, base::PoolOwner owner, std::size_t bytes,
+                base::PoolLevel level, std::size_t own) {
+  if (bytes > reserve.room(owner, level) && level.used > own) return false;
+  reserve.took(owner, bytes, level);
+  return true;
+}
+
 Response head_too_large() {
   return last_words(431, "The head of the request has more than " +
                              std::to_string(kRequestBytesMax) + " bytes or " +
@@ -185,7 +193,7 @@ rt::Task<bool> HttpConnection::serve_request() {
   }
   if (!match) co_return co_await respond(std::move(match).error());
   const HttpServer::Entry* entry = match->entry;
-  if (!entry->vital && server_->busy_ >= server_->options_.limits.connections_max / 4 * 3) {
+  if (!entry->vital && server_->busy_ >= server_->busy_max() && !close_a_stranger()) {
     co_return co_await respond(
         refusal(429, "The node serves as many requests as moldau.http.connections.max allows.")
             .error());
@@ -208,7 +216,8 @@ rt::Task<bool> HttpConnection::serve_request() {
   server_->busy_ += entry->vital ? 0 : 1;
   ++entry->under_way;
   now_.handled = true;
-  Outcome outcome = co_await entry->route.handler(this);
+  now_.busy = !entry->vital;
+  Outcome outcome = co_await entry->route.handler(this).billed_to(&bill_);
   release();
   bool open = false;
   if (!now_.streaming) {
@@ -216,11 +225,29 @@ rt::Task<bool> HttpConnection::serve_request() {
   }
   now_.handled = false;
   --entry->under_way;
-  server_->busy_ -= entry->vital ? 0 : 1;
+  if (std::exchange(now_.busy, false)) --server_->busy_;
+  if (now_.admitted) --server_->admitted_;
+  bill_.owner = base::PoolOwner::kNobody;
   co_return open;
 }
 
+bool HttpConnection::close_a_stranger() {
+  for (HttpConnection* other : server_->connections_) {
+    if (!other->now_.busy || other->now_.admitted || !other->deadline_.armed()) continue;
+    other->now_.busy = false;
+    --server_->busy_;
+    other->close();
+    return true;
+  }
+  return false;
+}
+
 void HttpConnection::release() {
+  if (const base::Duration spent = bill_.settle(); spent.count() > 0 && now_.principal) {
+    admin().count_time(
+        {.principal = *now_.principal, .peer = connection_->peer(), .client_id = now_.client_id},
+        spent);
+  }
   now_.leases.clear();
   server_->memory_->queued_bytes -= std::exchange(now_.memory, 0);
   if (now_.streaming) --server_->streams_;
@@ -235,8 +262,9 @@ rt::Task<bool> HttpConnection::respond(Response response) {
   // A GET has changed nothing, and can be sent again. One response alone may take more.
   std::size_t held =
       head.method == "GET" && response.body.size() > kHttpPieceBytes ? response.body.size() : 0;
-  if (held > 0 && server_->memory_->response_bytes > 0 &&
-      server_->memory_->response_bytes + held > server_->options_.limits.response_bytes_max) {
+  const base::PoolLevel sending{server_->memory_->response_bytes,
+                                server_->options_.limits.response_bytes_max};
+  if (held > 0 && !take_share(server_->memory_->response_reserve, bill_.owner, held, sending, 0)) {
     response =
         refusal(429,
                 "The node has no memory for this response while others are being sent. Ask again.")
@@ -306,8 +334,24 @@ rt::Task<Refusable<broker::Principal>> HttpConnection::admit(
   if (logs_in && admitted->name != broker::Principal().name) {
     login_ = Login{asking.authorization, *admitted, loop().now() + kLoginKept, version};
   }
-  now_.principal = *admitted;
+  CO_TRY(count_for(*admitted));
   co_return std::move(*admitted);
+}
+
+Refusable<void> HttpConnection::count_for(const broker::Principal& principal) {
+  if (!principal.is_anonymous()) bill_.owner = principal.as_owner();
+  if (now_.busy && !now_.admitted) {
+    if (!server_->admitted_reserve_.try_take(bill_.owner, 1,
+                                             {server_->admitted_, server_->busy_max()})) {
+      return refusal(429,
+                     "The node keeps the rest of moldau.http.connections.max for other users. Send "
+                     "fewer requests at a time.");
+    }
+    ++server_->admitted_;
+    now_.admitted = true;
+  }
+  now_.principal = principal;
+  return {};
 }
 
 Refusable<PooledClient*> HttpConnection::pooled_client(std::string_view client_id) {
@@ -316,6 +360,7 @@ Refusable<PooledClient*> HttpConnection::pooled_client(std::string_view client_i
                                                     .peer = connection_->peer(),
                                                     .client_id = std::string(client_id)});
   if (lease == nullptr) return refusal(503, "This node is no broker, or it stops. Ask a broker.");
+  now_.client_id = client_id;
   return now_.leases.emplace_back(std::move(lease)).get();
 }
 
@@ -327,8 +372,9 @@ Refusable<void> HttpConnection::take_memory(std::size_t bytes) {
                             " bytes of the node's memory. Nothing was written: send it in smaller "
                             "parts.");
   }
-  if (server_->memory_->queued_bytes > now_.memory &&
-      server_->memory_->queued_bytes + bytes > server_->options_.limits.queued_bytes_max) {
+  const base::PoolLevel queued{server_->memory_->queued_bytes,
+                               server_->options_.limits.queued_bytes_max};
+  if (!take_share(server_->memory_->queued_reserve, bill_.owner, bytes, queued, now_.memory)) {
     return refusal(429,
                    "The node has no memory for this request now (moldau.http.queued.bytes). "
                    "Nothing was written: send it again.");
@@ -395,7 +441,7 @@ rt::Task<Refusable<std::string>> HttpConnection::read_body(std::size_t bytes_max
   }
   std::string body = CO_TRY(co_await read_raw_body(bytes_max));
   if (!packed) co_return body;
-  const auto turn = co_await server_->unpacking_.lock();
+  const auto turn = co_await server_->unpacking_.take();
   // A stop would otherwise wait for every body in the queue.
   if (closed_) co_return refusal(503, "The connection is closed.");
   auto content =
@@ -407,8 +453,8 @@ rt::Task<Refusable<std::string>> HttpConnection::read_body(std::size_t bytes_max
 }
 
 rt::Task<Refusable<void>> HttpConnection::begin_stream(Response first) {
-  if (server_->streams_ >= kStreamsMax) {
-    co_return refusal(429, "The node has " + std::to_string(kStreamsMax) +
+  if (!server_->stream_reserve_.try_take(bill_.owner, 1, {server_->streams_, kStreamsMax})) {
+    co_return refusal(429, "The node has " + std::to_string(server_->streams_) +
                                " open streams already. Close one, or ask another node.");
   }
   ++server_->streams_;

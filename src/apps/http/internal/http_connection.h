@@ -35,6 +35,7 @@ class HttpConnection final : public Exchange {
   [[nodiscard]] broker::HttpCaller& caller() override { return now_.caller; }
   [[nodiscard]] rt::Task<Refusable<broker::Principal>> admit(
       std::vector<broker::HttpRight> rights) override;
+  [[nodiscard]] Refusable<void> count_for(const broker::Principal& principal) override;
   [[nodiscard]] Refusable<PooledClient*> pooled_client(std::string_view client_id) override;
   [[nodiscard]] rt::Task<Refusable<std::string>> read_body(std::size_t bytes_max) override;
   [[nodiscard]] Refusable<void> take_memory(std::size_t bytes) override;
@@ -50,7 +51,10 @@ class HttpConnection final : public Exchange {
     std::optional<broker::Principal> principal;
     std::vector<ClientPool::Lease> leases;
     std::size_t memory = 0;
-    bool handled = false;  // its handler runs, or its response is being sent
+    bool handled = false;                      // its handler runs, or its response is being sent
+    bool busy = false;                         // in the server's count of that name
+    bool admitted = false;                     // likewise
+    std::string client_id = "moldau-console";  // or that of its last pooled client
     bool body_unread = false;
     bool reading_body = false;
     bool streaming = false;
@@ -76,6 +80,8 @@ class HttpConnection final : public Exchange {
   rt::Task<bool> serve_request();
   rt::Task<bool> respond(Response response);
   void release();
+  // Closes a request that keeps the node waiting and has not logged in. False when there is none.
+  bool close_a_stranger();
   rt::Task<Refusable<std::string>> read_raw_body(std::size_t bytes_max);
   [[nodiscard]] Refusable<HttpParse> take_body(ChunkedBody& chunks, std::string& body);
   rt::Task<> discard_input();
@@ -89,6 +95,7 @@ class HttpConnection final : public Exchange {
   rt::Signal changed_;
   Deadline deadline_;
   Current now_;
+  rt::Bill bill_;
   std::optional<Login> login_;
   rt::Scope scope_;  // last: its frames use the members above
 };

@@ -43,16 +43,21 @@ rt::Task<rt::IoResult<rt::Endpoint>> SyslogLoop::open(config::SyslogListener::Tr
 
 rt::Task<> SyslogLoop::accept_all(rt::Listener* listener, bool tls) {
   Counters::Count& open = options_->counters->syslog_connections;
+  const auto has_room = [&](const rt::Endpoint& peer) {
+    const auto most = static_cast<std::size_t>(options_->settings->syslog_connections_max);
+    const broker::Principal sender{.type = "Address", .name = peer.host};
+    return options_->counters->syslog_reserve.try_take(sender.as_owner(), 1, open, most);
+  };
   while (!scope_.stop_requested()) {
     auto connection = co_await listener->accept(scope_.token());
     if (!connection) {
       co_await rt::sleep_for(*loop_, kSyslogRetry, scope_.token());
-    } else if (std::cmp_less(open++, options_->settings->syslog_connections_max)) {
+    } else if (has_room((*connection)->peer())) {
       scope_.spawn(serve(std::move(*connection), tls));
     } else {
-      --open;
       log_.write(base::LogLevel::kWarn,
-                 "closing the syslog connection from {}: moldau.syslog.connections.max are open",
+                 "closing the syslog connection from {}: its address gets no more of "
+                 "moldau.syslog.connections.max",
                  {(*connection)->peer().to_string()});
     }
   }

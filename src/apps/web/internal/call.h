@@ -19,6 +19,7 @@
 #include "client/cluster.h"
 #include "http/route.h"
 #include "rt/sync.h"
+#include "rt/turns.h"
 
 namespace moldau::web {
 
@@ -59,8 +60,8 @@ struct Listing {
 struct Call {
   client::Cluster* cluster = nullptr;
   broker::Admin* admin = nullptr;
-  rt::Semaphore* scans = nullptr;  // of the node
-  std::string name;                // of what the path names
+  rt::Turns* scans = nullptr;  // of the node
+  std::string name;            // of what the path names
   std::vector<console::HttpHeader> query;
   json::object body;
   bool confidential = false;  // it came over TLS, or from this machine

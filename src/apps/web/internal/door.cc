@@ -14,7 +14,10 @@ using Admitted = console::Refusable<broker::Principal>;
 rt::Task<Admitted> admit_caller(console::Exchange* exchange, broker::HttpCaller caller) {
   CO_TRY(exchange->check_site());
   auto admitted = co_await exchange->admin().admit(std::move(caller), broker::HttpRoute::kData, {});
-  if (admitted) co_return std::move(*admitted);
+  if (admitted) {
+    CO_TRY(exchange->count_for(*admitted));
+    co_return std::move(*admitted);
+  }
   auto refused = console::refusal(admitted.error().status, admitted.error().text);
   // No challenge for Basic: the browser would put a dialog of its own over the login page.
   if (admitted.error().status == 401) {

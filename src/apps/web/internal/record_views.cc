@@ -449,13 +449,9 @@ rt::Task<Reply> read_records(Call* call, const RecordsWish* wish) {
 
 rt::Task<Reply> view_records(Call* call) {
   const RecordsWish wish = CO_TRY(records_wish(*call));
-  // Turns are short, and are given in order.
-  if (!co_await call->scans->acquire(1, call->cluster->token())) {
-    co_return refusal(client::Cluster::stopped());
-  }
-  Reply reply = co_await read_records(call, &wish);
-  call->scans->release(1);
-  co_return reply;
+  const auto turn = co_await call->scans->take(call->cluster->token());
+  if (!turn) co_return refusal(client::Cluster::stopped());
+  co_return co_await read_records(call, &wish);
 }
 
 rt::Task<Reply> view_histogram(Call* call) {

@@ -142,7 +142,8 @@ rt::Task<Answer> serve_envelope(ApiContext& shard, Request request) {
   inner.context.correlation_id = header.correlation_id;
   inner.context.forwarded = true;
   inner.context.forward_id = wire::forward_id_in(envelope.unknown_tags);
-  Answer answered = co_await api->on_controller(shard, std::move(inner));
+  rt::Bill bill(shard.owner_of(*principal));
+  Answer answered = co_await api->on_controller(shard, std::move(inner)).billed_to(&bill);
   if (!answered.frame) {
     co_return envelope_answer(shard, outer, wire::ErrorCode::kInvalidRequest, std::nullopt);
   }

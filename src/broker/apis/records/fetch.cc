@@ -113,7 +113,8 @@ class FetchOperation {
       co_return settle(*poll);
     }
     rt::Scope scope(shard_.loop());
-    for (Group& group : groups_) scope.spawn(fetch_on(group, poll));
+    rt::Bill* bill = co_await rt::CurrentBill();
+    for (Group& group : groups_) scope.spawn(fetch_on(group, poll).billed_to(bill));
     co_await first_.wait(token_);
     for (const Group& group : groups_) {
       if (!group.answered) scope.spawn(end_on(group.loop, poll));
@@ -400,8 +401,9 @@ wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context
   }
   response.session_id = incremental;
   if (operation.plan().wants_session) {
-    response.session_id = shard.fetch_sessions().create(operation.plan(), response,
-                                                        context.api_version, shard.loop().now());
+    response.session_id =
+        shard.fetch_sessions().create(operation.plan(), response, context.api_version,
+                                      shard.loop().now(), shard.owner_of(context.principal));
   }
   if (context.api_version >= kFetchHintVersion) hints.fill(response.node_endpoints);
   return response;

@@ -81,14 +81,17 @@ void refuse_claim(wire::ErrorCode error, const TxnClaim& claim, const Partition&
 // The partitions of one request on one loop, from the tickets to the answers.
 class LoopProduce {
  public:
-  LoopProduce(ApiContext& shard, std::vector<ProduceItem>& items, const ProduceTerms& terms)
+  LoopProduce(ApiContext& shard, std::vector<ProduceItem>& items, const ProduceTerms& terms,
+              rt::Bill* bill)
       : shard_(shard),
+        bill_(bill),
         items_(items),
         terms_(terms),
         wait_(shard.loop()),
         parked_(items.size()),
         places_(items.size()),
         aside_(shard.loop()) {
+    terms_.owner = rt::owner_of(bill);
     terms_.arrived = shard.broker().stamp_time(shard.loop());
   }
 
@@ -133,7 +136,8 @@ class LoopProduce {
         (partition->transactions().has_line(claim->producer_id) ||
          !partition->transactions().is_open(claim->producer_id, claim->producer_epoch))) {
       aside_.spawn(produce_when_admitted(i, partition,
-                                         partition->transactions().join_line(claim->producer_id)));
+                                         partition->transactions().join_line(claim->producer_id))
+                       .billed_to(bill_));
       return;
     }
     places_[i].partition = partition;
@@ -176,7 +180,8 @@ class LoopProduce {
     }
     if (place.partition->validates_off_loop(records)) {
       place.ahead = std::make_unique<ValidationAhead>(shard_.loop());
-      aside_.spawn(place.partition->validate_ahead(records, terms_, place.ahead.get()));
+      aside_.spawn(
+          place.partition->validate_ahead(records, terms_, place.ahead.get()).billed_to(bill_));
     }
     return false;
   }
@@ -193,6 +198,7 @@ class LoopProduce {
   }
 
   ApiContext& shard_;
+  rt::Bill* bill_;
   std::vector<ProduceItem>& items_;
   ProduceTerms terms_;
   ProduceWait wait_;
@@ -217,7 +223,7 @@ rt::Task<> doubt_sequence_error(ApiContext* shard, Partition* partition, Produce
 
 rt::Task<Produced> produce_here(ApiContext& shard, std::vector<ProduceItem> items,
                                 ProduceTerms terms, bool timed) {
-  LoopProduce produce(shard, items, terms);
+  LoopProduce produce(shard, items, terms, co_await rt::CurrentBill());
   const base::Duration began = timed ? Quotas::clock(shard.loop()) : base::Duration(0);
   produce.begin();
   const base::Duration busy = timed ? Quotas::clock(shard.loop()) - began : base::Duration(0);

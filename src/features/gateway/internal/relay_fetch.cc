@@ -275,7 +275,8 @@ class RelayedFetch {
     }
     if (plan_.wants_session) {
       response.session_id =
-          sessions.create(plan_, response, request_->context.api_version, shard_->loop().now());
+          sessions.create(plan_, response, request_->context.api_version, shard_->loop().now(),
+                          shard_->owner_of(request_->context.principal));
     }
     return response;
   }

@@ -67,7 +67,10 @@ class RelayedShare {
     if (!why_.empty()) co_return router_->give_up(context, failed_, why_);
     merge(response);
     const bool refused = response.error_code != wire::ErrorCode::kNone;
-    if (epoch == share::kFinalEpoch || (kFetches && refused && epoch == share::kOpeningEpoch)) {
+    // What no leader has room for is not kept here either.
+    const bool full = response.error_code == wire::ErrorCode::kShareSessionLimitReached;
+    if (epoch == share::kFinalEpoch || full ||
+        (kFetches && refused && epoch == share::kOpeningEpoch)) {
       sessions.erase(key);
     }
     co_return throttled_answer(*shard_, context, response, response.throttle_time_ms);

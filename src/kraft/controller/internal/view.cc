@@ -112,7 +112,11 @@ ApiError View::admit(std::vector<metadata::Record>& records, std::size_t first, 
   }
   if (growth <= 0) return {};
   const std::int64_t max = settings.controller.metadata_bytes_max;
-  const std::int64_t limit = claim == Claim::kBulk ? max / 8 * 7 : max;
+  std::int64_t limit = claim == Claim::kBulk ? bulk_bytes_of(max) : max;
+  if (room_) {
+    const std::size_t room = claim == Claim::kBulk ? std::min(room_->bulk, room_->any) : room_->any;
+    limit = state.used_bytes() + static_cast<std::int64_t>(room);
+  }
   const std::int64_t used = state.used_bytes() + admitted_bytes_;
   if (used + growth <= limit) {
     admitted_bytes_ += growth;

@@ -40,8 +40,9 @@ enum class Claim : std::uint8_t { kBulk, kAdministration };
 
 class View {
  public:
-  View(const State& state_of, const Settings& settings_of, const Sessions& sessions_of)
-      : state(state_of), settings(settings_of), sessions(sessions_of) {}
+  View(const State& state_of, const Settings& settings_of, const Sessions& sessions_of,
+       std::optional<CallersRoom> room = {})
+      : state(state_of), settings(settings_of), sessions(sessions_of), room_(room) {}
 
   const State& state;
   const Settings& settings;
@@ -88,6 +89,7 @@ class View {
   // The topic's override, else the broker's value of the same name.
   [[nodiscard]] config::Value topic_value(const metadata::Topic& topic, std::string_view key) const;
 
+  std::optional<CallersRoom> room_;
   mutable std::optional<LeaderRules> last_rules_;  // of the topic that was asked for last
   mutable std::int64_t admitted_bytes_ = 0;        // of earlier items of this decision
 };

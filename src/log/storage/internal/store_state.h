@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/pool_reserve.h"
 #include "rt/disk.h"
 #include "rt/loop.h"
 #include "rt/scope.h"
@@ -138,6 +139,10 @@ struct StoreState {
   const FileTimes* file_times = nullptr;
   std::atomic<std::uint64_t>* files_dropped = nullptr;  // by all loops
   std::size_t pending_bytes = 0;
+  [[nodiscard]] base::PoolLevel producer_level() const {
+    return {stats.producer_bytes, options.producer_bytes_max};
+  }
+  base::PoolReserve producer_reserve;
   bool told_producers_full = false;  // since the last look for expired records
   LogStoreStats stats;
   rt::StopSource cleaning;                      // ends compaction

@@ -54,7 +54,7 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor>, private Wa
   void made_room();
   [[nodiscard]] const Address& address() const { return address_; }
   // Up to which a port with many connections takes further ones.
- [[nodiscard]] static std::size_t descriptors_max();
+  [[nodiscard]] static std::size_t descriptors_max();
   // For each connection, until it closes.
   [[nodiscard]] std::shared_ptr<const Guest> guest() const { return guests_; }
 

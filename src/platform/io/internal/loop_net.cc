@@ -67,7 +67,7 @@ class TcpListener final : public rt::Listener {
     arrivals_->sockets.pop_front();
     arrivals_->waiting.fetch_sub(1);
     acceptor_->made_room();
- newest_ = static_cast<std::size_t>(socket.get());
+    newest_ = static_cast<std::size_t>(socket.get());
     EventLoop& loop = *arrivals_->loop;
     set_buffers(socket.get(), loop.shared().options);
     if (loop.shared().options.send_buffer_bytes <= 0) limit_unsent(socket.get());
@@ -82,12 +82,14 @@ class TcpListener final : public rt::Listener {
     for (Descriptor& socket : arrivals_->sockets) acceptor_->deal_again(std::move(socket));
     arrivals_->sockets.clear();
   }
-[[nodiscard]] rt::Descriptors descriptors() const override { return {.open = newest_, .max = Acceptor::descriptors_max()}; }
+  [[nodiscard]] rt::Descriptors descriptors() const override {
+    return {.open = newest_, .max = Acceptor::descriptors_max()};
+  }
   [[nodiscard]] const rt::Endpoint& local() const override { return local_; }
 
  private:
   std::shared_ptr<Acceptor> acceptor_;
- std::size_t newest_ = 0;
+  std::size_t newest_ = 0;
   std::shared_ptr<Arrivals> arrivals_;
   rt::Endpoint local_;
 };

@@ -1,11 +1,12 @@
 #include "io/internal/loop_work.h"
 
-#include "base/assert.h"
-#include "io/internal/event_loop.h"
-#include "io/internal/shared.h"
 #include <algorithm>
 #include <ctime>
 #include <thread>
+
+#include "base/assert.h"
+#include "io/internal/event_loop.h"
+#include "io/internal/shared.h"
 
 namespace moldau::io::internal {
 namespace {

@@ -4,10 +4,10 @@
 #pragma once
 
 #include <cstddef>
+#include <list>
+#include <map>
 #include <memory>
 #include <vector>
-#include <map>
-#include <list>
 
 #include "io/internal/thread_pool.h"
 #include "rt/work.h"
@@ -47,7 +47,7 @@ class LoopWork final : public rt::Work {
   rt::WorkItem* first_ = nullptr;  // waiting, linked by runtime_next
   rt::WorkItem* last_ = nullptr;
   std::size_t in_flight_ = 0;
- std::map<base::PoolOwner, Owned> owned_;
+  std::map<base::PoolOwner, Owned> owned_;
   std::vector<std::unique_ptr<Slot>> slots_;
   std::vector<Slot*> free_slots_;
 };

@@ -157,10 +157,12 @@ Result<void> check_appendable(const LogState& log) {
 }
 
 // To forget an old one instead would let its next retry in twice.
-Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& header) {
+Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& header,
+                                     base::PoolOwner owner) {
   StoreState& store = *log.store;
-  const bool fits = store.stats.producer_bytes + logstate::ProducerState::entry_bytes() <=
-                    store.options.producer_bytes_max;
+  const base::PoolLevel level = store.producer_level();
+  const std::size_t bytes = logstate::ProducerState::entry_bytes();
+  const bool fits = bytes <= store.producer_reserve.room(owner, level);
   if (fits || !header.has_producer_id() || log.producer_state().find(header.producer_id) != nullptr)
     return {};
   auto refusal =

@@ -1,0 +1,243 @@
+"""No principal gets all of a pool: `hog` takes from each until it is refused, and `ann` is served.
+
+A new pool that clients share needs a row in POOLS.
+"""
+
+import base64
+import contextlib
+import functools
+import itertools
+import json
+import resource
+import socket
+import struct
+import sys
+
+from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
+from ports import free_ports
+from raw import Connection, array, blob, text
+
+sys.path += [str(ROOT / "tests" / name) for name in ("kafka/refusals", "memory", "registry")]
+
+import messages
+from batches import crc32c
+from container import LIMIT, Watch
+
+USERS = ("node", "hog", "ann", "nobody")
+JAAS = ("org.apache.kafka.common.security.plain.PlainLoginModule required "
+        'username="node" password="node" ' + " ".join(f'user_{u}="{u}"' for u in USERS) + ";")
+SECURED = {
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,"
+                                      "USERS:SASL_PLAINTEXT,ROUTED:SASL_PLAINTEXT",
+    "inter.broker.listener.name": "USERS", "listener.name.routed.moldau.routing": "any",
+    "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": JAAS,
+    "sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN",
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:node;User:ANONYMOUS", "moldau.sasl.login.timeout.ms": 600_000,
+    "moldau.cores": 1, "moldau.journal.bytes": 16 << 20, "moldau.audit.enable": "false",
+    "socket.listen.backlog.size": 4096, "transaction.state.log.num.partitions": 1,
+    "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+LIKE_A_FOLLOWER = "broker-9-fetcher-0"
+TAKEN_MAX = 6000
+
+
+def compact(data):
+    size = len(data) + 1
+    groups = [size >> shift & 127 for shift in range(0, size.bit_length(), 7)]
+    return bytes([group | 128 for group in groups[:-1]] + groups[-1:]) + data
+
+
+def compact_array(items):
+    return compact(bytes(len(items)))[:-len(items) or None] + b"".join(items)
+
+
+class Site(contextlib.ExitStack):
+    """Each take_ method takes one more of a pool for a user, and says whether it got it."""
+
+    def __init__(self, folder, settings, roles=1):
+        super().__init__()
+        self.cluster = Cluster(folder, roles, SECURED | settings)
+        self.node, self.numbers, self.kept, self.topic_id = self.cluster[1], itertools.count(1), {}, b""
+        for node in self.cluster:
+            node.users, node.routed, node.registry = (f"127.0.0.1:{p}" for p in free_ports(3))
+            node.settings["listeners"] += f",USERS://{node.users},ROUTED://{node.routed}"
+            node.settings["moldau.registry.listener"] = node.registry
+
+    def prepare(self, *topic_options):
+        self.enter_context(self.cluster)
+        for user in "hog", "ann":
+            self.cluster.run("acl", "allow", user, "all", "topic:*", "group:*", "transactional-id:*")
+        self.cluster.create_topic("t", 1, *topic_options)
+        with contextlib.closing(messages.Connection(int(self.node.bootstrap.split(":")[1]))) as c:
+            found = c.ask("Metadata", 12, topics=[{"name": "t", "topic_id": bytes(16)}])
+        self.topic_id = found["topics"][0]["topic_id"]
+
+    def of(self, user, door="users"):
+        if (user, door) not in self.kept:
+            self.kept[user, door] = self.enter_context(
+                Connection(getattr(self.node, door), login=(user, user)))
+        return self.kept[user, door]
+
+    def name(self):
+        return f"n{next(self.numbers):05}"
+
+    def take_connection(self, user, door="users"):
+        with contextlib.suppress(OSError):
+            one = self.enter_context(Connection(getattr(self.node, door), LIKE_A_FOLLOWER))
+            one.ask(17, 1, text("PLAIN"))
+            return one.ask(36, 0, blob(f"\0{user}\0{user}".encode()))[:2] == b"\0\0"
+        return False
+
+    def take_without_login(self, user):
+        if user != "hog":
+            return self.take_connection(user)
+        self.enter_context(Connection(self.node.users))
+        return next(self.numbers) <= 300
+
+    def take_fetch_session(self, user):
+        topics = array([text("t") + array([struct.pack(">iqqi", 0, 0, 0, 1)])])
+        head = struct.pack(">iiiibii", -1, 0, 0, 1, 0, 0, 0)
+        return self.of(user).ask(1, 7, head + topics + array([]))[6:10] != bytes(4)
+
+    def share_fetch(self, connection, partitions, epoch=0, member=None):
+        """The error of the whole."""
+        head = compact(b"g") + compact((member or self.name()).encode())
+        topics = compact_array([self.topic_id + compact_array(partitions) + b"\0"])
+        body = b"\0" + head + struct.pack(">6i", epoch, 0, 0, 0, 0, 0) + topics + b"\1\0"
+        return struct.unpack(">h", connection.ask(78, 1, body)[5:7])[0]
+
+    def take_share_session(self, user, door="users", partitions=1):
+        one = self.enter_context(Connection(getattr(self.node, door), login=(user, user)))
+        return self.share_fetch(one, [struct.pack(">i", n) + b"\1\0" for n in range(partitions)]) == 0
+
+    def take_group(self, user):
+        self.of(user).ask(10, 0, text("g"))
+        return self.of(user).commit("g", "t", 0) and self.of(user).commit(self.name(), "t", 0)
+
+    def take_transactional_id(self, user):
+        self.of(user).ask(10, 1, text("x") + b"\1")
+        return self.of(user).ask(22, 0, text(self.name()) + struct.pack(">i", 1000))[4:6] == b"\0\0"
+
+    def take_producer(self, user):
+        rest = struct.pack(">hiqqqhii", 0, 0, -1, -1, next(self.numbers), 0, 0, 1) + b"\14\0\0\0\1\1\0"
+        batch = bytes(8) + blob(struct.pack(">ibI", 0, 2, crc32c(rest)) + rest)
+        topics = array([text("t") + array([bytes(4) + blob(batch)])])
+        return self.of(user).ask(0, 3, struct.pack(">hhi", -1, 1, 60_000) + topics)[15:17] == b"\0\0"
+
+    def take_topic(self, user):
+        return self.of(user).create_topics([self.name()])[16:18] == b"\0\0"
+
+    def take_tier_job(self, user):
+        """A fork that waits for an offset. The response waits too, unless it is a refusal."""
+        job = next(self.numbers).to_bytes(16, "big")
+        fork = self.topic_id + compact(b"copy") + job + struct.pack(">bqbqb", 2, 0, 2, 1000, 0)
+        body = struct.pack(">bi16sb?qb?bi?b", 0, -1, job, 5, False, 600_000, 1, False, 1, -1, False, 1)
+        return self.of(user).ask(32120, 0, body + fork + b"\0")[5:7] == b"\0\0"
+
+    def take_http(self, user, request):
+        one = self.enter_context(
+            socket.create_connection(("127.0.0.1", self.node.http), WAIT_SECONDS_MAX))
+        login = base64.b64encode(f"{user}:{user}".encode()).decode()
+        one.sendall(f"{request}\r\nHost: localhost\r\nAuthorization: Basic {login}\r\n\r\n".encode())
+        return one.recv(12, socket.MSG_WAITALL)[9:] == b"200"
+
+
+def taking(method, **given):
+    return functools.partial(method, **given)
+
+
+STREAM = taking(Site.take_http, request="GET /v1/events?view=/v1/moves HTTP/1.1")
+SESSIONS = {"group.share.max.share.sessions": 32, "group.share.max.size": 32}
+# The node's settings, how to take one, and how many one user must get.
+POOLS = {
+    "memory of connections": (LIMIT, Site.take_connection, 1900),
+    "the controller's listener": (LIMIT, taking(Site.take_connection, door="controller"), 1900),
+    "max.connections": ({"max.connections": 64}, Site.take_connection, 56),
+    "connections of a listener": ({"listener.name.routed.max.connections": 64},
+                                  taking(Site.take_connection, door="routed"), 60),
+    "descriptors": ({}, Site.take_connection, 600),
+    "connections before a login": ({"max.connections": 200}, Site.take_without_login, 300),
+    "fetch sessions": ({"max.incremental.fetch.session.cache.slots": 32},
+                       Site.take_fetch_session, 30),
+    "share sessions": (SESSIONS, Site.take_share_session, 30),
+    "routed share sessions": (SESSIONS, taking(Site.take_share_session, door="routed"), 30),
+    "made-up partitions": ({}, taking(Site.take_share_session, partitions=1000), 46),
+    "groups": ({"moldau.groups.max": 32, "offsets.topic.num.partitions": 1}, Site.take_group, 29),
+    "memory of groups": ({"moldau.groups.bytes": 1 << 20, "offsets.topic.num.partitions": 1},
+                         Site.take_group, 700),
+    "transactional ids": ({"moldau.transactions.bytes": 1 << 16}, Site.take_transactional_id, 90),
+    "producers": ({"moldau.producer.state.bytes": 1 << 20}, Site.take_producer, 3000),
+    "metadata": ({"moldau.metadata.bytes": 1 << 20}, Site.take_topic, 150),
+    "jobs of the tier": ({"remote.log.storage.system.enable": "true"}, Site.take_tier_job, 15),
+    "HTTP requests": ({"moldau.http.connections.max": 32}, STREAM, 23),
+    "HTTP streams": ({}, STREAM, 60),
+}
+
+
+def fill(site, take):
+    site.cluster.wait("the first is given", lambda: take(site, "hog"))
+    return next((count for count in range(1, TAKEN_MAX) if not take(site, "hog")), TAKEN_MAX)
+
+
+@guards("access")
+def test_no_user_gets_all_of_a_pool(folder):
+    wrong = []
+    for number, (pool, (settings, take, least)) in enumerate(POOLS.items()):
+        with Site(folder / str(number), settings) as site:
+            site.prepare(*["--config", "remote.storage.enable=true"] * (take is Site.take_tier_job))
+            if pool == "descriptors":
+                resource.prlimit(site.node.process.pid, resource.RLIMIT_NOFILE, (1024, 1024))
+            taken, served = fill(site, take), take(site, "ann")
+            print(f"      {pool}: {taken}, {'and' if served else 'but NOT'} one more", flush=True)
+            if not (served and least <= taken < TAKEN_MAX):
+                wrong.append(pool)
+    expect(not wrong, wrong)
+
+
+@guards("access")
+def test_a_follower_is_known_by_its_login(folder):
+    with Site(folder, LIMIT, ["broker,controller", "broker"]) as site:
+        site.prepare()
+        cluster = site.cluster
+        cluster[2].stop()
+        cluster.wait_until_out_of_isr(cluster[2], "t")
+        taken = fill(site, Site.take_connection)
+        expect(taken < 2048, f"a client id has brought {taken} connections")
+        cluster.start(cluster[2])
+        cluster.wait_for_full_isr("t")
+
+
+@guards("access")
+def test_time_on_workers_counts_for_the_caller(folder):
+    """Also through the broker that does not lead _schemas. The body is small, the work is not."""
+    def schema(fields):
+        return json.dumps({"schema": json.dumps({"type": "record", "name": "R", "fields": [
+            {"name": f"f{n}", "type": ["null", "long"], "default": None} for n in range(fields)]})})
+
+    def call(connection, key, target, body):
+        """The pause and the status."""
+        parts = b"".join(compact(each.encode()) for each in ("POST", target, body))
+        return struct.unpack(">ih", connection.ask(key, 0, b"\0" + parts + b"\0")[1:7])
+
+    with Site(folder, {}, ["broker,controller", "broker"]) as site:
+        site.prepare()
+        site.cluster.run("quota", "set", "--user", "hog", "request=1")
+        site.cluster.wait("the schema is registered", lambda: call(
+            site.of("node"), 32119, "/subjects/t-value/versions", schema(10_000))[1] == 200)
+        for node in site.cluster:
+            with Connection(node.users, login=("hog", "hog")) as hog:
+                check = "/compatibility/subjects/t-value/versions/latest"
+                expect(any(call(hog, 32118, check, schema(1))[0] for _ in range(100)),
+                       f"broker {node.id} has asked for no pause")
+
+
+@guards("access")
+def test_acknowledgements_are_not_expanded_without_a_limit(folder):
+    count = 12_000_000
+    batch = struct.pack(">qq", 0, count - 1) + compact(b"\1\2" * (count // 2)) + b"\0"
+    partition = bytes(4) + compact_array([batch]) + b"\0"
+    with Site(folder, LIMIT) as site, Watch("the node", site.node):
+        site.prepare()
+        expect(site.share_fetch(site.of("nobody"), [partition], 1) == 30, "nobody is let in")
+        expect(site.share_fetch(site.of("hog"), [], 0, "m") == 0, "no session")
+        expect(site.share_fetch(site.of("hog"), [partition], 1, "m") == 0, "the session is lost")
