@@ -76,7 +76,7 @@ def left_out(jobs, chosen, words):
 def print_list(jobs):
     for job in sorted(jobs, key=lambda job: max(job.level, Level.SHORT)):
         for test in job.tests:
-            print(f"{WHEN[job.level]:8}{job.tier:10}{test.name}  {' '.join(test.promises)}".strip())
+            print(f"{WHEN[job.level]:8}{job.tier:11}{test.name}  {' '.join(test.promises)}".strip())
 
 
 def wait_for_other_runs():
