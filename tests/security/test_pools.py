@@ -5,14 +5,16 @@ A new pool that clients share needs a row in POOLS.
 
 import base64
 import contextlib
-import functools
 import itertools
 import json
+import pathlib
 import resource
 import socket
 import struct
 import sys
+from functools import partial
 
+from authority import Authority, client_context, tls_settings
 from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
 from ports import free_ports
 from raw import Connection, array, blob, text
@@ -21,7 +23,7 @@ sys.path += [str(ROOT / "tests" / name) for name in ("kafka/refusals", "memory",
 
 import messages
 from batches import crc32c
-from container import LIMIT, Watch
+from container import LIMIT
 
 USERS = ("node", "hog", "ann", "nobody")
 JAAS = ("org.apache.kafka.common.security.plain.PlainLoginModule required "
@@ -57,16 +59,23 @@ class Site(contextlib.ExitStack):
     def __init__(self, folder, settings, roles=1):
         super().__init__()
         self.cluster = Cluster(folder, roles, SECURED | settings)
-        self.node, self.numbers, self.kept, self.topic_id = self.cluster[1], itertools.count(1), {}, b""
+        self.node, self.numbers = self.cluster[1], itertools.count(1)
+        self.kept, self.topic_id = {}, b""
         for node in self.cluster:
             node.users, node.routed, node.registry = (f"127.0.0.1:{p}" for p in free_ports(3))
             node.settings["listeners"] += f",USERS://{node.users},ROUTED://{node.routed}"
             node.settings["moldau.registry.listener"] = node.registry
+        if "moldau.http.tls" in settings:
+            authority = Authority(folder)
+            self.tls = client_context(authority)
+            self.node.settings = tls_settings(authority, authority.issue("n")) | self.node.settings
+            self.node.is_ready = lambda: self.take_http("node", "/readyz")
 
     def prepare(self, *topic_options):
         self.enter_context(self.cluster)
         for user in "hog", "ann":
             self.cluster.run("acl", "allow", user, "all", "topic:*", "group:*", "transactional-id:*")
+            self.cluster.run("acl", "allow", user, "describe-configs", "cluster")
         self.cluster.create_topic("t", 1, *topic_options)
         with contextlib.closing(messages.Connection(int(self.node.bootstrap.split(":")[1]))) as c:
             found = c.ask("Metadata", 12, topics=[{"name": "t", "topic_id": bytes(16)}])
@@ -108,7 +117,8 @@ class Site(contextlib.ExitStack):
 
     def take_share_session(self, user, door="users", partitions=1):
         one = self.enter_context(Connection(getattr(self.node, door), login=(user, user)))
-        return self.share_fetch(one, [struct.pack(">i", n) + b"\1\0" for n in range(partitions)]) == 0
+        named = [struct.pack(">ibb", n, 1, 0) for n in range(partitions)]
+        return self.share_fetch(one, named) == 0
 
     def take_group(self, user):
         self.of(user).ask(10, 0, text("g"))
@@ -119,10 +129,12 @@ class Site(contextlib.ExitStack):
         return self.of(user).ask(22, 0, text(self.name()) + struct.pack(">i", 1000))[4:6] == b"\0\0"
 
     def take_producer(self, user):
-        rest = struct.pack(">hiqqqhii", 0, 0, -1, -1, next(self.numbers), 0, 0, 1) + b"\14\0\0\0\1\1\0"
+        rest = struct.pack(">hiqqqhii", 0, 0, -1, -1, next(self.numbers), 0, 0, 1)
+        rest += b"\14\0\0\0\1\1\0"
         batch = bytes(8) + blob(struct.pack(">ibI", 0, 2, crc32c(rest)) + rest)
         topics = array([text("t") + array([bytes(4) + blob(batch)])])
-        return self.of(user).ask(0, 3, struct.pack(">hhi", -1, 1, 60_000) + topics)[15:17] == b"\0\0"
+        response = self.of(user).ask(0, 3, struct.pack(">hhi", -1, 1, 60_000) + topics)
+        return response[15:17] == b"\0\0"
 
     def take_topic(self, user):
         return self.of(user).create_topics([self.name()])[16:18] == b"\0\0"
@@ -131,37 +143,47 @@ class Site(contextlib.ExitStack):
         """A fork that waits for an offset. The response waits too, unless it is a refusal."""
         job = next(self.numbers).to_bytes(16, "big")
         fork = self.topic_id + compact(b"copy") + job + struct.pack(">bqbqb", 2, 0, 2, 1000, 0)
-        body = struct.pack(">bi16sb?qb?bi?b", 0, -1, job, 5, False, 600_000, 1, False, 1, -1, False, 1)
+        body = struct.pack(">bi16sb?qb?bi?b", 0, -1, job, 5, 0, 600_000, 1, 0, 1, -1, 0, 1)
         return self.of(user).ask(32120, 0, body + fork + b"\0")[5:7] == b"\0\0"
 
-    def take_http(self, user, request):
-        one = self.enter_context(
-            socket.create_connection(("127.0.0.1", self.node.http), WAIT_SECONDS_MAX))
+    def take_http(self, user, path="/v1/events?view=/v1/moves"):
         login = base64.b64encode(f"{user}:{user}".encode()).decode()
-        one.sendall(f"{request}\r\nHost: localhost\r\nAuthorization: Basic {login}\r\n\r\n".encode())
-        return one.recv(12, socket.MSG_WAITALL)[9:] == b"200"
+        head = f"GET {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {login}\r\n\r\n"
+        with contextlib.suppress(OSError):
+            plain = socket.create_connection(("127.0.0.1", self.node.http), WAIT_SECONDS_MAX)
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            one = self.enter_context(self.tls.wrap_socket(plain, server_hostname="127.0.0.1"))
+            one.sendall(head.encode())
+            return one.recv(12)[9:] == b"200"
+        return False
+
+    def take_stream(self, user):
+        """Node 2 passes the request on to node 1, whose settings it asks for."""
+        with contextlib.suppress(OSError):
+            one = self.enter_context(Connection(self.cluster[2].routed, login=(user, user)))
+            resources = array([b"\4" + text("1") + array([text("node.id")])])
+            return one.ask(32, 1, resources + b"\0")[8:10] == b"\0\0"
+        return False
 
 
-def taking(method, **given):
-    return functools.partial(method, **given)
-
-
-STREAM = taking(Site.take_http, request="GET /v1/events?view=/v1/moves HTTP/1.1")
+HTTPS = {"moldau.http.tls": "true"}
+TWO = ["broker,controller", "broker"]
 SESSIONS = {"group.share.max.share.sessions": 32, "group.share.max.size": 32}
 # The node's settings, how to take one, and how many one user must get.
 POOLS = {
     "memory of connections": (LIMIT, Site.take_connection, 1900),
-    "the controller's listener": (LIMIT, taking(Site.take_connection, door="controller"), 1900),
+    "the controller's listener": (LIMIT, partial(Site.take_connection, door="controller"), 1900),
     "max.connections": ({"max.connections": 64}, Site.take_connection, 56),
     "connections of a listener": ({"listener.name.routed.max.connections": 64},
-                                  taking(Site.take_connection, door="routed"), 60),
+                                  partial(Site.take_connection, door="routed"), 60),
     "descriptors": ({}, Site.take_connection, 600),
     "connections before a login": ({"max.connections": 200}, Site.take_without_login, 300),
+    "streams of a tunnel": (LIMIT, Site.take_stream, 1900),
     "fetch sessions": ({"max.incremental.fetch.session.cache.slots": 32},
                        Site.take_fetch_session, 30),
     "share sessions": (SESSIONS, Site.take_share_session, 30),
-    "routed share sessions": (SESSIONS, taking(Site.take_share_session, door="routed"), 30),
-    "made-up partitions": ({}, taking(Site.take_share_session, partitions=1000), 46),
+    "routed share sessions": (SESSIONS, partial(Site.take_share_session, door="routed"), 30),
+    "made-up partitions": ({}, partial(Site.take_share_session, partitions=1000), 46),
     "groups": ({"moldau.groups.max": 32, "offsets.topic.num.partitions": 1}, Site.take_group, 29),
     "memory of groups": ({"moldau.groups.bytes": 1 << 20, "offsets.topic.num.partitions": 1},
                          Site.take_group, 700),
@@ -169,9 +191,14 @@ POOLS = {
     "producers": ({"moldau.producer.state.bytes": 1 << 20}, Site.take_producer, 3000),
     "metadata": ({"moldau.metadata.bytes": 1 << 20}, Site.take_topic, 150),
     "jobs of the tier": ({"remote.log.storage.system.enable": "true"}, Site.take_tier_job, 15),
-    "HTTP requests": ({"moldau.http.connections.max": 32}, STREAM, 23),
-    "HTTP streams": ({}, STREAM, 60),
+    "HTTP requests": (HTTPS | {"moldau.http.connections.max": 32}, Site.take_http, 23),
+    "HTTP streams": (HTTPS, Site.take_http, 60),
 }
+
+
+def peak_mb(node):
+    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(status.split("VmHWM:")[1].split()[0]) >> 10
 
 
 def fill(site, take):
@@ -183,7 +210,9 @@ def fill(site, take):
 def test_no_user_gets_all_of_a_pool(folder):
     wrong = []
     for number, (pool, (settings, take, least)) in enumerate(POOLS.items()):
-        with Site(folder / str(number), settings) as site:
+        with Site(folder / str(number), settings, TWO if take is Site.take_stream else 1) as site:
+            if take is Site.take_stream:
+                del site.cluster[2].settings["moldau.memory.limit.bytes"]
             site.prepare(*["--config", "remote.storage.enable=true"] * (take is Site.take_tier_job))
             if pool == "descriptors":
                 resource.prlimit(site.node.process.pid, resource.RLIMIT_NOFILE, (1024, 1024))
@@ -196,7 +225,7 @@ def test_no_user_gets_all_of_a_pool(folder):
 
 @guards("access")
 def test_a_follower_is_known_by_its_login(folder):
-    with Site(folder, LIMIT, ["broker,controller", "broker"]) as site:
+    with Site(folder, LIMIT, TWO) as site:
         site.prepare()
         cluster = site.cluster
         cluster[2].stop()
@@ -219,7 +248,7 @@ def test_time_on_workers_counts_for_the_caller(folder):
         parts = b"".join(compact(each.encode()) for each in ("POST", target, body))
         return struct.unpack(">ih", connection.ask(key, 0, b"\0" + parts + b"\0")[1:7])
 
-    with Site(folder, {}, ["broker,controller", "broker"]) as site:
+    with Site(folder, {}, TWO) as site:
         site.prepare()
         site.cluster.run("quota", "set", "--user", "hog", "request=1")
         site.cluster.wait("the schema is registered", lambda: call(
@@ -233,11 +262,13 @@ def test_time_on_workers_counts_for_the_caller(folder):
 
 @guards("access")
 def test_acknowledgements_are_not_expanded_without_a_limit(folder):
-    count = 12_000_000
+    count = 3_000_000
     batch = struct.pack(">qq", 0, count - 1) + compact(b"\1\2" * (count // 2)) + b"\0"
     partition = bytes(4) + compact_array([batch]) + b"\0"
-    with Site(folder, LIMIT) as site, Watch("the node", site.node):
+    with Site(folder, LIMIT) as site:
         site.prepare()
+        before = peak_mb(site.node)
         expect(site.share_fetch(site.of("nobody"), [partition], 1) == 30, "nobody is let in")
         expect(site.share_fetch(site.of("hog"), [], 0, "m") == 0, "no session")
         expect(site.share_fetch(site.of("hog"), [partition], 1, "m") == 0, "the session is lost")
+        expect((grown := peak_mb(site.node) - before) < 60, f"3 MB have taken {grown} MB")
