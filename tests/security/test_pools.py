@@ -74,7 +74,8 @@ class Site(contextlib.ExitStack):
     def prepare(self, *topic_options):
         self.enter_context(self.cluster)
         for user in "hog", "ann":
-            self.cluster.run("acl", "allow", user, "all", "topic:*", "group:*", "transactional-id:*")
+            self.cluster.run("acl", "allow", user, "all", "topic:*", "group:*",
+                             "transactional-id:*")
             self.cluster.run("acl", "allow", user, "describe-configs", "cluster")
         self.cluster.create_topic("t", 1, *topic_options)
         with contextlib.closing(messages.Connection(int(self.node.bootstrap.split(":")[1]))) as c:
@@ -262,9 +263,10 @@ def test_time_on_workers_counts_for_the_caller(folder):
 
 @guards("access")
 def test_acknowledgements_are_not_expanded_without_a_limit(folder):
-    count = 3_000_000
-    batch = struct.pack(">qq", 0, count - 1) + compact(b"\1\2" * (count // 2)) + b"\0"
-    partition = bytes(4) + compact_array([batch]) + b"\0"
+    count = 1_000_000
+    types = compact(b"\1\2" * (count // 2)) + b"\0"
+    batches = [struct.pack(">qq", n * count, (n + 1) * count - 1) + types for n in range(3)]
+    partition = bytes(4) + compact_array(batches) + b"\0"
     with Site(folder, LIMIT) as site:
         site.prepare()
         before = peak_mb(site.node)
