@@ -1,6 +1,8 @@
 #include "server/seat.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <limits>
 #include <utility>
 
 namespace moldau::broker {
@@ -8,6 +10,8 @@ namespace {
 
 // So many may log in on a loop at a time, however full the node is.
 constexpr std::size_t kStrangersSpared = 8;
+// As Admissions says it, also for a listener that is exempt from a limit which others have.
+constexpr std::size_t kNoSeatLimit = std::numeric_limits<std::int32_t>::max();
 
 }  // namespace
 
@@ -62,7 +66,9 @@ bool Seat::give_to(base::PoolOwner owner) {
   if (only_for_nodes) return false;
   for (Part& part : parts_) {
     if (part.owned || owner == base::PoolOwner::kNobody) continue;
-    part.owned = part.pool->reserve.try_take(owner, part.units, part.pool->owned, part.max);
+    if (part.max == kNoSeatLimit) part.pool->owned += part.units;
+    part.owned = part.max == kNoSeatLimit ||
+                 part.pool->reserve.try_take(owner, part.units, part.pool->owned, part.max);
     if (!part.owned) return false;
   }
   leave_strangers();
