@@ -1,6 +1,5 @@
 """What `moldau consume` reads when unclean elections replace records that it has printed."""
 
-import signal
 import subprocess
 
 from harness import MOLDAU, Cluster, expect, guards
@@ -24,13 +23,14 @@ def test_a_consumer_skips_nothing_after_two_unclean_elections(folder):
         cluster.run("produce", "t", text="lost\n", via=cluster[1])
         with printed.open("w") as out, subprocess.Popen(
                 [MOLDAU, "consume", "t", "--from", "beginning", "-b", cluster[1].bootstrap],
-                stdout=out) as consumer:
+                stdout=out, stderr=out) as consumer:
             try:
                 cluster.wait("it reads the second log", lambda: "lost" in printed.read_text())
                 second.stop()
                 cluster.start(first)
-                cluster.wait("it reads the first log", lambda: "c" in printed.read_text().split())
+                cluster.wait("it ends, or reads the first log", lambda: (
+                    consumer.poll() is not None or "c" in printed.read_text().split()))
             finally:
-                consumer.send_signal(signal.SIGKILL)
-        lines = printed.read_text().split()
-        expect(lines == ["common", "lost", "a", "b", "c"], f"it has printed {lines}")
+                consumer.kill()
+        text = printed.read_text()
+        expect("truncated to offset 1 after it was read up to 2" in text, f"it has printed {text}")

@@ -3,6 +3,7 @@
 import base64
 import concurrent.futures
 import contextlib
+import re
 import shutil
 import signal
 import ssl
@@ -165,6 +166,8 @@ def check_settings(leader, followers):
     expect(shakes_hands(other, tls), "a trusted certificate is refused")
     store(at_controller(leader), other, TRUST, "/absent")
     until(lambda: not shakes_hands(other, tls), "the former trust store counts no more")
+    store(at_controller(leader), other, TRUST, str(other.authority.ca))
+    until(lambda: shakes_hands(other, tls), "the listener serves again")
     expect(not store(other.connect().plain("node", "node-secret"), other, key, PLAIN_USERS),
            "the node's own user cannot mend the setting")
 
@@ -184,7 +187,8 @@ def check_early_logins(leader, followers):
         valid = at_controller(emptied)
         early = {"SCRAM": Connection(emptied.controller).scram("first", "first-secret"),
                  "PLAIN": Connection(emptied.controller).plain("bob", "bob-secret")}
-    until(lambda: emptied.log.read_text().count(" ACLs") == 2, "it has caught up")
+    until(lambda: len(re.findall(r"loaded \d+ ACLs", emptied.log.read_text())) == 2,
+          "it has caught up")
     for mechanism, connection in early.items():
         expect(ask(connection, "ApiVersions", 0) is None, f"an old {mechanism} password is served")
     expect(ask(valid, "ApiVersions", 0), "a login that is still valid has ended")
