@@ -44,10 +44,11 @@ def refusal_of(node, *options):
 
 def test_the_manual_names_every_variable(_):
     table = (ROOT / "src/platform/config/image_variables.cc").read_text()
-    manual = (ROOT / "docs/operating/containers.md").read_text()
+    manual = "".join((ROOT / "docs" / page).read_text()
+                     for page in ("operating/containers.md", "reference/variables.md"))
     names = re.findall(r'\{"([A-Z_]+)"', table)
     missing = [name for name in names if f"`{name}`" not in manual]
-    expect(names and not missing, f"containers.md lacks {missing}")
+    expect(names and not missing, f"the manual lacks {missing}")
 
 
 @guards("emptied-containers", short=True)
