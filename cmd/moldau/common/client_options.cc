@@ -77,7 +77,7 @@ void ClientOptions::add_to(CLI::App& command, bool with_json) {
           ->check(above_zero());
   add_profile_to(command, where, timeout);
   add_security_to(command);
-  if (with_json) command.add_flag("--json", json, "Answer in JSON");
+  if (with_json) command.add_flag("--json", json, "Print JSON");
 }
 
 std::expected<client::ClusterOptions, std::string> ClientOptions::cluster_options() const {

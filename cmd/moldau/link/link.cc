@@ -343,7 +343,7 @@ void add_link_encryption(CLI::App& link, Action& action) {
 
 void add_link_resumptions(CLI::App& link, Action& action) {
   const LinkSubcommand resume =
-      add_link_command<&resume_link>(link, action, "resume", "Go on copying",
+      add_link_command<&resume_link>(link, action, "resume", "Continue copying",
                                      "Examples:\n  moldau link resume from-kafka\n"
                                      "  moldau link resume from-kafka --skip-gap --topic orders");
   resume.takes_name();
@@ -359,7 +359,7 @@ void add_link_resumptions(CLI::App& link, Action& action) {
   resume.command->get_option("--topic")->needs(once);
 
   const LinkSubcommand rejoin = add_link_command<&rejoin_link>(
-      link, action, "rejoin", "Go on after the source has lost records that were copied",
+      link, action, "rejoin", "Continue after the source has lost records that were copied",
       "The link copies again from the offset at which the source diverged. A merged topic keeps "
       "the lost records, and a mirror moves them into TOPIC.diverged-N.\n\n"
       "Example:\n  moldau link rejoin from-eu --topic orders");

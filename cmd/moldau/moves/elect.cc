@@ -267,7 +267,7 @@ void add_elect_command(CLI::App& cluster, ClientOptions& client, Action& action)
       ->check(zero_or_more());
   command
       ->add_option("--without", options->without,
-                   "Give up the records that only these brokers have, such as one that is gone")
+                   "Discard the records that only these brokers have, such as one that is gone")
       ->delimiter(',')
       ->check(zero_or_more());
   CLI::Option* execute = command->add_flag("--execute", options->execute,

@@ -72,8 +72,8 @@ void add_accept_loss(CLI::App& storage, Action& action) {
   options->node.add_to(*command);
   command->add_flag("--json", options->json, "One JSON document");
   command->footer(
-      "Run it on a running voter whose log names it. Metadata that only the missing voters have\n"
-      "is given up.\n\n"
+      "Run it on a running voter whose log names it. Metadata that only the missing voters have "
+      "is lost.\n\n"
       "Example:\n  moldau storage accept-loss --data-dir /var/lib/moldau");
   command->callback([options, &action] { action = [options] { return accept_loss(*options); }; });
 }

@@ -178,7 +178,7 @@ void add_input_options(CLI::App& command, ProduceOptions& options) {
   command.add_flag("--raw", plan.lines.raw,
                    "Keep the CR, and a byte order mark too; do not convert UTF-16");
   command.add_flag("--repartition", plan.partitions_anew,
-                   "With --json-lines: choose partitions anew, by key");
+                   "With --json-lines: choose partitions again, by key");
 }
 
 void add_record_options(CLI::App& command, ProduceOptions& options) {

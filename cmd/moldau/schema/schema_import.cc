@@ -167,7 +167,7 @@ rt::Task<int> run_schema_import(client::Cluster* cluster, const SchemaImportOpti
 void add_schema_import(CLI::App& parent, Action& action) {
   const auto options = std::make_shared<SchemaImportOptions>();
   CLI::App* command =
-      add_client_command(parent, "import", "Bring back schemas that were set aside, with their ids",
+      add_client_command(parent, "import", "Bring back schemas from another topic, with their ids",
                          options, &schema_import_task, action);
   options->registry.add_to(*command);
   command->add_option("topic", options->topic, "A topic with records of _schemas")->required();

@@ -93,7 +93,7 @@ int sql_command(const SqlOptions& options) {
 
 void add_continuous_options(CLI::App& command, SqlOptions& options) {
   command.add_flag("--follow", options.follow,
-                   "Run for each record of the first table, and go on as more arrive; the other "
+                   "Run for each record of the first table, and continue as more arrive; the other "
                    "tables show the newest record of each key");
   CLI::Option* into = command.add_option(
       "--into", options.into,
@@ -109,7 +109,7 @@ void add_continuous_options(CLI::App& command, SqlOptions& options) {
                      "default), end, an offset, -N, @MILLISECONDS, an ISO time or one like -1h");
   command
       .add_option("--dead-letter", options.dead_letter,
-                  "Write records for which the query fails to this topic, and go on")
+                  "Write records for which the query fails to this topic, and continue")
       ->needs(into)
       ->type_name("TOPIC");
   options.codec.add_to(command);

@@ -114,7 +114,7 @@ constexpr Key kLogRows[] = {
      Update::kClusterWide, kHonoured, "How far a record's time may lie ahead of the broker's."},
     {"log.dir.failure.timeout.ms", Type::kLong, "30000", at_least(1), Importance::kLow,
      Update::kReadOnly, kNoDirFailure,
-     "How long a broker with a failed directory goes on when it cannot tell the controller."},
+     "How long a broker with a failed directory continues when it cannot tell the controller."},
     {"log.initial.task.delay.ms", Type::kLong, "30000", at_least(0), Importance::kLow,
      Update::kReadOnly, kNoTaskDelay,
      "Pause after the start before background tasks of logs begin.", true},

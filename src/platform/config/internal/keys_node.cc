@@ -35,7 +35,7 @@ constexpr Key kNodeRows[] = {
      Update::kReadOnly, kOwnBatching,
      "How long the quorum's leader gathers records before it writes them."},
     {"controller.quorum.request.timeout.ms", Type::kInt, "1500", at_least(0), Importance::kMedium,
-     Update::kReadOnly, kHonoured, "How long a node of the quorum waits for an answer."},
+     Update::kReadOnly, kHonoured, "How long a node of the quorum waits for a response."},
     {"controller.quorum.retry.backoff.ms", Type::kInt, "20", at_least(0), Importance::kLow,
      Update::kReadOnly, kHonoured, "Pause before a failed request to the quorum is repeated."},
     {"controller.quorum.fetch.max.bytes", Type::kInt, "1048576", at_least(1), Importance::kLow,
@@ -49,8 +49,7 @@ constexpr Key kNodeRows[] = {
      "How long the controller goes without a heartbeat before it fences a broker. Unset, it is at "
      "least four heartbeat intervals and a second."},
     {"initial.broker.registration.timeout.ms", Type::kInt, "60000", any(), Importance::kMedium,
-     Update::kReadOnly, kHonoured,
-     "How long a starting broker tries to register before it gives up."},
+     Update::kReadOnly, kHonoured, "How long a starting broker tries to register before it exits."},
     {"server.max.startup.time.ms", Type::kLong, "9223372036854775807", at_least(0),
      Importance::kMedium, Update::kReadOnly, kNoStartLimit,
      "Most time a start may take before the node stops itself.", true},
@@ -129,7 +128,7 @@ constexpr Key kNodeRows[] = {
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "What stays free on the disk of each data directory: below it records are refused, so that "
      "the "
-     "node itself can go on."},
+     "node itself can continue."},
     {"moldau.memory.bytes", Type::kLong, kNull, between(33554432, 1099511627776), Importance::kHigh,
      Update::kReadOnly, kHonoured,
      "Memory for requests, responses, caches and compaction; the other memory keys follow it "
@@ -148,8 +147,8 @@ constexpr Key kNodeRows[] = {
      "that is new to a partition is refused until others expire."},
     {"moldau.answer.bytes", Type::kLong, kNull, between(1048576, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
-     "Memory of each core for answers that clients have not taken yet; beyond it their connections "
-     "are not read. Follows moldau.memory.bytes."},
+     "Memory of each core for responses that clients have not taken yet; beyond it their "
+     "connections are not read. Follows moldau.memory.bytes."},
     {"moldau.parked.requests.max", Type::kInt, "100000", at_least(1), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Most requests of each core that may wait for records or for members of a group; beyond it a "
@@ -166,7 +165,7 @@ constexpr Key kNodeRows[] = {
     {"moldau.hide.topic.ids.from", Type::kString, "", any(), Importance::kLow, Update::kReadOnly,
      kHonoured,
      "Names of client software, with commas, that is offered no API versions with topic ids. With "
-     "kgo, franz-go goes on when its address is turned to another cluster, but cannot use share "
+     "kgo, franz-go continues when its address is turned to another cluster, but cannot use share "
      "groups. Usually set with the prefix listener.name.NAME."},
     {"moldau.proxy.protocol", Type::kString, "off", one_of("off,required"), Importance::kMedium,
      Update::kReadOnly, kHonoured,
@@ -306,7 +305,8 @@ constexpr Key kNodeRows[] = {
      "Open connections of the HTTP listener; a new one beyond that ends the one that has waited "
      "longest for a request."},
     {"moldau.http.body.bytes", Type::kLong, "16777216", between(1024, 1 << 30), Importance::kLow,
-     Update::kReadOnly, kHonoured, "The largest body of an HTTP request, after gzip is unpacked."},
+     Update::kReadOnly, kHonoured,
+     "The largest body of an HTTP request, after gzip is decompressed."},
     {"moldau.http.queued.bytes", Type::kLong, "67108864", at_least(1024), Importance::kLow,
      Update::kReadOnly, kHonoured,
      "Memory for the bodies of all HTTP requests that are being served; beyond it the status is "

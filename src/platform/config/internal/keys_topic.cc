@@ -96,7 +96,7 @@ constexpr Key kTopicRows[] = {
      "Whether remote data is deleted when tiered storage is switched off."},
     {"errors.deadletterqueue.group.enable", Type::kBoolean, "false", any(), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Whether the topic may take records that share groups gave up."},
+     "Whether the topic may take records that share groups archived."},
     {"moldau.residency", Type::kList, "", any(), Importance::kMedium, Update::kClusterWide,
      kHonoured,
      "The regions in which the topic's bytes may be; empty for all. A broker's region stands "
