@@ -46,11 +46,14 @@ bool reserve_on_node(ApiContext& shard, const Request& request, std::size_t byte
   const bool of_node = context.forwarded || (context.listener->kind == ListenerKind::kBroker &&
                                              request.share->is_of(shard.frame_budget_of_nodes()));
   const std::size_t of_one = shard.limits().served_bytes_max;
-  if (may_wait_for_others(context.api_key)) {
-    return !has_long_names || request.share->reserve(bytes, of_one);
-  }
-  return of_node || bytes <= shard.frame_budget().bytes_max() ||
-         request.share->reserve(bytes, 2 * of_one);
+  const bool parked = may_wait_for_others(context.api_key);
+  if (parked && has_long_names) return request.share->reserve(bytes, of_one);
+  const bool beyond_loop =
+      parked ? shard.parks_too_many() : bytes > shard.frame_budget().bytes_max();
+  if (of_node || !beyond_loop) return true;
+  // Large ones leave room for the fetches of ordinary consumers.
+  const bool small = request.frame.size() <= kSmallFrameBytes;
+  return request.share->reserve(bytes, (2 * of_one) + (small ? of_one / 2 : 0));
 }
 
 }  // namespace
@@ -66,23 +69,22 @@ std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
   const std::size_t names = (in.inherited_bytes() * copies) + (entries * context.client_id.size());
   const std::size_t long_names = names - std::min(names, entries * kUsualNameBytes);
   const std::size_t bytes = (in.decoded_bytes() * kServedPerDecodedByte) + (entries * each) + names;
-  if (each > 0 || long_names > 0) {
-    if (const std::size_t most = shard.limits().served_bytes_max; bytes > most) {
-      return refuse_unfit(shard, context,
-                          "its " + std::to_string(entries) + " entries would take " +
-                              std::to_string(bytes) + " bytes, and the limit is " +
-                              std::to_string(most) +
-                              "; send it in parts, or raise socket.request.max.bytes");
-    }
-    if (!reserve_on_node(shard, request, bytes, long_names > 0)) {
-      return refuse_unfit(shard, context, "other large requests hold it; send it again");
-    }
+  const bool is_limited = each > 0 || long_names > 0;
+  if (const std::size_t most = shard.limits().served_bytes_max; is_limited && bytes > most) {
+    return refuse_unfit(shard, context,
+                        "its " + std::to_string(entries) + " entries would take " +
+                            std::to_string(bytes) + " bytes, and the limit is " +
+                            std::to_string(most) +
+                            "; send it in parts, or raise socket.request.max.bytes");
   }
   // A routed listener also cuts it into parts, and merges their responses.
-  const std::size_t of_parts = context.listener->routed ? bytes / 2 : 0;
+  const std::size_t served = bytes + (context.listener->routed ? bytes / 2 : 0);
   // Long names count like the frame, which also holds without a container and while it is parked.
-  request.share->add(in.decoded_bytes() + long_names, bytes + of_parts);
+  request.share->add(in.decoded_bytes() + long_names, served);
   if (may_wait_for_others(context.api_key)) request.share->park();
+  if (is_limited && !reserve_on_node(shard, request, served, long_names > 0)) {
+    return refuse_unfit(shard, context, "other large requests hold it; send it again");
+  }
   return std::nullopt;
 }
 
