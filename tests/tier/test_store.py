@@ -231,12 +231,12 @@ def test_a_server_that_refuses_the_crc_gets_an_md5(folder):
             store.do("put", "a", b"x")
             expect(has_crc(proxy.requests[-1]), "another error has ended the CRC")
         proxy.rule = refuse
-        for content in [b"small", LARGE[:9 << 20]]:
+        for key, content in {"small": b"small", "large": LARGE[:9 << 20]}.items():
             proxy.requests.clear()
             with Driver(folder, s3.settings(proxy)) as store:
-                store.do("put", "a", content)
+                store.do("put", key, content)
                 store.do("probe", "probes/")
-            expect(s3.get("a") == content, "the object differs")
+            expect(s3.get(key) == content, "the object differs")
             expect(sum(map(has_crc, proxy.requests)) == 1, "the refusal is not remembered")
             expect(all("content-md5" in each.fields for each in proxy.requests
                        if each.method == "PUT"), "an upload has no checksum")
