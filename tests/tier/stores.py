@@ -126,8 +126,8 @@ class S3Server:
                 "moldau.tier.s3.endpoint": via.url if via else f"http://127.0.0.1:{self.port}",
                 "moldau.tier.s3.access.key": ACCESS_KEY, "moldau.tier.s3.secret.key": SECRET_KEY}
 
-    def request(self, method, path, query=None, body=b"", unsigned=None):
-        """The status and the body of a signed request. `unsigned` has further fields."""
+    def request(self, method, path, query=None, body=b""):
+        """The status and the body of a signed request."""
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         fields = {"host": f"127.0.0.1:{self.port}",
                   "x-amz-content-sha256": hashlib.sha256(body).hexdigest(), "x-amz-date": now}
@@ -143,7 +143,7 @@ class S3Server:
         fields["authorization"] = (f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{scope},"
                                    f"SignedHeaders={names},Signature={mac.hex()}")
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, 60)) as line:
-            line.request(method, f"{path}?{text}" if text else path, body, fields | (unsigned or {}))
+            line.request(method, f"{path}?{text}" if text else path, body, fields)
             response = line.getresponse()
             return response.status, response.read()
 
