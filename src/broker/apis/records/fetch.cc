@@ -438,10 +438,10 @@ rt::Task<bool> wait_for_turn(AnswerBudget* budget, BatchWanted* wanted, AnswerBu
 
 // Whether the response without its records is a small one. Records get memory when they are read.
 bool may_use_reserve(const wire::FetchRequest& request) {
-  constexpr std::size_t kEntryBytes = 48;
+  constexpr std::size_t kPartitionEntryBytes = 48;
   std::size_t bytes = 0;
   for (const auto& topic : request.topics) {
-    bytes += topic.topic.view().size() + (topic.partitions.size() + 1) * kEntryBytes;
+    bytes += topic.topic.view().size() + (topic.partitions.size() + 1) * kPartitionEntryBytes;
   }
   return bytes <= AnswerBudget::kSmallBytes - AnswerBudget::kSmallRecordBytes;
 }
