@@ -127,11 +127,13 @@ class Filler(messages.Writer):
         if field.is_array:
             asks_all = self.fill == WHOLE and self.within and field.is_optional
             return None if asks_all else super().sample(field)
-        if self.within and self.fill in (MADE_UP, LONG_AROUND, LONG) and (value := self.made_up(field)):
+        makes_up = self.within and self.fill in (MADE_UP, LONG_AROUND, LONG)
+        if makes_up and (value := self.made_up(field)):
             return value
         value = super().sample(field)
         if isinstance(value, str):
-            beside = self.fill == LONG_BESIDE and field.type_name != "topic_name" and not self.within
+            beside = (self.fill == LONG_BESIDE and not self.within
+                      and field.type_name != "topic_name")
             return LONG_NAME if beside or self.fill == LONG_AROUND else REAL
         return value
 

@@ -1,4 +1,4 @@
-"""Honest requests that name all that a node in 256 MiB can hold, and what members make of theirs."""
+"""Honest requests that name all that 256 MiB can hold, and what members make of theirs."""
 
 import dataclasses
 import struct
