@@ -16,7 +16,7 @@ enable_testing()
 # Every folder of src/ with a CMakeLists.txt is a module (docs/modules.md is the table that tools/tidy
 # enforces). Order does not matter: modules name each other by target.
 file(GLOB module_lists CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}
-     src/*/CMakeLists.txt src/*/*/CMakeLists.txt sim/CMakeLists.txt
+     src/*/CMakeLists.txt src/*/*/CMakeLists.txt src/features/*/*/CMakeLists.txt sim/CMakeLists.txt
      tests/CMakeLists.txt cmd/*/CMakeLists.txt)
 foreach(list IN LISTS module_lists)
   cmake_path(GET list PARENT_PATH folder)

@@ -17,12 +17,10 @@
 # order. tools/tidy refuses a name that has no row in docs/modules.md, or that the row of the one
 # who names it does not allow.
 
-# A header is included as "module/file.h", without its layer: every layer is an include root.
-file(GLOB LAYER_FOLDERS ${PROJECT_SOURCE_DIR}/src/*/*/CMakeLists.txt)
+# A header is included as "module/file.h": every layer and every feature is an include root.
+file(GLOB LAYER_FOLDERS ${PROJECT_SOURCE_DIR}/src/*/*/CMakeLists.txt
+     ${PROJECT_SOURCE_DIR}/src/features/*/*/CMakeLists.txt)
 list(TRANSFORM LAYER_FOLDERS REPLACE "/[^/]+/CMakeLists.txt$" "")
-foreach(feature cluster_links lookups queues schemas tiered_storage)
-  list(APPEND LAYER_FOLDERS ${PROJECT_SOURCE_DIR}/src/features/${feature})
-endforeach()
 list(REMOVE_DUPLICATES LAYER_FOLDERS)
 list(SORT LAYER_FOLDERS)
 include_directories(${LAYER_FOLDERS})

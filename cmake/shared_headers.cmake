@@ -21,7 +21,7 @@ share_headers(protocol_pch
           <metadata/image.h> <record/batch.h> <rt/scope.h> <rt/sleep.h> <wire/fetch_request.h>
           <wire/fetch_response.h>
   USERS client server peers tunnel quorum controller controller_server replication coord
-        coordinator membership links http metrics web survey intake sql edge)
+        coordinator membership link_state links http metrics web survey intake sql edge)
 share_headers(broker_pch
   HEADERS <apis/api.h> <apis/broker_services.h> <client/cluster.h>
   USERS apis audit fork gateway key_lookup linker share_leader node sim)

@@ -1,11 +1,10 @@
-add_subdirectory(runtime)
 if(NOT MOLDAU_SANITIZE)
   add_subdirectory(planted)
 endif()
 
 add_module(sim
   PARTS scenario
-  DEPS sim_runtime base config rt wire record security logstate metadata raft controller replica coord txn storage objects tier tiering tier_host client schema_client node http metrics edge link_verify
+  DEPS sim_runtime sim_bucket base config rt wire record security logstate metadata raft controller replica coord txn storage objects tier tiering tier_host client schema_client node http metrics edge link_verify
   TIER sim)
 # Light units of their own, so that a change of one of these scenarios builds no other.
 compile_apart(sim eras scenario/eras.cc scenario/era_audit.cc scenario/era_clients.cc

@@ -33,6 +33,10 @@ TABLE = """# Modules
 | `driver` | src/low/driver | shell | rules | | does |
 | `plan` | src/high/plan | pure | | | decides |
 | `feature` | src/high/feature | shell | | | does |
+| `share` | src/features/queues/share | pure | | | decides |
+| `leader` | src/features/queues/leader | shell | share | | does |
+| `fork` | src/features/fork | shell | | | does |
+| `gateway` | src/features/gateway | shell | share | | relays |
 
 | [low](../src/low) | | first |
 | [high](../src/high) | low | second |
@@ -56,6 +60,9 @@ CASES = {
     "unnamed edge within a layer": ("layer", "src/high/feature/a.cc", '#include "plan/a.h"\n'),
     "core includes an earlier core": (None, "src/high/plan/a.cc", '#include "rules/a.h"\n'),
     "core includes an earlier shell": ("layer", "src/high/plan/a.cc", '#include "driver/a.h"\n'),
+    "edge within a feature": (None, "src/features/queues/leader/a.cc", '#include "share/a.h"\n'),
+    "edge between features": ("layer", "src/features/fork/a.cc", '#include "share/a.h"\n'),
+    "feature without README": ("readme", "src/features/gateway/a.cc", '#include "share/a.h"\n'),
     "edge upwards": ("layer", "src/base/a.cc", '#include "core/a.h"\n'),
     "product includes the simulator": ("layer", "src/shell/a.cc", '#include "sim/world.h"\n'),
     "its test may": (None, "src/shell/a_test.cc", '#include "sim/world.h"\n'),
@@ -256,6 +263,8 @@ TABLES = {
     "unknown kind in the table": TABLE.replace("| contract |", "| magic |"),
     "named edge to a later layer": TABLE.replace("shell | rules |", "shell | plan |"),
     "named edge from a core to a shell": TABLE.replace("plan | pure | |", "plan | pure | rt |"),
+    "named edge between features": TABLE.replace("fork | shell | |", "fork | shell | share/a.h |"),
+    "the same for tests": TABLE.replace("fork | shell | | |", "fork | shell | | share |"),
     "unknown layer": TABLE.replace("high) | low |", "high) | nothing |"),
     "no table": "# Modules\n",
 }
@@ -267,7 +276,8 @@ def clean_tree(root):
     for module in ("base", "core", "rt", "shell", "face", "http", "io"):
         write(root, f"src/{module}/CMakeLists.txt", f"add_module({module})\n")
         write(root, f"src/{module}/README.md", "One screen.\n")
-    for folder in ("low/rules", "low/driver", "high/plan", "high/feature"):
+    for folder in ("low/rules", "low/driver", "high/plan", "high/feature", "features/queues",
+                   "features/fork"):
         write(root, f"src/{folder}/README.md", "One screen.\n")
     write(root, "src/shell/CMakeLists.txt", "add_module(shell DEPS base PARTS part TIER x)\n")
     write(root, "cmd/tool/CMakeLists.txt", "link_modules(tool)\n")

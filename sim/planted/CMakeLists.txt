@@ -4,6 +4,8 @@
 set(storage ${PROJECT_SOURCE_DIR}/src/log/storage/internal)
 set(coord ${PROJECT_SOURCE_DIR}/src/broker/coord/internal)
 set(src ${PROJECT_SOURCE_DIR}/src)
+set(links ${src}/features/cluster_links)
+set(tiering ${src}/features/tiered_storage/tiering)
 add_test_binary(sim_planted_test TIER sim OPTIMISED
   SOURCES planted_test.cc
           ${storage}/log/committer.cc ${storage}/cleaner/compaction.cc
@@ -18,21 +20,24 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/broker/replication/replica_fetcher_partitions.cc ${src}/log/storage/log.cc
           ${src}/broker/txn/internal/transitions.cc ${src}/broker/txn/transaction_coordinator.cc
           ${src}/broker/coordinator/marker_sender.cc ${src}/broker/replication/partition_data.cc
-          ${src}/features/linker/append_rules.cc ${src}/kraft/controller/internal/residency_rules.cc
-          ${src}/features/links/promotion_plan.cc ${src}/features/links/versions.cc ${src}/broker/apis/security/residency_gate.cc
-          ${src}/features/linker/puller_merge.cc ${src}/features/linker/puller_mirror.cc
-          ${src}/log/lookup/key_index.cc ${src}/log/lookup/key_index_find.cc
+          ${links}/linker/append_rules.cc ${src}/kraft/controller/internal/residency_rules.cc
+          ${links}/links/promotion_plan.cc ${links}/links/versions.cc
+          ${src}/broker/apis/security/residency_gate.cc
+          ${links}/linker/puller_merge.cc ${links}/linker/puller_mirror.cc
+          ${src}/features/lookups/lookup/key_index.cc
+          ${src}/features/lookups/lookup/key_index_find.cc
           ${src}/broker/membership/broker_session.cc
-          ${src}/broker/share/deliveries.cc ${src}/features/share_leader/read_ahead.cc
-          ${src}/log/tiering/archive.cc ${src}/log/tiering/tiered_log_copy.cc
-          ${src}/log/tiering/tiered_log_free.cc ${src}/log/storage/log_change.cc
-          ${src}/log/tiering/debts.cc ${src}/log/tiering/era_gate.cc
-          ${src}/log/tiering/inherited_producers.cc ${src}/log/tiering/tier.cc
+          ${src}/features/queues/share/deliveries.cc
+          ${src}/features/queues/share_leader/read_ahead.cc
+          ${tiering}/archive.cc ${tiering}/tiered_log_copy.cc
+          ${tiering}/tiered_log_free.cc ${src}/log/storage/log_change.cc
+          ${tiering}/debts.cc ${tiering}/era_gate.cc
+          ${tiering}/inherited_producers.cc ${tiering}/tier.cc
           ${src}/broker/replica/log_claim.cc ${src}/kraft/raft/internal/restored_voters.cc
           ${src}/broker/coordinator/commit_gate.cc ${src}/broker/replica/term_ends.cc
-          ${src}/features/linker/abort_markers.cc ${src}/features/linker/cut_failover.cc
-          ${src}/features/linker/group_copier.cc ${src}/features/linker/loop_links_cut.cc
-          ${src}/features/links/cut_plan.cc ${src}/features/links/epoch_plan.cc
+          ${links}/linker/abort_markers.cc ${links}/linker/cut_failover.cc
+          ${links}/linker/group_copier.cc ${links}/linker/loop_links_cut.cc
+          ${links}/links/cut_plan.cc ${links}/links/epoch_plan.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "sim/runtime/file_system.h"
 #include "sim/scenario/cluster_world.h"
 #include "sim/scenario/operations.h"
 #include "sim/scenario/plan.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::sim {
 namespace {

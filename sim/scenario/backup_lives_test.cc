@@ -7,8 +7,8 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/runtime/bucket.h"
 #include "sim/scenario/cluster_world.h"
+#include "sim_bucket/bucket.h"
 
 namespace moldau::sim {
 namespace {

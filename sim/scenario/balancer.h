@@ -12,8 +12,8 @@
 #include "rt/net.h"
 #include "rt/scope.h"
 #include "rt/task.h"
-#include "sim/runtime/node.h"
 #include "sim/scenario/servers.h"
+#include "sim_runtime/node.h"
 
 namespace moldau::sim {
 

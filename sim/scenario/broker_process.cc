@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "node/format_node.h"
-#include "sim/runtime/run_task.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 

@@ -13,8 +13,8 @@
 #include "node/broker.h"
 #include "node/format_node.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

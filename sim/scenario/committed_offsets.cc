@@ -3,10 +3,10 @@
 #include <string>
 
 #include "client/group_admin.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "base/ids.h"
 #include "rt/task.h"
-#include "sim/runtime/node.h"
 #include "sim/scenario/ledger.h"
+#include "sim_runtime/node.h"
 
 namespace moldau::sim {
 

@@ -10,12 +10,12 @@
 
 #include "client/admin.h"
 #include "client/group_admin.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/partition_owner.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/topic_outcome.h"
 #include "sim/scenario/trial.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

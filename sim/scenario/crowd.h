@@ -10,8 +10,8 @@
 #include "base/rng.h"
 #include "rt/net.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

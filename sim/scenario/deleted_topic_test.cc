@@ -9,10 +9,10 @@
 #include "node/server_properties_test.h"
 #include "rt/disk.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/broker_process.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 namespace {

@@ -7,9 +7,9 @@
 #include "base/rng.h"
 #include "rt/scope.h"
 #include "rt/task.h"
-#include "sim/runtime/node.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/servers.h"
+#include "sim_runtime/node.h"
 
 namespace moldau::edge {
 class Edge;

@@ -7,10 +7,10 @@
 #include <fmt/core.h>
 
 #include "config/link_settings.h"
-#include "sim/runtime/file_system.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/region_setup.h"
 #include "sim/scenario/scenario.h"
+#include "sim_runtime/file_system.h"
 #include "storage/dropped_files.h"
 
 namespace moldau::sim {

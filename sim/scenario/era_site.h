@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "client/cluster.h"
-#include "sim/runtime/backup.h"
-#include "sim/runtime/bucket.h"
 #include "sim/scenario/broker_process.h"
 #include "sim/scenario/era_ledger.h"
+#include "sim_bucket/bucket.h"
+#include "sim_runtime/backup.h"
 
 namespace moldau::sim {
 

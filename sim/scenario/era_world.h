@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "config/era.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/era_site.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/scenario.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 

@@ -5,14 +5,14 @@
 #include <fmt/core.h>
 
 #include "client/tier_admin.h"
-#include "links/lineage.h"
-#include "links/topic_state.h"
-#include "sim/runtime/bucket.h"
+#include "link_state/lineage.h"
+#include "link_state/topic_state.h"
 #include "sim/scenario/balancer.h"
 #include "sim/scenario/failover_clients.h"
 #include "sim/scenario/linked_regions.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/regions.h"
+#include "sim_bucket/bucket.h"
 
 namespace moldau::sim {
 namespace {

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "client/transactional_producer.h"
-#include "sim/runtime/node.h"
 #include "sim/scenario/failover_ledger.h"
 #include "sim/scenario/validating_reader.h"
+#include "sim_runtime/node.h"
 
 namespace moldau::sim {
 

@@ -6,9 +6,9 @@
 
 #include "base/assert.h"
 #include "base/trace.h"
-#include "sim/runtime/file_system.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/scenario.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::sim {
 namespace {

@@ -15,9 +15,9 @@
 
 #include "base/rng.h"
 #include "base/time.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/crowd.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "rt/net.h"
-#include "sim/runtime/run_task.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

@@ -11,9 +11,6 @@
 #include "config/broker_config.h"
 #include "node/broker.h"
 #include "rt/scope.h"
-#include "sim/runtime/file_system.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/group_consumer.h"
 #include "sim/scenario/group_ledger.h"
 #include "sim/scenario/patient_client.h"
@@ -21,6 +18,9 @@
 #include "sim/scenario/topic_outcome.h"
 #include "sim/scenario/trial.h"
 #include "sim/scenario/workload.h"
+#include "sim_runtime/file_system.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

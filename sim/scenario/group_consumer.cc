@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "rt/sleep.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/scenario.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

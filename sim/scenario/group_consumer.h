@@ -15,11 +15,11 @@
 #include "client/cluster.h"
 #include "client/group_member.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/group_ledger.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/servers.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

@@ -9,14 +9,14 @@
 
 #include "client/admin.h"
 #include "config/broker_config.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/group_consumer.h"
 #include "sim/scenario/group_ledger.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/topic_outcome.h"
 #include "sim/scenario/trial.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

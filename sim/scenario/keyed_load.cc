@@ -9,11 +9,11 @@
 #include "client/consumer.h"
 #include "client/settings_admin.h"
 #include "rt/sleep.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/scenario.h"
 #include "sim/scenario/topic_outcome.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

@@ -16,12 +16,12 @@
 #include "client/cluster.h"
 #include "client/producer.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/keyed_ledger.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/scenario.h"
 #include "sim/scenario/servers.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

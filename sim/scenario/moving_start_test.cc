@@ -1,8 +1,8 @@
 // A follower that has to begin from the store, while its leader keeps freeing local segments.
 #include <gtest/gtest.h>
 
-#include "sim/runtime/bucket.h"
 #include "sim/scenario/cluster_world.h"
+#include "sim_bucket/bucket.h"
 
 namespace moldau::sim {
 namespace {

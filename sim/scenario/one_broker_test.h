@@ -15,10 +15,10 @@
 #include "client/cluster.h"
 #include "config/broker_config.h"
 #include "node/server_properties_test.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/broker_process.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 #include "wire/incremental_alter_configs_request.h"
 #include "wire/incremental_alter_configs_response.h"
 

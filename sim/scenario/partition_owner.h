@@ -16,9 +16,9 @@
 #include "client/cluster.h"
 #include "client/group_member.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/owner_ledger.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 #include "wire/consumer_group_heartbeat_request.h"
 #include "wire/consumer_group_heartbeat_response.h"
 

@@ -15,8 +15,8 @@
 #include "base/time.h"
 #include "config/broker_config.h"
 #include "rt/net.h"
-#include "sim/runtime/options.h"
 #include "sim/scenario/workload.h"
+#include "sim_runtime/options.h"
 
 namespace moldau::sim {
 

@@ -4,12 +4,12 @@
 #include <string>
 #include <utility>
 
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/others.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/trial.h"
 #include "sim/scenario/workload.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

@@ -3,8 +3,8 @@
 
 #include "client/admin.h"
 #include "client/producer.h"
-#include "sim/runtime/file_system.h"
 #include "sim/scenario/one_broker_test.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::sim {
 namespace {

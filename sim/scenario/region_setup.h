@@ -9,7 +9,7 @@
 #include "base/rng.h"
 #include "client/link_admin.h"
 #include "config/broker_config.h"
-#include "sim/runtime/node.h"
+#include "sim_runtime/node.h"
 
 namespace moldau::sim {
 

@@ -12,8 +12,6 @@
 
 #include "client/admin.h"
 #include "client/link_admin.h"
-#include "sim/runtime/backup.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/broker_process.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/region_names.h"
@@ -21,6 +19,8 @@
 #include "sim/scenario/region_writer.h"
 #include "sim/scenario/replica_log.h"
 #include "sim/scenario/scenario.h"
+#include "sim_runtime/backup.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 

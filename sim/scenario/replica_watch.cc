@@ -9,8 +9,8 @@
 #include "config/link_settings.h"
 #include "metadata/schemas_topic.h"
 #include "record/batch.h"
-#include "sim/runtime/file_system.h"
 #include "sim/scenario/scenario.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::sim {
 namespace {

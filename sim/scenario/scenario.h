@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

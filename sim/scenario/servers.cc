@@ -11,8 +11,8 @@
 #include "quorum/operator_files.h"
 #include "replication/partition.h"
 #include "rt/sleep.h"
-#include "sim/runtime/file_system.h"
 #include "sim/scenario/scenario.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::sim {
 namespace {

@@ -19,11 +19,11 @@
 #include "rt/loop.h"
 #include "rt/net.h"
 #include "rt/task.h"
-#include "sim/runtime/backup.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/broker_process.h"
 #include "sim/scenario/cluster_setup.h"
+#include "sim_runtime/backup.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

@@ -11,8 +11,8 @@
 
 #include "base/bytes.h"
 #include "base/rng.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/servers.h"
+#include "sim_runtime/simulation.h"
 #include "wire/api_key.h"
 
 namespace moldau::sim {

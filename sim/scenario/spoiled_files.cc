@@ -7,10 +7,10 @@
 #include "base/crc32c.h"
 #include "record/batch.h"
 #include "rt/disk.h"
-#include "sim/runtime/file_system.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/scenario.h"
+#include "sim_runtime/file_system.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 #include "storage/data_directory.h"
 
 namespace moldau::sim {

@@ -16,8 +16,8 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/rng.h"
-#include "sim/runtime/node.h"
 #include "sim/scenario/ledger.h"
+#include "sim_runtime/node.h"
 
 namespace moldau::sim {
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "sim/runtime/backup.h"
 #include "sim/scenario/cluster_world.h"
 #include "sim/scenario/swarm_faults.h"
+#include "sim_runtime/backup.h"
 
 namespace moldau::sim {
 

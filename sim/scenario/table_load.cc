@@ -11,10 +11,10 @@
 #include "client/settings_admin.h"
 #include "client/transactional_producer.h"
 #include "rt/sleep.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/topic_outcome.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/runtime/bucket.h"
 #include "sim/scenario/trial.h"
+#include "sim_bucket/bucket.h"
 #include "tier/manifest.h"
 
 namespace moldau::sim {

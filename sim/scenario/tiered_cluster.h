@@ -7,9 +7,9 @@
 #include <string>
 
 #include "base/rng.h"
-#include "sim/runtime/bucket.h"
 #include "sim/scenario/cluster_world.h"
 #include "sim/scenario/tier_watch.h"
+#include "sim_bucket/bucket.h"
 #include "wire/manage_tier_request.h"
 
 namespace moldau::sim {

@@ -10,12 +10,12 @@
 #include "client/admin.h"
 #include "config/broker_config.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
 #include "sim/scenario/administrator.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/trial.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::sim {
 namespace {

@@ -16,8 +16,6 @@
 #include "base/rng.h"
 #include "config/broker_config.h"
 #include "rt/net.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/balancer.h"
 #include "sim/scenario/broker_process.h"
 #include "sim/scenario/edge_process.h"
@@ -26,6 +24,8 @@
 #include "sim/scenario/replica_watch.h"
 #include "sim/scenario/scenario.h"
 #include "sim/scenario/servers.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

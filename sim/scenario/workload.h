@@ -24,10 +24,10 @@
 #include "client/producer.h"
 #include "record/compression.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/servers.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::sim {
 

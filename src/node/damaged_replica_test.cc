@@ -1,6 +1,6 @@
 // A replica with a turned bit returns to the ISR only with the records and epochs of the others.
 #include "node/cluster_test.h"
-#include "sim/runtime/file_system.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::broker::testing {
 namespace {

@@ -1,6 +1,6 @@
 // Replicas with different damage make one whole log, and what a replica drops is set aside.
 #include "node/cluster_test.h"
-#include "sim/runtime/file_system.h"
+#include "sim_runtime/file_system.h"
 #include "wire/elect_leaders_request.h"
 #include "wire/elect_leaders_response.h"
 

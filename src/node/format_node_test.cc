@@ -6,9 +6,9 @@
 #include <gtest/gtest.h>
 
 #include "raft/snapshot.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 #include "storage/format.h"
 #include "storage/snapshot_files.h"
 

@@ -15,9 +15,9 @@
 #include "node/format_node.h"
 #include "node/server_properties_test.h"
 #include "raft/snapshot.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::broker {
 

@@ -1,8 +1,8 @@
 // Three whole nodes: the data disk of node 1 returns as an older copy, which nothing shows, and
 // that node is elected.
 #include "node/cluster_test.h"
-#include "sim/runtime/backup.h"
-#include "sim/runtime/file_system.h"
+#include "sim_runtime/backup.h"
+#include "sim_runtime/file_system.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
 #include "wire/delete_records_request.h"

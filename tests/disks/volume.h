@@ -1,8 +1,8 @@
 // Volume is a disk for real processes that forgets what was not synced: the simulator's file system
-// (sim/runtime/file_system.h) behind the operations that the kernel asks of libfuse. A sync takes
-// kSyncTime, and covers what was written before it began, so that there is always something to
-// lose; a write with O_DSYNC makes durable what it writes and nothing else.
-// One thread: whoever reads the kernel's requests, and calls advance() before each.
+// (src/platform/sim_runtime/file_system.h) behind the operations that the kernel asks of libfuse. A
+// sync takes kSyncTime, and covers what was written before it began, so that there is always
+// something to lose; a write with O_DSYNC makes durable what it writes and nothing else. One
+// thread: whoever reads the kernel's requests, and calls advance() before each.
 #pragma once
 
 #include <chrono>
@@ -20,7 +20,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "rt/io_error.h"
-#include "sim/runtime/file_system.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::disks {
 

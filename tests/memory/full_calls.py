@@ -92,7 +92,7 @@ def console_calls():
 
 
 def registry_calls():
-    table = (ROOT / "src/features/registry/call.cc").read_text()
+    table = (ROOT / "src/features/schemas/registry/call.cc").read_text()
     routes = re.findall(r'{"([A-Z]+)", "([^"]*)", Route::', table)
     expect(routes, "the registry's table of routes has moved")
     yield Call("registry", "POST", f"/subjects/{REAL}/versions", json.dumps(REGISTRY_BODY))

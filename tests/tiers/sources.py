@@ -56,6 +56,5 @@ def unit_tests(tier, preset, built, level):
         return [Job(tier, name, [f"build/{preset}/{name}", *arguments], load=Load.BUSY,
                     is_long=True) for name, *arguments in found]
 
-    tests = read("src/**/*_test.cc", "cmd/**/*_test.cc", "tests/**/*_test.cc",
-                 "sim/runtime/**/*_test.cc")
+    tests = read("src/**/*_test.cc", "cmd/**/*_test.cc", "tests/**/*_test.cc")
     return Job(tier, "unit-tests", [], level, needs=[built], tests=tests, parts=parts)

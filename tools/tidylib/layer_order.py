@@ -4,6 +4,15 @@ import re
 
 ROW = re.compile(r"^\| \[(\w+)\]\([^)]*\) \| *(\w*) *\|", re.MULTILINE)
 UP_TO = "up to "
+FEATURE = re.compile(r"src/features/\w+")
+# It relays the requests of other features.
+GATEWAY = "gateway"
+
+
+def feature_of(folder: str) -> str | None:
+    """The folder of the feature that a module belongs to."""
+    found = FEATURE.match(folder)
+    return found[0] if found else None
 
 
 class LayerOrder:
@@ -12,6 +21,7 @@ class LayerOrder:
         self.order = list(self.stands_on)
         self.layers = {name: (folder + "/").split("/")[1] for name, folder in folders.items()}
         self.kinds = kinds
+        self.features = {name: feature_of(folder) for name, folder in folders.items()}
 
     def uses(self, name: str, written: frozenset[str]) -> frozenset[str]:
         """What a module may include. A ValueError names an edge that the rules forbid."""
@@ -26,7 +36,16 @@ class LayerOrder:
             below = self.order[:self.order.index(top) + 1]
             named |= {used for used, layer in self.layers.items()
                       if layer in below and self.fits(name, used)}
+        self.check_features(name, frozenset(named))
         return frozenset(named)
+
+    def check_features(self, name: str, uses: frozenset[str]) -> None:
+        own = self.features[name]
+        for used in sorted(uses):
+            other = self.features.get(used.split("/")[0])
+            if own and other not in (None, own) and name != GATEWAY:
+                raise ValueError(f"{name} includes {used} of another feature: move what they "
+                                 "share into a lower layer")
 
     def fits(self, name: str, used: str) -> bool:
         if self.kinds[name] == "pure":

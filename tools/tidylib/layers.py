@@ -58,6 +58,8 @@ def read_table(text):
     try:
         modules = {name: dataclasses.replace(module, uses=order.uses(name, module.uses))
                    for name, module in modules.items()}
+        for name, module in modules.items():
+            order.check_features(name, module.test_uses)
     except ValueError as error:
         raise TableError(f"{TABLE}: {error}") from error
     for module in modules.values():

@@ -4,6 +4,7 @@ lists that may only shrink."""
 import pathlib
 import re
 
+from tidylib.layer_order import feature_of
 from tidylib.source import TEST_SUFFIXES, Finding
 
 README_LINES_MAX = 60
@@ -23,20 +24,22 @@ FOREIGN = [
 
 def check_readmes(paths, modules, read):
     for module in modules.values():
-        folders = {module.folder}
+        folders = {feature_of(module.folder) or module.folder}
         if module.kind == "binary":
             mains = [pathlib.PurePosixPath(path).parent for path in paths
                      if path.endswith("/main.cc")]
             folders = {str(main) for main in mains if main.is_relative_to(module.folder)}
         for folder in folders:
             readme = folder + "/README.md"
+            parts = sum(feature_of(one.folder) == folder for one in modules.values())
+            lines_max = README_LINES_MAX * max(parts, 1)
             has_code = any(path.startswith(folder + "/") and path.endswith((".cc", ".h"))
                            for path in paths)
             if has_code and readme not in paths:
                 yield Finding(readme, 1, "readme", "missing: purpose, invariants, file map")
-            elif len(read(readme).splitlines()) > README_LINES_MAX:
-                yield Finding(readme, README_LINES_MAX + 1, "readme",
-                              f"more than {README_LINES_MAX} lines: at most a screen")
+            elif len(read(readme).splitlines()) > lines_max:
+                yield Finding(readme, lines_max + 1, "readme",
+                              f"more than {lines_max} lines: at most a screen for a module")
 
 
 def is_globbed(path, lists):

@@ -8,9 +8,9 @@
 #include "metrics/fake_admin_test.h"
 #include "metrics/metrics.h"
 #include "rt/sleep.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::console {
 namespace {

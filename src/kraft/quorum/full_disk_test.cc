@@ -1,6 +1,6 @@
 // Another program fills the disk, and the node has not looked at it yet.
 #include "quorum/replica_test.h"
-#include "sim/runtime/file_system.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::broker::testing {
 namespace {

@@ -7,9 +7,9 @@
 
 #include "objects/probe.h"
 #include "objects/rationed_store.h"
-#include "sim/runtime/bucket.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
+#include "sim_bucket/bucket.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
 
 namespace moldau::objects {
 namespace {

@@ -8,9 +8,9 @@
 #include "rt/scope.h"
 #include "rt/sleep.h"
 #include "server/response_room.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::broker {
 namespace {

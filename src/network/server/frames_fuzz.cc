@@ -9,9 +9,9 @@
 #include "base/endian.h"
 #include "base/rng.h"
 #include "server/frame_reader.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 
 namespace {
 

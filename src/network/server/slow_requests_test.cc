@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "sim/runtime/node.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::broker {
 namespace {

@@ -7,9 +7,9 @@
 #include "base/assert.h"
 #include "base/rng.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 #include "tunnel/tunnel.h"
 
 namespace {

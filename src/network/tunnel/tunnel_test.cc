@@ -5,9 +5,9 @@
 
 #include "base/endian.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::tunnel {
 namespace {

@@ -14,7 +14,7 @@ namespace moldau::config {
 
 // All topic settings of that level begin so, and lowering the level removes them.
 inline constexpr std::string_view kLineageKeyPrefix = "moldau.link.lineage.";
-// The text of links/lineage.h.
+// The text of link_state/lineage.h.
 inline constexpr std::string_view kLineageTermsKey = "moldau.link.lineage.terms";
 // The ids of the topics that a mirror's records pass through, from its source to their writer.
 inline constexpr std::string_view kLineageChainKey = "moldau.link.lineage.chain";

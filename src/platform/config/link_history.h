@@ -6,8 +6,9 @@
 
 namespace moldau::config {
 
-// The lineage with which a topic was restored, in the text of links/lineage.h. It has a setting of
-// its own, since an older release would take a restore for a promotion, and fail back to it.
+// The lineage with which a topic was restored, in the text of link_state/lineage.h. It has a
+// setting of its own, since an older release would take a restore for a promotion, and fail back to
+// it.
 inline constexpr std::string_view kRestoredTermsKey = "moldau.link.restored.terms";
 // Of a restored topic: the lowest leader epoch whose producers it inherits. Lower ones are those of
 // a fork's source.

@@ -59,7 +59,7 @@ struct StoredTerm {
   std::string_view writer;
 };
 
-// links/lineage.cc writes the text. The oldest term comes first.
+// link_state/lineage.cc writes the text. The oldest term comes first.
 std::vector<StoredTerm> terms_at(const config::Values& settings, std::string_view key) {
   std::vector<StoredTerm> terms;
   for (const std::string_view term : config::fields_of(config::text_at(settings, key), '|')) {

@@ -11,9 +11,9 @@
 
 #include "peers/peer_dialer.h"
 #include "rt/scope.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 #include "wire/envelope_request.h"
 #include "wire/envelope_response.h"
 

@@ -7,9 +7,9 @@
 
 #include "client/cluster.h"
 #include "client/testing/fake_broker.h"
-#include "sim/runtime/node.h"
-#include "sim/runtime/run_task.h"
-#include "sim/runtime/simulation.h"
+#include "sim_runtime/node.h"
+#include "sim_runtime/run_task.h"
+#include "sim_runtime/simulation.h"
 
 namespace moldau::client::testing {
 

@@ -1,0 +1,1 @@
+add_module(link_state DEPS base config wire record metadata)

@@ -1,0 +1,251 @@
+// The text is "1", and for each term "|ID;WRITER;BEGAN;OFFSETS".
+#include "link_state/lineage.h"
+
+#include <algorithm>
+#include <limits>
+#include <tuple>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/number_text.h"
+#include "link_state/topic_state.h"
+#include "metadata/moldau_version.h"
+
+namespace moldau::links {
+namespace {
+
+constexpr std::string_view kLineageVersion = "1";
+// So that kLineageTermsMax terms without offsets always fit.
+constexpr std::size_t kTermWordBytesMax = 64;
+// So that the next term can be later.
+constexpr std::int64_t kTermTimeMax = std::numeric_limits<std::int64_t>::max() / 2;
+
+std::string term_text(const Term& term) {
+  return "|" + term.id + ";" + term.writer + ";" + std::to_string(term.began.value()) + ";" +
+         config::offsets_text(term.starts).value_or("");
+}
+
+std::optional<Term> parse_term(std::string_view text) {
+  std::vector<std::string_view> fields = config::fields_of(text, ';');
+  fields.resize(4);
+  const std::int64_t began = base::parse_integer(fields[2]).value_or(-1);
+  if (fields[0].empty() || !is_term_word(fields[0]) || !is_term_word(fields[1]) || began < 0 ||
+      began > kTermTimeMax) {
+    return std::nullopt;
+  }
+  Term term{.id = std::string(fields[0]),
+            .writer = std::string(fields[1]),
+            .began = base::Timestamp(began),
+            .starts = config::offsets_of(fields[3])};
+  if (term_text(term).substr(1) != text) return std::nullopt;
+  return term;
+}
+
+// A partition that one of them lacks was made later, and has nothing in common.
+Offsets lower_of(const Offsets& one, const Offsets& other) {
+  Offsets lower;
+  for (std::size_t i = 0; i < std::max(one.size(), other.size()); ++i) {
+    lower.push_back(std::min(offset_at(one, i), offset_at(other, i)));
+  }
+  return lower;
+}
+
+Verdict verdict_on_rivals(const Lineage& own, std::size_t own_place, const Lineage& other,
+                          std::size_t other_place) {
+  const Term& ours = own.last();
+  const Term& theirs = other.last();
+  const Succession own_way = own.succession_of(own_place);
+  const Succession other_way = other.succession_of(other_place);
+  Verdict verdict{.rivals = true, .by = std::max(own_way, other_way)};
+  const bool timed = verdict.by == Succession::kPromoted &&
+                     std::max(ours.began, theirs.began) > base::Timestamp(0);
+  if (own_way == other_way && !timed) return verdict;
+  if (std::tie(own_way, ours.began, ours.id) > std::tie(other_way, theirs.began, theirs.id)) {
+    verdict.action = Verdict::Action::kStandBy;
+    return verdict;
+  }
+  verdict.action = Verdict::Action::kFailBack;
+  const std::optional<Offsets> own_end = own.end_of(own_place);
+  const std::optional<Offsets> other_end = other.end_of(other_place);
+  if (own_end && other_end) verdict.boundary = lower_of(*own_end, *other_end);
+  return verdict;
+}
+
+}  // namespace
+
+bool is_term_word(std::string_view word) {
+  return word.size() <= kTermWordBytesMax && std::ranges::all_of(word, [](char c) {
+           return c > ' ' && c <= '~' && c != '|' && c != ';';
+         });
+}
+
+base::TopicId Term::topic_id() const {
+  const auto topic = base::Uuid::parse(std::string_view(id).substr(0, id.find('/')));
+  return base::TopicId(topic.value_or(base::kZeroUuid));
+}
+
+Lineage Lineage::of(const base::TopicId& id, const TopicState& state, std::string_view cluster_id) {
+  Lineage lineage(Term{.id = state.term.empty() ? id.to_string() : state.term});
+  if (!state.parent.empty() && state.parent != lineage.last().id) {
+    lineage.terms_[0].starts = state.ends;
+    lineage.terms_.insert(lineage.terms_.begin(), Term{.id = state.parent});
+  }
+  if (const std::optional<Lineage>& stored = state.lineage) {
+    const bool current = stored->last().id == lineage.last().id;
+    lineage = current ? *stored : lineage.completed_by(*stored);
+  }
+  if (state.restored) lineage = lineage.completed_by(*state.restored);
+  for (Term& one : lineage.terms_) {
+    if (one.writer.empty() && one.topic_id() == id && is_term_word(cluster_id)) {
+      one.writer = cluster_id;
+    }
+  }
+  return lineage;
+}
+
+std::optional<Lineage> Lineage::parse(std::string_view text) {
+  if (text.size() > kLineageBytesMax) return std::nullopt;
+  const std::vector<std::string_view> fields = config::fields_of(text, '|');
+  if (fields.size() < 2 || fields.size() > kLineageTermsMax + 1 || fields[0] != kLineageVersion) {
+    return std::nullopt;
+  }
+  Lineage lineage;
+  for (std::size_t i = 1; i < fields.size(); ++i) {
+    std::optional<Term> term = parse_term(fields[i]);
+    if (!term || lineage.place_of(term->id)) return std::nullopt;
+    lineage.terms_.push_back(std::move(*term));
+  }
+  return lineage;
+}
+
+bool Lineage::is_well_formed(std::string_view text) {
+  const std::vector<std::string_view> fields = config::fields_of(text, '|');
+  return fields.size() >= 2 && fields[0] == kLineageVersion &&
+         std::all_of(fields.begin() + 1, fields.end(),
+                     [](std::string_view term) { return parse_term(term).has_value(); });
+}
+
+std::string Lineage::text() const {
+  std::string text(kLineageVersion);
+  for (const Term& term : terms_) text += term_text(term);
+  return text;
+}
+
+std::optional<std::size_t> Lineage::place_of(std::string_view term_id) const {
+  const auto found = std::ranges::find(terms_, term_id, &Term::id);
+  if (found == terms_.end()) return std::nullopt;
+  return static_cast<std::size_t>(found - terms_.begin());
+}
+
+// A mirror may be promoted before it has reached the start of the term that it knows of.
+std::optional<Offsets> Lineage::end_of(std::size_t place) const {
+  ASSERT(place + 1 < terms_.size());
+  Offsets end = terms_[place + 1].starts;
+  for (std::size_t i = place + 1; i < terms_.size(); ++i) {
+    if (terms_[i].starts.empty()) return std::nullopt;
+    end = lower_of(end, terms_[i].starts);
+  }
+  return end;
+}
+
+// The id of a restored term is that of its topic, without a step.
+Succession Lineage::succession_of(std::size_t place) const {
+  if (place + 1 >= terms_.size()) return Succession::kNone;
+  for (std::size_t i = place + 1; i < terms_.size(); ++i) {
+    if (terms_[i].id != terms_[i].topic_id().to_string()) return Succession::kPromoted;
+  }
+  return terms_[place + 1].began > terms_[place].began ? Succession::kTakenOver
+                                                       : Succession::kCopied;
+}
+
+bool Lineage::ends_as_copy() const {
+  return terms_.size() > 1 && succession_of(terms_.size() - 2) == Succession::kCopied;
+}
+
+Lineage Lineage::restored_as(Term next, bool takes_over) const {
+  ASSERT(next.began == base::Timestamp(0));
+  Lineage longer = followed_by(std::move(next));
+  if (!takes_over) longer.terms_.back().began = last().began;
+  return longer;
+}
+
+Lineage Lineage::followed_by(Term next) const {
+  Lineage longer = *this;
+  next.began = std::min(std::max(next.began, last().began + 1), base::Timestamp(kTermTimeMax));
+  if (!is_term_word(next.writer)) next.writer.clear();
+  longer.terms_.push_back(std::move(next));
+  longer.fit_limits();
+  return longer;
+}
+
+Lineage Lineage::completed_by(const Lineage& known) const {
+  Lineage whole = *this;
+  for (std::size_t i = 0; i < terms_.size(); ++i) {
+    const std::optional<std::size_t> place = known.place_of(terms_[i].id);
+    if (!place) continue;
+    const Term& same = known.terms_[*place];
+    Term& term = whole.terms_[i];
+    if (term.writer.empty()) term.writer = same.writer;
+    term.began = std::max(term.began, same.began);
+    const bool same_parent =
+        i == 0 || (*place > 0 && known.terms_[*place - 1].id == terms_[i - 1].id);
+    if (term.starts.empty() && same_parent) term.starts = same.starts;
+  }
+  const auto earlier = static_cast<std::ptrdiff_t>(known.place_of(terms_[0].id).value_or(0));
+  const auto until = known.terms_.begin() + earlier;
+  // Two lineages that have their terms in different orders are not of one history.
+  if (std::none_of(known.terms_.begin(), until,
+                   [&](const Term& term) { return place_of(term.id).has_value(); })) {
+    whole.terms_.insert(whole.terms_.begin(), known.terms_.begin(), until);
+  }
+  whole.fit_limits();
+  return whole;
+}
+
+Lineage Lineage::without_offsets() const {
+  Lineage brief = *this;
+  for (Term& term : brief.terms_) term.starts.clear();
+  return brief;
+}
+
+void Lineage::fit_limits() {
+  while (terms_.size() > kLineageTermsMax) {
+    terms_.erase(terms_.begin() + 1);
+    terms_[1].starts.clear();
+  }
+  std::size_t bytes = text().size();
+  for (auto term = terms_.begin(); term != terms_.end() && bytes > kLineageBytesMax; ++term) {
+    bytes -= config::offsets_text(std::exchange(term->starts, {})).value_or("").size();
+  }
+}
+
+void Lineage::store(TopicState& state, bool whole) const {
+  state.term = last().id;
+  state.parent = terms_.size() > 1 ? terms_[terms_.size() - 2].id : "";
+  state.ends = last().starts;
+  if (whole) state.lineage = *this;
+}
+
+bool keeps_lineages(const metadata::Image& image) {
+  return image.feature_level(metadata::kMoldauVersionFeature) >= metadata::kLineageLevel;
+}
+
+Verdict verdict_on(const Lineage& own, const Lineage& other) {
+  for (std::size_t place = own.terms().size(); place-- > 0;) {
+    const std::optional<std::size_t> other_place = other.place_of(own.terms()[place].id);
+    if (!other_place) continue;
+    const bool own_goes_on = place + 1 < own.terms().size();
+    const bool other_goes_on = *other_place + 1 < other.terms().size();
+    if (own_goes_on && other_goes_on) return verdict_on_rivals(own, place, other, *other_place);
+    if (other_goes_on) {
+      return {.action = Verdict::Action::kFailBack,
+              .boundary = other.end_of(*other_place),
+              .by = other.succession_of(*other_place)};
+    }
+    return {.action = own_goes_on ? Verdict::Action::kStandBy : Verdict::Action::kCopy,
+            .by = own.succession_of(place)};
+  }
+  return {};
+}
+
+}  // namespace moldau::links

@@ -1,0 +1,38 @@
+#include "link_state/restored_state.h"
+
+#include <utility>
+
+#include "link_state/disputed_range.h"
+
+namespace moldau::links {
+
+void note_restore(config::Values& settings, const config::Values& old, const Restore& restore) {
+  const TopicState before = read_state(old);
+  const TopicState kept = read_state(settings);
+  TopicState next = kept;
+  Lineage lineage = Lineage::of(restore.old_id, before, restore.old_cluster_id);
+  if (!config::is_copying(kept.kind())) {
+    // Who takes a mirror over has not replaced its writer.
+    const bool wrote =
+        before.kind() == config::LinkState::kOpen || before.kind() == config::LinkState::kFenced;
+    lineage = lineage.restored_as({.id = restore.id.to_string(), .starts = restore.ends},
+                                  wrote && restore.takes_over);
+    next.term.clear();
+    next.parent.clear();
+    next.ends.clear();
+    next.lineage.reset();
+    next.forked_ids = before.forked_ids;
+    next.forked_peers = before.forked_peers;
+    next.forked_at = before.forked_at;
+    if (next.forked_at.empty() && can_store(restore.forked_at)) next.forked_at = restore.forked_at;
+    next.compacted = before.compacted;
+    next.committers = restore.committers;
+    take_disputes(next, before);
+  }
+  next.restored = std::move(lineage);
+  Change change;
+  write_state(change, settings, kept, next);
+  settings = settings_after(std::move(settings), change);
+}
+
+}  // namespace moldau::links

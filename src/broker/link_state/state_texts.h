@@ -1,0 +1,98 @@
+// The codec's own: the keys that config/ does not name, and the text of each type of value. All are
+// frozen. Pure; any loop.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "link_state/topic_state.h"
+
+namespace moldau::links::texts {
+
+inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
+inline constexpr std::string_view kOwnSettingsKey = "moldau.link.settings.own";
+inline constexpr std::string_view kKeptSettingsKey = "moldau.link.settings.kept";
+inline constexpr std::string_view kTombstonesKey = "moldau.link.tombstones.ms";
+inline constexpr std::string_view kRetentionPauseKey = "moldau.link.retention.pause";
+inline constexpr std::string_view kTrimKey = "moldau.link.copy.trim";
+inline constexpr std::string_view kCommittersKey = "moldau.link.copy.committers";
+inline constexpr std::string_view kForkEpochPrefix = "moldau.link.copy.fork.epoch.";
+inline constexpr std::string_view kTailPrefix = "moldau.link.tails.";
+// "ID;STEP". It counts only in that step.
+inline constexpr std::string_view kSwitchoverKey = "moldau.link.switchover";
+inline constexpr std::string_view kShownKey = "moldau.link.copy.shown";
+inline constexpr std::string_view kNotesFromKey = "moldau.link.copy.since";
+// What moldau.link.ends was before a rejoin borrowed it, behind a "=".
+inline constexpr std::string_view kEndsBeforeKey = "moldau.link.copy.ends";
+inline constexpr std::string_view kBeganKey = "moldau.link.copy.began";
+inline constexpr std::string_view kDisputedFromKey = "moldau.link.disputed.from";
+inline constexpr std::string_view kDisputedUptoKey = "moldau.link.disputed.upto";
+inline constexpr std::string_view kMergedForksKey = "moldau.link.copy.forks";
+inline constexpr std::string_view kInheritedPrefix = "moldau.link.copy.inherited.";
+inline constexpr std::string_view kForkedAtKey = "moldau.link.forked.at";
+inline constexpr std::string_view kKinPrefix = "moldau.link.copy.kin.";
+inline constexpr std::string_view kRejoinFloorPrefix = "moldau.link.copy.floor.";
+// Followed by the partition, and in a merged topic by a dot and the id of the peer's topic.
+inline constexpr std::string_view kCopyNotePrefix = "moldau.link.copy.note.";
+// Followed by the id of the peer's topic, a dot, and the number of a run of partitions.
+inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
+
+// parse() is false for a damaged text. It passes over fields that a later release has appended.
+// print() is empty for a value that is too long to be stored.
+[[nodiscard]] bool parse(std::string_view text, std::string& value);
+[[nodiscard]] std::string print(const std::string& value);
+[[nodiscard]] bool parse(std::string_view text, std::vector<std::string>& value);
+[[nodiscard]] std::string print(const std::vector<std::string>& value);
+[[nodiscard]] bool parse(std::string_view text, std::int64_t& value);
+[[nodiscard]] std::string print(std::int64_t value);
+[[nodiscard]] bool parse(std::string_view text, base::Timestamp& value);
+[[nodiscard]] std::string print(base::Timestamp value);
+[[nodiscard]] bool parse(std::string_view text, base::TopicId& value);
+[[nodiscard]] std::string print(const base::TopicId& value);
+[[nodiscard]] bool parse(std::string_view text, std::vector<base::TopicId>& value);
+[[nodiscard]] std::string print(const std::vector<base::TopicId>& value);
+[[nodiscard]] bool parse(std::string_view text, Offsets& value);
+[[nodiscard]] std::string print(const Offsets& value);
+[[nodiscard]] bool parse(std::string_view text, Positions& value);
+[[nodiscard]] std::string print(const Positions& value);
+[[nodiscard]] bool parse(std::string_view text, std::optional<Lineage>& value);
+[[nodiscard]] std::string print(const std::optional<Lineage>& value);
+[[nodiscard]] bool parse(std::string_view text, config::Residency& value);
+[[nodiscard]] std::string print(const config::Residency& value);
+[[nodiscard]] bool parse(std::string_view text, Fence& value);
+[[nodiscard]] std::string print(const Fence& value);
+[[nodiscard]] bool parse(std::string_view text, Peer& value);
+[[nodiscard]] std::string print(const Peer& value);
+[[nodiscard]] bool parse(std::string_view text, Reader& value);
+[[nodiscard]] std::string print(const Reader& value);
+[[nodiscard]] bool parse(std::string_view text, Promotion& value);
+[[nodiscard]] std::string print(const Promotion& value);
+[[nodiscard]] bool parse(std::string_view text, Trim& value);
+[[nodiscard]] std::string print(const Trim& value);
+[[nodiscard]] bool parse(std::string_view text, Tail& value);
+[[nodiscard]] std::string print(const Tail& value);
+[[nodiscard]] bool parse(std::string_view text, TailOf& value);
+[[nodiscard]] std::string print(const TailOf& value);
+[[nodiscard]] bool parse(std::string_view text, Inherited& value);
+[[nodiscard]] std::string print(const Inherited& value);
+[[nodiscard]] bool parse(std::string_view text, Compacted& value);
+[[nodiscard]] std::string print(const Compacted& value);
+[[nodiscard]] bool parse(std::string_view text, RetentionPause& value);
+[[nodiscard]] std::string print(const RetentionPause& value);
+[[nodiscard]] bool parse(std::string_view text, Filling& value);
+[[nodiscard]] std::string print(Filling value);
+[[nodiscard]] bool parse(std::string_view text, Merged& value);
+[[nodiscard]] std::string print(Merged value);
+
+template <class Value>
+[[nodiscard]] bool parse(std::string_view text, std::optional<Value>& value) {
+  return parse(text, value.emplace());
+}
+template <class Value>
+[[nodiscard]] std::string print(const std::optional<Value>& value) {
+  return value ? print(*value) : std::string();
+}
+
+}  // namespace moldau::links::texts

@@ -1,0 +1,2 @@
+add_module(links DEPS base config pattern wire record security logstate metadata link_state txn raft)
+plant_for_sim(links cut_plan.cc epoch_plan.cc promotion_plan.cc versions.cc)

@@ -1,0 +1,41 @@
+// How a topic's lineage passes to its mirrors, and from one writer to the next. Pure; any loop.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "link_state/lineage.h"
+#include "links/plan.h"
+
+namespace moldau::links {
+
+// Of the mirrors between a mirror and its writer. A larger circle is not found.
+inline constexpr std::size_t kChainLengthMax = 32;
+
+[[nodiscard]] Lineage lineage_of(const Situation& situation, const LocalTopic& topic);
+[[nodiscard]] Lineage lineage_of(const SourceTopic& source);
+
+// The ids of the topics that the source has its records from; empty when it writes them itself.
+[[nodiscard]] std::vector<base::TopicId> chain_behind(const SourceTopic& source);
+// Whether the source has its records from the topic with that id.
+[[nodiscard]] bool leads_to(const SourceTopic& source, std::string_view topic_id);
+// Whether the source has cut off a tail since a mirror with this lineage last compared them.
+[[nodiscard]] bool has_rewound(const SourceTopic& source, const Lineage& mirror);
+
+// These add to a mirror's state what it lacks. `local` is null for one that is yet to be made.
+void take_chain(TopicState& next, const Situation& situation, const LocalTopic* local,
+                const SourceTopic& source);
+void take_lineage(TopicState& next, const Situation& situation, const LocalTopic* local,
+                  const SourceTopic& source);
+
+// For the step in which a promotion ends.
+void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic);
+// For the step in which a topic decides to cut off a tail.
+void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic);
+
+// Why the source's topic must not be mirrored into a cluster that lacks it; empty when it may.
+[[nodiscard]] std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,
+                                           const SourceTopic& source);
+
+}  // namespace moldau::links

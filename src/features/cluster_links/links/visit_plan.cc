@@ -1,0 +1,162 @@
+// A source's side of a link: it notes who copies a topic, and fences the topic for a switchover.
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "link_state/lineage.h"
+#include "links/epoch_plan.h"
+#include "links/former_table.h"
+#include "links/plan.h"
+#include "links/stops.h"
+#include "links/unreadable.h"
+
+namespace moldau::links {
+namespace {
+
+using VisitPlanned = std::expected<std::optional<Change>, std::string>;
+
+Reader reader_of(const Visitor& visitor) {
+  return {visitor.reader.merges, visitor.reader.link, visitor.reader.region};
+}
+
+VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor& visitor) {
+  const config::LinkReader& reader = visitor.reader;
+  TopicState next = topic.stored();
+  if (!next.unreadable.empty()) return std::unexpected(unreadable_at_source(next, topic.name()));
+  if (!next.readers.contains(reader.cluster_id) && next.readers.size() >= kReadersMax) {
+    return std::unexpected(std::to_string(kReadersMax) +
+                           " clusters copy the topic, and no more may. At the source, moldau link "
+                           "forget removes those that are gone.");
+  }
+  next.readers[reader.cluster_id] = reader_of(visitor);
+  if (!reader.merges) {
+    if (compacted && mark_compaction_by_default(topic)) next.compacted = Compacted();
+    return topic.change_to(next);
+  }
+  if (topic.state() != config::LinkState::kOpen) {
+    return std::unexpected(
+        "The topic is a mirror at the source, or fenced. Merge with its writer.");
+  }
+  // A table that is merged refuses transactions and keeps its tombstones: Read is not enough.
+  if (compacted && !topic.merged() && !visitor.may_alter) {
+    return std::unexpected(
+        "The source does not merge this table yet, and the link's principal lacks AlterConfigs on "
+        "it there. Create the link in the other direction too.");
+  }
+  ++next.step;
+  if (compacted && !topic.merged()) next.merged = Merged::kAsTable;
+  next.settled.clear();
+  return topic.change_to(next);
+}
+
+// Attempts are numbered, so a request that comes late cannot lift the fence of a later one.
+VisitPlanned move_fence(const LocalTopic& topic, const Visitor& visitor,
+                        const wire::VisitSourceRequest::Topic& asked) {
+  const auto* fenced = topic.stored().in<Fenced>();
+  const bool own = fenced != nullptr && topic.stored().unreadable.empty() &&
+                   fenced->by.cluster_id == visitor.reader.cluster_id &&
+                   fenced->by.copy_id == asked.copy_id;
+  if (asked.fence < 0) {
+    if (!own || !visitor.may_alter || asked.fence > -fenced->by.attempt) return std::nullopt;
+    return topic.step_to(Open{});
+  }
+  if (own && fenced->by.attempt >= asked.fence) return std::nullopt;
+  std::string refusal = fence_refusal(topic.name(), topic.stored(), visitor.reader.cluster_id,
+                                      asked.copy_id, visitor.may_alter);
+  if (!refusal.empty()) return std::unexpected(std::move(refusal));
+  return topic.step_to(Fenced{{visitor.reader.cluster_id, asked.copy_id, asked.fence}});
+}
+
+// A writer that was replaced stops taking writes, although it may have no link to learn that by.
+// That takes the right which the fence of a switchover takes.
+std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& visitor,
+                                        const wire::VisitSourceRequest::Topic& asked) {
+  if (!visitor.may_alter || topic.state() != config::LinkState::kOpen || topic.merged()) {
+    return std::nullopt;
+  }
+  const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
+  if (!theirs) return std::nullopt;
+  const Verdict verdict = verdict_on(Lineage::of(topic.id(), topic.stored(), ""), *theirs);
+  if (verdict.action != Verdict::Action::kFailBack || verdict.by == Succession::kCopied) {
+    return std::nullopt;
+  }
+  // No late request of an earlier switchover may lift it.
+  const Fence fence{visitor.reader.cluster_id, asked.copy_id,
+                    std::numeric_limits<std::int64_t>::max()};
+  return topic.step_to(Fenced{fence});
+}
+
+}  // namespace
+
+std::string fence_refusal(std::string_view name, const TopicState& state,
+                          const std::string& cluster_id, const base::TopicId& copy_id,
+                          bool may_alter) {
+  if (!may_alter) {
+    return "The source cannot be fenced: the link's principal lacks AlterConfigs on the topic "
+           "there.";
+  }
+  if (!state.unreadable.empty()) return unreadable_at_source(state, name);
+  const auto* fenced = state.in<Fenced>();
+  if (fenced && (fenced->by.cluster_id != cluster_id || fenced->by.copy_id != copy_id)) {
+    return "The source is fenced for another mirror, of cluster " + fenced->by.cluster_id +
+           ". If that is gone, run there: moldau link forget " + fenced->by.cluster_id;
+  }
+  if ((!fenced && !state.in<Open>()) || !state.peers.empty()) {
+    return "The source cannot be fenced, because a link writes the topic there. Use moldau link "
+           "failover.";
+  }
+  return {};
+}
+
+VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& visitor,
+                        const wire::VisitSourceRequest::Topic& asked) {
+  const config::LinkReader& reader = visitor.reader;
+  if (!asked.copies) return fence_if_replaced(topic, visitor, asked);
+  const Named<Reader>& readers = topic.stored().readers;
+  const auto known = readers.find(reader.cluster_id);
+  if (known == readers.end() || known->second != reader_of(visitor) ||
+      (reader.merges && compacted && !topic.merged())) {
+    return note_reader(topic, compacted, visitor);
+  }
+  if (compacted && !reader.merges) {
+    if (std::optional<Change> mark = mark_compaction_by_default(topic)) return mark;
+  }
+  if (asked.fence == 0) return std::nullopt;
+  return move_fence(topic, visitor, asked);
+}
+
+bool tells_ends(const LocalTopic& topic, bool compacted, bool merges) {
+  return merges ? compacted && topic.merged() : topic.state() == config::LinkState::kFenced;
+}
+
+void answer_visit(const LocalTopic& topic, const Reports& reports,
+                  wire::VisitSourceResponse::Topic& answer) {
+  answer.leader_epochs = leader_epochs_of(topic);
+  config::Values told = state_to_tell(topic.settings(), beginnings_of(topic));
+  for (const std::string_view key : {config::kResidencyKey, kForkEpochKey}) {
+    if (topic.settings().contains(key)) told.emplace(key, topic.get(key));
+  }
+  for (auto& [key, value] : told)
+    answer.settings.push_back({.name = key, .value = std::move(value)});
+  const bool fenced = topic.state() == config::LinkState::kFenced;
+  for (const PartitionReport* report : reports.all_of(topic)) {
+    if (fenced && (report->high_watermark != report->end || report->open_transactions > 0)) {
+      answer.ends.clear();
+      return;
+    }
+    answer.ends.push_back(report->end);
+  }
+}
+
+std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view cluster_id) {
+  const auto* fenced = topic.stored().in<Fenced>();
+  const bool lifts = fenced != nullptr && fenced->by.cluster_id == cluster_id;
+  TopicState next = lifts ? topic.next_step(Open{}) : topic.stored();
+  next.readers.erase(std::string(cluster_id));
+  std::erase_if(next.peers, [&](const auto& peer) { return peer.second.cluster_id == cluster_id; });
+  Change change = topic.change_to(next);
+  if (change.settings.empty()) return std::nullopt;
+  return change;
+}
+
+}  // namespace moldau::links

@@ -1,2 +1,0 @@
-add_module(links DEPS base config pattern wire record security logstate metadata txn raft)
-plant_for_sim(links cut_plan.cc epoch_plan.cc promotion_plan.cc versions.cc)

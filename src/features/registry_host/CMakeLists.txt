@@ -1,3 +1,0 @@
-add_module(registry_host
-  DEPS base config rt wire record metadata serde storage client peers server replica replication
-       coord coordinator controller_server apis links registry)

@@ -1,0 +1,1 @@
+add_module(sim_bucket DEPS base rt sim_runtime objects)

@@ -1,5 +1,0 @@
-add_module(tiering
-  DEPS base config rt record logstate storage objects tier
-  TEST_DEPS sim_runtime)
-plant_for_sim(tiering archive.cc debts.cc era_gate.cc inherited_producers.cc tier.cc
-              tiered_log_copy.cc tiered_log_free.cc)
