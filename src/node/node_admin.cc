@@ -4,7 +4,7 @@
 #include <limits>
 #include <optional>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "apis/append.h"
 #include "node/http_access.h"
