@@ -162,7 +162,9 @@ std::string first_address(const metadata::BrokerRegistration* broker) {
                                   : fmt::format("{}:{}", first.host, first.port);
 }
 
-std::size_t count_unfenced(const ImagePtr& image) {
+std::size_t count_live_brokers(const Broker& self, const ImagePtr& image) {
+  // Without a quorum nobody is fenced, and an alert on this count must not stay silent then.
+  if (self.cut_off()) return self.config().is_broker ? 1 : 0;
   std::size_t count = 0;
   for (const auto& [id, broker] : image->brokers()) {
     if (!broker.fenced) ++count;
@@ -199,7 +201,7 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   node.metadata_offset = broker_->image_offset();
   const ImagePtr image = broker_->image();
   node.address = first_address(image->broker(node.node_id));
-  if (broker_->serving()) node.brokers = count_unfenced(image);
+  if (broker_->serving()) node.brokers = count_live_brokers(*broker_, image);
   node.topics = image->topics().size();
   node.partitions = image->partition_count();
   node.metadata_bytes = image->memory_bytes();

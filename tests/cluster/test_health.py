@@ -41,6 +41,21 @@ def test_alerts_for_kafka_exporter_fire(folder):
             wait_for("brokers 1", nodes=[node])
 
 
+def test_the_count_of_brokers_falls_when_the_quorum_dies(folder):
+    with Cluster(folder, ["controller", "broker", "broker"]) as cluster:
+        def wait_for(count):
+            wait_for_text(cluster, [first], "/metrics?names=kafka", f"\nkafka_brokers {count}\n")
+
+        controller, first, second = cluster
+        wait_for(2)
+        controller.kill()
+        second.kill()
+        wait_for(1)
+        controller.start()
+        second.start()
+        wait_for(2)
+
+
 def test_failures_show_and_leave_the_status_alone(folder):
     with Cluster(folder, ["controller", "broker", "broker"]) as cluster:
         controller, first, second = cluster
