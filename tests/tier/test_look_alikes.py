@@ -1,9 +1,11 @@
 """Servers that differ from S3 at AWS, each as a small mock."""
 
 import hashlib
+import re
 import threading
 
 from driver import Driver
+from sites import Site
 from stores import Mock, Reply, expect, s3_error
 from harness import guards
 
@@ -85,6 +87,21 @@ class IgnoresBare(Bucket):
         return '"' not in said
 
 
+class FailsProbes(Bucket):
+    """Ignores the conditions in the probes with these numbers."""
+
+    def __init__(self, *failing):
+        super().__init__()
+        self.failing, self.probes, self.is_used = failing, {}, False
+
+    def holds(self, key, fields):
+        self.is_used |= "/probes/" not in key
+        if re.search(r"/probes/\w+$", key):
+            if self.probes.setdefault(key, len(self.probes)) in self.failing:
+                return True
+        return super().holds(key, fields)
+
+
 class Google(Bucket):
     def holds(self, *_):
         return True
@@ -122,3 +139,33 @@ def test_no_form_is_learnt_that_is_not_safe(folder):
         with kind() as bucket, Driver(folder, bucket.settings) as store:
             store.fails("refused", "probe", "probes/", saying=saying)
             expect(not bucket.objects, bucket.objects)
+
+
+@guards("tier")
+def test_a_store_is_upgraded_under_a_writer(folder):
+    with Bucket() as bucket, Driver(folder, bucket.settings) as store:
+        store.do("probe", "c/probes/")
+        version = store.do("put_if", "c/a", b"first", None)
+        for number, quote in enumerate(["", '"', ""]):
+            bucket.matches = lambda said, etag, quote=quote: said == etag.replace('"', quote)
+            stale, version = version, store.do("put_if", "c/a", b"%d" % number, version)
+            bucket.requests.clear()
+            store.fails("condition_failed", "put_if", "c/a", b"late", stale)
+            expect({each.target for each in bucket.requests} == {"/b/c/a"}, bucket.requests)
+        # Now it refuses the learnt form, and ignores the other.
+        bucket.matches = lambda said, _: '"' in said
+        store.fails("refused", "put_if", "c/a", b"late", version, saying="is not safe to use")
+        store.fails("condition_failed", "put_if", "c/a", b"late", stale)
+        expect(bucket.objects == {"/b/c/a": b"2"}, bucket.objects)
+
+
+@guards("tier")
+def test_a_store_does_not_pass_by_luck_but_may_be_mended(folder):
+    with FailsProbes(0, 3) as bucket, Site(folder, "lucky", 1, bucket.settings) as site:
+        site.tiered("t")
+        site.wait("a verdict", lambda: bucket.is_used or "only at times" in str(
+            site.tier("status", status=None)))
+        expect(not bucket.is_used, "the broker writes to a store that has let two writers win")
+    with FailsProbes(0, 1) as bucket, Site(folder, "mended", 1, bucket.settings) as site:
+        site.tiered("t")
+        site.wait("the broker uses the mended store", lambda: bucket.is_used)

@@ -12,14 +12,10 @@ namespace {
 
 constexpr int kProbeWriters = 4;
 constexpr int kProbeRaces = 3;
-
-std::unexpected<Error> unfit(const Store& store, std::string_view what) {
-  return internal::failure(
-      Error::Kind::kRefused,
-      store.url() + " is not safe to use: " + std::string(what) +
-          "; use a store that keeps the conditions If-Match and "
-          "If-None-Match (Google Cloud Storage does not), or a file system with working locks");
-}
+constexpr const char* kUnsafeClause = " is not safe to use: ";
+constexpr const char* kConditionsRemedy =
+    "; use a store that keeps the conditions If-Match and If-None-Match (Google Cloud Storage does "
+    "not), or a file system with working locks";
 
 // Yields the winner's version.
 rt::Task<Result<Version>> race_writers(rt::Loop* loop, Store* store, std::string key, int race,
@@ -36,7 +32,7 @@ rt::Task<Result<Version>> race_writers(rt::Loop* loop, Store* store, std::string
   std::optional<Error> trouble;
   std::optional<Error> overtaken;
   for (std::size_t i = 0; i < results.size(); ++i) {
-    if (results[i] && winner) co_return unfit(*store, "two racing conditional writes succeeded");
+    if (results[i] && winner) co_return unsafe(*store, "two racing conditional writes succeeded");
     if (results[i]) {
       winner = i;
     } else if (results[i].error().is_overtaken) {
@@ -48,10 +44,15 @@ rt::Task<Result<Version>> race_writers(rt::Loop* loop, Store* store, std::string
   }
   if (trouble) co_return std::unexpected(*trouble);
   if (!winner && overtaken) co_return std::unexpected(*overtaken);
-  if (!winner) co_return unfit(*store, "it refused every write whose condition held");
+  if (!winner) {
+    co_return internal::failure(Error::Kind::kRefused,
+                                store->url() +
+                                    " cannot be used: it refused every write whose condition held" +
+                                    kConditionsRemedy);
+  }
   Object stored = CO_TRY(co_await store->get(key, limit));
   if (stored.bytes != content(*winner)) {
-    co_return unfit(*store, "a read did not return the write that had succeeded before it");
+    co_return unsafe(*store, "a read did not return the write that had succeeded before it");
   }
   co_return std::move(stored.version);
 }
@@ -64,12 +65,21 @@ rt::Task<Result<void>> run_races(rt::Loop* loop, Store* store, std::string key, 
     stale = std::exchange(version, std::move(won));
   }
   const auto late = co_await store->put_if(key, base::SharedBytes::copy_of("late"), stale, limit);
-  if (late) co_return unfit(*store, "a write succeeded although its condition did not hold");
+  if (late) co_return unsafe(*store, "a write succeeded although its condition did not hold");
   if (late.error().kind != Error::Kind::kConditionFailed) co_return std::unexpected(late.error());
   co_return {};
 }
 
 }  // namespace
+
+std::unexpected<Error> unsafe(const Store& store, std::string_view what) {
+  return internal::failure(Error::Kind::kRefused,
+                           store.url() + kUnsafeClause + std::string(what) + kConditionsRemedy);
+}
+
+bool is_unsafe(const Error& error) {
+  return error.kind == Error::Kind::kRefused && error.message.contains(kUnsafeClause);
+}
 
 std::string probe_key(rt::Loop& loop, const std::string& prefix) {
   std::array<std::byte, 12> random{};

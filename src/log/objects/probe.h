@@ -2,12 +2,18 @@
 // such a store two leaders could both commit a manifest, so a node probes it before it writes.
 #pragma once
 
+#include <expected>
 #include <string>
+#include <string_view>
 
 #include "objects/store.h"
 #include "rt/loop.h"
 
 namespace moldau::objects {
+
+// The kRefused of a store that was seen to break a condition.
+[[nodiscard]] std::unexpected<Error> unsafe(const Store& store, std::string_view what);
+[[nodiscard]] bool is_unsafe(const Error& error);
 
 // A random name under the prefix.
 [[nodiscard]] std::string probe_key(rt::Loop& loop, const std::string& prefix);

@@ -93,15 +93,18 @@ class S3Store final : public Store {
       auto found = co_await size(key, limit);
       if (!found) co_return std::unexpected(absent_fails_condition(std::move(found.error())));
     }
-    if (conditions_->etag == Etag::kNotLearnt) {
-      // A node that does not own the store has not probed it, and writes when it takes it over.
-      auto written = co_await write_if(key, bytes, expected->text, limit);
-      if (written || !may_be_of_form(written.error())) co_return written;
+    const std::string tried = etag_text(*expected, conditions_->etag);
+    auto written = co_await write_if(key, bytes, tried, limit);
+    if (written || !may_be_of_form(written.error())) co_return written;
+    if (!co_await has_version(key, *expected, limit)) co_return written;
+    // The condition held. The store may have been upgraded, or this node takes it over unprobed.
+    if (etag_text(*expected, conditions_->etag) == tried) {
       const std::string top_folder = key.substr(0, key.find('/') + 1);
-      std::ignore = co_await learn_conditions(probe_key(*loop_, top_folder + "probes/"), limit);
-      if (etag_text(*expected, conditions_->etag) == expected->text) co_return written;
+      auto learnt = co_await learn_conditions(probe_key(*loop_, top_folder + "probes/"), limit);
+      if (!learnt && is_unsafe(learnt.error())) co_return std::unexpected(learnt.error());
     }
     std::string etag = etag_text(*expected, conditions_->etag);
+    if (etag == tried) co_return written;
     co_return co_await write_if(std::move(key), std::move(bytes), std::move(etag), limit);
   }
 
@@ -276,14 +279,17 @@ class S3Store final : public Store {
     co_return std::unexpected(std::move(error));
   }
 
+  rt::Task<bool> has_version(std::string key, Version version, Limit limit) {
+    const auto stored = co_await get(std::move(key), limit);
+    if (!stored) co_return false;
+    co_return etag_text(stored->version, Etag::kBare) == etag_text(version, Etag::kBare);
+  }
+
   // A server may ignore a condition that it cannot parse.
   rt::Task<Result<void>> expect_stale(std::string key, std::optional<std::string> match,
                                       Limit limit) {
     auto late = co_await write_if(std::move(key), base::SharedBytes::copy_of("late"), match, limit);
-    if (late) {
-      co_return failure(Error::Kind::kRefused, url() + " is not safe to use: it ignores " +
-                                                   (match ? "If-Match" : "If-None-Match"));
-    }
+    if (late) co_return unsafe(*this, match ? "it ignores If-Match" : "it ignores If-None-Match");
     if (late.error().kind == Error::Kind::kConditionFailed) co_return {};
     co_return std::unexpected(std::move(late.error()));
   }
@@ -300,7 +306,7 @@ class S3Store final : public Store {
     for (const Etag form : forms) {
       auto written = co_await write_if(key, next, etag_text(version, form), limit);
       if (written) {
-        if (form != Etag::kAsGiven)
+        if (form != conditions_->etag)
           CO_TRY(co_await expect_stale(key, etag_text(version, form), limit));
         conditions_->etag = form;
         co_return etag_text(version, form);

@@ -13,9 +13,9 @@ namespace moldau::objects {
 
 // What Store::learn_conditions() has found. The stores of a node's loops share it.
 struct S3Conditions {
-  enum class Etag : std::uint8_t { kNotLearnt, kAsGiven, kBare, kQuoted };
+  enum class Etag : std::uint8_t { kAsGiven, kBare, kQuoted };
 
-  std::atomic<Etag> etag = Etag::kNotLearnt;   // in If-Match; Ceph matches only kBare
+  std::atomic<Etag> etag = Etag::kAsGiven;     // in If-Match; Ceph matches only kBare
   std::atomic<bool> may_match_absent = false;  // If-Match creates an absent object, as in MinIO
 };
 

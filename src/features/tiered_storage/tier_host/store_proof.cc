@@ -14,6 +14,8 @@ namespace moldau::broker {
 namespace {
 
 constexpr base::Duration kProofTimeout = std::chrono::seconds(10);
+// A store that has broken a condition may have been mended since, or may pass a race by luck.
+constexpr int kProbesAfterUnsafe = 16;
 
 }  // namespace
 
@@ -82,13 +84,24 @@ rt::Task<std::string> StoreProof::check_marker(rt::StopToken token) {
 }
 
 rt::Task<std::string> StoreProof::check_conditions(rt::StopToken token) {
-  if (probed_) co_return std::string();
-  const auto probed = co_await objects::probe_conditions(
-      &broker_->loop0(), &store(), tier::cluster_prefix(broker_->cluster_id()) + "probes/",
-      {.token = token, .timeout = kProofTimeout});
-  probed_ = probed.has_value();
-  found_full_ = !probed && probed.error().kind == objects::Error::Kind::kFull;
-  co_return probed ? std::string() : probed.error().message;
+  found_full_ = false;
+  while (final_refusal_.empty() && probes_passed_ < (was_unsafe_ ? kProbesAfterUnsafe : 1)) {
+    const auto probed = co_await objects::probe_conditions(
+        &broker_->loop0(), &store(), tier::cluster_prefix(broker_->cluster_id()) + "probes/",
+        {.token = token, .timeout = kProofTimeout});
+    if (probed) {
+      ++probes_passed_;
+    } else if (objects::is_unsafe(probed.error()) && probes_passed_ > 0) {
+      final_refusal_ =
+          probed.error().message +
+          ". It keeps them only at times, so this broker probes it again only after a restart";
+    } else {
+      was_unsafe_ = was_unsafe_ || objects::is_unsafe(probed.error());
+      found_full_ = !was_unsafe_ && probed.error().kind == objects::Error::Kind::kFull;
+      co_return probed.error().message;
+    }
+  }
+  co_return final_refusal_;
 }
 
 }  // namespace moldau::broker

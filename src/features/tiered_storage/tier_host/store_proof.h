@@ -34,7 +34,9 @@ class StoreProof {
   [[nodiscard]] rt::Task<Step> found_store(rt::StopToken token);
 
   BrokerServices* broker_;
-  bool probed_ = false;
+  int probes_passed_ = 0;
+  bool was_unsafe_ = false;
+  std::string final_refusal_;
   bool found_full_ = false;
 };
 
