@@ -8,7 +8,7 @@ import socket
 from harness import WAIT_SECONDS_MAX, Cluster, CommandError, expect
 from senders import entries, post
 
-METRICS_REQUESTS_MAX = 64
+METRICS_REQUESTS_MAX = 60  # of one address
 
 
 def send(stack, node, request):
@@ -49,7 +49,7 @@ def test_metrics_has_a_limit_on_requests_under_way(folder):
                     raise CommandError(f"{seen}")
             return True
 
-        cluster.wait("64 requests are served and 3 refused", only_further_ones_are_refused)
+        cluster.wait("60 requests are served and 3 refused", only_further_ones_are_refused)
         cluster.wait("the places are free again", lambda: node.get("/metrics")[0] == 200)
 
 

@@ -147,15 +147,19 @@ class Site(contextlib.ExitStack):
         body = struct.pack(">bi16sb?qb?bi?b", 0, -1, job, 5, 0, 600_000, 1, 0, 1, -1, 0, 1)
         return self.of(user).ask(32120, 0, body + fork + b"\0")[5:7] == b"\0\0"
 
-    def take_http(self, user, path="/v1/events?view=/v1/moves"):
+    def send_http(self, user, path, source="127.0.0.1"):
         login = base64.b64encode(f"{user}:{user}".encode()).decode()
         head = f"GET {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {login}\r\n\r\n"
+        address = "127.0.0.1", self.node.http
+        plain = socket.create_connection(address, WAIT_SECONDS_MAX, (source, 0))
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        one = self.enter_context(self.tls.wrap_socket(plain, server_hostname="127.0.0.1"))
+        one.sendall(head.encode())
+        return one
+
+    def take_http(self, user, path="/v1/events?view=/v1/moves"):
         with contextlib.suppress(OSError):
-            plain = socket.create_connection(("127.0.0.1", self.node.http), WAIT_SECONDS_MAX)
-            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            one = self.enter_context(self.tls.wrap_socket(plain, server_hostname="127.0.0.1"))
-            one.sendall(head.encode())
-            return one.recv(12)[9:] == b"200"
+            return self.send_http(user, path).recv(12)[9:] == b"200"
         return False
 
     def take_stream(self, user):
@@ -222,6 +226,46 @@ def test_no_user_gets_all_of_a_pool(folder):
             if not (served and least <= taken < TAKEN_MAX):
                 wrong.append(pool)
     expect(not wrong, wrong)
+
+
+def hang_up(connection):
+    """Returns when the node has closed its side."""
+    connection.socket.shutdown(socket.SHUT_WR)
+    connection.stream.read()
+
+
+@guards("access")
+def test_a_slow_leak_is_not_charged_to_another_user(folder):
+    with Site(folder, {"listener.name.routed.max.connections": 256}) as site, site.cluster:
+        for _ in range(300):
+            with contextlib.ExitStack() as hers:
+                for _ in range(2):
+                    one = hers.enter_context(Connection(site.node.routed, login=("ann", "ann")))
+                    hers.callback(hang_up, one)
+                leaked = site.take_connection("hog", "routed")
+        expect(not leaked, "hog has no limit")
+
+
+@guards("access")
+def test_silent_connections_do_not_fill_the_reserve(folder):
+    """The older ones are on another listener, where closing one would make no room."""
+    for limit in "max.connections", "listener.name.routed.max.connections":
+        with Site(folder / limit, {limit: 64, "moldau.cores": 2}) as site, site.cluster:
+            fill(site, partial(Site.take_connection, door="routed"))
+            for door in [site.node.controller] * 100 + [site.node.routed] * 60:
+                site.enter_context(Connection(door))
+            site.cluster.wait("ann logs in", partial(site.take_connection, "ann", "routed"))
+
+
+@guards("access")
+def test_wrong_passwords_do_not_take_all_http_requests(folder):
+    settings = {"moldau.http.connections.max": 64,
+                "connection.failed.authentication.delay.ms": 4000}
+    with Site(folder, HTTPS | settings) as site:
+        site.prepare()
+        for _ in range(50):
+            site.send_http("stranger", "/v1/topics", "127.0.0.2")
+        expect(site.take_http("ann", "/v1/topics"), "ann is refused")
 
 
 @guards("access")

@@ -50,6 +50,10 @@ class GroupCount {
     group_reserve_.took(owner, amount.groups, {count(), count_max_});
     byte_reserve_.took(owner, amount.bytes, {bytes(), bytes_max_ / 8 * 7});
   }
+  void gave_back(base::PoolOwner owner, Amount amount) {
+    group_reserve_.gave_back(owner, amount.groups);
+    byte_reserve_.gave_back(owner, amount.bytes);
+  }
   void change_member_bytes(std::size_t before, std::size_t now) {
     member_bytes_.fetch_add(now - before, std::memory_order_relaxed);
   }

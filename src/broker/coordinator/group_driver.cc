@@ -134,6 +134,9 @@ void GroupDriver::take(coord::Output output, base::PoolOwner owner) {
     host_->count().took(
         owner, {.groups = std::max(core_->group_count(), counted_) - counted_,
                 .bytes = std::max(core_->memory_bytes(), counted_bytes_) - counted_bytes_});
+    host_->count().gave_back(
+        owner, {.groups = counted_ - std::min(core_->group_count(), counted_),
+                .bytes = counted_bytes_ - std::min(core_->memory_bytes(), counted_bytes_)});
   }
   count_groups();
   if (output.group_refused) host_->tell_full();

@@ -167,8 +167,11 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
   session->forget(request);
   bytes_ += session->bytes_;
   session->last_used_ = now;
+  if (bytes_ < before) byte_reserve_.gave_back(session->owner_, before - bytes_);
   if (bytes_ > before &&
       !byte_reserve_.try_take(session->owner_, bytes_ - before, {before, bytes_max_})) {
+    session->bytes_ -= bytes_ - before;
+    bytes_ = before;
     // The client begins again with a full fetch, which needs no session.
     erase(request.session_id);
     return std::unexpected(wire::ErrorCode::kFetchSessionIdNotFound);
@@ -230,6 +233,8 @@ std::size_t FetchSessionCache::memory_bytes() const {
 void FetchSessionCache::erase(std::int32_t id) {
   const auto found = sessions_.find(id);
   if (found == sessions_.end()) return;
+  slot_reserve_.gave_back(found->second.owner_, 1);
+  byte_reserve_.gave_back(found->second.owner_, found->second.bytes_);
   bytes_ -= found->second.bytes_;
   sessions_.erase(found);
 }

@@ -31,6 +31,7 @@ rt::Task<bool> is_staged_here(const PerLoop<ForkStagings>* all, ApiContext* shar
 }  // namespace
 
 struct ForkStagings::Job {
+  base::PoolOwner owner{};
   base::TopicIdPartition source;
   base::TopicIdPartition id;
   storage::ForkTerms terms;
@@ -50,7 +51,9 @@ ForkStagings::~ForkStagings() = default;
 void ForkStagings::forget(const JobRef& job) {
   job->ended.request_stop();
   const auto found = jobs_.find(job->id);
-  if (found != jobs_.end() && found->second == job) jobs_.erase(found);
+  if (found == jobs_.end() || found->second != job) return;
+  reserve_.gave_back(job->owner, 1);
+  jobs_.erase(found);
 }
 
 rt::Task<ForkStagings::Status> ForkStagings::stage(base::TopicIdPartition source,
@@ -67,6 +70,7 @@ rt::Task<ForkStagings::Status> ForkStagings::stage(base::TopicIdPartition source
     const auto begun = std::make_shared<Job>();
     begun->source = source;
     begun->id = id;
+    begun->owner = owner;
     begun->terms = std::move(terms);
     jobs_.emplace(id, begun);
     scope_.spawn(run(begun));

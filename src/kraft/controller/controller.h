@@ -104,6 +104,7 @@ inline constexpr base::BrokerEpoch kEpochAfterLoss{-2};
 struct CallersRoom {
   std::size_t bulk = 0;  // for topics, partitions and tokens
   std::size_t any = 0;
+  std::size_t partitions = 0;  // of moldau.partitions.max
 };
 
 [[nodiscard]] constexpr std::int64_t bulk_bytes_of(std::int64_t metadata_bytes_max) {
@@ -207,6 +208,9 @@ class Controller {
   // What that state counts against moldau.metadata.bytes.
   [[nodiscard]] std::int64_t stored_bytes() const;
   [[nodiscard]] std::int64_t stored_bytes_max() const;
+  [[nodiscard]] std::size_t partitions_max() const {
+    return static_cast<std::size_t>(settings_.topics.partitions_in_cluster_max);
+  }
   // For the decisions that follow. Nothing: all that is left.
   void set_callers_room(std::optional<CallersRoom> room) { callers_room_ = room; }
   // Whether that state has a metadata transaction that is still open.

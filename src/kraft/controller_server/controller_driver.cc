@@ -86,16 +86,23 @@ ControllerDriver::OwnersShare::OwnersShare(ControllerDriver& driver, base::PoolO
   const std::int64_t max = driver.core_.stored_bytes_max();
   bulk_ = {used, static_cast<std::size_t>(controller::bulk_bytes_of(max))};
   all_ = {used, static_cast<std::size_t>(max)};
-  driver.core_.set_callers_room(controller::CallersRoom{
-      .bulk = driver.bulk_reserve_.room(owner, bulk_), .any = driver.reserve_.room(owner, all_)});
+  partitions_ = {driver.image().partition_count(), driver.core_.partitions_max()};
+  driver.core_.set_callers_room(
+      controller::CallersRoom{.bulk = driver.bulk_reserve_.room(owner, bulk_),
+                              .any = driver.reserve_.room(owner, all_),
+                              .partitions = driver.partition_reserve_.room(owner, partitions_)});
 }
 
 ControllerDriver::OwnersShare::~OwnersShare() {
   driver_->core_.set_callers_room(std::nullopt);
   const auto used = static_cast<std::size_t>(driver_->stored_bytes());
-  if (used <= all_.used) return;
-  driver_->bulk_reserve_.took(owner_, used - all_.used, bulk_);
-  driver_->reserve_.took(owner_, used - all_.used, all_);
+  const auto settle = [this](base::PoolReserve& reserve, base::PoolLevel before, std::size_t now) {
+    if (now < before.used) return reserve.gave_back(owner_, before.used - now);
+    reserve.took(owner_, now - before.used, before);
+  };
+  settle(driver_->bulk_reserve_, bulk_, used);
+  settle(driver_->reserve_, all_, used);
+  settle(driver_->partition_reserve_, partitions_, driver_->image().partition_count());
 }
 
 bool ControllerDriver::is_large() const {

@@ -120,6 +120,7 @@ class ControllerDriver final : public RaftListener {
     base::PoolOwner owner_;
     base::PoolLevel bulk_;
     base::PoolLevel all_;
+    base::PoolLevel partitions_;
   };
   [[nodiscard]] bool is_large() const;
   [[nodiscard]] bool leads_in(base::LeaderEpoch epoch) const {
@@ -151,6 +152,7 @@ class ControllerDriver final : public RaftListener {
   rt::Turns turns_{*loop_};
   base::PoolReserve bulk_reserve_;
   base::PoolReserve reserve_;
+  base::PoolReserve partition_reserve_;
   RaftDriver* raft_;
   base::BrokerId node_id_;
   std::vector<metadata::Record> bootstrap_;

@@ -229,7 +229,14 @@ Result<AppendInfo> Log::append_as_follower(std::vector<record::StoredBatch> batc
                         .last_offset = batches.back().header.last_offset(),
                         .timestamp = batches.back().header.max_timestamp,
                         .log_start_offset = internal::first_offset(log)};
+  const base::PoolLevel before = log.store->producer_level();
   TRY(internal::append_batches(log, batches));
+  if (const std::size_t now = log.store->stats.producer_bytes; now > before.used) {
+    // A follower can refuse none. As one owner, they leave room for the users of this leader.
+    constexpr base::PoolOwner kOtherLeaders{1};
+    static_cast<void>(log.store->producer_reserve.room(kOtherLeaders, before));
+    log.store->producer_reserve.took(kOtherLeaders, now - before.used, before);
+  }
   if (base::planted(base::PlantedBug::kFollowerForgetsProducers))
     log.producer_state().clear(log.end);
   return info;

@@ -93,6 +93,7 @@ rt::Task<> Admissions::resolve_overrides() {
 rt::Task<Admission> Admissions::admit(Arrival arrival, rt::StopToken token) {
   while (resolved_version_ != limits_version_) co_await resolve_overrides();
   const std::string& address = arrival.address;
+  extra_seats_ = arrival.extra_seats;
   const bool in_time = co_await room(arrival.listener, token);
   ++count_;
   ++by_listener_[arrival.listener].count;
@@ -103,9 +104,9 @@ rt::Task<Admission> Admissions::admit(Arrival arrival, rt::StopToken token) {
       found == limits_.per_address_overrides.end() ? limits_.per_address_max : found->second;
   if (from_there <= max) {
     Admission admission = turn_of(address);
-    constexpr std::int32_t kNoLimit = std::numeric_limits<std::int32_t>::max();
+    admission.exempt = has_count_max() && is_exempt(arrival.listener);
     admission.pools = {
-        {{&seats_, is_exempt(arrival.listener) ? kNoLimit : limits_.count_max},
+        {{&seats_, limits_.count_max},
          {&by_listener_[arrival.listener].seats, limits_of(arrival.listener).count_max}}};
     co_return admission;
   }
@@ -127,9 +128,13 @@ rt::Task<bool> Admissions::room(std::string listener, rt::StopToken token) {
   co_return true;
 }
 
+std::int32_t Admissions::counted(std::int32_t open, const SeatPool& seats) const {
+  return std::max(open - extra_seats_, static_cast<std::int32_t>(seats.owned.load()));
+}
+
 // Says so in the log, too.
 bool Admissions::is_full(const std::string& listener) {
-  if (count_ >= limits_.count_max && !is_exempt(listener)) {
+  if (counted(count_, seats_) >= limits_.count_max && !is_exempt(listener)) {
     log_full_.write(base::LogLevel::kWarn,
                     "no new connections are taken until others end: {} are open, as many as "
                     "max.connections allows",
@@ -137,7 +142,7 @@ bool Admissions::is_full(const std::string& listener) {
     return true;
   }
   const std::int32_t count = by_listener_[listener].count;
-  if (count < limits_of(listener).count_max) return false;
+  if (counted(count, by_listener_[listener].seats) < limits_of(listener).count_max) return false;
   log_listener_full_.write(base::LogLevel::kWarn,
                            "listener {} takes no new connections until others end: {} are open, as "
                            "many as its own max.connections allows",
@@ -202,7 +207,7 @@ void Admissions::leave(const Arrival& arrival) {
 void Admissions::follow_count() {
   has_count_max_.store(limits_.count_max < std::numeric_limits<std::int32_t>::max(),
                        std::memory_order_relaxed);
-  std::int32_t excess = count_ - limits_.count_max;
+  std::int32_t excess = counted(count_, seats_) - limits_.count_max;
   for (const auto& [listener, at] : by_listener_) {
     if (excess > 0 && is_exempt(listener)) excess -= at.count;
   }

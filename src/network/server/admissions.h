@@ -35,6 +35,7 @@ namespace moldau::broker {
 struct Arrival {
   std::string listener;
   std::string address;
+  std::int32_t extra_seats = 0;  // beyond a limit, for logins; the same for all arrivals
 };
 
 struct Admission {
@@ -42,6 +43,7 @@ struct Admission {
   base::Duration pause{0};
   // The limits that principals share: max.connections, and that of the listener.
   std::array<std::pair<SeatPool*, std::int32_t>, 2> pools{};
+  bool exempt = false;  // max.connections is set, and does not hold for nodes on this listener
 };
 
 class Admissions {
@@ -83,6 +85,8 @@ class Admissions {
   rt::Task<> resolve_overrides();
   rt::Task<bool> room(std::string listener, rt::StopToken token);
   [[nodiscard]] bool is_full(const std::string& listener);
+  // What counts against a limit, of the `open` connections that share these seats.
+  [[nodiscard]] std::int32_t counted(std::int32_t open, const SeatPool& seats) const;
   [[nodiscard]] base::Duration turn(const std::string& listener);
   [[nodiscard]] base::Duration take_turn(base::Instant& next, std::int32_t a_second_max) const;
   [[nodiscard]] config::ListenerLimits limits_of(const std::string& listener) const;
@@ -99,6 +103,7 @@ class Admissions {
   std::function<std::string_view()> exempt_;
   security::QuotaWindows windows_;
   std::int32_t count_ = 0;
+  std::int32_t extra_seats_ = 0;
   SeatPool seats_;
   std::map<std::string, std::int32_t> by_address_;
   std::map<std::string, AtListener> by_listener_;

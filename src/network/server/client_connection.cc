@@ -116,7 +116,7 @@ bool ClientConnection::settle_seat(bool spoken) {
   const RequestContext asker = context();
   const bool may_be_node = processor_->may_be_node(asker);
   frames_.set_may_be_node(may_be_node);
-  if (frames_.claims_node()) {
+  if (frames_.claims_node() || (may_be_node && seat_->exempt)) {
     seat_->give_to_node();
   } else if (!seat_->give_to(processor_->owner_of(asker.principal))) {
     if (may_be_node && !spoken) return true;
@@ -172,7 +172,7 @@ void ClientConnection::hand_back() {
 }
 
 rt::Task<> ClientConnection::run() {
-  const rt::CloseOnStop makes_way(*connection_, seat_ == nullptr ? rt::StopToken() : seat_->lost());
+  const rt::CloseOnStop makes_way(*this, seat_ == nullptr ? rt::StopToken() : seat_->lost());
   if (!settle_seat(false)) close();
   if (listener_->routed) session_ = processor_->open_session(*this);
   scope_.spawn(write_answers());

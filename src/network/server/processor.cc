@@ -145,12 +145,16 @@ bool Processor::take_seat(Seat& seat, const ListenerInfo* listener, const rt::En
   const std::size_t most = limits_.connection_bytes_max;
   const bool tls = listener != nullptr && listener->tls != nullptr;
   const std::size_t bytes = tls ? kTlsConnectionBytes : kConnectionBytes;
-  if (seat.try_take(memory.connections, bytes, most)) return true;
+  if (seat.try_take(memory.connections, bytes, most, extra_seats_)) {
+    // Strangers make way for streams too.
+    if (listener == nullptr) seat.await_login(strangers_, peer.host, shared_.loops.size());
+    return true;
+  }
   if (listener != nullptr && listener->kind == ListenerKind::kController) {
-    if (seat.try_take(memory.spare_of_controllers, bytes, most / 4)) return true;
+    if (seat.try_take(memory.spare_of_controllers, bytes, most / 4, extra_seats_)) return true;
   } else if (listener != nullptr && has_nodes(*listener)) {
     seat.only_for_nodes = true;
-    if (seat.try_take(memory.spare_of_brokers, bytes, most / 4)) return true;
+    if (seat.try_take(memory.spare_of_brokers, bytes, most / 4, extra_seats_)) return true;
   }
   tell_no_seat(peer);
   return false;
@@ -159,8 +163,13 @@ bool Processor::take_seat(Seat& seat, const ListenerInfo* listener, const rt::En
 void Processor::share_seat(Seat& seat, const Admission& admission, rt::Descriptors descriptors,
                            const rt::Endpoint& peer) {
   if (!has_logins_) return;
+  seat.exempt = admission.exempt;
   for (const auto& [pool, max] : admission.pools) {
-    if (pool != nullptr) seat.count_in(*pool, static_cast<std::size_t>(max));
+    // Without ACLs a broker may log in as anybody, and must not be kept out.
+    const bool spared =
+        seat.exempt && !shared_.config->access.acls && pool == admission.pools[0].first;
+    if (pool != nullptr)
+      seat.count_in(*pool, spared ? kNoSeatLimit : static_cast<std::size_t>(max));
   }
   if (descriptors.max > 0) {
     SharedMemory& memory = *shared_.memory;
@@ -170,6 +179,7 @@ void Processor::share_seat(Seat& seat, const Admission& admission, rt::Descripto
         std::min(descriptors.open - std::min(descriptors.open, sockets), descriptors.max / 3);
     if (sockets > descriptors.max / 2) others = std::max(others, memory.other_descriptors.load());
     memory.other_descriptors = others;
+    others += std::min(extra_seats_, descriptors.max / 8);
     seat.count_in(memory.descriptors, descriptors.max - std::min(others, descriptors.max));
   }
   seat.await_login(strangers_, peer.host, shared_.loops.size());
@@ -216,6 +226,7 @@ void Processor::count_request(const ServedRequest& request, const PhaseTimes& ph
 }
 
 rt::Task<Admission> Processor::admit(Arrival arrival) {
+  arrival.extra_seats = static_cast<std::int32_t>(extra_seats_);
   const Admission admission = co_await rt::call(*loop_, *shared_.loops.front(),
                                                 admit_on_loop0(shared_, std::move(arrival)));
   ++connections_;

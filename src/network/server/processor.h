@@ -183,7 +183,10 @@ class Processor {
   SharedNetwork shared_;
   NetworkLimits limits_;
   bool has_logins_;  // a listener has SASL or TLS
-  Strangers strangers_;
+  // Beyond each limit of connections, for logins: more than the strangers whom all loops spare, so
+  // that these cannot close the door.
+  std::size_t extra_seats_ = has_logins_ ? 2 * kStrangersSpared * shared_.loops.size() : 0;
+  StrangersByPool strangers_;
   FrameBudget frame_budget_;
   FrameBudget frame_budget_of_nodes_;
   AnswerBudget answer_budget_;

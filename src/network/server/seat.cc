@@ -1,25 +1,17 @@
 #include "server/seat.h"
 
 #include <algorithm>
-#include <cstdint>
-#include <limits>
 #include <utility>
 
 namespace moldau::broker {
-namespace {
-
-// So many may log in on a loop at a time, however full the node is.
-constexpr std::size_t kStrangersSpared = 8;
-// As Admissions says it, also for a listener that is exempt from a limit which others have.
-constexpr std::size_t kNoSeatLimit = std::numeric_limits<std::int32_t>::max();
-
-}  // namespace
 
 Seat::~Seat() {
   leave_strangers();
   for (const Part& part : parts_) {
     part.pool->taken -= part.units;
-    if (part.owned) part.pool->owned -= part.units;
+    if (!part.owned) continue;
+    part.pool->reserve.gave_back(owner_, part.units);
+    part.pool->owned -= part.units;
   }
 }
 
@@ -28,8 +20,8 @@ void Seat::count_in(SeatPool& pool, std::size_t max) {
   parts_.push_back({.pool = &pool, .units = 1, .max = max});
 }
 
-bool Seat::try_take(SeatPool& pool, std::size_t units, std::size_t max) {
-  for (std::size_t before = pool.taken; before + units <= max;) {
+bool Seat::try_take(SeatPool& pool, std::size_t units, std::size_t max, std::size_t extra) {
+  for (std::size_t before = pool.taken; before + units <= max + extra * units;) {
     if (!pool.taken.compare_exchange_weak(before, before + units)) continue;
     parts_.push_back({.pool = &pool, .units = units, .max = max});
     return true;
@@ -37,33 +29,38 @@ bool Seat::try_take(SeatPool& pool, std::size_t units, std::size_t max) {
   return false;
 }
 
-void Seat::await_login(Strangers& strangers, const std::string& address, std::size_t loops) {
-  const auto is_crowded = [&](const Part& part) {
+void Seat::await_login(StrangersByPool& strangers, const std::string& address, std::size_t loops) {
+  for (Part& part : parts_) {
+    if (part.max == kNoSeatLimit) continue;
+    Strangers& here = strangers[part.pool];
     const std::size_t free = base::PoolLevel{part.pool->taken, part.max}.free();
-    return free <= part.max / 16 && free < strangers.count * loops * part.units;
-  };
-  if (strangers.count >= kStrangersSpared && std::ranges::any_of(parts_, is_crowded)) {
-    const auto most = std::ranges::max_element(strangers.by_address, {},
-                                               [](const auto& each) { return each.second.size(); });
-    Seat* oldest = most->second.front();
-    oldest->leave_strangers();
-    oldest->lost_.request_stop();
+    if (here.count >= kStrangersSpared && free <= part.max / 16 &&
+        free < here.count * loops * part.units) {
+      const auto most = std::ranges::max_element(
+          here.by_address, {}, [](const auto& each) { return each.second.size(); });
+      Seat* oldest = most->second.front();
+      oldest->leave_strangers();
+      oldest->lost_.request_stop();
+    }
+    part.strangers = &here;
+    part.address = here.by_address.try_emplace(address).first;
+    part.place = part.address->second.insert(part.address->second.end(), this);
+    ++here.count;
   }
-  strangers_ = &strangers;
-  address_ = strangers.by_address.try_emplace(address).first;
-  place_ = address_->second.insert(address_->second.end(), this);
-  ++strangers.count;
 }
 
 void Seat::leave_strangers() {
-  if (strangers_ == nullptr) return;
-  address_->second.erase(place_);
-  if (address_->second.empty()) strangers_->by_address.erase(address_);
-  --std::exchange(strangers_, nullptr)->count;
+  for (Part& part : parts_) {
+    if (part.strangers == nullptr) continue;
+    part.address->second.erase(part.place);
+    if (part.address->second.empty()) part.strangers->by_address.erase(part.address);
+    --std::exchange(part.strangers, nullptr)->count;
+  }
 }
 
 bool Seat::give_to(base::PoolOwner owner) {
   if (only_for_nodes) return false;
+  owner_ = owner;
   for (Part& part : parts_) {
     if (part.owned || owner == base::PoolOwner::kNobody) continue;
     if (part.max == kNoSeatLimit) part.pool->owned += part.units;

@@ -5,6 +5,8 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
+#include <limits>
 #include <list>
 #include <map>
 #include <string>
@@ -15,6 +17,9 @@
 
 namespace moldau::broker {
 
+// As Admissions says it.
+inline constexpr std::size_t kNoSeatLimit = std::numeric_limits<std::int32_t>::max();
+
 // One limit. Any loop.
 struct SeatPool {
   std::atomic<std::size_t> taken = 0;
@@ -23,11 +28,15 @@ struct SeatPool {
 };
 
 class Seat;
-// Of one loop, by address, the oldest first.
+// Those in one pool on one loop, by address, the oldest first.
 struct Strangers {
   std::map<std::string, std::list<Seat*>> by_address;
   std::size_t count = 0;
 };
+using StrangersByPool = std::map<const SeatPool*, Strangers>;
+
+// So many may log in on a loop at a time, however full a pool is.
+inline constexpr std::size_t kStrangersSpared = 8;
 
 class Seat {
  public:
@@ -38,10 +47,12 @@ class Seat {
 
   // For a limit that somebody else enforces.
   void count_in(SeatPool& pool, std::size_t max);
-  [[nodiscard]] bool try_take(SeatPool& pool, std::size_t units, std::size_t max);
+  // `extra` seats may lie beyond `max`, but no principal gets them.
+  [[nodiscard]] bool try_take(SeatPool& pool, std::size_t units, std::size_t max,
+                              std::size_t extra);
   // After those. Where strangers have nearly filled a pool, the address with most of them loses
   // one.
-  void await_login(Strangers& strangers, const std::string& address, std::size_t loops);
+  void await_login(StrangersByPool& strangers, const std::string& address, std::size_t loops);
   // Stops when the seat is lost that way.
   [[nodiscard]] rt::StopToken lost() { return rt::StopToken(lost_); }
 
@@ -50,6 +61,7 @@ class Seat {
   void give_to_node();
 
   bool only_for_nodes = false;
+  bool exempt = false;  // the login of a node gets it, whatever the client id
 
  private:
   struct Part {
@@ -57,13 +69,14 @@ class Seat {
     std::size_t units;
     std::size_t max;
     bool owned = false;
+    Strangers* strangers = nullptr;  // while it is among them
+    decltype(Strangers::by_address)::iterator address{};
+    std::list<Seat*>::iterator place{};
   };
   void leave_strangers();
 
   std::vector<Part> parts_;
-  Strangers* strangers_ = nullptr;  // while it is among them
-  decltype(Strangers::by_address)::iterator address_;
-  std::list<Seat*>::iterator place_;
+  base::PoolOwner owner_{};
   rt::StopSource lost_;
 };
 

@@ -57,19 +57,32 @@ void PoolReserve::took(PoolOwner owner, std::size_t amount, PoolLevel before) {
   count(owner, amount, before);
 }
 
+void PoolReserve::gave_back(PoolOwner owner, std::size_t amount) {
+  if (amount == 0 || !entered_.load(std::memory_order_relaxed)) return;
+  const Hold hold(busy_);
+  const auto found = held_.find(owner);
+  if (found == held_.end()) return;
+  amount = std::min(amount, found->second);
+  last_used_ -= std::min(amount, last_used_);
+  found->second -= amount;
+  if (found->second == 0) held_.erase(found);
+}
+
 bool PoolReserve::is_far(std::size_t amount, PoolLevel level) const {
   return level.used + amount <= level.reserve_from() && !entered_.load(std::memory_order_relaxed);
 }
 
-// What has come back is credited to those who hold least. So a small user that comes and goes never
-// runs up a debt, and the largest gains nothing from it.
+// What has come back without a name is credited to the unowned, then to those who hold least. So
+// the largest gains nothing when nodes or small users come and go.
 void PoolReserve::follow(PoolLevel level) {
+  if (!held_.empty()) unowned_ += level.used - std::min(last_used_, level.used);
   std::size_t returned = std::max(std::exchange(last_used_, level.used), level.used) - level.used;
   const auto credit = [&returned](std::size_t& held) {
     const std::size_t part = std::min(held, returned);
     held -= part;
     returned -= part;
   };
+  credit(unowned_);
   credit(beyond_);
   while (returned > 0 && !held_.empty()) {
     const auto least =
@@ -79,7 +92,7 @@ void PoolReserve::follow(PoolLevel level) {
   }
   if (level.used > level.reserve_from()) return;
   held_.clear();
-  beyond_ = last_used_ = 0;
+  beyond_ = unowned_ = last_used_ = 0;
   entered_.store(false, std::memory_order_relaxed);
 }
 

@@ -1,7 +1,7 @@
 // PoolReserve keeps one principal from taking all of a pool. The last eighth is the reserve, and a
 // principal may hold as much of it as it leaves free: the first gets 15/16 of the pool, the next
-// half of the rest, and so on. Nothing is counted below the reserve, and nobody says whose things
-// are returned, so it also serves stored state, which names no owner. Any thread.
+// half of the rest, and so on. Nothing is counted below the reserve. It also serves stored state,
+// which names no owner when it expires. Any thread.
 #pragma once
 
 #include <algorithm>
@@ -35,6 +35,8 @@ class PoolReserve {
   // does not lessen the room of others, so the pool may then exceed its limit by the reserve.
   [[nodiscard]] std::size_t room(PoolOwner owner, PoolLevel level);
   void took(PoolOwner owner, std::size_t amount, PoolLevel before);
+  // Before the level falls, wherever the owner is known. Otherwise the reserve has to guess.
+  void gave_back(PoolOwner owner, std::size_t amount);
 
  private:
   class Hold;
@@ -48,6 +50,7 @@ class PoolReserve {
   std::atomic_flag busy_;
   std::map<PoolOwner, std::size_t> held_;  // of the reserve; never 0
   std::size_t beyond_ = 0;
+  std::size_t unowned_ = 0;  // what the level has risen by without a take, as by nodes
   std::size_t last_used_ = 0;
 };
 

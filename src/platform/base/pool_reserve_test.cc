@@ -49,6 +49,27 @@ TEST(PoolReserve, ComingAndGoingChangesNoShare) {
   }
 }
 
+TEST(PoolReserve, NodesThatComeAndGoChangeNoShare) {
+  SharedPool pool{1600};
+  pool.fill(1);
+  for (std::size_t round = 0; round < 300; ++round) {
+    pool.used += 10;
+    ASSERT_FALSE(pool.take(1));
+    pool.used -= 10;
+    ASSERT_FALSE(pool.take(1));
+  }
+}
+
+TEST(PoolReserve, ASlowLeakIsNotChargedToAnother) {
+  SharedPool pool{1600, 1400};
+  for (std::size_t round = 0; round < 300; ++round) {
+    ASSERT_TRUE(pool.take(2) && pool.take(2)) << round;
+    pool.take(1);
+    pool.reserve.gave_back(PoolOwner{2}, 2);
+    pool.used -= 2;
+  }
+}
+
 TEST(PoolReserve, WhatOneTakesBeyondItsRoomIsNotTakenFromOthers) {
   PoolReserve reserve;
   reserve.took(PoolOwner{1}, 1800, {0, 1600});

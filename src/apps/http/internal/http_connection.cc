@@ -193,12 +193,13 @@ rt::Task<bool> HttpConnection::serve_request() {
   }
   if (!match) co_return co_await respond(std::move(match).error());
   const HttpServer::Entry* entry = match->entry;
-  if (!entry->vital && server_->busy_ >= server_->busy_max() && !close_a_stranger()) {
+  if (!entry->vital && lacks_room(nullptr, {server_->busy_, server_->busy_max()}) &&
+      !close_a_stranger()) {
     co_return co_await respond(
         refusal(429, "The node serves as many requests as moldau.http.connections.max allows.")
             .error());
   }
-  if (entry->vital && entry->under_way >= kVitalRequestsMax) {
+  if (entry->vital && lacks_room(entry, {entry->under_way, kVitalRequestsMax})) {
     co_return co_await respond(
         refusal(429, "The node serves as many requests for this path as it can.").error());
   }
@@ -217,6 +218,7 @@ rt::Task<bool> HttpConnection::serve_request() {
   ++entry->under_way;
   now_.handled = true;
   now_.busy = !entry->vital;
+  now_.vital = entry->vital ? entry : nullptr;
   Outcome outcome = co_await entry->route.handler(this).billed_to(&bill_);
   release();
   bool open = false;
@@ -226,9 +228,21 @@ rt::Task<bool> HttpConnection::serve_request() {
   now_.handled = false;
   --entry->under_way;
   if (std::exchange(now_.busy, false)) --server_->busy_;
+  if (now_.admitted) server_->admitted_reserve_.gave_back(bill_.owner, 1);
   if (now_.admitted) --server_->admitted_;
   bill_.owner = base::PoolOwner::kNobody;
   co_return open;
+}
+
+bool HttpConnection::lacks_room(const HttpServer::Entry* vital, base::PoolLevel level) const {
+  if (level.free() > level.max / 16) return false;
+  const auto is_alike = [&](const HttpConnection* other) {
+    const Current& its = other->now_;
+    return its.handled && !its.admitted && its.vital == vital &&
+           its.caller.peer.host == connection_->peer().host;
+  };
+  return std::cmp_greater_equal(std::ranges::count_if(server_->connections_, is_alike),
+                                level.free());
 }
 
 bool HttpConnection::close_a_stranger() {
@@ -249,8 +263,11 @@ void HttpConnection::release() {
         spent);
   }
   now_.leases.clear();
+  server_->memory_->queued_reserve.gave_back(bill_.owner, now_.memory);
   server_->memory_->queued_bytes -= std::exchange(now_.memory, 0);
-  if (now_.streaming) --server_->streams_;
+  if (!now_.streaming) return;
+  server_->stream_reserve_.gave_back(bill_.owner, 1);
+  --server_->streams_;
 }
 
 rt::Task<bool> HttpConnection::respond(Response response) {
@@ -283,6 +300,7 @@ rt::Task<bool> HttpConnection::respond(Response response) {
   response = {};
   server_->memory_->response_bytes += held;
   const bool sent = co_await write(std::move(text));
+  server_->memory_->response_reserve.gave_back(bill_.owner, held);
   server_->memory_->response_bytes -= held;
   co_return sent && !last;
 }
@@ -292,7 +310,10 @@ rt::Task<bool> HttpConnection::write(std::string text) {
     const std::string_view piece = rest.substr(0, kHttpPieceBytes);
     rest.remove_prefix(piece.size());
     close_after(kRequestTimeMax);
+    std::optional<std::uint64_t> ticket;
+    if (!now_.admitted) ticket = server_->begin_waiting(*connection_);
     const auto sent = co_await connection_->send(base::as_bytes(piece));
+    if (ticket) server_->waiting_.erase(*ticket);
     if (!sent) close();
   }
   close_after(std::nullopt);

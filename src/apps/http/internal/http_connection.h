@@ -55,6 +55,7 @@ class HttpConnection final : public Exchange {
     bool busy = false;                         // in the server's count of that name
     bool admitted = false;                     // likewise
     std::string client_id = "moldau-console";  // or that of its last pooled client
+    const HttpServer::Entry* vital = nullptr;  // that route, while it is under way
     bool body_unread = false;
     bool reading_body = false;
     bool streaming = false;
@@ -80,6 +81,9 @@ class HttpConnection final : public Exchange {
   rt::Task<bool> serve_request();
   rt::Task<bool> respond(Response response);
   void release();
+  // Of the requests for that vital route, or with null of all others. In the last sixteenth, an
+  // address must leave as many free as it has without a login.
+  [[nodiscard]] bool lacks_room(const HttpServer::Entry* vital, base::PoolLevel level) const;
   // Closes a request that keeps the node waiting and has not logged in. False when there is none.
   bool close_a_stranger();
   rt::Task<Refusable<std::string>> read_raw_body(std::size_t bytes_max);

@@ -16,6 +16,10 @@ constexpr std::size_t kShortMessageBytes = 4096;
 constexpr base::Duration kSyslogRetry = std::chrono::milliseconds(100);
 constexpr std::uint32_t kSyslogLinesMax = 5;
 
+base::PoolOwner owner_by_address(const rt::Endpoint& peer) {
+  return broker::Principal{.type = "Address", .name = peer.host}.as_owner();
+}
+
 }  // namespace
 
 SyslogLoop::SyslogLoop(rt::Loop& loop, const SyslogOptions& options)
@@ -45,8 +49,7 @@ rt::Task<> SyslogLoop::accept_all(rt::Listener* listener, bool tls) {
   Counters::Count& open = options_->counters->syslog_connections;
   const auto has_room = [&](const rt::Endpoint& peer) {
     const auto most = static_cast<std::size_t>(options_->settings->syslog_connections_max);
-    const broker::Principal sender{.type = "Address", .name = peer.host};
-    return options_->counters->syslog_reserve.try_take(sender.as_owner(), 1, open, most);
+    return options_->counters->syslog_reserve.try_take(owner_by_address(peer), 1, open, most);
   };
   while (!scope_.stop_requested()) {
     auto connection = co_await listener->accept(scope_.token());
@@ -103,6 +106,7 @@ rt::Task<rt::ConnectionPtr> SyslogLoop::shake_hands(rt::ConnectionPtr connection
 
 rt::Task<> SyslogLoop::serve(rt::ConnectionPtr connection, bool tls) {
   broker::LocalClient who{.peer = connection->peer()};
+  const base::PoolOwner owner = owner_by_address(who.peer);
   who.principal.name = options_->settings->syslog_user;
   if (tls) connection = co_await shake_hands(std::move(connection), &who);
   if (connection != nullptr && !scope_.stop_requested()) {
@@ -113,6 +117,7 @@ rt::Task<> SyslogLoop::serve(rt::ConnectionPtr connection, bool tls) {
     connection->close();
     co_await sender.finish();
   }
+  options_->counters->syslog_reserve.gave_back(owner, 1);
   --options_->counters->syslog_connections;
 }
 

@@ -99,12 +99,13 @@ std::expected<std::shared_ptr<SharePartition>, Problem> LoopShares::find_or_make
   }
   const auto made = std::make_shared<SharePartition>(*this, key);
   partitions_.emplace(key, made);
-  scope_.spawn(drive(made));
+  scope_.spawn(drive(made, owner));
   return made;
 }
 
-rt::Task<> LoopShares::drive(std::shared_ptr<SharePartition> partition) {
+rt::Task<> LoopShares::drive(std::shared_ptr<SharePartition> partition, base::PoolOwner owner) {
   co_await partition->run();
+  reserve_.gave_back(owner, 1);
   partitions_.erase(partition->key());
 }
 

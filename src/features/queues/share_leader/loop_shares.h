@@ -98,7 +98,7 @@ class LoopShares {
   rt::Task<> join();
 
  private:
-  rt::Task<> drive(std::shared_ptr<SharePartition> partition);
+  rt::Task<> drive(std::shared_ptr<SharePartition> partition, base::PoolOwner owner);
   rt::Task<> release_here(SharePartitionKey key, std::uint64_t session,
                           share::Partitions partitions);
 

@@ -28,6 +28,14 @@ struct Sessions::Entry final : rt::StopCallback {
   Entries::iterator place;
   share::Session session;
   share::Partitions strays;
+  base::PoolOwner user{};  // who has opened it
+
+  void give_back(NodeShares& node, std::size_t partition_count, std::size_t stray_count) const {
+    node.partition_reserve.gave_back(user, partition_count);
+    node.stray_reserve.gave_back(user, stray_count);
+    if (partition_count > 0) node.session_partitions -= partition_count;
+    if (stray_count > 0) node.session_strays -= stray_count;
+  }
 };
 
 Sessions::Sessions(LoopShares& shares) : shares_(&shares) {}
@@ -90,6 +98,7 @@ Sessions::Result Sessions::open(Key key, const SessionStep& step, std::optional<
   const auto place =
       entries_.emplace(std::move(key), std::make_unique<Entry>(*this, id.value_or(new_id))).first;
   place->second->place = place;
+  place->second->user = step.owner;
   if (step.closed.source() != nullptr) step.closed.source()->add(*place->second);
   Result view = update(place, step);
   if (!view) remove(place);
@@ -119,12 +128,12 @@ Sessions::Result Sessions::update(Entries::iterator place, const SessionStep& st
   const std::size_t more_strays = strays.size() - std::min(strays.size(), entry.strays.size());
   bool fits =
       next.partitions().size() <= share::kSessionPartitionsMax &&
-      (more == 0 || node.partition_reserve.try_take(step.owner, more, node.session_partitions,
+      (more == 0 || node.partition_reserve.try_take(entry.user, more, node.session_partitions,
                                                     kPartitionsInSessionsMax));
   if (fits && more_strays > 0) {
-    fits = node.stray_reserve.try_take(step.owner, more_strays, node.session_strays,
+    fits = node.stray_reserve.try_take(entry.user, more_strays, node.session_strays,
                                        kStraysInSessionsMax);
-    if (!fits) node.session_partitions -= more;
+    if (!fits) entry.give_back(node, more, 0);
   }
   if (!fits) {
     shares_->log().write(
@@ -135,9 +144,7 @@ Sessions::Result Sessions::update(Entries::iterator place, const SessionStep& st
          kPartitionsInSessionsMax, kStraysInSessionsMax});
     return std::unexpected(wire::ErrorCode::kShareSessionLimitReached);
   }
-  if (after < before) node.session_partitions -= before - after;
-  if (strays.size() < entry.strays.size())
-    node.session_strays -= entry.strays.size() - strays.size();
+  entry.give_back(node, before + more - after, entry.strays.size() + more_strays - strays.size());
   entry.strays = std::move(strays);
   entry.session = std::move(next);
   return SessionView{entry.id, entry.session.partitions(), std::move(added)};
@@ -145,10 +152,11 @@ Sessions::Result Sessions::update(Entries::iterator place, const SessionStep& st
 
 SessionView Sessions::remove(Entries::iterator place) {
   SessionView view{place->second->id, place->second->session.partitions()};
-  shares_->node().sessions.fetch_sub(1);
-  shares_->node().session_partitions.fetch_sub(view.partitions.size() -
-                                               place->second->strays.size());
-  shares_->node().session_strays.fetch_sub(place->second->strays.size());
+  const Entry& entry = *place->second;
+  NodeShares& node = shares_->node();
+  node.session_reserve.gave_back(entry.user, 1);
+  --node.sessions;
+  entry.give_back(node, view.partitions.size() - entry.strays.size(), entry.strays.size());
   entries_.erase(place);
   return view;
 }

@@ -104,9 +104,11 @@ rt::Task<registry::Outcome> RegistryLeader::decide(Visit visit) {
   const std::shared_ptr<const registry::State> state = state_;
   rt::Bill* bill = co_await rt::CurrentBill();
   const base::PoolLevel level{state->bytes(), status_->bytes_max};
+  // A read must not show the reserve a change that is not counted for its owner yet.
+  const base::PoolOwner owner = rt::owner_of(question->call.changes() ? bill : nullptr);
   registry::Circumstances circumstances{
       .read_only = read_only(),
-      .bytes_max = std::min(level.max, level.used + reserve_.room(rt::owner_of(bill), level)),
+      .bytes_max = std::min(level.max, level.used + reserve_.room(owner, level)),
       .built_bytes_max = built_schema_bytes_max(visit.shard->broker()),
       .chance = replicas_->loop().rng().next(),
       .may_see = {}};
@@ -176,6 +178,7 @@ rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
       if (co_await wait_for_replay(visit, *appended)) {
         const base::PoolOwner owner = rt::owner_of(co_await rt::CurrentBill());
         reserve_.took(owner, std::max(state_->bytes(), before.used) - before.used, before);
+        reserve_.gave_back(owner, before.used - std::min(state_->bytes(), before.used));
         co_return reply;
       }
       co_return outcome_unknown("The replicas of _schemas have not confirmed the change.");

@@ -155,7 +155,14 @@ rt::Task<RegistryReply> RegistryRouter::forward_to(base::BrokerId leader,
     request.host = question->caller->peer.host;
   }
   rt::Turns::Turn turn;
-  if (question->call.is_heavy()) turn = co_await heavy_turns_.take();
+  if (question->call.is_heavy()) {
+    const base::Instant deadline = shard_->loop().now() + kRegistryPatience;
+    turn = co_await heavy_turns_.take();
+    // Else each call in the line would wait in its turn for a leader that is silent.
+    if (shard_->loop().now() > deadline) {
+      co_return not_done("The leader of _schemas has not finished the calls before this one.");
+    }
+  }
   if (stop_.stop_requested()) co_return not_done("The broker is stopping.");
   auto response = co_await channels_for(question->call).call<Response>(leader, std::move(request));
   if (response) {

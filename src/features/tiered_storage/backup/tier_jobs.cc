@@ -140,6 +140,7 @@ class TierJobs final : public broker::Feature {
   struct Running {
     std::unique_ptr<Job> job;
     base::Instant lease;
+    base::PoolOwner owner{};
   };
   using Key = std::pair<base::Uuid, std::string>;  // with the principal
 
@@ -194,6 +195,7 @@ rt::Task<> TierJobs::keep(Key key) {
   }
   running.job->stop();
   co_await work.join();
+  reserve_.gave_back(running.owner, 1);
   jobs_.erase(key);
   changed_.notify_all();
 }
@@ -214,7 +216,8 @@ std::optional<Refusal> TierJobs::begin(const Key& key, RequestContext context,
                    name + " takes no job now: it is stopping, or has too many");
   }
   jobs_[key] = {.job = std::make_unique<Job>(*node_, std::move(context), std::move(request)),
-                .lease = node_->loop0().now() + kJobLease};
+                .lease = node_->loop0().now() + kJobLease,
+                .owner = owner};
   scope_.spawn(keep(key));
   return std::nullopt;
 }

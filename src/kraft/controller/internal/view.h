@@ -74,6 +74,11 @@ class View {
   // fits. Every decision that stores something for a client calls it.
   [[nodiscard]] ApiError admit(std::vector<metadata::Record>& records, std::size_t first,
                                Claim claim) const;
+  // Up to which the caller may fill the cluster.
+  [[nodiscard]] std::size_t partitions_max() const {
+    const auto max = static_cast<std::size_t>(settings.topics.partitions_in_cluster_max);
+    return room_ ? std::min(max, image().partition_count() + room_->partitions) : max;
+  }
   // What one response may list beside what it must.
   [[nodiscard]] std::size_t response_bytes_max() const {
     return static_cast<std::size_t>(settings.controller.metadata_bytes_max / 4);
