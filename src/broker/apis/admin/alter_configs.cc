@@ -180,13 +180,13 @@ rt::Task<Verdict> judge_logger(ApiContext& shard, RequestContext context, Increm
 
 // The right comes first: the other refusals tell of the node's settings and files.
 template <class Resource>
-rt::Task<std::optional<ConfigRefusal>> judge_broker(ApiContext* shard, RequestContext context,
+rt::Task<std::optional<ConfigRefusal>> judge_broker(ApiContext* shard, wire::ErrorCode right,
                                                     const Resource* resource) {
-  if (!shard->authorizer().authorize(context, Operation::kAlterConfigs, ResourceType::kCluster,
-                                     kClusterResource)) {
-    co_return ConfigRefusal{.code = wire::ErrorCode::kClusterAuthorizationFailed,
-                            .message = "Cluster authorization failed."};
+  if (right == wire::ErrorCode::kClusterAuthorizationFailed) {
+    co_return ConfigRefusal{.code = right, .message = "Cluster authorization failed."};
   }
+  if (right != wire::ErrorCode::kNone)
+    co_return ConfigRefusal{.code = right, .message = std::nullopt};
   if (auto refusal = check_broker_change(*shard, *resource)) co_return refusal;
   co_return co_await try_security(shard, resource);
 }
@@ -203,14 +203,14 @@ bool is_about_broker(const Resource& resource) {
 
 template <class Resource>
 rt::Task<Verdict> judge_change(ApiContext& shard, RequestContext context, Resource resource,
-                               bool validate_only) {
+                               bool validate_only, wire::ErrorCode right_on_brokers) {
   auto refusal = check_names(resource);
   const auto type = static_cast<ConfigType>(resource.resource_type);
   if (!refusal && type == ConfigType::kBrokerLogger) {
     co_return co_await judge_logger(shard, std::move(context), std::move(resource), validate_only);
   }
   if (!refusal && type == ConfigType::kBroker) {
-    refusal = co_await judge_broker(&shard, std::move(context), &resource);
+    refusal = co_await judge_broker(&shard, right_on_brokers, &resource);
   }
   const bool known = type == ConfigType::kBroker || type == ConfigType::kTopic ||
                      type == ConfigType::kGroup || type == ConfigType::kClientMetrics;
@@ -229,11 +229,10 @@ ResourceName resource_of(const Resource& resource) {
 template <class Request>
 rt::Task<std::vector<Verdict>> judge_changes(ApiContext& shard, RequestContext context,
                                              const Request& request) {
-  // The right may have been granted a moment ago, through another broker.
+  wire::ErrorCode right = wire::ErrorCode::kNone;
   if (std::ranges::any_of(request.resources,
-                          [](const auto& one) { return is_about_broker(one); }) &&
-      !may_alter_brokers(shard, context)) {
-    co_await rt::call(shard.loop(), shard.broker().loop0(), catch_up(&shard.broker()));
+                          [](const auto& one) { return is_about_broker(one); })) {
+    right = co_await confirm_broker_settings(&shard, context);
   }
   std::map<ResourceName, int> count;
   for (const auto& resource : request.resources) ++count[resource_of(resource)];
@@ -243,7 +242,8 @@ rt::Task<std::vector<Verdict>> judge_changes(ApiContext& shard, RequestContext c
       verdicts.push_back(
           {.answered = true, .refusal = bad_change("Each resource must appear at most once.")});
     } else {
-      verdicts.push_back(co_await judge_change(shard, context, resource, request.validate_only));
+      verdicts.push_back(
+          co_await judge_change(shard, context, resource, request.validate_only, right));
     }
   }
   co_return verdicts;

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "apis/forward.h"
+#include "apis/ask_as.h"
 #include "server/account.h"
 #include "wire/tag_content.h"
 
@@ -19,6 +19,31 @@ constexpr base::Duration kConfirmationTimeMax = std::chrono::seconds(10);
 
 metadata::AclPolicy policy_at_commit(const config::AccessSettings& access) {
   return {.super_users = access.super_users, .open_without_acls = access.open_without_acls};
+}
+
+// A change of no setting. Only a denial counts, or that no controller responds.
+rt::Task<wire::ErrorCode> probe_settings(ApiContext* shard, RequestContext context,
+                                         metadata::ResourceType type, base::Instant deadline) {
+  using enum wire::ErrorCode;
+  wire::IncrementalAlterConfigsRequest probe;
+  probe.resources.emplace_back().resource_type = std::to_underlying(type);
+  const auto told = co_await ask_controller_as(shard, std::move(context), probe, deadline);
+  if (!told) co_return told.error();
+  if (told->responses.size() != 1) co_return kUnknownServerError;
+  const wire::ErrorCode error = told->responses.front().error_code;
+  co_return error == kClusterAuthorizationFailed || error == kRequestTimedOut ? error : kNone;
+}
+
+// Whether this node's file lets the caller alter the cluster. The controller's file may differ.
+bool administers_by_file(const ApiContext& shard, const RequestContext& context) {
+  const config::AccessSettings& access = shard.broker().config().access;
+  const std::string principal = context.principal.to_string();
+  const ImagePtr image = shard.image();
+  const metadata::AclDecision decision = image->acl_set().decide(
+      policy_at_commit(access),
+      {principal, context.peer.host, Operation::kAlter, ResourceType::kCluster, kClusterResource});
+  return !access.acls ||
+         (decision.allowed && decision.ground != metadata::AclDecision::Ground::kRule);
 }
 
 }  // namespace
@@ -93,7 +118,6 @@ std::shared_ptr<const Account> account_in(const wire::UnknownTags& tags) {
                                                  .listener = text()});
 }
 
-// A reassignment of no partition needs that right, changes nothing, and every controller knows it.
 rt::Task<wire::ErrorCode> confirm_administrator(ApiContext* shard, RequestContext context) {
   using enum wire::ErrorCode;
   if (!shard->authorizer().authorize(context, Operation::kAlter, ResourceType::kCluster,
@@ -102,21 +126,23 @@ rt::Task<wire::ErrorCode> confirm_administrator(ApiContext* shard, RequestContex
   }
   if (!shard->broker().config().access.acls && context.principal.account == nullptr)
     co_return kNone;
-  context.api_key = wire::ApiKey::kAlterPartitionReassignments;
-  context.api_version = 0;
-  const auto frame =
-      wire::request_frame(wire::AlterPartitionReassignmentsRequest(), context.api_version,
-                          context.correlation_id, context.client_id);
-  if (!frame) co_return kInvalidRequest;
-  const auto told =
-      co_await ask_controller(*shard, context, frame->flatten().slice(sizeof(std::int32_t)),
-                              shard->loop().now() + kConfirmationTimeMax);
-  if (!told) co_return told.error();
-  wire::Reader in(*told);
-  wire::AlterPartitionReassignmentsResponse response;
-  const bool read = wire::decode_response_header(context.api_key, context.api_version, in) &&
-                    decode(response, context.api_version, in);
-  co_return read ? response.error_code : kUnknownServerError;
+  const base::Instant deadline = shard->loop().now() + kConfirmationTimeMax;
+  if (administers_by_file(*shard, context)) {
+    // A resource of no type needs no right, so only the caller's account is checked.
+    co_return co_await probe_settings(shard, context, metadata::ResourceType::kUnknown, deadline);
+  }
+  // A reassignment of no partition needs the same right, and changes nothing.
+  const auto told = co_await ask_controller_as(
+      shard, context, wire::AlterPartitionReassignmentsRequest(), deadline);
+  co_return told ? told->error_code : told.error();
+}
+
+rt::Task<wire::ErrorCode> confirm_broker_settings(ApiContext* shard, RequestContext context) {
+  if (shard->authorizer().allows(context, Operation::kAlterConfigs, ResourceType::kCluster,
+                                 kClusterResource)) {
+    co_return wire::ErrorCode::kNone;
+  }
+  co_return co_await probe_settings(shard, context, metadata::ResourceType::kBroker, base::kNever);
 }
 
 }  // namespace moldau::broker

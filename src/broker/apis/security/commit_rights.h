@@ -49,4 +49,8 @@ void add_account_tag(const RequestContext& context, wire::UnknownTags& tags);
 // shard's loop.
 rt::Task<wire::ErrorCode> confirm_administrator(ApiContext* shard, RequestContext context);
 
+// Whether the caller may change the settings of brokers. The controller decides that: it may have
+// other super users than this broker, or newer ACLs. On the shard's loop.
+rt::Task<wire::ErrorCode> confirm_broker_settings(ApiContext* shard, RequestContext context);
+
 }  // namespace moldau::broker

@@ -1,0 +1,32 @@
+// A request of this node's own making, which the controller decides as one of that principal. On
+// the shard's loop.
+#pragma once
+
+#include <expected>
+
+#include "apis/forward.h"
+#include "base/result.h"
+
+namespace moldau::broker {
+
+// In its oldest version, which every controller knows.
+template <class Message>
+rt::Task<std::expected<ResponseOf<Message>, wire::ErrorCode>> ask_controller_as(
+    ApiContext* shard, RequestContext context, Message message, base::Instant deadline) {
+  context.api_key = Message::kApiKey;
+  context.api_version = Message::kMinVersion;
+  const auto frame =
+      wire::request_frame(message, context.api_version, context.correlation_id, context.client_id);
+  if (!frame) co_return std::unexpected(wire::ErrorCode::kInvalidRequest);
+  const base::SharedBytes told = CO_TRY(co_await ask_controller(
+      *shard, context, frame->flatten().slice(sizeof(std::int32_t)), deadline));
+  wire::Reader in(told);
+  ResponseOf<Message> response;
+  if (!wire::decode_response_header(context.api_key, context.api_version, in) ||
+      !decode(response, context.api_version, in)) {
+    co_return std::unexpected(wire::ErrorCode::kUnknownServerError);
+  }
+  co_return response;
+}
+
+}  // namespace moldau::broker
