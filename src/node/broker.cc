@@ -15,6 +15,7 @@
 #include "node/current_metadata.h"
 #include "node/locate_metadata_log.h"
 #include "node/move_groups.h"
+#include "node/plain_tokens.h"
 #include "node/random_uuid.h"
 #include "node/storage_options.h"
 #include "node/topic_rules.h"
@@ -190,6 +191,8 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   CO_TRY(co_await (config_.is_broker ? start_broker() : security_.settle()));
   serving_.store(true, std::memory_order_release);
   scope_.spawn(watch_disks());
+  if (!config_.tokens.secret.empty())
+    scope_.spawn(revoke_plain_tokens(this, &logins_, scope_.token()));
   if (config_.is_controller) scope_.spawn(keep_controller_registered());
   // Testcontainers and scripts wait for these lines of Kafka, and then connect.
   if (config_.is_broker) {
@@ -499,7 +502,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   } else {
     scope_.spawn(move_misplaced_groups(this));
   }
-  co_await listeners_.serve(ListenerKind::kBroker);
+  co_await serve_clients();
   std::vector<ReplicaManager*> managers;
   for (const auto& shard : shards_) managers.push_back(&shard->replicas());
   follower_monitor_ = std::make_unique<FollowerMonitor>(

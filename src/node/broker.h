@@ -210,6 +210,7 @@ class Broker final : public BrokerServices {
   // Partitions are served one by one as their logs are recovered: the log says how far that is.
   rt::Task<> tell_recovery();
   void follow_configs(const config::Layers& layers);
+  rt::Task<> serve_clients();
   void follow_cordons(const std::vector<std::string>& paths);
   // Opens and closes ports as wanted_network_ says, once clients are served.
   void follow_listeners();

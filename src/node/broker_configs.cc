@@ -1,9 +1,11 @@
 // A running node follows the settings that the cluster stores for it.
 #include <utility>
 
+#include "apis/admin/config_resources.h"
 #include "node/broker.h"
 #include "node/current_metadata.h"
 #include "node/storage_options.h"
+#include "node/stored_listeners.h"
 
 namespace moldau::broker {
 
@@ -44,6 +46,23 @@ void Broker::follow_cordons(const std::vector<std::string>& paths) {
   const auto before = cordoned_directories();
   storage_->set_cordoned(paths);
   if (lifecycle_ != nullptr && cordoned_directories() != before) lifecycle_->cordons_changed();
+}
+
+rt::Task<> Broker::serve_clients() {
+  const config::Layers layers = layers_of(shard(0), *image());
+  // If the stored settings cannot be used, it is from older ones.
+  if (wanted_network_)
+    wanted_network_->broker_listeners = unchanged_listeners(*wanted_network_, layers);
+  auto kept = unchanged_listeners(config_.network, layers);
+  if (!listeners_.are(kept)) {
+    co_await listeners_.follow(std::move(kept), {});
+    // Otherwise follow_listeners() opens the others, and registers them all.
+    if (!wanted_network_ || listeners_.are(wanted_network_->broker_listeners)) {
+      lifecycle_->amend(
+          listeners_.registered<wire::BrokerRegistrationRequest::Listener>(ListenerKind::kBroker));
+    }
+  }
+  co_await listeners_.serve(ListenerKind::kBroker);
 }
 
 void Broker::follow_listeners() {

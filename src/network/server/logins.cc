@@ -127,18 +127,30 @@ void Logins::add_own_user(const std::string& listener, LoginSettings& settings) 
   settings.plain_users[own->user] = own->password;
 }
 
-// Only the nodes know their PLAIN users, so the controller cannot revoke such a token.
+// Only the nodes know their PLAIN users, and those may differ from node to node.
 const wire::DelegationTokenRecord* Logins::find_token(const metadata::Image& image,
                                                       const std::string& id) const {
   const wire::DelegationTokenRecord* token = image.tokens().find(id);
-  if (token == nullptr || !wire::has_tag(token->unknown_tags, wire::kPlainTokenTag)) return token;
+  const auto login = token == nullptr ? std::nullopt : wire::plain_login_in(token->unknown_tags);
+  if (!login) return token;
   const std::string user = token->requester.substr(token->requester.find(':') + 1);
   const auto listeners = listeners_.load();
   for (const auto& [name, listener] : *listeners) {
     if (listener->settings.plain_users.contains(user)) return token;
   }
   const Standing moved = standing_in(image, {.kind = Account::Kind::kScram, .name = user});
-  return moved == Standing::kDeleted ? nullptr : token;
+  if (moved != Standing::kDeleted) return token;
+  const Account there{.kind = Account::Kind::kPlain,
+                      .name = user,
+                      .node = login->node,
+                      .listener = login->listener};
+  if (login->node == options_.config->node_id || standing_in(image, there) == Standing::kDeleted)
+    return nullptr;
+  // That node revokes the token when its file loses the user. While it is away, this node's
+  // listener of that name stands in for it.
+  const auto* broker = image.broker(login->node);
+  const bool runs = broker != nullptr ? !broker->fenced : image.controllers().contains(login->node);
+  return runs || !listeners->contains(login->listener) ? token : nullptr;
 }
 
 Account Logins::plain_account(std::string listener, std::string user, base::Secret password) const {

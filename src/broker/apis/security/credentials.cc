@@ -12,6 +12,7 @@
 #include "server/logins.h"
 #include "wire/describe_delegation_token_request.h"
 #include "wire/describe_delegation_token_response.h"
+#include "wire/plain_token_tag.h"
 #include "wire/sasl_authenticate_request.h"
 #include "wire/sasl_authenticate_response.h"
 #include "wire/sasl_handshake_request.h"
@@ -52,6 +53,14 @@ wire::ErrorCode token_refusal(const Authorizer& rights, const RequestContext& co
     }
   }
   return wire::ErrorCode::kNone;
+}
+
+// The controller cannot tell, since it does not have the passwords of other nodes' files.
+bool has_former_plain_password(const ApiContext& shard, const RequestContext& context) {
+  const Account* account = context.principal.account.get();
+  return account != nullptr && account->kind == Account::Kind::kPlain &&
+         !account->verifier.empty() &&
+         shard.logins().standing_of(*account, *context.listener) != Standing::kValid;
 }
 
 std::pair<std::string, std::string> type_and_name(const std::string& principal) {
@@ -144,6 +153,9 @@ rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
   ResponseOf<Message> response;
   response.error_code = token_refusal(shard->authorizer(), context, message);
+  if (kCreates && has_former_plain_password(*shard, context)) {
+    response.error_code = wire::ErrorCode::kDelegationTokenAuthorizationFailed;
+  }
   if (response.error_code != wire::ErrorCode::kNone) {
     response.expiry_timestamp_ms = base::kNoTimestamp;
     if constexpr (kCreates) {
@@ -156,6 +168,8 @@ rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
     sent.principal = context.principal.to_string();
     const Account* account = context.principal.account.get();
     sent.by_plain = account != nullptr && account->kind == Account::Kind::kPlain;
+    if (sent.by_plain)
+      sent.unknown_tags = {wire::plain_token_tag({account->node, account->listener})};
     const auto check = [&](const metadata::Image& image, const Message& asked) {
       const CommitRights rights(shard->broker(), image);
       // A token would outlast the session of a password that was replaced.

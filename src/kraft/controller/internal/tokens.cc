@@ -8,7 +8,6 @@
 #include "controller/internal/decisions.h"
 #include "controller/internal/stored_bytes.h"
 #include "security/scram.h"
-#include "wire/plain_token_tag.h"
 
 namespace moldau::controller {
 namespace {
@@ -101,7 +100,8 @@ Decision<wire::CreateDelegationTokenResponse> create_token(
   wire::DelegationTokenRecord token;
   const std::string owner = request.owner_principal_name.value_or("");
   token.requester = request.principal;
-  if (request.by_plain) token.unknown_tags.push_back({.tag = wire::kPlainTokenTag, .bytes = {}});
+  // The handler has replaced the tags by the one that says where the requester has logged in.
+  if (request.by_plain) token.unknown_tags = request.unknown_tags;
   token.owner =
       owner.empty() ? token.requester : request.owner_principal_type.value_or("") + ":" + owner;
   // Whoever has the token logs in as the user of the owner's name.

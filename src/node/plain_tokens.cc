@@ -1,0 +1,66 @@
+#include "node/plain_tokens.h"
+
+#include <chrono>
+#include <optional>
+#include <vector>
+
+#include "apis/admin/config_resources.h"
+#include "apis/ask_as.h"
+#include "rt/sleep.h"
+#include "security/scram.h"
+#include "wire/plain_token_tag.h"
+
+namespace moldau::broker {
+namespace {
+
+std::vector<wire::DelegationTokenRecord> tokens_without_user(const BrokerServices& broker,
+                                                             const Logins& logins) {
+  const ImagePtr image = broker.image();
+  std::vector<wire::DelegationTokenRecord> tokens;
+  for (const auto& [id, token] : image->tokens()) {
+    const auto login = wire::plain_login_in(token.unknown_tags);
+    if (!login || login->node != broker.config().node_id) continue;
+    const Account account{.kind = Account::Kind::kDelegationToken, .name = id};
+    if (logins.standing_of(account, {}) == Standing::kDeleted) tokens.push_back(token);
+  }
+  // A stored value that cannot be used hides the users only until it is mended.
+  if (!tokens.empty() &&
+      !logins.try_out(broker.config().layers, layers_of(broker.shard(0), *image)))
+    return {};
+  return tokens;
+}
+
+// In its owner's name, which controllers of every release take. False when none responds.
+rt::Task<bool> revoke_token(BrokerServices* broker, wire::DelegationTokenRecord token) {
+  RequestContext owner;
+  owner.principal.name = token.owner.substr(token.owner.find(':') + 1);
+  wire::ExpireDelegationTokenRequest request;
+  request.hmac = base::SharedBytes::copy_of(
+      security::token_hmac(broker->config().tokens.secret.reveal(), token.token_id));
+  request.expiry_time_period_ms = base::Milliseconds64(-1);
+  const auto told = co_await ask_controller_as(&broker->shard(0), owner, request, base::kNever);
+  if (told && told->error_code == wire::ErrorCode::kNone) {
+    LOG_INFO(broker->loop0().log(), "login",
+             "revoked the delegation token {token}, because this node no longer has {principal}",
+             token.token_id, token.requester);
+  }
+  co_return told && !wire::is_retriable(told->error_code);
+}
+
+}  // namespace
+
+rt::Task<> revoke_plain_tokens(BrokerServices* broker, const Logins* logins, rt::StopToken stop) {
+  constexpr base::Duration kLook = std::chrono::milliseconds(200);
+  std::optional<std::uint64_t> done;
+  while (co_await rt::sleep_for(broker->loop0(), kLook, stop)) {
+    if (!broker->serving() || !logins->is_current() || done == logins->version()) continue;
+    done = logins->version();
+    for (const wire::DelegationTokenRecord& token : tokens_without_user(*broker, *logins)) {
+      if (!stop.stop_requested() && co_await revoke_token(broker, token)) continue;
+      done.reset();
+      break;
+    }
+  }
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,96 @@
+"""A broker and a controller whose files differ from each other, and from what is stored."""
+
+from harness import guards
+from place import PLAIN_USERS, expect, format_node, refusal, until
+from raw import Connection
+from test_cluster import accepts, start_all
+from test_rights import (
+    ACLS,
+    DENIED,
+    ask,
+    at_controller,
+    by_token,
+    errors_in,
+    jaas_key,
+    paused,
+    store,
+)
+
+WITH_DAN = f'{PLAIN_USERS[:-1]} user_dan="dan-secret";'
+
+
+def check_super_users(broker, _):
+    """alice is one at the broker, and bob at the controller."""
+    for user, runs_commands, sets in (("alice", True, False), ("bob", False, True),
+                                      ("dan", False, False)):
+        door = broker.connect().plain(user, f"{user}-secret")
+        errors = store(door, broker, "log.retention.ms", "3600000")
+        expect(errors == (set() if sets else {31}), f"a setting of {user}: {errors}")
+        for api, given in (("ManageLink", {}), ("ManageTier", {"command": 4})):
+            told = ask(door, api, **given)
+            expect(runs_commands != (31 in errors_in(told)), f"{api} of {user}: {told}")
+
+
+def check_tokens(broker, controller):
+    """Only the broker's file has dan."""
+    _, *token = broker.connect().plain("dan", "dan-secret").create_token()
+    until(lambda: token[0] in at_controller(controller).tokens(), "the token is known")
+    by_token(Connection(controller.controller), *token)
+    broker.stop()
+    by_token(Connection(controller.controller), *token)
+    broker.overrides.append(f"{jaas_key('sasl')}={PLAIN_USERS}")
+    broker.start()
+    refusal(by_token, broker.connect(), *token)
+    until(lambda: not at_controller(controller).tokens(), "the broker has revoked the token")
+
+
+def check_former_password(broker, _):
+    before = broker.connect().plain("bob", "bob-secret")
+    store(Connection(broker.open), broker, jaas_key("sasl"), PLAIN_USERS.replace("bob-", "new-"))
+    expect(before.create_token()[0] in DENIED, "a replaced PLAIN password makes a token")
+
+
+def check_removed_listener(broker, controller):
+    """The second value is one that the broker cannot use."""
+    for more in ("", f",UNMAPPED://{broker.mutual}"):
+        expect(not store(at_controller(controller), broker, "listeners",
+                         f"SASL://{broker.bootstrap},SECURE://{broker.secure}{more}"), "refused")
+        broker.stop()
+        with paused([controller]):
+            broker.launch()
+            until(lambda: accepts(broker.open), "the broker has bound the ports of its file")
+            early = Connection(broker.open)
+        expect(ask(early, "ApiVersions", 0) is None, "a removed listener serves after a restart")
+        until(broker.is_ready, "the broker is ready")
+        expect(broker.connect().plain("alice", "alice-secret").is_served(), "SASL is gone")
+        expect(accepts(broker.secure) and not accepts(broker.open), "the wrong ports are open")
+
+
+def start_pair(place):
+    broker, controller = nodes = [place.node(f"unequal-{role}", [
+        ACLS[0], f"{ACLS[1]};User:{user}", f"node.id={number}", f"process.roles={role}",
+        "moldau.cores=1", "moldau.audit.enable=false", "controller.quorum.bootstrap.servers=",
+        "listener.name.controller.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256"])
+        for number, role, user in ((1, "broker", "alice"), (2, "controller", "bob"))]
+    broker.id = 1
+    broker.overrides += [
+        f"listeners=SASL://{broker.bootstrap},SECURE://{broker.secure},OPEN://{broker.open}",
+        f"{jaas_key('sasl')}={WITH_DAN}"]
+    controller.overrides.append(f"listeners=CONTROLLER://{controller.controller}")
+    for node in nodes:
+        node.overrides.append(f"controller.quorum.voters=2@{controller.controller}")
+        format_node(node, ())
+    start_all(nodes)
+    return nodes
+
+
+@guards("access")
+def test_nodes_with_unequal_files_serve_their_users_and_nobody_else(place):
+    nodes = start_pair(place)
+    try:
+        for check in (check_super_users, check_tokens, check_former_password,
+                      check_removed_listener):
+            check(*nodes)
+    finally:
+        for node in nodes:
+            node.destroy()
