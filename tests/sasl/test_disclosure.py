@@ -7,7 +7,7 @@ import types
 
 from harness import guards
 from node import ROOT, ports
-from place import PLAIN, expect, moldau, until
+from place import CLUSTER_ID, PLAIN, expect, moldau, until
 from share_wire import FAST, REJECT, Member
 from test_rights import ACLS, BROKER, errors_in, jaas_key
 
@@ -19,13 +19,19 @@ from messages import Connection, Names
 # Each has all rights on what begins with "own" or "dlq.".
 USERS = {"stranger": "may not read", "abroad": "is bound to a region", "reader": None}
 GROUP = 32
-ORDERED_BY = "moldau.deadletterqueue.ordered.by"
+AUTHOR_TAG = 19863
+TOPIC_KEY = "errors.deadletterqueue.topic.name"
+COPY_KEY = "errors.deadletterqueue.copy.record.enable"
 
 
 class Site:
     def __init__(self, place):
         users = " ".join(f'user_{name}="secret"' for name in USERS)
+        self.place = place
+        self.tier = f"moldau.tier.url=file://{place.folder}/disclosure-tier"
+        (place.folder / "disclosure-tier").mkdir()
         self.node = place.started("disclosure", [
+            self.tier, "remote.log.storage.system.enable=true",
             *ACLS, *(f"{key}={value}" for key, value in FAST.items()), "broker.rack=eu/1",
             "inter.broker.listener.name=OPEN", f"{jaas_key('sasl')}={PLAIN} {users};",
             "moldau.residency.principals=User:abroad=us", "offsets.topic.num.partitions=1",
@@ -64,17 +70,16 @@ def check_dead_letters(site):
     for group, (user, api) in groups.items():
         site.run("topic", "create", f"dlq.{group}", "--config", "moldau.residency=eu",
                  "--config", "errors.deadletterqueue.group.enable=true")
-        settings = {"share.auto.offset.reset": "earliest",
-                    "errors.deadletterqueue.topic.name": f"dlq.{group}",
-                    "errors.deadletterqueue.copy.record.enable": "true"}
+        settings = {"share.auto.offset.reset": "earliest", TOPIC_KEY: f"dlq.{group}",
+                    COPY_KEY: "true"}
         about = {"resource_type": GROUP, "resource_name": group}
         told = site.users[user].ask(api, 1, **about, configs=[
-            {"name": name, "value": value} for name, value in settings.items()])
+            {"name": name, "value": value, "unknown_tags": {AUTHOR_TAG: b"User:node@::1"}}
+            for name, value in settings.items()])
         expect(not errors_in(told), told)
         if api == "IncrementalAlterConfigs":
-            for operation in (0, 1):  # It can neither forge its name nor remove it.
-                site.users[user].ask(api, 1, **about, name=ORDERED_BY, value="User:node@::1",
-                                     config_operation=operation)
+            # The admin does not vouch for a topic that somebody else has chosen.
+            site.run("config", "set", "group", group, f"{COPY_KEY}=true")
         site.reject_the_record(group)
     for group, (user, _) in groups.items():
         def waits(group=group, why=f"User:{user} has ordered them, and {USERS[user]}"):
@@ -84,8 +89,39 @@ def check_dead_letters(site):
         until(lambda group=group: waits() or site.has_letter(group), f"a verdict on {group}")
         expect(site.has_letter(group) == (user == "reader"), f"the letters of {group}")
     group = next(iter(groups))
-    site.run("config", "set", "group", group, f"errors.deadletterqueue.topic.name=dlq.{group}")
+    site.run("config", "set", "group", group, f"{TOPIC_KEY}=dlq.{group}", f"{COPY_KEY}=true")
     until(lambda: site.has_letter(group), "the letter that the admin has ordered")
+
+
+def check_carried_orders(site):
+    """A restore and a link store a setting with their own rights, and bring its author along."""
+    other = site.place.node("disclosure-other", [
+        *ACLS, site.tier, "remote.log.storage.system.enable=true", "broker.rack=eu/2",
+        "offsets.topic.num.partitions=1"])
+    other.start()
+
+    def order(group):
+        site.users["stranger"].ask("IncrementalAlterConfigs", 1, resource_type=GROUP,
+                                   resource_name=group, name=TOPIC_KEY, value="dlq.own")
+
+    def wait_for_author(group, change):
+        line = f"dead letters of group {group}: {TOPIC_KEY}{change}"
+        until(lambda: line in other.log.read_text(), line)
+
+    order("own-restored")
+    site.run("tier", "sync")
+    moldau("tier", "restore", "--from", CLUSTER_ID, "-b", other.open)
+    wait_for_author("own-restored", "=User:stranger@")
+    order("own-linked")
+    site.run("topic", "create", "jobs")
+    moldau("link", "create", "main", "--source", site.node.open, "--topics", "jobs",
+           "-b", other.open)
+    wait_for_author("own-linked", "=User:stranger@")
+    site.run("config", "set", "group", "own-linked", f"{TOPIC_KEY}=dlq.own")
+    order("own-linked")  # It only repeats the admin's order.
+    moldau("link", "switchover", "main", "-b", other.open)
+    wait_for_author("own-linked", " removed")
+    other.kill()
 
 
 def check_other_copies(site):
@@ -149,6 +185,6 @@ def check_texts(site):
 @guards("access", "residency")
 def test_the_node_copies_and_tells_only_what_the_caller_may_read(place):
     site = Site(place)
-    for check in (check_dead_letters, check_other_copies, check_texts):
+    for check in (check_dead_letters, check_carried_orders, check_other_copies, check_texts):
         check(site)
     site.node.stop()

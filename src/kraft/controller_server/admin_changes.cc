@@ -9,6 +9,7 @@
 #include "config/lineage_settings.h"
 #include "config/residency.h"
 #include "metadata/deletion_debts.h"
+#include "metadata/letter_authors.h"
 #include "server/config_keys.h"
 #include "wire/link_commands.h"
 #include "wire/link_stops.h"
@@ -122,6 +123,10 @@ class ChangeReader {
       return;  // told with the topic
     }
     if (record.resource_type == config::kEraResourceType) return;  // told by its job
+    if (record.resource_type == metadata::kLetterAuthorsResourceType) {
+      return add("changed who has ordered the dead letters of group " + record.resource_name,
+                 new_value(record.name, record.value ? &*record.value : nullptr));
+    }
     if (type == ConfigType::kTopic && is_link_progress(record, *before_)) return;
     // The ACLs, quotas and users that change with it are told.
     if (record.resource_type == config::kLinkResourceType &&

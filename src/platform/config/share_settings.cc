@@ -86,7 +86,6 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
   settings.read_committed = text("share.isolation.level") == "read_committed";
   settings.renews = flag("share.renew.acknowledge.enable").value_or(true);
   settings.dead_letter_topic = text(kLetterTopicKey);
-  settings.dead_letters_ordered_by = text(kLettersOrderedByKey);
   settings.dead_letter_copies_record = flag(kLetterCopyKey).value_or(false);
   settings.dead_letter_prefix =
       trim(broker.get("errors.deadletterqueue.topic.name.prefix").value_or(""));

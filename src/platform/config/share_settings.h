@@ -31,8 +31,8 @@ struct ShareGroupSettings {
 
   std::string dead_letter_topic;  // empty for none
   bool dead_letter_copies_record = false;
-  std::string dead_letters_ordered_by;  // empty: by somebody who may read all topics
-  std::string dead_letter_prefix;       // this and the next are the broker's
+  Values dead_letter_authors;      // by key; the caller adds them from the same image
+  std::string dead_letter_prefix;  // this and the next are the broker's
   bool dead_letter_creates_topics = false;
 
   friend bool operator==(const ShareGroupSettings&, const ShareGroupSettings&) = default;

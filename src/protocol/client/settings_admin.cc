@@ -138,7 +138,8 @@ rt::Task<ClientResult<void>> SettingsAdmin::change(ConfigResource kind, std::str
     const std::int8_t operation = change.value ? kSetOperation : kDeleteOperation;
     request.resources[0].configs.push_back({.name = std::move(change.name),
                                             .config_operation = operation,
-                                            .value = std::move(change.value)});
+                                            .value = std::move(change.value),
+                                            .unknown_tags = std::move(change.tags)});
   }
   const auto answer =
       CO_TRY(co_await ask<wire::IncrementalAlterConfigsResponse>(kind, name, std::move(request)));

@@ -22,6 +22,7 @@ namespace moldau::client {
 struct SettingChange {
   std::string name;
   std::optional<std::string> value;  // nothing: what holds without it
+  wire::UnknownTags tags{};
 };
 
 struct SettingsDescription {

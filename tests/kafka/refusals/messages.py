@@ -102,6 +102,8 @@ class Writer:
             elif field.name in given:
                 data = self.field(field, value, given)
                 tagged.append(varint(field.tag) + varint(len(data)) + data)
+        tagged += [varint(tag) + varint(len(data)) + data
+                   for tag, data in given.get("unknown_tags", {}).items()]
         return plain + (varint(len(tagged)) + b"".join(tagged) if self.flexible else b"")
 
     def field(self, field, value, given):

@@ -1,7 +1,5 @@
 #include "apis/security/letter_orders.h"
 
-#include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "apis/api_context.h"
@@ -9,36 +7,43 @@
 #include "apis/security/commit_rights.h"
 #include "apis/security/residency_gate.h"
 #include "config/letter_keys.h"
+#include "config/link_settings.h"
+#include "metadata/letter_authors.h"
 
 namespace moldau::broker {
 namespace {
 
-using LegacySetting = wire::AlterConfigsRequest::AlterableConfig;
-using ChangedSetting = wire::IncrementalAlterConfigsRequest::AlterableConfig;
-constexpr std::int8_t kUnsetOperation = 1;
-
-bool gives_value(const LegacySetting&) { return true; }
-bool gives_value(const ChangedSetting& setting) {
-  return setting.config_operation != kUnsetOperation;
-}
-
-// The older request removes what it does not name.
-void unsign(std::vector<LegacySetting>&) {}
-void unsign(std::vector<ChangedSetting>& settings) {
-  settings.push_back({.name = std::string(config::kLettersOrderedByKey),
-                      .config_operation = kUnsetOperation,
-                      .value = std::nullopt});
-}
-
 // With either right it can read every topic, or give itself that right.
-bool may_order_all_letters(const BrokerServices& broker, const metadata::Image& image,
-                           RequestContext context) {
-  context.client_id.clear();  // Only a binding counts, and not what a link claims.
-  if (ResidencyGate(broker.shard(0), context, image).client_region()) return false;
-  const CommitRights rights(broker, image);
+bool rules_cluster(const CommitRights& rights, const RequestContext& context) {
   return rights.allows(context, Operation::kAlter, ResourceType::kCluster, kClusterResource) ||
          rights.allows(context, Operation::kClusterAction, ResourceType::kCluster,
                        kClusterResource);
+}
+
+bool is_bound_to_region(const BrokerServices& broker, const metadata::Image& image,
+                        RequestContext context) {
+  context.client_id.clear();  // Only a binding counts, and not what a link claims.
+  return ResidencyGate(broker.shard(0), context, image).client_region().has_value();
+}
+
+std::string letter_author_refusal(const ApiContext& shard, const std::string& author,
+                                  const base::TopicName& source, bool copies) {
+  const std::size_t at = author.rfind('@');
+  const std::string principal = author.substr(0, at);
+  const std::size_t colon = principal.find(':');
+  const ListenerInfo direct;
+  RequestContext context;
+  context.listener = &direct;
+  context.principal = {.type = principal.substr(0, colon), .name = principal.substr(colon + 1)};
+  if (at != std::string::npos) context.peer.host = author.substr(at + 1);
+  const Operation needed = copies ? Operation::kRead : Operation::kDescribe;
+  const std::string who = principal + " has ordered them, and ";
+  if (!shard.authorizer().allows(context, needed, ResourceType::kTopic, source.view())) {
+    return who + "may not " + std::string(name_of(needed)) + " their topic";
+  }
+  const ImagePtr image = shard.image();
+  if (!copies || ResidencyGate(shard, context, *image).refusal(source.view()).empty()) return {};
+  return who + "is bound to a region that their topic's moldau.residency does not allow";
 }
 
 }  // namespace
@@ -46,29 +51,24 @@ bool may_order_all_letters(const BrokerServices& broker, const metadata::Image& 
 template <class AlterRequest>
 void sign_letter_orders(const BrokerServices& broker, const metadata::Image& image,
                         const RequestContext& context, AlterRequest& request) {
-  const auto signs = [](const auto& one) { return one.name == config::kLettersOrderedByKey; };
-  const auto orders = [](const auto& one) {
-    return config::orders_letters(one.name) && gives_value(one);
-  };
-  const auto cancels = [](const auto& one) {
-    return one.name == config::kLetterTopicKey && !gives_value(one);
-  };
+  constexpr metadata::ResourceType kGroup = metadata::ResourceType::kGroup;
+  const bool rules = rules_cluster(CommitRights(broker, image), context);
+  const bool reads_all = rules && !is_bound_to_region(broker, image, context);
+  const wire::UnknownTags signature = metadata::letter_author_tags(
+      reads_all ? "" : context.principal.to_string() + "@" + context.peer.host);
   for (auto& resource : request.resources) {
-    if (resource.resource_type != std::to_underlying(metadata::ResourceType::kGroup)) continue;
-    auto& settings = resource.configs;
-    const bool is_signed = std::ranges::any_of(settings, signs);
-    const bool is_cancelled = std::ranges::any_of(settings, cancels);
-    if (!is_signed && !is_cancelled && std::ranges::none_of(settings, orders)) continue;
-    const bool may_all = may_order_all_letters(broker, image, context);
-    // A link or a restore brings the name along.
-    if (may_all && is_signed) continue;
-    std::erase_if(settings, signs);
-    if (may_all || is_cancelled) {
-      unsign(settings);
-      continue;
+    if (resource.resource_type != std::to_underlying(kGroup)) continue;
+    const config::Values& stored = image.configs(kGroup, resource.resource_name);
+    const config::Values authors = metadata::letter_authors(image, resource.resource_name);
+    for (auto& setting : resource.configs) {
+      if (!config::orders_letters(setting.name)) continue;
+      // A link or a restore brings the author along.
+      if (rules && !metadata::letter_author_in(setting.unknown_tags).empty()) continue;
+      // Tools send all settings of a group when one of them changes.
+      const bool repeats =
+          !authors.contains(setting.name) && setting.value == config::text_at(stored, setting.name);
+      setting.unknown_tags = repeats ? wire::UnknownTags() : signature;
     }
-    settings.emplace_back().name = config::kLettersOrderedByKey;
-    settings.back().value = context.principal.to_string() + "@" + context.peer.host;
   }
 }
 
@@ -77,30 +77,19 @@ template void sign_letter_orders(const BrokerServices&, const metadata::Image&,
 template void sign_letter_orders(const BrokerServices&, const metadata::Image&,
                                  const RequestContext&, wire::IncrementalAlterConfigsRequest&);
 
-std::string letter_order_refusal(const ApiContext& shard, const std::string& ordered_by,
+std::string letter_order_refusal(const ApiContext& shard, const config::Values& authors,
                                  const base::TopicName& source, bool copies) {
-  if (ordered_by.empty()) return {};
-  const std::size_t at = ordered_by.rfind('@');
-  const std::string principal = ordered_by.substr(0, at);
-  const std::size_t colon = principal.find(':');
-  const ListenerInfo direct;
-  RequestContext context;
-  context.listener = &direct;
-  context.principal = {.type = principal.substr(0, colon), .name = principal.substr(colon + 1)};
-  if (at != std::string::npos) context.peer.host = ordered_by.substr(at + 1);
-  const Operation needed = copies ? Operation::kRead : Operation::kDescribe;
-  const ImagePtr image = shard.image();
   std::string why;
-  if (!shard.authorizer().allows(context, needed, ResourceType::kTopic, source.view())) {
-    why = "may not " + std::string(name_of(needed)) + " their topic";
-  } else if (copies && !ResidencyGate(shard, context, *image).refusal(source.view()).empty()) {
-    why = "is bound to a region that their topic's moldau.residency does not allow";
-  } else {
-    return {};
+  std::string keys;
+  for (const auto& [key, author] : authors) {
+    if (key == config::kLetterCopyKey && !copies) continue;
+    std::string refusal = letter_author_refusal(shard, author, source, copies);
+    if (refusal.empty()) continue;
+    why = std::move(refusal);
+    keys += (keys.empty() ? "" : " and ") + key;
   }
-  return principal + " has ordered them, and " + why + "; set " +
-         std::string(config::kLetterTopicKey) +
-         " again as a user who may read that topic, or unset it";
+  if (why.empty()) return {};
+  return why + "; unset " + keys + ", or set that again as a user who may read the topic";
 }
 
 }  // namespace moldau::broker

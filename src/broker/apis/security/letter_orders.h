@@ -1,5 +1,5 @@
 // Brokers write dead letters with their own rights, of topics that are not known when somebody
-// orders them. So the group's settings name that principal, and each batch needs its rights.
+// orders them. So the controller notes that principal, and each batch needs its rights.
 #pragma once
 
 #include <string>
@@ -19,9 +19,9 @@ template <class AlterRequest>
 void sign_letter_orders(const BrokerServices& broker, const metadata::Image& image,
                         const RequestContext& context, AlterRequest& request);
 
-// Why that principal may not have letters of the topic, as a clause; empty when it may.
+// Why one of the authors may not have letters of the topic, as a clause; empty when all may.
 [[nodiscard]] std::string letter_order_refusal(const ApiContext& shard,
-                                               const std::string& ordered_by,
+                                               const config::Values& authors,
                                                const base::TopicName& source, bool copies);
 
 }  // namespace moldau::broker

@@ -6,6 +6,7 @@
 #include "apis/may.h"
 #include "base/result.h"
 #include "metadata/acl.h"
+#include "metadata/letter_authors.h"
 #include "replication/topic_lookup.h"
 #include "wire/describe_cluster_request.h"
 #include "wire/describe_cluster_response.h"
@@ -161,8 +162,11 @@ rt::Task<client::ClientResult<GroupCensus>> take_census(client::Cluster* source,
                      .bytes = encoded_size(*told, 0)};
   for (const auto& group : told->groups) {
     if (!group.may_describe_configs) census.denied.insert(group.id);
-    for (const auto& setting : group.settings)
+    for (const auto& setting : group.settings) {
       census.settings[group.id][setting.name] = setting.value;
+      std::string author = metadata::letter_author_in(setting.unknown_tags);
+      if (!author.empty()) census.letter_authors[group.id][setting.name] = std::move(author);
+    }
   }
   co_return census;
 }
@@ -172,15 +176,21 @@ rt::Task<wire::VisitSourceResponse> tell_census(Home* home, broker::RequestConte
   const broker::ApiContext& shard = home->broker().shard(0);
   wire::VisitSourceResponse response;
   response.tells_groups = true;
-  for (const auto& [id, settings] : group_settings_in(*home->broker().image())) {
+  const broker::ImagePtr image = home->broker().image();
+  for (const auto& [id, settings] : group_settings_in(*image)) {
     if (!broker::may_see(shard, context, id)) continue;
     auto& group = response.groups.emplace_back();
     group.id = id;
     group.may_describe_configs = shard.authorizer().allows(
         context, broker::Operation::kDescribeConfigs, broker::ResourceType::kGroup, id.view());
     if (!group.may_describe_configs) continue;
-    for (const auto& [key, value] : settings)
-      group.settings.push_back({.name = key, .value = value});
+    const config::Values authors = metadata::letter_authors(*image, id.view());
+    for (const auto& [key, value] : settings) {
+      group.settings.push_back(
+          {.name = key,
+           .value = value,
+           .unknown_tags = metadata::letter_author_tags(config::text_at(authors, key))});
+    }
   }
   if (!with_hidden) co_return response;
   const auto topics = co_await find_hidden_readers(home, &context);

@@ -24,6 +24,7 @@ rt::Task<client::ClientResult<GroupTopics>> topics_read_by(client::Cluster* clus
 
 struct GroupCensus {
   std::map<base::GroupId, config::Values> settings;
+  std::map<base::GroupId, config::Values> letter_authors;
   std::set<base::GroupId> denied;            // the link may not describe their settings
   bool lists_settings = true;                // no other group that the link may see has any
   std::set<base::TopicName> hidden_readers;  // groups read them that the link may not see

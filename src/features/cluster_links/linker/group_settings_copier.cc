@@ -8,6 +8,7 @@
 #include "config/letter_keys.h"
 #include "linker/link_pattern.h"
 #include "links/group_settings_plan.h"
+#include "metadata/letter_authors.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -21,8 +22,8 @@ struct ConfiguredGroup {
   base::GroupId id;
   std::vector<Carried*> topics;  // the mirrors that it reads; all, unless it has begun
   bool has_begun = false;
-  bool returns = false;            // this cluster has written one of those topics before the source
-  std::string letters_ordered_by;  // at the source
+  bool returns = false;           // this cluster has written one of those topics before the source
+  config::Values letter_authors;  // at the source
 };
 
 std::string difference_text(const links::GroupSetting& setting) {
@@ -35,13 +36,10 @@ rt::Task<client::ClientResult<std::string>> store_group_settings(
     client::Cluster* own, const ConfiguredGroup* group, std::vector<links::GroupSetting> settings,
     links::GroupLedger* ledger) {
   std::vector<client::SettingChange> changes;
-  for (const links::GroupSetting& setting : settings)
-    changes.push_back({setting.key, setting.there});
-  // Otherwise the order would count as this broker's, which may read everything.
-  if (!group->letters_ordered_by.empty() &&
-      std::ranges::any_of(settings, config::orders_letters, &links::GroupSetting::key) &&
-      std::ranges::count(settings, config::kLettersOrderedByKey, &links::GroupSetting::key) == 0) {
-    changes.push_back({std::string(config::kLettersOrderedByKey), group->letters_ordered_by});
+  for (const links::GroupSetting& setting : settings) {
+    // Otherwise an order of dead letters would count as this broker's, which may read everything.
+    const std::string_view author = config::text_at(group->letter_authors, setting.key);
+    changes.push_back({setting.key, setting.there, metadata::letter_author_tags(author)});
   }
   const auto stored = co_await client::SettingsAdmin(*own).change(
       client::ConfigResource::kGroup, group->id.value(), std::move(changes));
@@ -86,6 +84,30 @@ rt::Task<client::ClientResult<void>> follow_group_settings(
     }
   }
   co_return {};
+}
+
+// The ledger has the authors of a group's settings under this prefix (frozen).
+constexpr std::string_view kAuthorPrefix = "author.";
+
+config::Values authors_in_ledger(const config::Values& authors) {
+  config::Values entries;
+  for (const auto& [key, author] : authors) entries[std::string(kAuthorPrefix) + key] = author;
+  return entries;
+}
+
+// A setting that has only got another author at the source is stored again.
+void add_reordered(const base::GroupId& group, const std::vector<links::GroupSetting>& authors,
+                   const config::Values& there, std::vector<links::GroupSetting>& different,
+                   links::GroupLedger& ledger) {
+  for (const links::GroupSetting& author : authors) {
+    if (author.changed_here) continue;
+    ledger.agree(group, author);
+    const auto value = there.find(author.key.substr(kAuthorPrefix.size()));
+    if (value == there.end() ||
+        std::ranges::count(different, value->first, &links::GroupSetting::key) > 0)
+      continue;
+    different.push_back({.key = value->first, .there = value->second, .here = value->second});
+  }
 }
 
 void check_dead_letter_topic(const metadata::Image& image, const ConfiguredGroup& group,
@@ -133,7 +155,7 @@ rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(Home* home, cl
   for (const auto& [id, settings] : here) ids.insert(id);
   for (const auto& [id, settings] : census.settings) {
     ids.insert(id);
-    count += settings.size();
+    count += settings.size() + census.letter_authors[id].size();
   }
   CarriedTopics carried;
   for (const auto& [name, topic] : *topics) {
@@ -160,12 +182,16 @@ rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(Home* home, cl
     const bool is_told = census.lists_settings || census.settings.contains(id);
     // Also for a group that is left alone, so that the ledger keeps its notes.
     std::vector<links::GroupSetting> different = ledger.compare(id, census.settings[id], here[id]);
-    group.letters_ordered_by = config::text_at(census.settings[id], config::kLettersOrderedByKey);
+    group.letter_authors = census.letter_authors[id];
+    const auto authors =
+        ledger.compare(id, authors_in_ledger(group.letter_authors),
+                       authors_in_ledger(metadata::letter_authors(*image, id.view())));
     if (census.denied.contains(id)) {
       group.remark(
           "does not get its settings: the link's principal lacks DescribeConfigs on it at the "
           "source.");
     } else if (is_told && !group.topics.empty()) {
+      add_reordered(id, authors, census.settings[id], different, ledger);
       CO_TRY(co_await follow_group_settings(own, &group, std::move(different), &ledger));
       check_dead_letter_topic(*image, group, census.settings[id]);
     }

@@ -102,7 +102,7 @@ rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
   ImagePtr image = shard->image();
   const metadata::Topic* from = image->topic(source.topic_id);
   if (from != nullptr) {
-    std::string why = letter_order_refusal(*shard, settings.dead_letters_ordered_by, from->name,
+    std::string why = letter_order_refusal(*shard, settings.dead_letter_authors, from->name,
                                            settings.dead_letter_copies_record);
     if (!why.empty()) co_return std::unexpected(std::move(why));
   }

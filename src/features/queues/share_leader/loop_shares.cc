@@ -6,6 +6,7 @@
 
 #include "apis/admin/config_resources.h"
 #include "config/memory_budget.h"
+#include "metadata/letter_authors.h"
 #include "metadata/metadata_version.h"
 #include "replication/route.h"
 #include "rt/call.h"
@@ -49,6 +50,7 @@ std::shared_ptr<const GroupSettings> LoopShares::settings(const base::GroupId& g
   GroupSettings settings;
   settings.own = config::resolve_share_group(
       layers_of(*shard_, *image), image->configs(metadata::ResourceType::kGroup, group.view()));
+  settings.own.dead_letter_authors = metadata::letter_authors(*image, group.view());
   const bool has_letters =
       image->feature_level(metadata::kShareFeature) >= metadata::kShareDeadLettersLevel;
   settings.rules = {.lock_duration = settings.own.lock_duration,

@@ -1,4 +1,5 @@
 // Restores the settings of brokers and groups, and links. What this cluster has set itself stays.
+#include <map>
 #include <utility>
 
 #include "apis/forward.h"
@@ -8,6 +9,7 @@
 #include "base/result.h"
 #include "config/link_settings.h"
 #include "config/tier_settings.h"
+#include "metadata/letter_authors.h"
 #include "metadata/reserved_topics.h"
 #include "wire/incremental_alter_configs_request.h"
 #include "wire/incremental_alter_configs_response.h"
@@ -22,11 +24,12 @@ using metadata::ResourceType;
 
 // In the caller's name: a broker may lack the right, and the audit trail shall name the caller.
 rt::Task<Outcome<void>> set_setting(Job* job, const Resource* resource,
-                                    wire::TierBackup::Setting setting) {
+                                    wire::TierBackup::Setting setting, std::string author) {
   wire::IncrementalAlterConfigsRequest request;
   request.resources.push_back({.resource_type = resource->type,
                                .resource_name = resource->name,
                                .configs = {{.name = setting.name, .value = setting.value}}});
+  request.resources[0].configs[0].unknown_tags = metadata::letter_author_tags(author);
   broker::RequestContext context = job->caller();
   context.api_key = request.kApiKey;
   context.api_version = request.kStableVersion;
@@ -69,7 +72,8 @@ bool has_own_topics(const metadata::Image& image) {
   return false;
 }
 
-rt::Task<> restore_resource(Job* job, const Resource* resource, bool has_topics) {
+rt::Task<> restore_resource(Job* job, const Resource* resource, bool has_topics,
+                            config::Values authors) {
   const std::string of = " of " + resource_text(*resource);
   const auto type = static_cast<ResourceType>(resource->type);
   for (const std::string& name : resource->left_out) {
@@ -93,7 +97,8 @@ rt::Task<> restore_resource(Job* job, const Resource* resource, bool has_topics)
     const std::string subject = setting.name + "=" + setting.value + of;
     if (!why.empty()) {
       job->remark(word::kNotRestored, subject, why);
-    } else if (auto set = co_await set_setting(job, resource, setting); set) {
+    } else if (auto set = co_await set_setting(job, resource, setting, authors[setting.name]);
+               set) {
       job->count("settings");
     } else {
       job->alarm(word::kNotRestored, subject, set.error());
@@ -107,8 +112,14 @@ rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup) {
   job->begin_phase("restoring settings");
   job->count("settings", 0);
   const bool has_topics = has_own_topics(*job->node()->image());
+  std::map<std::string, config::Values> authors;
   for (const Resource& resource : backup->resources) {
-    if (!resource_text(resource).empty()) co_await restore_resource(job, &resource, has_topics);
+    if (resource.type != metadata::kLetterAuthorsResourceType) continue;
+    authors[resource.name] = values_of(resource.settings);
+  }
+  for (const Resource& resource : backup->resources) {
+    if (resource_text(resource).empty()) continue;
+    co_await restore_resource(job, &resource, has_topics, authors[resource.name]);
   }
   co_await broker::catch_up(job->node());
 }

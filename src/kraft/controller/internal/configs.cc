@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include "config/letter_keys.h"
 #include "config/link_settings.h"
 #include "config/providers.h"
 #include "config/stored_checks.h"
@@ -15,6 +16,7 @@
 #include "controller/internal/own_state.h"
 #include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
+#include "metadata/letter_authors.h"
 #include "metadata/reserved_topics.h"
 #include "security/jaas.h"
 
@@ -364,6 +366,28 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
   return changed;
 }
 
+// The handler of the request has put the authors into it.
+template <class Resource>
+ApiError add_letter_authors(const View& view, const Resource& wanted, const Changed& changed,
+                            std::vector<metadata::Record>& records) {
+  if (wanted.resource_type != std::to_underlying(ResourceType::kGroup)) return {};
+  Changed authors;
+  for (const auto& [key, value] : changed) {
+    if (config::orders_letters(key)) authors[key] = std::nullopt;
+  }
+  for (const auto& setting : wanted.configs) {
+    if (!authors.contains(setting.name) || !changed.at(setting.name)) continue;
+    std::string author = metadata::letter_author_in(setting.unknown_tags);
+    if (author.size() > kStoredValueBytesMax) {
+      return invalid("The principal's name is too long to be stored. Set it as another user.");
+    }
+    if (!author.empty()) authors[setting.name] = std::move(author);
+  }
+  const auto type = static_cast<ResourceType>(metadata::kLetterAuthorsResourceType);
+  add_records(view, {.type = type, .name = wanted.resource_name}, authors, records);
+  return {};
+}
+
 template <class Response, class Resource>
 auto answer_of(const Resource& resource, ApiError error) {
   typename Response::AlterConfigsResourceResponse answer;
@@ -403,8 +427,9 @@ Decision<Response> alter(const View& view, const Context& context, const Request
       error = changed.error();
     } else {
       error = check_change(view, context, resource, *changed);
+      const std::size_t first = decision.records.size();
+      if (!error.failed()) error = add_letter_authors(view, wanted, *changed, decision.records);
       if (!error.failed()) {
-        const std::size_t first = decision.records.size();
         add_records(view, resource, *changed, decision.records);
         error = view.admit(decision.records, first, Claim::kAdministration);
       }

@@ -69,9 +69,6 @@ constexpr Key kOtherRows[] = {
     {"errors.deadletterqueue.copy.record.enable", Type::kBoolean, "false", any(),
      Importance::kMedium, Update::kClusterWide, kHonoured,
      "Whether that topic gets the whole record or only where it was."},
-    {"moldau.deadletterqueue.ordered.by", Type::kString, "", any(), Importance::kLow,
-     Update::kClusterWide, kHonoured,
-     "Whose rights on a topic its dead letters need; the controller sets it.", true},
 };
 
 constexpr Key kMetricsRows[] = {
