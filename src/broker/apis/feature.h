@@ -1,6 +1,6 @@
 // Feature is how a module of the layer above plugs into a node. The node calls the hooks in the
 // order of their declaration, on loop 0 unless a hook says otherwise. Every node has every feature,
-// and features depend on no other but `cuts`.
+// and node/features.cc has their order.
 //
 // A feature is constructed before storage is open, when the shards exist and no task runs. The
 // hooks of a stop also follow a start that has failed, even before start() was called.

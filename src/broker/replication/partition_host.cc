@@ -115,7 +115,9 @@ bool PartitionHost::may_rest(const metadata::Topic& topic, base::PartitionIndex 
   if (broker.config().log.dirs.size() > 1 || registration.replicas.size() > 1) return false;
   if (is_internal_topic(topic.name.view())) return false;
   // Its leader has to empty the store, also after the loss of its disk.
-  if (replicas_->tier_enabled() && metadata::may_have_objects(*replicas_->image(), topic))
+  const RemoteStorage* remote = replicas_->remote_storage();
+  if (remote != nullptr && remote->enabled() &&
+      metadata::may_have_objects(*replicas_->image(), topic))
     return false;
   const storage::DataDirectory* directory =
       broker.storage().find_directory(registration.directory_of(replicas_->node_id()));

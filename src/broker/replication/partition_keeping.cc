@@ -5,7 +5,6 @@
 #include "metadata/replica_status.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
-#include "storage/tier_access.h"
 
 namespace moldau::broker {
 namespace {
@@ -50,8 +49,7 @@ storage::Keep Partition::keep_for(const Truncation& truncation) const {
     // The leader has deleted these offsets, or the store has them. A log that is copied afresh
     // instead relies on records of the leader that may turn out to be damaged.
     const bool given_up = truncation.end >= log_->end_offset() && !log_->unshared_from();
-    const bool is_partial = remote_log() != nullptr &&
-                            storage::TierAccess(*log_).standing() == storage::Standing::kPartial;
+    const bool is_partial = remote_log() != nullptr && remote_->is_half_seeded();
     return given_up || is_partial ? storage::Keep::kNothing : storage::Keep::kUnconfirmed;
   }
   // A link has saved these records in a side topic, or they are copies.

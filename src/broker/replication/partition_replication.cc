@@ -8,7 +8,6 @@
 #include "replication/partition.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
-#include "storage/tier_access.h"
 
 namespace moldau::broker {
 namespace {
@@ -129,7 +128,7 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   const ReplicaFetcher* fetcher = fetcher_;
   CO_TRY(co_await log_->prepare());
   if (remote_log() != nullptr && fetcher_ == fetcher && !state_.held() &&
-      storage::TierAccess(*log_).standing() == storage::Standing::kPartial) {
+      remote_->is_half_seeded()) {
     CO_TRY(co_await truncate({.end = log_->log_start_offset(), .everything = true}));
   }
   records_lost(*log_);
@@ -186,10 +185,7 @@ rt::Task<storage::Result<void>> Partition::truncate_log(Truncation truncation) {
              "{topic}-{partition} ends at offset {end} and starts anew at {offset}", topic_,
              id_.partition, end, truncation.end);
     CO_TRY(co_await log_->set_aside(keep_for(truncation)));
-    if (truncation.seed != nullptr) {
-      const storage::TierAccess access(*log_);
-      co_return co_await access.begin_at(*truncation.seed);
-    }
+    if (truncation.seed != nullptr) co_return co_await remote_->begin_at(truncation.seed.get());
     co_return co_await log_->truncate_fully_and_start_at(truncation.end);
   }
   LOG_INFO(replicas_->loop().log(), "replication",

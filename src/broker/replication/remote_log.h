@@ -15,6 +15,7 @@
 #include "replica/partition_state.h"
 #include "replication/partition_feature.h"
 #include "rt/task.h"
+#include "storage/log.h"
 
 namespace moldau::storage {
 struct Seed;
@@ -76,10 +77,18 @@ class RemoteLog : public PartitionObserver {
   // Where an empty log can begin, at or above the leader's local start.
   virtual rt::Task<std::expected<storage::Seed, std::string>> seed_from(
       base::Offset leader_local_start) = 0;
+  // Drops all local records.
+  virtual rt::Task<storage::Result<void>> begin_at(const storage::Seed* seed) = 0;
+  // A begin_at() was cut short, so the local log must be emptied.
+  [[nodiscard]] virtual bool is_half_seeded() const = 0;
 };
 
 class RemoteStorage : public PartitionFeature {
  public:
+  explicit RemoteStorage(bool enabled) : enabled_(enabled) {}
+
+  // remote.log.storage.system.enable of this broker. Not virtual, because Fetch asks.
+  [[nodiscard]] bool enabled() const { return enabled_; }
   // Asked when the log is open, and after each change of its settings until the result is not null.
   [[nodiscard]] virtual std::unique_ptr<RemoteLog> open(Partition& partition,
                                                         RemoteLog::Owner& owner) = 0;
@@ -89,6 +98,9 @@ class RemoteStorage : public PartitionFeature {
   [[nodiscard]] virtual bool awaits_comparison() const = 0;
   // After the partitions have stopped.
   virtual rt::Task<> stop() = 0;
+
+ private:
+  bool enabled_;
 };
 
 }  // namespace moldau::broker

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "config/memory_budget.h"
-#include "config/tier_settings.h"
 #include "metadata/deletion_debts.h"
 #include "metadata/replica_status.h"
 #include "replication/topic_lookup.h"
@@ -40,7 +39,6 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
       loop_(&loop),
       traffic_(&traffic),
       serves_from_followers_(node.config().replication.rack_aware_reads),
-      tier_enabled_(config::resolve_tier(node.config().layers).enabled),
       held_bytes_max_(held_bytes_of(node.config())),
       fetch_sessions_(
           static_cast<std::size_t>(node.config().fetch.session_slots_max) / node.loops().size(),

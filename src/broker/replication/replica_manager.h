@@ -82,7 +82,6 @@ class ReplicaManager {
   }
   [[nodiscard]] AppendPolicy& default_append_policy() { return default_append_policy_; }
 
-  [[nodiscard]] bool tier_enabled() const { return tier_enabled_; }
   // One of the features; null in a node that is built without tiered storage.
   [[nodiscard]] RemoteStorage* remote_storage() const { return remote_storage_; }
   void set_remote_storage(RemoteStorage& storage) { remote_storage_ = &storage; }
@@ -129,7 +128,6 @@ class ReplicaManager {
   Traffic* traffic_;
   mutable std::optional<rt::PublishedToLoops<metadata::Image>::Copy> image_;
   bool serves_from_followers_;
-  bool tier_enabled_;
   std::size_t held_bytes_max_;
   FetchSessionCache fetch_sessions_;
   FollowerSessions follower_sessions_;

@@ -281,8 +281,7 @@ rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<Fetch
     base::Instant deadline = terms.deadline;
     // Else a client that waits for nothing would ask again and again during a download.
     if (const RemoteStorage* remote = shard.replicas().remote_storage();
-        terms.may_wait && shard.replicas().tier_enabled() && remote != nullptr &&
-        reads.awaits_only_tier()) {
+        terms.may_wait && remote != nullptr && remote->enabled() && reads.awaits_only_tier()) {
       deadline = std::max(deadline, began + remote->fetch_wait());
     }
     if (shard.loop().now() >= deadline) break;

@@ -10,7 +10,9 @@ namespace {
 
 class LoopTier final : public RemoteStorage {
  public:
-  explicit LoopTier(ReplicaManager& replicas) : replicas_(&replicas) {}
+  explicit LoopTier(ReplicaManager& replicas)
+      : RemoteStorage(config::resolve_tier(replicas.node().config().layers).enabled),
+        replicas_(&replicas) {}
 
   [[nodiscard]] TieredPartitions& partitions() {
     if (partitions_ == nullptr) {
@@ -21,21 +23,20 @@ class LoopTier final : public RemoteStorage {
   }
 
   [[nodiscard]] tiering::Tier* tier() const {
-    return replicas_->tier_enabled() && partitions_ != nullptr ? &partitions_->tier() : nullptr;
+    return enabled() && partitions_ != nullptr ? &partitions_->tier() : nullptr;
   }
 
   void adjust_log_options(const Partition& partition, storage::LogOptions& options) const override {
-    options.tiered =
-        config::is_tiered(partition.topic().view(), partition.config(), replicas_->tier_enabled());
+    options.tiered = config::is_tiered(partition.topic().view(), partition.config(), enabled());
     if (options.tiered && tier() != nullptr) {
       options.backup_cut_age = std::min(options.max_compaction_lag, tier()->settings().sync_time);
     }
   }
 
   std::unique_ptr<RemoteLog> open(Partition& partition, RemoteLog::Owner& owner) override {
-    const bool winds_down = replicas_->tier_enabled() &&
-                            (partition.config().remote_delete_on_disable ||
-                             metadata::tier_switches(*replicas_->image(), partition.id().topic_id));
+    const bool winds_down =
+        enabled() && (partition.config().remote_delete_on_disable ||
+                      metadata::tier_switches(*replicas_->image(), partition.id().topic_id));
     if (!partition.log()->options().tiered && !winds_down) return nullptr;
     return std::make_unique<TieredPartition>(partitions(), partition, owner);
   }

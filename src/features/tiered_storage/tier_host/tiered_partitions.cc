@@ -9,6 +9,7 @@
 #include "objects/stores.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
+#include "storage/tier_access.h"
 #include "tier_host/loop_tier.h"
 
 namespace moldau::broker {
@@ -166,6 +167,15 @@ rt::Task<std::expected<storage::Seed, std::string>> TieredPartition::seed_from(
   auto seed = co_await log_.seed_from(leader_local_start, partition_->replica()->leader_epoch());
   if (!seed) co_return std::unexpected(std::move(seed.error().message));
   co_return std::move(*seed);
+}
+
+rt::Task<storage::Result<void>> TieredPartition::begin_at(const storage::Seed* seed) {
+  const storage::TierAccess access(*partition_->log());
+  co_return co_await access.begin_at(*seed);
+}
+
+bool TieredPartition::is_half_seeded() const {
+  return storage::TierAccess(*partition_->log()).standing() == storage::Standing::kPartial;
 }
 
 void TieredPartition::leader_has(base::Offset high_watermark) {

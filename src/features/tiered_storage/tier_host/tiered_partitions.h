@@ -40,6 +40,8 @@ class TieredPartition final : public RemoteLog {
   void leader_has(base::Offset high_watermark) override;
   rt::Task<std::expected<storage::Seed, std::string>> seed_from(
       base::Offset leader_local_start) override;
+  rt::Task<storage::Result<void>> begin_at(const storage::Seed* seed) override;
+  [[nodiscard]] bool is_half_seeded() const override;
 
   void setup_changed() override;
   void role_changed() override;
