@@ -23,6 +23,19 @@ std::vector<BrokerId> active_of(const View& view, const std::vector<BrokerId>& b
   return active;
 }
 
+ApiError check_growth(const View& view, const Context& context, const metadata::Topic& topic,
+                      std::int32_t count) {
+  const std::string_view name = topic.name.view();
+  const config::Values& settings = view.image().configs(metadata::ResourceType::kTopic, name);
+  return check_topic_rules(view, {.image = view.image(),
+                                  .layers = view.layers(),
+                                  .name = name,
+                                  .kind = TopicProposal::Kind::kGrow,
+                                  .author = author_of(context),
+                                  .before = {settings, topic.partitions.size()},
+                                  .after = {settings, static_cast<std::size_t>(count)}});
+}
+
 std::expected<std::vector<Assignment>, ApiError> more_partitions(
     const View& view, const Context& context,
     const wire::CreatePartitionsRequest::CreatePartitionsTopic& wanted) {
@@ -43,17 +56,7 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
                       " partition(s); " + std::to_string(wanted.count) +
                       " would not be an increase.");
   }
-  const std::string_view name = wanted.name.view();
-  const config::Layers layers = view.layers();
-  const config::Values& settings = view.image().configs(metadata::ResourceType::kTopic, name);
-  const TopicProposal change{.image = view.image(),
-                             .layers = layers,
-                             .name = name,
-                             .kind = TopicProposal::Kind::kGrow,
-                             .author = author_of(context),
-                             .before = {settings, topic->partitions.size()},
-                             .after = {settings, static_cast<std::size_t>(wanted.count)}};
-  if (auto error = check_topic_rules(view, change); error.failed()) {
+  if (auto error = check_growth(view, context, *topic, wanted.count); error.failed()) {
     return std::unexpected(std::move(error));
   }
   const std::int32_t additional = wanted.count - now;
@@ -87,7 +90,8 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
   for (const auto& manual : *wanted.assignments) {
     auto assignment = check_assignment(view, manual.broker_ids, replication_factor, index++);
     if (!assignment) return std::unexpected(assignment.error());
-    if (auto error = check_residency(view, name, rule, manual.broker_ids); error.failed()) {
+    if (auto error = check_residency(view, topic->name.view(), rule, manual.broker_ids);
+        error.failed()) {
       return std::unexpected(std::move(error));
     }
     assignments.push_back(std::move(*assignment));
