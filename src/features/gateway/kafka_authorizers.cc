@@ -1,11 +1,11 @@
 // Asks by DescribeAcls, to which Kafka responds SECURITY_DISABLED only without an authorizer.
 #include "gateway/kafka_authorizers.h"
 
-#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
 
+#include "base/backoff.h"
 #include "metadata/acl.h"
 #include "rt/sleep.h"
 #include "wire/describe_acls_request.h"
@@ -42,7 +42,7 @@ KafkaAuthorizers::Verdict KafkaAuthorizers::look_up(const Peer& broker) {
 }
 
 rt::Task<> KafkaAuthorizers::ask(Peer broker) {
-  base::Duration pause = kAskAgainFirst;
+  base::Backoff pauses(kAskAgainFirst, kAskAgainMax);
   while (brokers_->locate(broker.id) == broker) {
     const auto response =
         co_await brokers_->call<wire::DescribeAclsResponse>(broker.id, request_for_cluster_acls());
@@ -52,8 +52,7 @@ rt::Task<> KafkaAuthorizers::ask(Peer broker) {
       asked_[broker.id] = {.broker = broker, .verdict = none ? Verdict::kNone : Verdict::kPresent};
       co_return;
     }
-    if (!co_await rt::sleep_for(scope_.loop(), pause, scope_.token())) co_return;
-    pause = std::min(2 * pause, kAskAgainMax);
+    if (!co_await rt::sleep_for(scope_.loop(), pauses.next(), scope_.token())) co_return;
   }
   // A fenced broker may return with the same registration, and is then asked anew.
   std::erase_if(asked_, [&](const auto& each) { return each.second.broker == broker; });

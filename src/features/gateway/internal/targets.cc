@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "rt/stop.h"
 #include "server/client_connection.h"
 
 namespace moldau::broker::gateway {
@@ -27,34 +28,6 @@ bool speaks_for(const tunnel::Opening& opening, const Principal& principal) {
   return opening.principal_name == principal.name && opening.principal_type == principal.type &&
          opening.by_token == principal.by_token;
 }
-
-class Impatient final : public rt::StopCallback {
- public:
-  Impatient(tunnel::Stream& stream, std::uint64_t frame, Impatience impatience, rt::StopToken token)
-      : StopCallback(&Impatient::act), stream_(&stream), frame_(frame), impatience_(impatience) {
-    if (token.stop_requested()) {
-      act(*this);
-    } else if (token.source() != nullptr && impatience != Impatience::kWait) {
-      token.source()->add(*this);
-    }
-  }
-
- private:
-  static void act(StopCallback& callback) {
-    const auto& self = static_cast<Impatient&>(callback);
-    const bool unsent = self.stream_->frames_sent() < self.frame_;
-    if (self.impatience_ == Impatience::kWake) {
-      self.stream_->wake();
-    } else if (self.impatience_ == Impatience::kLeave ||
-               (self.impatience_ == Impatience::kDropUnsent && unsent)) {
-      self.stream_->close();
-    }
-  }
-
-  tunnel::Stream* stream_;
-  std::uint64_t frame_;
-  Impatience impatience_;
-};
 
 }  // namespace
 
@@ -90,7 +63,14 @@ rt::Task<Reply> Targets::receive(Sent sent, Impatience impatience, rt::StopToken
   Target* target = sent.target_.get();
   if (!sent.turn_) co_return co_await target->stream->drained() ? Reply{} : failed(sent);
   const std::uint64_t turn = *sent.turn_;
-  const Impatient impatient(*target->stream, sent.frame_, impatience, token);
+  const rt::OnStop impatient(impatience == Impatience::kWait ? rt::StopToken() : token, [&] {
+    tunnel::Stream& stream = *target->stream;
+    if (impatience == Impatience::kWake) {
+      stream.wake();
+    } else if (impatience == Impatience::kLeave || stream.frames_sent() < sent.frame_) {
+      stream.close();
+    }
+  });
   while (target->responded != turn) {
     if (target->unread < turn) co_return Reply{.outcome = Reply::Outcome::kUnknown, .frame = {}};
     co_await target->changed.wait();

@@ -23,25 +23,6 @@ constexpr std::size_t kUnpackedOnLoopBytes = std::size_t{256} << 10;
 // Cached reads do not leave the loop, so after so many others get a turn.
 constexpr std::size_t kReadsATurn = 64;
 
-class StopAt final : rt::Timer {
- public:
-  StopAt(rt::Loop& loop, base::Instant when) : Timer(&StopAt::fire), loop_(&loop) {
-    if (when != base::kNever) loop.arm(*this, when);
-  }
-  StopAt(const StopAt&) = delete;
-  StopAt& operator=(const StopAt&) = delete;
-  ~StopAt() {
-    if (armed()) loop_->disarm(*this);
-    if (queue != nullptr) loop_->withdraw(*this);
-  }
-  [[nodiscard]] rt::StopToken token() { return rt::StopToken(source_); }
-
- private:
-  static void fire(rt::Job& job) { static_cast<StopAt&>(job).source_.request_stop(); }
-  rt::Loop* loop_;
-  rt::StopSource source_;
-};
-
 std::unexpected<Failure> not_yet(std::string why) {
   return std::unexpected(Failure{.passes = true, .message = std::move(why)});
 }
@@ -72,8 +53,7 @@ struct KeyIndex::Search {
 
 rt::Task<bool> KeyIndex::changes_before(base::Instant deadline) {
   if (stopped() || share_->loop->now() >= deadline) co_return false;
-  StopAt late(*share_->loop, deadline);
-  co_await changed_.wait(late.token());
+  co_await changed_.wait(deadline);
   co_return !stopped();
 }
 
