@@ -77,7 +77,8 @@ void Raft::note_other_directory(base::BrokerId from, ErrorCode error) {
   fault("the node at the address of voter " + voter->key.to_string() +
         " has another node id or directory id, and cannot vote: correct the address, format all "
         "first voters with the same --initial-controllers, or, if its disk was replaced, run "
-        "moldau quorum remove and then moldau quorum add for it");
+        "moldau quorum remove and then moldau quorum add for it. Those need a leader; if most "
+        "voters have lost their disks, see docs/operating/recovery.md");
 }
 
 bool Raft::on_response(base::BrokerId from, const VoteResponse& response) {
