@@ -43,8 +43,7 @@ class FollowerFetchOperation {
         waits_(by_loop_.size()),
         first_(shard.loop()) {}
 
-  void plan(const wire::FetchRequest& request) {
-    const bool allowed = may_replicate(*shard_, *context_);
+  void plan(const wire::FetchRequest& request, bool allowed) {
     for (FetchTarget& target : targets_of(request)) {
       const wire::ErrorCode error =
           allowed ? add(target) : wire::ErrorCode::kTopicAuthorizationFailed;
@@ -228,13 +227,23 @@ rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestCo
       co_return response;
     }
   }
+  const bool allowed = may_replicate(*shard, context);
+  if (!allowed) {
+    // Its sessions would evict those of followers, and shrink their responses.
+    if (request.session_epoch > kInitialSessionEpoch) {
+      response.error_code = wire::ErrorCode::kFetchSessionIdNotFound;
+      co_return response;
+    }
+    request.session_id = 0;
+    request.session_epoch = kFinalSessionEpoch;
+  }
   const auto session = sessions.begin_fetch(request, follower_of(request), shard->loop().now());
   if (!session) {
     response.error_code = session.error();
     co_return response;
   }
   FollowerFetchOperation operation(*shard, context, **session);
-  operation.plan(request);
+  operation.plan(request, allowed);
   co_await operation.run();
   sessions.end_fetch(**session, operation.session_lost(), shard->loop().now());
   *waited += operation.waited();
