@@ -15,7 +15,8 @@ namespace {
 
 // To one leader, from one loop. With one only, a marker would wait for the disks twice.
 constexpr std::size_t kMarkerRequestsMax = 4;
-constexpr std::size_t kPartitionsInMarkerRequestMax = 10'000;
+// With a topic of the longest name for each, a request still fits a leader in a small container.
+constexpr std::size_t kPartitionsInMarkerRequestMax = 2'500;
 // The log tells of markers that are not written after this: an election takes less.
 constexpr base::Duration kMarkerPatience = std::chrono::seconds(30);
 constexpr std::uint32_t kMarkerLinesMax = 5;
