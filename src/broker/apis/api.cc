@@ -7,6 +7,7 @@
 #include "apis/api_context.h"
 #include "apis/handlers.h"
 #include "apis/served_apis.h"
+#include "server/request_gate.h"
 #include "wire/frame.h"
 #include "wire/registry.h"
 #include "wire/response_header.h"
@@ -19,6 +20,8 @@ constexpr std::size_t kEntryBytes = 512;
 constexpr std::size_t kCopiesOfInheritedBytes = 3;
 // Those copies for one entry, with the longest name of a topic and a long client id.
 constexpr std::size_t kUsualNameBytes = 1024;
+// An assignment has a member's id of 37 bytes or more, and decodes to less than this for each byte.
+constexpr std::size_t kUsualDecodedPerMemberByte = 4;
 // Up to here a request is not worth the search for its row.
 constexpr std::size_t kFewEntries = 16;
 
@@ -39,18 +42,30 @@ Answer refuse_unfit(ApiContext& shard, const RequestContext& context, std::strin
 }
 
 // A loop starts no large request while others take its budget. But each loop may start one of any
-// size, and a request that parks holds back nobody.
+// size and all brief ones, and a request that parks holds back nobody.
+bool is_beyond_loop(ApiContext& shard, const Request& request, std::size_t bytes) {
+  const wire::ApiKey key = request.context.api_key;
+  if (may_wait_for_others(key)) return shard.parks_too_many();
+  const FrameBudget& budget = shard.frame_budget();
+  return bytes > budget.bytes_max() ||
+         (is_brief(key, request.frame.size()) && budget.serves_too_much(*request.share));
+}
+
 bool reserve_on_node(ApiContext& shard, const Request& request, std::size_t bytes,
-                     bool has_long_names) {
+                     std::size_t decoded_bytes, bool has_long_names) {
   const RequestContext& context = request.context;
+  const wire::ApiKey key = context.api_key;
+  const std::size_t of_one = shard.limits().served_bytes_max;
+  if (may_wait_for_others(key) && has_long_names) return request.share->reserve(bytes, of_one);
+  // These wait for as long as their group likes, so they must leave room for all others. Those of
+  // real members are bounded by their frames, and need none.
+  if (key == wire::ApiKey::kJoinGroup || key == wire::ApiKey::kSyncGroup) {
+    return decoded_bytes <= kUsualDecodedPerMemberByte * request.frame.size() ||
+           request.share->reserve(bytes, of_one);
+  }
   const bool of_node = context.forwarded || (context.listener->kind == ListenerKind::kBroker &&
                                              request.share->is_of(shard.frame_budget_of_nodes()));
-  const std::size_t of_one = shard.limits().served_bytes_max;
-  const bool parked = may_wait_for_others(context.api_key);
-  if (parked && has_long_names) return request.share->reserve(bytes, of_one);
-  const bool beyond_loop =
-      parked ? shard.parks_too_many() : bytes > shard.frame_budget().bytes_max();
-  if (of_node || !beyond_loop) return true;
+  if (of_node || !is_beyond_loop(shard, request, bytes)) return true;
   // Large ones leave room for the fetches of ordinary consumers.
   const bool small = request.frame.size() <= kSmallFrameBytes;
   return request.share->reserve(bytes, (2 * of_one) + (small ? of_one / 2 : 0));
@@ -69,7 +84,9 @@ std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
   const std::size_t names = (in.inherited_bytes() * copies) + (entries * context.client_id.size());
   const std::size_t long_names = names - std::min(names, entries * kUsualNameBytes);
   const std::size_t bytes = (in.decoded_bytes() * kServedPerDecodedByte) + (entries * each) + names;
-  const bool is_limited = each > 0 || long_names > 0;
+  // Unknown tagged fields are no entries.
+  const bool has_many_tags = api == nullptr && in.decoded_bytes() > 2 * kSmallFrameBytes;
+  const bool is_limited = each > 0 || long_names > 0 || has_many_tags;
   if (const std::size_t most = shard.limits().served_bytes_max; is_limited && bytes > most) {
     return refuse_unfit(shard, context,
                         "its " + std::to_string(entries) + " entries would take " +
@@ -82,7 +99,7 @@ std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
   // Long names count like the frame, which also holds without a container and while it is parked.
   request.share->add(in.decoded_bytes() + long_names, served);
   if (may_wait_for_others(context.api_key)) request.share->park();
-  if (is_limited && !reserve_on_node(shard, request, served, long_names > 0)) {
+  if (is_limited && !reserve_on_node(shard, request, served, in.decoded_bytes(), long_names > 0)) {
     return refuse_unfit(shard, context, "other large requests hold it; send it again");
   }
   return std::nullopt;

@@ -86,7 +86,7 @@ constexpr auto kRows = std::to_array<Api>({
     routed(kGroup, by_broker<&handle_join_group>()),
     routed(kGroup, by_broker<&handle_heartbeat>()),
     routed(kGroup, by_broker<&handle_leave_group>()),
-    routed(kGroup, by_broker<&handle_sync_group>()),
+    copying_no_names(routed(kGroup, by_broker<&handle_sync_group>())),
     listing(&sizes::of_groups, routed(kGroup, by_broker<&handle_describe_groups>())),
     listing(&sizes::of_groups, routed(kAllNodes, by_broker<&handle_list_groups>())),
     on_both<wire::SaslHandshakeRequest>(

@@ -240,7 +240,10 @@ bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot)
   const AnswerBudget& budget = processor_->answer_budget();
   if (!budget.full() || slot.brief) return false;
   // Admin clients may use a controller's listener, too.
-  if (of_cluster_ && slot.estimate.bytes == 0) return false;
+  if (of_cluster_ && slot.estimate.bytes == 0) {
+    return listener_->kind == ListenerKind::kController && slot.share.bytes() > kSmallFrameBytes &&
+           slot.share.is_of(processor_->frame_budget()) && budget.overfull();
+  }
   if (api.key == wire::ApiKey::kFetch && session_ == nullptr) return false;
   // Consumers on slow links keep the budget full. Others still have to find leaders and groups.
   const bool overfull = budget.overfull();
@@ -258,8 +261,11 @@ bool ClientConnection::lacks_answer_room(const ServedApi& api, const Slot& slot)
 
 // The requests that hold the memory may be routed ones, which wait for relayed ones.
 bool ClientConnection::lacks_frame_room(const Slot& slot) const {
-  return frames_.budget().serves_too_much(slot.share) && !of_cluster_ && !slot.brief &&
-         !is_relayed();
+  if (!frames_.budget().serves_too_much(slot.share) || slot.brief || is_relayed()) return false;
+  if (listener_->kind == ListenerKind::kBroker) return !of_cluster_;
+  // A client that sends what only nodes send is refused at once, and so holds nothing.
+  return !of_node_ && !slot.logs_in &&
+         !only_nodes_send_controllers(slot.request.api_key, slot.request.api_version);
 }
 
 ResponseEstimate ClientConnection::estimate_response(const Request& request) const {
@@ -276,7 +282,7 @@ rt::Task<> ClientConnection::wait_for_answer_room(wire::ApiKey key, rt::StopToke
   AnswerBudget& budget = processor_->answer_budget();
   const bool may_be_large =
       last_fetch_bytes_ ? *last_fetch_bytes_ > AnswerBudget::kSmallBytes : budget.has_reserve();
-  if (!fetches_records(key) || !may_be_large) {
+  if (!fetches_records(key) || !may_be_large || of_cluster_) {
     co_await budget.returned(token);
     co_return;
   }

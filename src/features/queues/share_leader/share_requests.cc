@@ -277,7 +277,9 @@ rt::Task<Answer> serve_share_fetch(NodeShares* node, ApiContext* shard, Request 
   if (!session) {
     // Clients ask again at once.
     if (session.error() == ErrorCode::kShareSessionLimitReached) {
-      co_await rt::sleep_for(shard->loop(), message.max_wait_ms, context.peer_gone);
+      const base::Milliseconds32 most =
+          shard->parks_too_many() ? kRefusedWaitPause : message.max_wait_ms;
+      co_await rt::sleep_for(shard->loop(), std::min(message.max_wait_ms, most), context.peer_gone);
     }
     co_return co_await refuse_share<Response>(shard, context, session.error());
   }
