@@ -129,12 +129,12 @@ class Site(contextlib.ExitStack):
         self.of(user).ask(10, 1, text("x") + b"\1")
         return self.of(user).ask(22, 0, text(self.name()) + struct.pack(">i", 1000))[4:6] == b"\0\0"
 
-    def take_producer(self, user):
+    def take_producer(self, user, topic="t", acks=1):
         rest = struct.pack(">hiqqqhii", 0, 0, -1, -1, next(self.numbers), 0, 0, 1)
         rest += b"\14\0\0\0\1\1\0"
         batch = bytes(8) + blob(struct.pack(">ibI", 0, 2, crc32c(rest)) + rest)
-        topics = array([text("t") + array([bytes(4) + blob(batch)])])
-        response = self.of(user).ask(0, 3, struct.pack(">hhi", -1, 1, 60_000) + topics)
+        topics = array([text(topic) + array([bytes(4) + blob(batch)])])
+        response = self.of(user).ask(0, 3, struct.pack(">hhi", -1, acks, 60_000) + topics)
         return response[15:17] == b"\0\0"
 
     def take_topic(self, user):
@@ -195,6 +195,7 @@ POOLS = {
     "transactional ids": ({"moldau.transactions.bytes": 1 << 16}, Site.take_transactional_id, 90),
     "producers": ({"moldau.producer.state.bytes": 1 << 20}, Site.take_producer, 3000),
     "metadata": ({"moldau.metadata.bytes": 1 << 20}, Site.take_topic, 150),
+    "partitions": ({"moldau.partitions.max": 32}, Site.take_topic, 29),
     "jobs of the tier": ({"remote.log.storage.system.enable": "true"}, Site.take_tier_job, 15),
     "HTTP requests": (HTTPS | {"moldau.http.connections.max": 32}, Site.take_http, 23),
     "HTTP streams": (HTTPS, Site.take_http, 60),
@@ -266,6 +267,31 @@ def test_wrong_passwords_do_not_take_all_http_requests(folder):
         for _ in range(50):
             site.send_http("stranger", "/v1/topics", "127.0.0.2")
         expect(site.take_http("ann", "/v1/topics"), "ann is refused")
+
+
+@guards("access")
+def test_users_of_the_inter_broker_listener_leave_connections_to_others(folder):
+    with Site(folder, {"max.connections": 64}, TWO) as site:
+        site.prepare()
+        taken = sum(site.take_connection("hog") for _ in range(100))
+        expect(taken <= 60, f"hog has {taken} connections")
+        expect(site.take_connection("ann", "routed"), "ann is refused")
+        for _ in range(100):
+            site.enter_context(Connection(site.node.users, login=("node", "node")))
+
+
+@guards("access")
+def test_producers_of_other_leaders_leave_room(folder):
+    with Site(folder, {}, TWO) as site:
+        site.cluster[2].settings["moldau.producer.state.bytes"] = 1 << 20
+        site.prepare()
+        topics = [text(name) + struct.pack(">ih6i", -1, -1, 1, 0, 2, leader, 3 - leader, 0)
+                  for name, leader in (("a", 1), ("b", 2))]
+        site.of("node").ask(19, 2, array(topics) + struct.pack(">i?", 60_000, False))
+        expect(fill(site, partial(Site.take_producer, topic="a")) == TAKEN_MAX, "hog is refused")
+        site.cluster.wait("broker 2 has them", lambda: site.take_producer("hog", "a", acks=-1))
+        site.node = site.cluster[2]
+        expect(site.take_producer("ann", "b"), "ann is refused")
 
 
 @guards("access")
