@@ -29,7 +29,16 @@ coord::ShareMoment ShareDriver::share_moment() const {
 
 void ShareDriver::count_bytes(std::size_t bytes) {
   if (bytes == counted_bytes_) return;
-  host_->groups_->count().change_bytes(std::exchange(counted_bytes_, bytes), bytes);
+  // Brokers write this state for all users. As one owner, it leaves room for their other groups.
+  constexpr base::PoolOwner kSharePartitions{1};
+  GroupCount& count = host_->groups_->count();
+  if (bytes > counted_bytes_) {
+    static_cast<void>(count.room(kSharePartitions));
+    count.took(kSharePartitions, {.bytes = bytes - counted_bytes_});
+  } else {
+    count.gave_back(kSharePartitions, {.bytes = counted_bytes_ - bytes});
+  }
+  count.change_bytes(std::exchange(counted_bytes_, bytes), bytes);
 }
 
 void ShareDriver::take(coord::ShareOutput output) {

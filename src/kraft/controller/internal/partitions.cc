@@ -148,7 +148,7 @@ std::vector<metadata::Record> partition_records(const View& view, const base::To
 }
 
 ApiError check_partition_count(const View& view, std::size_t more) {
-  const auto max = static_cast<std::size_t>(view.settings.topics.partitions_in_cluster_max);
+  const std::size_t max = view.partitions_max();
   const std::size_t now = view.image().partition_count();
   if (now + more <= max) return {};
   return {.code = ErrorCode::kPolicyViolation,
