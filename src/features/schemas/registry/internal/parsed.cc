@@ -1,5 +1,6 @@
 #include "registry/internal/parsed.h"
 
+#include <algorithm>
 #include <set>
 
 #include <fmt/core.h>
@@ -9,6 +10,11 @@
 
 namespace moldau::registry {
 namespace {
+
+// The caller has shown a right only on the schemas that it names itself.
+constexpr const char* kIndirectFault =
+    "A schema that it refers to through others is missing or not valid. Follow the references "
+    "to find it.";
 
 struct ClosureWalk {
   const State& state;
@@ -24,6 +30,7 @@ struct ClosureWalk {
     }
     for (const Reference& reference : definition.references) {
       const Version* version = state.version(reference.subject, reference.version);
+      if (version == nullptr && depth > 1) return refuse(Code::kInvalidSchema, kIndirectFault);
       if (version == nullptr) {
         return refuse(Code::kInvalidSchema,
                       fmt::format("The reference {} names version {} of subject '{}', which does "
@@ -65,6 +72,11 @@ Result<serde::SchemaPtr> ParsedSchemas::of(const Definition& definition) {
     if (!referred_to_.contains(stored)) {
       auto schema = after_its_references(stored->definition);
       if (!schema) {
+        const bool direct = std::ranges::any_of(definition.references, [&](const Reference& one) {
+          return state_->version(one.subject, one.version)->schema.get() == stored;
+        });
+        if (schema.error().code != Code::kInvalidSchema && !direct) return schema;
+        if (!direct) return refuse(Code::kInvalidSchema, kIndirectFault);
         return refuse(schema.error().code,
                       fmt::format("In the schema with id {}, which it refers to: {}", stored->id,
                                   schema.error().message));
