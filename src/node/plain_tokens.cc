@@ -18,7 +18,8 @@ std::vector<wire::DelegationTokenRecord> tokens_without_user(const BrokerService
   const ImagePtr image = broker.image();
   std::vector<wire::DelegationTokenRecord> tokens;
   for (const auto& [id, token] : image->tokens()) {
-    const auto login = wire::plain_login_in(token.unknown_tags);
+    auto login = wire::plain_login_in(token.unknown_tags, wire::kPlainTokenTag);
+    if (!login) login = wire::plain_login_in(token.unknown_tags, wire::kPlainOwnerTag);
     if (!login || login->node != broker.config().node_id) continue;
     const Account account{.kind = Account::Kind::kDelegationToken, .name = id};
     if (logins.standing_of(account, {}) == Standing::kDeleted) tokens.push_back(token);
@@ -41,8 +42,8 @@ rt::Task<bool> revoke_token(BrokerServices* broker, wire::DelegationTokenRecord 
   const auto told = co_await ask_controller_as(&broker->shard(0), owner, request, base::kNever);
   if (told && told->error_code == wire::ErrorCode::kNone) {
     LOG_INFO(broker->loop0().log(), "login",
-             "revoked the delegation token {token}, because this node no longer has {principal}",
-             token.token_id, token.requester);
+             "revoked the delegation token {token} of {principal}: its PLAIN user was removed",
+             token.token_id, token.owner);
   }
   co_return told && !wire::is_retriable(told->error_code);
 }

@@ -1,5 +1,6 @@
-// Revokes the delegation tokens that a PLAIN user has created at this node, once the node no longer
-// has that user. No other node can tell, since the user may stand only in this node's file. Loop 0.
+// Revokes the delegation tokens that were created at this node by or for a PLAIN user, once the
+// node no longer has that user. No other node can tell, since it may stand only in this node's
+// file. Loop 0.
 #pragma once
 
 #include "apis/broker_services.h"

@@ -8,6 +8,7 @@
 #include "base/endian.h"
 #include "server/client_connection.h"
 #include "server/client_software.h"
+#include "server/logins.h"
 #include "wire/api_versions_request.h"
 #include "wire/frame.h"
 #include "wire/own_apis.h"
@@ -156,6 +157,7 @@ class EdgeSession final : public broker::Session {
  private:
   // False when no tunnel is open.
   bool open_stream(const broker::RequestContext& context);
+  rt::Task<bool> has_former_password();
   rt::Task<broker::Answer> relay_fetch(broker::Request* request);
   // `turn`: a fetch first waits in line for so much memory, which its response then takes over.
   rt::Task<broker::Answer> relay(broker::Request* asked, std::size_t turn = 0);
@@ -178,6 +180,8 @@ bool EdgeSession::open_stream(const broker::RequestContext& context) {
       account.kind != broker::Account::Kind::kPlain) {
     opening.account_kind = std::to_underlying(account.kind);
     opening.account_name = account.name;
+    if (account.kind == broker::Account::Kind::kScram)
+      opening.account_verifier = account.verifier.reveal();
   }
   carried_->stream = tunnel->open(opening);
   edge_->readers_.spawn(read_responses(edge_, edge_->uplinks_, carried_));
@@ -186,6 +190,18 @@ bool EdgeSession::open_stream(const broker::RequestContext& context) {
     carried_->waiters.push_back(nullptr);
   }
   return true;
+}
+
+rt::Task<bool> EdgeSession::has_former_password() {
+  using security::ScramMechanism;
+  const broker::Account account = carried_->connection->account();
+  if (account.kind != broker::Account::Kind::kScram) co_return false;
+  for (const auto mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
+    const broker::ScramAccount now = co_await edge_->logins().scram_account(
+        &edge_->loop(), broker::ListenerKind::kBroker, mechanism, account.name, false);
+    if (broker::verifier_of(now.credential) == account.verifier) co_return false;
+  }
+  co_return true;
 }
 
 rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
@@ -198,6 +214,10 @@ rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
   }
   if (request.share != nullptr && broker::may_wait_for_others(context.api_key)) {
     request.share->park();
+  }
+  // A token would outlast the session of a password that was replaced.
+  if (context.api_key == wire::ApiKey::kCreateDelegationToken && co_await has_former_password()) {
+    co_return broker::Answer{.frame = std::nullopt, .close = true};
   }
   const bool fetches =
       context.api_key == wire::ApiKey::kFetch || context.api_key == wire::ApiKey::kShareFetch;
@@ -287,7 +307,7 @@ std::optional<broker::ServedApi> EdgeProcessor::served_api(std::int16_t key,
   return broker::ServedApi{.key = api,
                            .min_version = row->min_version,
                            .max_version = row->max_version,
-                           .pipelined = !own};
+                           .pipelined = !own && api != wire::ApiKey::kCreateDelegationToken};
 }
 
 rt::Task<broker::Answer> EdgeProcessor::serve_request(broker::Request request) {

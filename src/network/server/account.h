@@ -32,7 +32,7 @@ struct Account {
   };
   Kind kind = Kind::kNone;
   std::string name{};       // of the user, or the token's id
-  base::Secret verifier{};  // differs for each password; empty behind an edge
+  base::Secret verifier{};  // differs for each password; may be unknown
   // Whose settings have a PLAIN user.
   base::BrokerId node{-1};
   std::string listener{};

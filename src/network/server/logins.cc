@@ -131,26 +131,33 @@ void Logins::add_own_user(const std::string& listener, LoginSettings& settings) 
 const wire::DelegationTokenRecord* Logins::find_token(const metadata::Image& image,
                                                       const std::string& id) const {
   const wire::DelegationTokenRecord* token = image.tokens().find(id);
-  const auto login = token == nullptr ? std::nullopt : wire::plain_login_in(token->unknown_tags);
-  if (!login) return token;
-  const std::string user = token->requester.substr(token->requester.find(':') + 1);
+  if (token == nullptr) return nullptr;
   const auto listeners = listeners_.load();
-  for (const auto& [name, listener] : *listeners) {
-    if (listener->settings.plain_users.contains(user)) return token;
-  }
-  const Standing moved = standing_in(image, {.kind = Account::Kind::kScram, .name = user});
-  if (moved != Standing::kDeleted) return token;
-  const Account there{.kind = Account::Kind::kPlain,
-                      .name = user,
-                      .node = login->node,
-                      .listener = login->listener};
-  if (login->node == options_.config->node_id || standing_in(image, there) == Standing::kDeleted)
-    return nullptr;
-  // That node revokes the token when its file loses the user. While it is away, this node's
-  // listener of that name stands in for it.
-  const auto* broker = image.broker(login->node);
-  const bool runs = broker != nullptr ? !broker->fenced : image.controllers().contains(login->node);
-  return runs || !listeners->contains(login->listener) ? token : nullptr;
+  const auto exists = [&](const std::string& principal, std::uint32_t tag) {
+    const auto login = wire::plain_login_in(token->unknown_tags, tag);
+    if (!login) return true;
+    const std::string user = principal.substr(principal.find(':') + 1);
+    for (const auto& [name, listener] : *listeners) {
+      if (listener->settings.plain_users.contains(user)) return true;
+    }
+    const Standing moved = standing_in(image, {.kind = Account::Kind::kScram, .name = user});
+    if (moved != Standing::kDeleted) return true;
+    const Account there{.kind = Account::Kind::kPlain,
+                        .name = user,
+                        .node = login->node,
+                        .listener = login->listener};
+    if (login->node == options_.config->node_id || standing_in(image, there) == Standing::kDeleted)
+      return false;
+    // That node revokes the token when its file loses the user. While it is away, this node's
+    // listener of that name stands in for it.
+    const auto* broker = image.broker(login->node);
+    const bool runs =
+        broker != nullptr ? !broker->fenced : image.controllers().contains(login->node);
+    return runs || !listeners->contains(login->listener);
+  };
+  const bool valid =
+      exists(token->requester, wire::kPlainTokenTag) && exists(token->owner, wire::kPlainOwnerTag);
+  return valid ? token : nullptr;
 }
 
 Account Logins::plain_account(std::string listener, std::string user, base::Secret password) const {

@@ -115,6 +115,15 @@ rt::Task<> ServedTunnel::serve(tunnel::StreamPtr stream) {
   }
   if (opening.purpose == tunnel::Purpose::kScramAccount)
     co_return co_await tell_account(stream.get());
+  // A broker whose metadata was outdated may have told the edge of that password.
+  if (!opening.account_verifier.empty()) {
+    const Account account{.kind = Account::Kind::kScram,
+                          .name = opening.account_name,
+                          .verifier = opening.account_verifier};
+    if (processor_->logins().standing_of(account, *asker_.listener) == Standing::kChanged) {
+      co_return stream->close_because("the client's password has changed since its login");
+    }
+  }
   // An edge asks for the broker's versions on a stream of its own.
   Seat seat;
   if (opening.principal_type != "Edge") {

@@ -113,6 +113,7 @@ base::SharedBytes encoded(const Opening& opening) {
   if (opening.account_kind == 0) return written(out);
   put_byte(out, opening.account_kind);
   put_text(out, opening.account_name);
+  if (!opening.account_verifier.empty()) put_text(out, opening.account_verifier);
   return written(out);
 }
 
@@ -140,6 +141,7 @@ std::optional<Opening> opening_of(base::SharedBytes bytes) {
     std::string name = take_text(in);
     if (opening.account_kind != 0) opening.account_name = std::move(name);
   }
+  if (opening.account_kind != 0 && in.remaining() > 0) opening.account_verifier = take_text(in);
   if (!in.ok() || opening.protocol >= kSecurityProtocols || opening.purpose > Purpose::kLoginNews) {
     return std::nullopt;
   }

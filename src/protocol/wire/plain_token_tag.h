@@ -1,5 +1,6 @@
-// A tagged field of our own in a DelegationTokenRecord: where its requester had logged in with
-// PLAIN. Kafka does not read it. Pure; any loop.
+// Tagged fields of our own in a DelegationTokenRecord: where its requester had logged in with
+// PLAIN, and where its owner, if that is somebody else, was a PLAIN user. The second is also in a
+// forwarded CreateDelegationToken. Kafka does not read them. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -12,21 +13,23 @@
 namespace moldau::wire {
 
 inline constexpr std::uint32_t kPlainTokenTag = 19'862;  // frozen
+inline constexpr std::uint32_t kPlainOwnerTag = 19'864;  // frozen
 
 struct PlainLogin {
   base::BrokerId node;
   std::string listener;
 };
 
-[[nodiscard]] inline UnknownTag plain_token_tag(const PlainLogin& login) {
+[[nodiscard]] inline UnknownTag plain_token_tag(std::uint32_t tag, const PlainLogin& login) {
   Writer out;
   out.i32(login.node.value());
   out.string(login.listener, true);
-  return finish_tag(kPlainTokenTag, out);
+  return finish_tag(tag, out);
 }
 
-[[nodiscard]] inline std::optional<PlainLogin> plain_login_in(const UnknownTags& tags) {
-  const base::SharedBytes content = tag_content(tags, kPlainTokenTag);
+[[nodiscard]] inline std::optional<PlainLogin> plain_login_in(const UnknownTags& tags,
+                                                              std::uint32_t tag) {
+  const base::SharedBytes content = tag_content(tags, tag);
   if (content.size() == 0) return std::nullopt;
   Reader in(content);
   return PlainLogin{.node = base::BrokerId(in.i32()),

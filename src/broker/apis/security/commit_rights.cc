@@ -94,9 +94,11 @@ wire::ErrorCode CommitRights::check_cluster(const RequestContext& context,
 void add_account_tag(const RequestContext& context, wire::UnknownTags& tags) {
   const Account* account = context.principal.account.get();
   if (account == nullptr) return;
-  // That of PLAIN is the password itself.
+  // That of PLAIN is the password itself. An edge checks that of its client, who may have logged in
+  // there again.
   const bool with_verifier = account->kind == Account::Kind::kScram &&
-                             context.api_key == wire::ApiKey::kCreateDelegationToken;
+                             context.api_key == wire::ApiKey::kCreateDelegationToken &&
+                             context.listener->edge.empty();
   wire::Writer out;
   out.i8(static_cast<std::int8_t>(account->kind));
   out.string(account->name, true);

@@ -63,6 +63,37 @@ bool has_former_plain_password(const ApiContext& shard, const RequestContext& co
          shard.logins().standing_of(*account, *context.listener) != Standing::kValid;
 }
 
+// Tells the controller that the owner whom the request names is a PLAIN user of this node.
+void note_plain_owner(const ApiContext& shard, Request& request,
+                      wire::CreateDelegationTokenRequest& message) {
+  const std::string owner = token_owner(request.context, message).name;
+  if (request.context.forwarded || owner == request.context.principal.name) return;
+  const std::vector<wire::PlainUser> users = shard.logins().plain_users();
+  const auto user = std::ranges::find(users, owner, &wire::PlainUser::name);
+  if (user == users.end()) return;
+  message.unknown_tags = {
+      wire::plain_token_tag(wire::kPlainOwnerTag, {shard.node_id(), user->listener})};
+  wire::Writer out;
+  out.raw(request.frame.span().first(request.body_from));
+  encode(message, request.context.api_version, out);
+  if (auto frame = out.finish()) request.frame = frame->flatten();
+}
+
+// A client can send the owner's tag too, which can only end its token sooner.
+wire::UnknownTags plain_user_tags(const Account* requester, const wire::UnknownTags& sent) {
+  constexpr std::size_t kListenerNameBytesMax = 255;
+  wire::UnknownTags tags;
+  if (requester != nullptr && requester->kind == Account::Kind::kPlain) {
+    tags.push_back(
+        wire::plain_token_tag(wire::kPlainTokenTag, {requester->node, requester->listener}));
+  }
+  const auto owner = wire::plain_login_in(sent, wire::kPlainOwnerTag);
+  if (owner && owner->listener.size() <= kListenerNameBytesMax) {
+    tags.push_back(wire::plain_token_tag(wire::kPlainOwnerTag, *owner));
+  }
+  return tags;
+}
+
 std::pair<std::string, std::string> type_and_name(const std::string& principal) {
   const std::size_t colon = principal.find(':');
   return {principal.substr(0, colon), principal.substr(colon + 1)};
@@ -151,6 +182,7 @@ rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
   controller::SentBy<Message> sent;
   Message& message = sent;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
+  if constexpr (kCreates) note_plain_owner(*shard, request, message);
   ResponseOf<Message> response;
   response.error_code = token_refusal(shard->authorizer(), context, message);
   if (kCreates && has_former_plain_password(*shard, context)) {
@@ -167,9 +199,8 @@ rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
   } else {
     sent.principal = context.principal.to_string();
     const Account* account = context.principal.account.get();
-    sent.by_plain = account != nullptr && account->kind == Account::Kind::kPlain;
-    if (sent.by_plain)
-      sent.unknown_tags = {wire::plain_token_tag({account->node, account->listener})};
+    sent.unknown_tags = plain_user_tags(account, sent.unknown_tags);
+    sent.by_plain = !sent.unknown_tags.empty();
     const auto check = [&](const metadata::Image& image, const Message& asked) {
       const CommitRights rights(shard->broker(), image);
       // A token would outlast the session of a password that was replaced.

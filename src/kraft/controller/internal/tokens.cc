@@ -100,7 +100,7 @@ Decision<wire::CreateDelegationTokenResponse> create_token(
   wire::DelegationTokenRecord token;
   const std::string owner = request.owner_principal_name.value_or("");
   token.requester = request.principal;
-  // The handler has replaced the tags by the one that says where the requester has logged in.
+  // The handler has replaced the tags by those of wire/plain_token_tag.h.
   if (request.by_plain) token.unknown_tags = request.unknown_tags;
   token.owner =
       owner.empty() ? token.requester : request.owner_principal_type.value_or("") + ":" + owner;
