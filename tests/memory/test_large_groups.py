@@ -39,6 +39,12 @@ def test_a_request_may_name_all_partitions_by_the_longest_names(folder):
             for line in scales.node.log.read_text().splitlines()))
 
 
+def test_a_monitor_may_ask_many_groups_for_the_same_partitions(folder):
+    groups = [{"group_id": f"payments-service-{number}"} for number in range(1000)]
+    with on_scales(folder) as scales:
+        scales.must("OffsetFetch", 8, scales.names, groups=groups, partition_indexes=range(100))
+
+
 def join(member=""):
     return frame(JOIN_GROUP, 1, string("crowd") + struct.pack(">ii", 300_000, 300_000)
                  + string(member) + string("other")

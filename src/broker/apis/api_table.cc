@@ -68,6 +68,8 @@ constexpr Serve kDescribeQuorum = serve_forwarded<&handle_describe_quorum>();
 
 // An entry that becomes a record.
 constexpr std::size_t kWrittenEntryBytes = 768;
+// Monitors name the same partitions for each of many groups.
+constexpr std::size_t kFetchedOffsetBytes = 144;
 
 constexpr auto kRows = std::to_array<Api>({
     {.key = ApiKey::kProduce,
@@ -81,7 +83,9 @@ constexpr auto kRows = std::to_array<Api>({
     routed(kLeader, by_broker<&handle_list_offsets>()),
     listing(&sizes::of_metadata, routed(kView, by_broker<&handle_metadata>())),
     per_entry(kWrittenEntryBytes, routed(kGroup, by_broker<&handle_offset_commit>())),
-    listing(&sizes::of_offsets, routed(kGroup, by_broker<&handle_offset_fetch>())),
+    listing(&sizes::of_offsets,
+            per_entry(kFetchedOffsetBytes,
+                      copying_no_names(routed(kGroup, by_broker<&handle_offset_fetch>())))),
     routed(kView, by_broker<&handle_find_coordinator>()),
     routed(kGroup, by_broker<&handle_join_group>()),
     routed(kGroup, by_broker<&handle_heartbeat>()),
