@@ -180,8 +180,7 @@ bool EdgeSession::open_stream(const broker::RequestContext& context) {
       account.kind != broker::Account::Kind::kPlain) {
     opening.account_kind = std::to_underlying(account.kind);
     opening.account_name = account.name;
-    if (account.kind == broker::Account::Kind::kScram)
-      opening.account_verifier = account.verifier.reveal();
+    if (account.unconfirmed) opening.account_verifier = account.verifier.reveal();
   }
   carried_->stream = tunnel->open(opening);
   edge_->readers_.spawn(read_responses(edge_, edge_->uplinks_, carried_));

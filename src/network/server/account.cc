@@ -36,7 +36,7 @@ Standing standing_in(const metadata::Image& image, const Account& account) {
 }
 
 void AccountWatch::watch(Account account) {
-  unconfirmed_ = !logins_->is_current() && !account.verifier.empty();
+  unconfirmed_ = (account.unconfirmed || !logins_->is_current()) && !account.verifier.empty();
   account_ = account.kind == Account::Kind::kNone
                  ? nullptr
                  : std::make_shared<const Account>(std::move(account));

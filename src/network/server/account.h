@@ -36,6 +36,7 @@ struct Account {
   // Whose settings have a PLAIN user.
   base::BrokerId node{-1};
   std::string listener{};
+  bool unconfirmed = false;  // as in ScramAccount
 };
 
 enum class Standing : std::uint8_t {

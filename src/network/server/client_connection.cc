@@ -93,8 +93,10 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
     const tunnel::Opening& opening = stream->opening();
     const auto kind = static_cast<Account::Kind>(opening.account_kind);
     if (kind == Account::Kind::kScram || kind == Account::Kind::kDelegationToken) {
-      account_.watch(
-          {.kind = kind, .name = opening.account_name, .verifier = opening.account_verifier});
+      account_.watch({.kind = kind,
+                      .name = opening.account_name,
+                      .verifier = opening.account_verifier,
+                      .unconfirmed = true});
     }
   }
 }

@@ -61,6 +61,8 @@ struct ScramAccount {
   std::string refusal;
   // Nobody could be asked. The connection is closed without a refusal, so that clients try again.
   bool unavailable = false;
+  // The broker that has told an edge of it may have had outdated metadata.
+  bool unconfirmed = false;
 };
 
 struct ScramQuery {

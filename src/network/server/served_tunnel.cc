@@ -115,15 +115,6 @@ rt::Task<> ServedTunnel::serve(tunnel::StreamPtr stream) {
   }
   if (opening.purpose == tunnel::Purpose::kScramAccount)
     co_return co_await tell_account(stream.get());
-  // A broker whose metadata was outdated may have told the edge of that password.
-  if (!opening.account_verifier.empty()) {
-    const Account account{.kind = Account::Kind::kScram,
-                          .name = opening.account_name,
-                          .verifier = opening.account_verifier};
-    if (processor_->logins().standing_of(account, *asker_.listener) == Standing::kChanged) {
-      co_return stream->close_because("the client's password has changed since its login");
-    }
-  }
   // An edge asks for the broker's versions on a stream of its own.
   Seat seat;
   if (opening.principal_type != "Edge") {
@@ -153,8 +144,10 @@ rt::Task<> ServedTunnel::tell_account(tunnel::Stream* stream) {
   const auto frame = co_await stream->next_frame();
   const std::optional<ScramQuery> query = frame ? query_of(*frame) : std::nullopt;
   if (!query) co_return;
+  const bool is_current = processor_->logins().is_current();
   ScramAccount account = co_await processor_->logins().scram_account(
       &processor_->loop(), ListenerKind::kBroker, query->mechanism, query->user, query->by_token);
+  account.unconfirmed = !is_current && !query->by_token;
   tunnel::Opening user;
   user.principal_name = account.principal.name;
   if (std::string why = processor_->stream_refusal(hello_, user); !why.empty()) {

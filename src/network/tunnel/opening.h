@@ -76,7 +76,7 @@ struct Opening {
   // What the client's login at an edge rests on: a broker::Account. 0: nothing of the cluster's.
   std::uint8_t account_kind = 0;
   std::string account_name;
-  std::string account_verifier{};  // of a SCRAM user; older edges send none
+  std::string account_verifier{};  // only of an account that is `unconfirmed`
 
   friend bool operator==(const Opening&, const Opening&) = default;
 };
