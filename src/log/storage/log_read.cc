@@ -23,6 +23,14 @@ constexpr std::size_t kLookupBytes = std::size_t{256} << 10;
 
 using Found = std::optional<record::OffsetAndTimestamp>;
 
+rt::Task<Result<std::optional<FoundOffset>>> search_in_turn(
+    rt::Semaphore* turns, rt::Task<Result<std::optional<FoundOffset>>> search) {
+  co_await turns->acquire(1);
+  auto found = co_await std::move(search);
+  turns->release(1);
+  co_return found;
+}
+
 // The last offset of the first batch with the largest timestamp; -1 for both without any.
 rt::Task<Result<FoundOffset>> newest_batch(Log* log, base::Offset from, base::Offset upto) {
   FoundOffset newest{.offset = base::kNoOffset, .timestamp = base::kNoTimestamp};
@@ -247,7 +255,8 @@ rt::Task<Result<std::optional<FoundOffset>>> Log::offset_for_timestamp(base::Tim
     internal::Mending mending(*state_);
     for (;;) {
       const std::uint64_t replacements = state_->replacements;
-      auto found = co_await look_for_timestamp(timestamp, std::min(upto, state_->end));
+      auto found = co_await search_in_turn(
+          &state_->store->searches, look_for_timestamp(timestamp, std::min(upto, state_->end)));
       if (!found && co_await mending.helps(found.error().code)) continue;
       // Segments have moved into the store, and neither search has seen them.
       if (local_start != state_->log_start && internal::has_remote_part(*state_)) break;
@@ -287,7 +296,7 @@ rt::Task<Result<std::optional<FoundOffset>>> Log::offset_for_max_timestamp() {
     for (;;) {
       const std::uint64_t replacements = state_->replacements;
       const base::Offset local_start = state_->log_start;
-      auto found = co_await look_for_max_timestamp();
+      auto found = co_await search_in_turn(&state_->store->searches, look_for_max_timestamp());
       if (!found && local_start != state_->log_start && is_out_of_range(found.error())) continue;
       if (!found && co_await mending.helps(found.error().code)) continue;
       if (replacements != state_->replacements) continue;

@@ -33,8 +33,6 @@ constexpr auto kDownloadPause = std::chrono::milliseconds(20);
 constexpr auto kDownloadTime = std::chrono::seconds(5);
 constexpr auto kFollowPause = std::chrono::seconds(1);
 constexpr std::int64_t kHistogramBuckets = 60;
-// By one histogram. Each takes about 1 KB while it is under way.
-constexpr std::int64_t kOffsetsAskedAtOnceMax = 2 * kScannedPartitionsMax;
 
 struct RecordsWish {
   ScanOptions scan;
@@ -465,24 +463,14 @@ rt::Task<Reply> view_histogram(Call* call) {
   const std::int64_t first =
       (call->loop().wall_now().value() / step + 1 - kHistogramBuckets) * step;
   const PartitionOffsets ends = co_await ask_offsets(call, &topic, kLatestOffsets, false);
-  const std::size_t partitions = topic.partitions.size();
-  const std::int64_t at_once =
-      kOffsetsAskedAtOnceMax / std::max<std::int64_t>(std::ssize(topic.partitions), 1);
-  std::vector<PartitionOffsets> borders;
-  for (std::int64_t from = 0; from <= kHistogramBuckets; from += at_once) {
-    rt::CallAll<PartitionOffsets> calls(call->loop());
-    for (std::int64_t i = from; i < from + at_once && i <= kHistogramBuckets; ++i) {
-      const base::Timestamp time(std::max<std::int64_t>(0, first + i * step));
-      calls.add(call->loop(), ask_offsets(call, &topic, time, false));
-    }
-    for (PartitionOffsets& border : co_await calls) borders.push_back(std::move(border));
-    // A leader that does not respond would cost each round its timeout.
-    std::erase_if(topic.partitions, [&](const auto& one) {
-      return !borders.back()[static_cast<std::size_t>(one.partition_index.value())];
-    });
+  rt::CallAll<PartitionOffsets> calls(call->loop());
+  for (std::int64_t i = 0; i <= kHistogramBuckets; ++i) {
+    const base::Timestamp time(std::max<std::int64_t>(0, first + i * step));
+    calls.add(call->loop(), ask_offsets(call, &topic, time, false));
   }
+  const std::vector<PartitionOffsets> borders = co_await calls;
   std::vector<std::int64_t> counts(kHistogramBuckets);
-  std::size_t missing = partitions - topic.partitions.size();
+  std::size_t missing = 0;
   for (const auto& one : topic.partitions) {
     const auto index = static_cast<std::size_t>(one.partition_index.value());
     const auto end = ends[index];
@@ -504,7 +492,7 @@ rt::Task<Reply> view_histogram(Call* call) {
   if (missing > 0) {
     not_seen.push_back(fmt::format("{} partitions whose offsets no leader has told", missing));
   }
-  call->pause = 5 * kShortestPause + std::chrono::milliseconds(500 * partitions);
+  call->pause = 5 * kShortestPause + std::chrono::milliseconds(500 * topic.partitions.size());
   co_return json::object{{"from", first},
                          {"step_ms", step},
                          {"counts", json::array(counts.begin(), counts.end())},

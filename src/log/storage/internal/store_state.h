@@ -153,6 +153,9 @@ struct StoreState {
   rt::Semaphore opening_files;  // for appends
   rt::Semaphore maintenance;
   rt::Semaphore moves;
+  // Each search by time holds a batch, and one request asks many partitions.
+  static constexpr std::size_t kSearchesMax = 8;
+  rt::Semaphore searches{*loop, kSearchesMax};
   rt::Signal room;
   std::size_t files_closing = 0;  // by sync_and_close()
   rt::Signal file_closed;

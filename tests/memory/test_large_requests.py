@@ -1,15 +1,16 @@
-"""Honest requests that name all that 256 MiB can hold, and what members make of theirs."""
+"""Honest requests that name all that 256 MiB can hold, and small ones that ask for much."""
 
 import dataclasses
 import struct
 
 import loads
 from container import array, frame, string
-from full_requests import TEXT_MARK, VALID, messages, numbered
+from full_requests import REAL, TEXT_MARK, VALID, messages, numbered
 from harness import expect
-from scales import on_scales
+from scales import PARTITIONS, on_scales
+from test_batches import plain_batch
 
-JOIN_GROUP = 11
+LIST_OFFSETS, JOIN_GROUP = 2, 11
 COORDINATOR_NOT_AVAILABLE = 15
 
 
@@ -43,6 +44,17 @@ def test_a_monitor_may_ask_many_groups_for_the_same_partitions(folder):
     groups = [{"group_id": f"payments-service-{number}"} for number in range(1000)]
     with on_scales(folder) as scales:
         scales.must("OffsetFetch", 8, scales.names, groups=groups, partition_indexes=range(100))
+
+
+def test_searches_by_time_in_many_large_batches(folder):
+    batch = plain_batch([(b"k", bytes(900_000))])
+    asked = array(struct.pack(">iq", each, 1) for each in range(PARTITIONS))
+    request = frame(LIST_OFFSETS, 1, struct.pack(">i", -1) + array([string(REAL) + asked]))
+    with on_scales(folder) as scales:
+        for each in range(PARTITIONS):
+            scales.must("Produce", 9, scales.names, acks=1, index=each, records=batch)
+        served = loads.call_at_once(loads.Door(scales.node.bootstrap), 16, request)
+        expect(len(served) == 16, f"only {len(served)} were served")
 
 
 def join(member=""):
