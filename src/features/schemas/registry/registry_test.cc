@@ -234,6 +234,17 @@ TEST_F(RegistryTest, AReferenceHoldsItsVersion) {
   EXPECT_EQ(call("DELETE /subjects/bet?permanent=true"), "42206");
 }
 
+TEST_F(RegistryTest, ARefusalNamesNoIndirectReference) {
+  const std::string to_slip = R"("references":[{"name":"Slip","subject":"slip","version":1}])";
+  write({Key{KeyKind::kSchema, "bet", 1}.text(), body(R"({"type":"hidden"})", R"("id":77)")});
+  write({Key{KeyKind::kSchema, "slip", 1}.text(), body(kSlip, R"("id":2,)" + std::string(kToBet))});
+  EXPECT_EQ(add("direct", kSlip, kToBet), "42201");
+  EXPECT_TRUE(message_of(last_.response).contains("77"));
+  EXPECT_EQ(add("indirect", kOne, to_slip), "42201");
+  EXPECT_TRUE(message_of(last_.response).contains("through others"));
+  EXPECT_FALSE(message_of(last_.response).contains("77"));
+}
+
 TEST_F(RegistryTest, AnImportKeepsIdsAndVersions) {
   add("a", kOne);
   EXPECT_EQ(add("b", kRequired, R"("id":7)"), "42205");
