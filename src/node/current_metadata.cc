@@ -30,6 +30,8 @@ rt::Task<> watch_metadata(BrokerServices* broker, Logins* logins, rt::StopToken 
       if (!co_await rt::sleep_for(broker->loop0(), kLook, token)) co_return;
     }
     logins->set_current(false);
+    LOG_INFO(broker->loop0().log(), "login",
+             "new logins are checked again when this node hears from the quorum's leader");
   }
 }
 

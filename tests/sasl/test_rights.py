@@ -14,6 +14,7 @@ from node import ROOT
 from place import PLAIN, PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
 from raw import Connection
 from test_cluster import accepts, start_all
+from test_doors import Visitor, basic
 
 sys.path.append(str(ROOT / "tests" / "kafka" / "refusals"))
 
@@ -70,6 +71,10 @@ def by_token(connection, name, mac):
     return connection.scram(name, base64.b64encode(mac).decode(), extension=",tokenauth=true")
 
 
+def by_http(node, user, method):
+    return Visitor(node, basic(user, f"{user}-secret")).status(method, "/v1/topics/kept")
+
+
 def shakes_hands(node, tls):
     with contextlib.suppress(OSError), tls.wrap_socket(Connection(node.mutual).socket,
                                                        server_hostname="127.0.0.1"):
@@ -112,14 +117,16 @@ def check_commits(leader, followers):
                     pattern_type_filter=1, principal_filter="User:demoted", permission_type=1),
         *(lambda door=door: store(at_controller(leader), leader, jaas_key(door),
                                   PLAIN_USERS.replace("bob", "carol"))
-          for door in ("sasl", "controller")),
+          for door in ("sasl", "secure", "controller")),
         lambda: ask(owner, "ExpireDelegationToken", hmac=token[1], expiry_time_period_ms=-1)]
+    visitors = ("gone", "demoted", "bob")
+    expect({by_http(leader, user, "GET") for user in visitors} == {200}, "HTTP lets nobody in")
     watcher = at_controller(leader)
 
     def log_end():
         return max(voter["log_end_offset"] for voter in quorum(watcher)["current_voters"])
 
-    with concurrent.futures.ThreadPoolExecutor(len(callers) + len(revocations)) as pool:
+    with concurrent.futures.ThreadPoolExecutor(len([*callers, *revocations, *visitors])) as pool:
         with paused(followers):
             for revoke in revocations:
                 before = log_end()
@@ -127,11 +134,14 @@ def check_commits(leader, followers):
                 until(lambda before=before: log_end() > before, "the revocation is decided")
             asked = {case: pool.submit(ask, connection, case[2], timeout_ms=60_000,
                                        **COMMITS[case[2]]) for case, connection in callers.items()}
+            deleted = [pool.submit(by_http, leader, user, "DELETE") for user in visitors]
             # A request that comes later finds its connection closed, which passes too.
             concurrent.futures.wait(asked.values(), 0.5)
         served = {case: errors_in(told.result()) for case, told in asked.items()
                   if told.result() is not None and not errors_in(told.result()) & DENIED}
     expect(not served, f"{len(served)} of {len(asked)} requests were not denied: {served}")
+    statuses = {told.result() for told in deleted}
+    expect(statuses <= {401, 403}, f"a deletion by HTTP is not denied: {statuses}")
 
 
 def check_tokens(leader, _):
@@ -200,11 +210,13 @@ def test_rights_are_checked_where_things_are_committed(place):
         *ACLS, f"node.id={number}", "moldau.cores=1", "moldau.audit.enable=false",
         "listener.name.controller.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
         "controller.quorum.fetch.timeout.ms=60000", "broker.session.timeout.ms=60000",
-        "metadata.max.idle.interval.ms=0"]) for number in (1, 2, 3)]
+        "metadata.max.idle.interval.ms=0", "moldau.http.tls=true"]) for number in (1, 2, 3)]
     voters = ",".join(f"{i + 1}@{node.controller}" for i, node in enumerate(nodes))
     try:
         for number, node in enumerate(nodes, 1):
             node.id, node.authority = number, place.authority
+            node.tls = ssl.create_default_context(cafile=place.authority.ca)
+            node.is_ready = lambda node=node: "Kafka Server started" in node.log.read_text()
             node.overrides += [f"controller.quorum.voters={voters}",
                                "controller.quorum.bootstrap.servers="]
             format_node(node, ("alice", "gone", "demoted", "first"))

@@ -1,9 +1,13 @@
 """A broker and a controller whose files differ from each other, and from what is stored."""
 
+import hashlib
+
 from harness import guards
+from node import ports
 from place import PLAIN_USERS, expect, format_node, refusal, until
 from raw import Connection
 from test_cluster import accepts, start_all
+from test_doors import edge_of, lets_in
 from test_rights import (
     ACLS,
     DENIED,
@@ -16,6 +20,7 @@ from test_rights import (
     store,
 )
 
+CUT_OFF = "new logins are checked again"
 WITH_DAN = f'{PLAIN_USERS[:-1]} user_dan="dan-secret";'
 
 
@@ -34,6 +39,9 @@ def check_super_users(broker, _):
 def check_tokens(broker, controller):
     """Only the broker's file has dan."""
     _, *token = broker.connect().plain("dan", "dan-secret").create_token()
+    admin = broker.connect().plain("node", "node-secret")
+    expect(admin.create_token_for("User", "dan") == 0, "no token for dan")
+    kept = admin.create_token()[1]
     until(lambda: token[0] in at_controller(controller).tokens(), "the token is known")
     by_token(Connection(controller.controller), *token)
     broker.stop()
@@ -41,13 +49,43 @@ def check_tokens(broker, controller):
     broker.overrides.append(f"{jaas_key('sasl')}={PLAIN_USERS}")
     broker.start()
     refusal(by_token, broker.connect(), *token)
-    until(lambda: not at_controller(controller).tokens(), "the broker has revoked the token")
+    until(lambda: list(at_controller(controller).tokens()) == [kept], "dan's tokens are revoked")
 
 
 def check_former_password(broker, _):
     before = broker.connect().plain("bob", "bob-secret")
     store(Connection(broker.open), broker, jaas_key("sasl"), PLAIN_USERS.replace("bob-", "new-"))
     expect(before.create_token()[0] in DENIED, "a replaced PLAIN password makes a token")
+
+
+def check_cut_off_broker(broker, controller):
+    """The controller takes a new password at an address that the broker does not know."""
+    with edge_of(broker, broker.log.parent) as (edge, _):
+        before = Connection(edge).scram("carol", "carol-secret")
+        expect(before.create_token()[0] == 0, "the edge lets no token be made")
+        told = broker.log.read_text().count(CUT_OFF)
+        controller.stop()
+        aside = f"127.0.0.1:{ports.free_ports(1)[0]}"
+        controller.overrides += [f"listeners=CONTROLLER://{aside}",
+                                 f"controller.quorum.voters=2@{aside}"]
+        controller.start()
+        for user in ("carol", "erin"):
+            salted = hashlib.pbkdf2_hmac("sha256", b"new-secret", b"salt", 4096)
+            expect(not errors_in(ask(
+                Connection(aside).plain("node", "node-secret"), "AlterUserScramCredentials",
+                name=user, mechanism=1, iterations=4096, salt=b"salt", salted_password=salted,
+                deletions=[])), "the password stays")
+        controller.stop()
+        del controller.overrides[-2:]
+        until(lambda: broker.log.read_text().count(CUT_OFF) > told, "the broker is cut off")
+        doors = (broker.bootstrap, edge)
+        stale = [Connection(door).scram("erin", "erin-secret") for door in doors]
+        valid = [Connection(door).scram("frank", "frank-secret") for door in doors]
+        controller.start()
+        until(lambda: lets_in(lambda: Connection(edge), "erin", "new-secret"), "the news is there")
+        served = [each.is_served() for each in (*stale, *valid, before)]
+        expect(served == [False, False, True, True, True], f"served: {served}")
+        refusal(before.create_token)
 
 
 def check_removed_listener(broker, controller):
@@ -72,14 +110,17 @@ def start_pair(place):
         "moldau.cores=1", "moldau.audit.enable=false", "controller.quorum.bootstrap.servers=",
         "listener.name.controller.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256"])
         for number, role, user in ((1, "broker", "alice"), (2, "controller", "bob"))]
-    broker.id = 1
+    broker.id, broker.edges = 1, broker.mutual
     broker.overrides += [
-        f"listeners=SASL://{broker.bootstrap},SECURE://{broker.secure},OPEN://{broker.open}",
-        f"{jaas_key('sasl')}={WITH_DAN}"]
+        f"listeners=SASL://{broker.bootstrap},SECURE://{broker.secure},OPEN://{broker.open},"
+        f"EDGES://{broker.edges}", "listener.name.edges.sasl.enabled.mechanisms=SCRAM-SHA-512",
+        "listener.security.protocol.map=SASL:SASL_PLAINTEXT,SECURE:SASL_SSL,OPEN:PLAINTEXT,"
+        "EDGES:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+        f"{jaas_key('sasl')}={WITH_DAN}", "listener.name.edges.moldau.edge.principals=User:bob"]
     controller.overrides.append(f"listeners=CONTROLLER://{controller.controller}")
     for node in nodes:
         node.overrides.append(f"controller.quorum.voters=2@{controller.controller}")
-        format_node(node, ())
+        format_node(node, ("bob", "carol", "erin", "frank"))
     start_all(nodes)
     return nodes
 
@@ -89,7 +130,7 @@ def test_nodes_with_unequal_files_serve_their_users_and_nobody_else(place):
     nodes = start_pair(place)
     try:
         for check in (check_super_users, check_tokens, check_former_password,
-                      check_removed_listener):
+                      check_cut_off_broker, check_removed_listener):
             check(*nodes)
     finally:
         for node in nodes:
