@@ -184,6 +184,26 @@ TEST(StoreSettings, EachPartitionOfAwsHasItsDomain) {
   }
 }
 
+TEST(StoreSettings, VariablesChooseFipsAndDualStackServers) {
+  const auto hosts = [](const config::Values& set, const char* fips, const char* dual_stack) {
+    config::Values variables{{"AWS_USE_FIPS_ENDPOINT", fips},
+                             {"AWS_USE_DUALSTACK_ENDPOINT", dual_stack}};
+    const std::string sts = sts_of(set, variables);
+    variables.merge(key_variables());
+    return s3_of(set, variables).server.host() + " " + sts;
+  };
+  const config::Values set{{"s3.region", "r"}};
+  EXPECT_EQ(hosts(set, "false", "0"), "b.s3.r.amazonaws.com https://sts.r.amazonaws.com");
+  EXPECT_EQ(hosts(set, "True", ""), "b.s3-fips.r.amazonaws.com https://sts-fips.r.amazonaws.com");
+  EXPECT_EQ(hosts(set, "", "true"), "b.s3.dualstack.r.amazonaws.com https://sts.r.api.aws");
+  EXPECT_EQ(hosts(set, "true", "true"),
+            "b.s3-fips.dualstack.r.amazonaws.com https://sts-fips.r.api.aws");
+  EXPECT_EQ(hosts({{"s3.region", "us-gov-west-1"}}, "true", ""),
+            "b.s3-fips.us-gov-west-1.amazonaws.com https://sts.us-gov-west-1.amazonaws.com");
+  EXPECT_EQ(hosts({{"s3.region", "r"}, {"s3.fips", "false"}}, "true", ""), hosts(set, "", ""));
+  EXPECT_EQ(hosts({{"s3.endpoint", "https://h"}}, "true", "true"), "h https://h");
+}
+
 TEST(StoreSettings, AContainerAsksOnlyItsAgentWithoutTls) {
   const std::string full = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
   const std::string relative = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";

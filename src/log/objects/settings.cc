@@ -66,22 +66,36 @@ Read<Server> read_server(const config::Layers& layers, std::string_view key) {
 struct AwsPartition {
   std::string_view region_prefix;
   std::string_view domain;
+  std::string_view dual_stack_domain;  // not of S3
 };
 // Source: botocore/data/partitions.json. The last one has all other regions.
-constexpr std::array<AwsPartition, 7> kAwsPartitions{{{"cn-", ".amazonaws.com.cn"},
-                                                      {"eusc-", ".amazonaws.eu"},
-                                                      {"us-iso-", ".c2s.ic.gov"},
-                                                      {"us-isob-", ".sc2s.sgov.gov"},
-                                                      {"eu-isoe-", ".cloud.adc-e.uk"},
-                                                      {"us-isof-", ".csp.hci.ic.gov"},
-                                                      {"", ".amazonaws.com"}}};
+constexpr std::array<AwsPartition, 7> kAwsPartitions{
+    {{"cn-", ".amazonaws.com.cn", ".api.amazonwebservices.com.cn"},
+     {"eusc-", ".amazonaws.eu", ".api.amazonwebservices.eu"},
+     {"us-iso-", ".c2s.ic.gov", ".api.aws.ic.gov"},
+     {"us-isob-", ".sc2s.sgov.gov", ".api.aws.scloud"},
+     {"eu-isoe-", ".cloud.adc-e.uk", ".api.cloud-aws.adc-e.uk"},
+     {"us-isof-", ".csp.hci.ic.gov", ".api.aws.hci.ic.gov"},
+     {"", ".amazonaws.com", ".api.aws"}}};
 
-Server aws_server(const std::string& service, const std::string& region) {
+// Source: the endpoint rules of S3 and STS in botocore.
+Server aws_server(const config::Layers& layers, const std::string& service,
+                  const std::string& region) {
   const AwsPartition& partition = *std::ranges::find_if(
       kAwsPartitions,
       [&](const AwsPartition& one) { return region.starts_with(one.region_prefix); });
-  return {.endpoint = {.host = service + "." + region + std::string(partition.domain), .port = 443},
-          .tls = true};
+  const auto is_on = [&](std::string_view key) {
+    return security::ascii_lower(setting_text(layers, key)) == "true";
+  };
+  const bool is_s3 = service == "s3";
+  const bool dual_stack = is_on("moldau.tier.s3.dualstack");
+  const bool is_always_fips = !is_s3 && !dual_stack && region.starts_with("us-gov-");
+  std::string host = service;
+  if (is_on("moldau.tier.s3.fips") && !is_always_fips) host += "-fips";
+  if (dual_stack && is_s3) host += ".dualstack";
+  host += "." + region;
+  host += dual_stack && !is_s3 ? partition.dual_stack_domain : partition.domain;
+  return {.endpoint = {.host = std::move(host), .port = 443}, .tls = true};
 }
 
 // The domain is not enough: a MinIO on EC2 or behind a load balancer has a name in it, too.
@@ -149,7 +163,7 @@ Read<void> read_credentials(const config::Layers& layers, S3Settings& s3) {
     s3.credentials = std::move(key);
   } else if (has("moldau.tier.s3.web.identity.token.file")) {
     WebIdentity identity{
-        .sts = aws_server("sts", s3.region),
+        .sts = aws_server(layers, "sts", s3.region),
         .token_file = setting_text(layers, "moldau.tier.s3.web.identity.token.file"),
         .role = setting_text(layers, "moldau.tier.s3.role.arn")};
     if (has("moldau.tier.s3.sts.endpoint")) {
@@ -203,7 +217,7 @@ Read<StoreSettings> read_s3(const config::Layers& layers, std::string_view place
   if (!is_key(s3.region) || s3.region.contains('/') || s3.region.contains('.')) {
     return std::unexpected("moldau.tier.s3.region must be a name such as eu-central-1");
   }
-  s3.server = aws_server("s3", s3.region);
+  s3.server = aws_server(layers, "s3", s3.region);
   if (has_endpoint) s3.server = TRY(read_server(layers, "moldau.tier.s3.endpoint"));
   s3.at_aws = is_aws_s3(s3.server);
   if (s3.at_aws && (s3.bucket.ends_with("--x-s3") || s3.bucket.ends_with("--xa-s3"))) {

@@ -3,6 +3,8 @@
 #include <string>
 #include <string_view>
 
+#include "config/internal/variable_reader.h"
+
 namespace moldau::config {
 
 void apply_aws_variables(const Values& environment, Properties& properties) {
@@ -17,6 +19,14 @@ void apply_aws_variables(const Values& environment, Properties& properties) {
     properties.set("moldau.tier.s3." + name, before + found->second);
     return true;
   };
+  // As in AWS's tools, any other value means false.
+  const auto take_if_true = [&](std::string_view variable, const std::string& name) {
+    const auto found = environment.find(variable);
+    if (found == environment.end() || internal::in_lower_case(found->second) != "true") return;
+    if (!has(name)) properties.set("moldau.tier.s3." + name, "true");
+  };
+  take_if_true("AWS_USE_FIPS_ENDPOINT", "fips");
+  take_if_true("AWS_USE_DUALSTACK_ENDPOINT", "dualstack");
   take("AWS_REGION", "region");
   take("AWS_DEFAULT_REGION", "region");
   take("AWS_ENDPOINT_URL_STS", "sts.endpoint");

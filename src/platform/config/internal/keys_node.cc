@@ -236,6 +236,11 @@ constexpr Key kNodeRows[] = {
      "or none. Empty: the first of log.dirs with -tier appended."},
     {"moldau.tier.s3.endpoint", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
      kHonoured, "https://HOST:PORT or http://HOST:PORT of an S3 server; empty for AWS."},
+    {"moldau.tier.s3.fips", Type::kBoolean, "false", any(), Importance::kLow, Update::kReadOnly,
+     kHonoured, "Whether the node uses AWS's FIPS servers of S3 and STS where no endpoint is set."},
+    {"moldau.tier.s3.dualstack", Type::kBoolean, "false", any(), Importance::kLow,
+     Update::kReadOnly, kHonoured,
+     "Whether the node uses AWS's servers of S3 and STS that have IPv6 where no endpoint is set."},
     {"moldau.tier.s3.addressing", Type::kString, "auto", one_of("auto,path,virtual"),
      Importance::kLow, Update::kReadOnly, kHonoured,
      "Whether requests name the bucket in the path or in the host; auto: in the path when an "
