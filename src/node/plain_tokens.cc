@@ -1,5 +1,7 @@
 #include "node/plain_tokens.h"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
 #include <vector>
@@ -13,6 +15,8 @@
 namespace moldau::broker {
 namespace {
 
+constexpr std::array kPlainUserTags{wire::kPlainTokenTag, wire::kPlainOwnerTag};
+
 std::vector<wire::DelegationTokenRecord> tokens_without_user(const BrokerServices& broker,
                                                              const Logins& logins) {
   const ImagePtr image = broker.image();
@@ -24,10 +28,21 @@ std::vector<wire::DelegationTokenRecord> tokens_without_user(const BrokerService
     const Account account{.kind = Account::Kind::kDelegationToken, .name = id};
     if (logins.standing_of(account, {}) == Standing::kDeleted) tokens.push_back(token);
   }
+  if (tokens.empty()) return tokens;
   // A stored value that cannot be used hides the users only until it is mended.
-  if (!tokens.empty() &&
-      !logins.try_out(broker.config().layers, layers_of(broker.shard(0), *image)))
-    return {};
+  const config::Layers layers = layers_of(broker.shard(0), *image);
+  const bool may_hide_listeners = !config::load_anew(layers).ok();
+  const bool may_hide_users = may_hide_listeners || !logins.try_out(broker.config().layers, layers);
+  std::erase_if(tokens, [&](const wire::DelegationTokenRecord& token) {
+    return std::ranges::any_of(kPlainUserTags, [&](std::uint32_t tag) {
+      const auto login = wire::plain_login_in(token.unknown_tags, tag);
+      if (!login) return false;
+      const ListenerLoginsRef listener = logins.of(login->listener);
+      if (listener == nullptr) return may_hide_listeners;
+      // Such a value leaves at most the node's own user.
+      return may_hide_users && listener->settings.plain_users.size() <= 1;
+    });
+  });
   return tokens;
 }
 

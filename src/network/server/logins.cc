@@ -150,10 +150,12 @@ const wire::DelegationTokenRecord* Logins::find_token(const metadata::Image& ima
       return false;
     // That node revokes the token when its file loses the user. While it is away, this node's
     // listener of that name stands in for it.
-    const auto* broker = image.broker(login->node);
-    const bool runs =
-        broker != nullptr ? !broker->fenced : image.controllers().contains(login->node);
-    return runs || !listeners->contains(login->listener);
+    const auto own = listeners->find(login->listener);
+    if (own == listeners->end()) return true;
+    if (const auto* broker = image.broker(login->node)) return !broker->fenced;
+    // A node with both roles stays among the controllers when its broker is unregistered.
+    return own->second->kind == ListenerKind::kController &&
+           image.controllers().contains(login->node);
   };
   const bool valid =
       exists(token->requester, wire::kPlainTokenTag) && exists(token->owner, wire::kPlainOwnerTag);

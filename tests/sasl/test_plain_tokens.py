@@ -1,0 +1,104 @@
+"""The tokens of PLAIN users whom only the third node has, when that node is in trouble."""
+
+from harness import guards
+from place import PLAIN_USERS, SCRAM, expect, format_node, refusal, until
+from raw import Connection
+from test_cluster import accepts, start_all
+from test_rights import ask, at_controller, by_token, errors_in, jaas_key, quorum, store
+
+
+def users_at(listener, *more):
+    added = "".join(f' user_{user}="secret"' for user in more)
+    return f"{jaas_key(listener)}={PLAIN_USERS[:-1]}{added};"
+
+
+def tokens_at(node):
+    return at_controller(node).tokens()
+
+
+def token_of(user, address, witness):
+    _, *token = Connection(address).plain(user, "secret").create_token()
+    until(lambda: token[0] in tokens_at(witness), "the token is known")
+    return token
+
+
+def store_untried(voters, third, key, value):
+    until(lambda: any(not store(at_controller(voter), third, key, value) for voter in voters),
+          f"{key} is stored")
+
+
+def restart_without_dan(voters, third):
+    token = token_of("dan", third.bootstrap, voters[0])
+    third.stop()
+    third.overrides.append(users_at("sasl"))
+    third.start()
+    until(lambda: token[0] not in tokens_at(voters[0]), "dan's token is revoked")
+    third.stop()
+    third.overrides.pop()
+    third.start()
+
+
+def check_hidden_listener(voters, third):
+    """After a start from a snapshot, the node knows no stored listeners that it can use."""
+    usable = f"{third.listeners},EXTRA://{third.mutual}"
+    store_untried(voters, third, "listeners", usable)
+    until(lambda: accepts(third.mutual), "the listener is open")
+    token = token_of("erin", third.mutual, voters[0])
+    store_untried(voters, third, "listeners", f"{usable},UNMAPPED://127.0.0.1:1")
+    end = quorum(Connection(voters[0].open))["high_watermark"]
+    until(lambda: any(int(path.name[:20]) >= end for path in third.data.rglob("0*.checkpoint")),
+          "a snapshot has the value")
+    restart_without_dan(voters, third)
+    store_untried(voters, third, "listeners", usable)
+    until(lambda: accepts(third.mutual), "the listener is open again")
+    by_token(Connection(third.mutual), *token)
+
+
+def check_other_unusable_listener(voters, third):
+    store_untried(voters, third, jaas_key("secure"), f'{SCRAM} user_carol="secret";')
+    restart_without_dan(voters, third)
+
+
+def check_unregistered_broker(voters, third):
+    token = token_of("dan", third.bootstrap, voters[0])
+    by_token(voters[0].connect(), *token)
+    third.stop()
+    told = ask(Connection(voters[0].open), "UnregisterBroker", broker_id=third.id)
+    expect(not errors_in(told), told)
+    refusal(by_token, voters[0].connect(), *token)
+
+
+def start_three(place):
+    nodes = [place.node(f"tokens{number}", [
+        f"node.id={number}", "moldau.cores=1", "moldau.audit.enable=false",
+        "controller.quorum.bootstrap.servers="]) for number in (1, 2, 3)]
+    third = nodes[2]
+    third.id = 3
+    third.listeners = (f"SASL://{third.bootstrap},SECURE://{third.secure},OPEN://{third.open},"
+                       f"CONTROLLER://{third.controller}")
+    third.overrides += [
+        f"listeners={third.listeners}", users_at("sasl", "dan"), users_at("extra", "erin"),
+        "listener.security.protocol.map=SASL:SASL_PLAINTEXT,SECURE:SASL_SSL,OPEN:PLAINTEXT,"
+        "EXTRA:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+        "listener.name.extra.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+        "metadata.log.max.record.bytes.between.snapshots=1"]
+    voters = ",".join(f"{i + 1}@{node.controller}" for i, node in enumerate(nodes))
+    for node in nodes:
+        node.overrides.append(f"controller.quorum.voters={voters}")
+        format_node(node, ())
+    # The third must not lead: it would try the values out, and refuse them.
+    start_all(nodes[:2])
+    third.start()
+    return nodes
+
+
+@guards("access")
+def test_a_plain_token_ends_with_its_user_and_no_sooner(place):
+    nodes = start_three(place)
+    try:
+        for check in (check_hidden_listener, check_other_unusable_listener,
+                      check_unregistered_broker):
+            check(nodes[:2], nodes[2])
+    finally:
+        for node in nodes:
+            node.destroy()
