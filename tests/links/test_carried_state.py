@@ -51,12 +51,6 @@ def test_waiting_jobs_outlast_a_switchover_a_failover_and_the_way_back(folder):
                "errors.deadletterqueue.topic.name=dlq.jobs")
         us.refuses("share.delivery.count.limit", "link", "switchover", "eu", "--dry-run")
         wait_for_setting(us, "group", "workers", "errors.deadletterqueue.topic.name", "dlq.jobs")
-        orderer = "moldau.deadletterqueue.ordered.by", "User:ann@10.0.0.1"
-        for copies in "true", "false":  # The second order does not become the link's own.
-            order = "errors.deadletterqueue.copy.record.enable", copies
-            eu.run("config", "set", "group", "workers", "=".join(order), "=".join(orderer))
-            wait_for_setting(us, "group", "workers", *order)
-            wait_for_setting(us, "group", "workers", *orderer)
         eu.run("config", "set", "group", "workers", "share.delivery.count.limit=6")
         told = us.query("link", "switchover", "eu")
         expect(told["offsets_carried"] and "dlq.jobs" in reasons(told["state_left_out"]), told)

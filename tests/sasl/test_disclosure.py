@@ -100,9 +100,9 @@ def check_carried_orders(site):
         "offsets.topic.num.partitions=1"])
     other.start()
 
-    def order(group):
+    def order(group, topic="dlq.own"):
         site.users["stranger"].ask("IncrementalAlterConfigs", 1, resource_type=GROUP,
-                                   resource_name=group, name=TOPIC_KEY, value="dlq.own")
+                                   resource_name=group, name=TOPIC_KEY, value=topic)
 
     def wait_for_author(group, change):
         line = f"dead letters of group {group}: {TOPIC_KEY}{change}"
@@ -112,11 +112,14 @@ def check_carried_orders(site):
     site.run("tier", "sync")
     moldau("tier", "restore", "--from", CLUSTER_ID, "-b", other.open)
     wait_for_author("own-restored", "=User:stranger@")
-    order("own-linked")
+    order("own-linked", "dlq.first")
     site.run("topic", "create", "jobs")
     moldau("link", "create", "main", "--source", site.node.open, "--topics", "jobs",
            "-b", other.open)
     wait_for_author("own-linked", "=User:stranger@")
+    order("own-linked")
+    until(lambda: f"own-linked: {TOPIC_KEY}=dlq.own" in other.log.read_text(), "the second order")
+    expect(f"{TOPIC_KEY} removed" not in other.log.read_text(), "it has become the link's own")
     site.run("config", "set", "group", "own-linked", f"{TOPIC_KEY}=dlq.own")
     order("own-linked")  # It only repeats the admin's order.
     moldau("link", "switchover", "main", "-b", other.open)
