@@ -22,6 +22,8 @@ from scales import ADMIN, MIB, NOBODY, on_scales
 
 # The allocator's caches, and the buffers of logs and connections.
 UNCHARGED_BYTES = 8 * MIB
+# The frame, and its lists while they grow to what a request may decode to.
+REFUSAL_BYTES_MAX = 24 * MIB
 # Far above what any request takes, unless its work is quadratic.
 CPU_SECONDS_MAX = 10
 CROWD = 16
@@ -65,14 +67,15 @@ def during(what):
 def fullest(scales, door, case):
     """The first frame that the node serves, of ever shorter ones; its weight; and its charge."""
     count, before = ENTRIES_MAX, scales.charged()
+    usual = 190_000 if case.message.api == "OffsetFetch" else 56_000
     while count:
         frame, count = case.frame(scales.names, count)
-        with scales.weighing() as weight:
-            served = send(scales, door, NOBODY, frame)
+        weight, [served] = beside_another_user(scales, 1, send, door, NOBODY, frame)
         if served:
             return frame, weight, scales.charged() - before
+        expect(weight.peak <= REFUSAL_BYTES_MAX, f"a refusal took {weight.peak // MIB} MiB")
         before = scales.charged()
-        count = min(count // 2, SECOND_TRY.get(case.fill, 56_000))
+        count = min(count // 2, SECOND_TRY.get(case.fill, usual))
     raise Failure("not even one entry is served")
 
 
@@ -85,7 +88,8 @@ def walk_api(scales, door, cases, crowd):
             frame, weight, charge = fullest(scales, door, case)
             yield from flaws_of(f"{case} from {NOBODY}", weight, charge)
             before = scales.charged()
-            weight, _ = beside_another_user(scales, 1, send, door, ADMIN, frame)
+            weight, [served] = beside_another_user(scales, 1, send, door, ADMIN, frame)
+            expect(served, f"{ADMIN} gets no response")
             yield from flaws_of(f"{case} from {ADMIN}", weight, scales.charged() - before)
             if weight.peak >= heaviest[0]:
                 heaviest = (weight.peak, case, frame)
