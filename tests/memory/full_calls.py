@@ -87,8 +87,10 @@ def console_calls():
                      for name, each in schema.get("properties", {}).items()}
             valid = {name: SAMPLES.get(types[name], REAL) for name in schema.get("required", ())}
             places = [(name,) for name, kind in types.items() if kind in ("array", "object")]
+            # With large batches in all partitions, a crowd of histograms would read 100 GB.
+            target = path + "?partition=0" * ("partition" in names)
             for each in bodies(valid, places or [("resourceLogs",)], CONSOLE_BODY_BYTES):
-                yield call(path, each)
+                yield call(target, each)
 
 
 def registry_calls():
