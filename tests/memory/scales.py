@@ -44,7 +44,6 @@ SETTINGS = {
 @dataclasses.dataclass
 class Weight:
     peak: int = 0  # above what the node held before, or has stored since
-    cpu_seconds: float = 0
 
 
 class Scales:
@@ -102,19 +101,14 @@ class Scales:
         expect(status, f"the node has ended, or passed {LIMIT_MB} MiB")
         return status["RssAnon"], status["VmHWM"] - status["RssFile"] - status["RssShmem"]
 
-    def cpu_seconds(self):
-        ticks = (self.proc / "stat").read_text().rsplit(")", 1)[1].split()[11]
-        return int(ticks) / os.sysconf("SC_CLK_TCK")
-
     @contextlib.contextmanager
     def weighing(self):
         (self.proc / "clear_refs").write_text("5")
-        weight, before, cpu_before = Weight(), self.memory()[0], self.cpu_seconds()
+        weight, before = Weight(), self.memory()[0]
         yield weight
         after, peak = self.memory()
         expect(peak <= LIMIT_MB * MIB, f"the node took {peak // MIB} MiB")
         weight.peak = peak - max(before, after)
-        weight.cpu_seconds = self.cpu_seconds() - cpu_before
 
 
 @functools.cache

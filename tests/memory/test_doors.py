@@ -171,14 +171,18 @@ def test_a_follower_comes_back_while_clients_hold_all_memory_of_its_listener(fol
                 take_all_connections()
                 return sizes == [cluster[2].digest(TOPIC, each)[0] for each in range(PARTITIONS)]
 
+            def log_says_why():
+                # The node limits its lines about clients, so it may leave out this one.
+                take_all_connections()
+                return "container's memory has for connections" in cluster[1].log.read_text()
+
             consumers = held.enter_context(loads.crowd(door, 100, loads.fetch() * 50))
             for consumer in consumers:
                 consumer.socket.setblocking(False)
             take_all_connections()
             cluster[2].launch()
             cluster.wait("the follower has all records", has_caught_up)
-        expect("container's memory has for connections" in cluster[1].log.read_text(),
-               "the log does not say why clients were refused")
+            cluster.wait("the log says why clients are refused", log_says_why)
         cluster.wait_for_full_isr(TOPIC)
 
 

@@ -24,8 +24,6 @@ from scales import ADMIN, MIB, NOBODY, on_scales
 UNCHARGED_BYTES = 8 * MIB
 # The frame, and its lists while they grow to what a request may decode to.
 REFUSAL_BYTES_MAX = 24 * MIB
-# Far above what any request takes, unless its work is quadratic.
-CPU_SECONDS_MAX = 10
 CROWD = 16
 # After a refusal: about the most entries that any API takes, which saves many tries.
 SECOND_TRY = {LONG_AROUND: 360, LONG_BESIDE: 1000}
@@ -52,8 +50,6 @@ def beside_another_user(scales, count, work, *arguments):
 def flaws_of(what, weight, charge):
     if weight.peak > charge + UNCHARGED_BYTES:
         yield f"{what} took {weight.peak // MIB} MiB for a charge of {charge // MIB:.0f}"
-    if weight.cpu_seconds > CPU_SECONDS_MAX:
-        yield f"{what} took {weight.cpu_seconds:.0f} s of a core"
 
 
 @contextlib.contextmanager

@@ -387,7 +387,7 @@ TEST_F(FrameBudgetTest, CountsWhatARequestDecodedToUntilItEnds) {
       EXPECT_TRUE(co_await request.take(40 * kUnit, {}));
       request.complete();
       EXPECT_EQ(request.free_bytes(), 60 * kUnit);
-      request.add(200 * kUnit);
+      request.add(200 * kUnit, 0);
       EXPECT_EQ(request.bytes(), 240 * kUnit);
       EXPECT_EQ(budget_.free_bytes(), 0U);
       start(50 * kUnit, true, 1);
