@@ -91,6 +91,7 @@ def moldau():
     return targets_of("release", ["moldau"], is_long=True)
 
 
+@functools.cache
 def helper(program, *groups):
     """A small program of the release tree. At idle priority its tests would wait for too long."""
     return targets_of("release", [program], needs=tools(*groups), load=Load.BUSY, is_long=True,
