@@ -522,7 +522,8 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   co_return true;
 }
 
-rt::Task<> ClientConnection::become_link(Frame frame) {
+// Inlined, its frame would be a part of the frame of every connection.
+[[gnu::noinline]] rt::Task<> ClientConnection::become_link(Frame frame) {
   frame.share.release();
   while (!slots_.empty() && !closing_) co_await changed_.wait();
   if (closing_) co_return;
