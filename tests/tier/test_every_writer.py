@@ -1,12 +1,11 @@
 """Each kind of writer on one S3 server, for the servers whose conditions have to be learnt."""
 
-from harness import expect, thorough
+from harness import expect
 from sites import Site
 from stores import S3Server
 from test_eras import HISTORY, fill, snapshot, wait_until_read_only
 
 
-@thorough
 def test_a_leader_a_take_over_and_a_restore_on_several_loops(folder):
     with S3Server(folder) as s3:
         settings = {**s3.settings(), "moldau.cores": 2}
