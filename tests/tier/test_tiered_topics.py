@@ -89,17 +89,26 @@ def offset(cluster, topic, which):
 
 
 def wait_until_offloaded(cluster, topic):
+    """Deletions follow the copies. The local start rests only when the last segment is left."""
+    def has_one_segment():
+        bases = local_bases(cluster.leader(topic), topic)
+        return bases == [offset(cluster, topic, EARLIEST_LOCAL)] and bases[0] > end - 600
+
     end = offset(cluster, topic, LATEST)
     cluster.wait("the store has all", lambda: offset(cluster, topic, EARLIEST_PENDING) >= end)
-    cluster.wait("the disk has little", lambda: offset(cluster, topic, EARLIEST_LOCAL) > end - 600)
+    cluster.wait("the disk has only the last segment", has_one_segment)
 
 
 def local_bytes(node, topic):
     return sum(path.stat().st_size for path in (node.data / f"{topic}-0").glob("*.log"))
 
 
+def local_bases(node, topic):
+    return [int(path.stem) for path in (node.data / f"{topic}-0").glob("*.log")]
+
+
 def first_local(node, topic):
-    return min((int(path.stem) for path in (node.data / f"{topic}-0").glob("*.log")), default=-1)
+    return min(local_bases(node, topic), default=-1)
 
 
 def stored(folder):
