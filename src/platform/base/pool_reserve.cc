@@ -3,6 +3,30 @@
 #include <utility>
 
 namespace moldau::base {
+namespace {
+
+using OwnedAmounts = std::map<PoolOwner, std::size_t>;
+
+// Both return how much of `amount` they have credited.
+std::size_t credit_owner(OwnedAmounts& amounts, PoolOwner owner, std::size_t amount) {
+  const auto found = amounts.find(owner);
+  if (found == amounts.end()) return 0;
+  amount = std::min(amount, found->second);
+  found->second -= amount;
+  if (found->second == 0) amounts.erase(found);
+  return amount;
+}
+
+std::size_t credit_least(OwnedAmounts& amounts, std::size_t amount) {
+  std::size_t credited = 0;
+  while (credited < amount && !amounts.empty()) {
+    const auto least = std::ranges::min_element(amounts, {}, &OwnedAmounts::value_type::second);
+    credited += credit_owner(amounts, least->first, amount - credited);
+  }
+  return credited;
+}
+
+}  // namespace
 
 class PoolReserve::Hold {
  public:
@@ -60,12 +84,10 @@ void PoolReserve::took(PoolOwner owner, std::size_t amount, PoolLevel before) {
 void PoolReserve::gave_back(PoolOwner owner, std::size_t amount) {
   if (amount == 0 || !entered_.load(std::memory_order_relaxed)) return;
   const Hold hold(busy_);
-  const auto found = held_.find(owner);
-  if (found == held_.end()) return;
-  amount = std::min(amount, found->second);
-  last_used_ -= std::min(amount, last_used_);
-  found->second -= amount;
-  if (found->second == 0) held_.erase(found);
+  // The excess goes first. Otherwise each excess that comes and goes would give its owner new room.
+  const std::size_t excess = credit_owner(beyond_, owner, amount);
+  all_beyond_ -= excess;
+  last_used_ -= std::min(excess + credit_owner(held_, owner, amount - excess), last_used_);
 }
 
 bool PoolReserve::is_far(std::size_t amount, PoolLevel level) const {
@@ -77,28 +99,22 @@ bool PoolReserve::is_far(std::size_t amount, PoolLevel level) const {
 void PoolReserve::follow(PoolLevel level) {
   if (!held_.empty()) unowned_ += level.used - std::min(last_used_, level.used);
   std::size_t returned = std::max(std::exchange(last_used_, level.used), level.used) - level.used;
-  const auto credit = [&returned](std::size_t& held) {
-    const std::size_t part = std::min(held, returned);
-    held -= part;
-    returned -= part;
-  };
-  credit(unowned_);
-  credit(beyond_);
-  while (returned > 0 && !held_.empty()) {
-    const auto least =
-        std::ranges::min_element(held_, {}, [](const auto& each) { return each.second; });
-    credit(least->second);
-    if (least->second == 0) held_.erase(least);
-  }
+  const std::size_t of_nobody = std::min(unowned_, returned);
+  unowned_ -= of_nobody;
+  returned -= of_nobody;
+  const std::size_t excess = credit_least(beyond_, returned);
+  all_beyond_ -= excess;
+  credit_least(held_, returned - excess);
   if (level.used > level.reserve_from()) return;
   held_.clear();
-  beyond_ = unowned_ = last_used_ = 0;
+  beyond_.clear();
+  all_beyond_ = unowned_ = last_used_ = 0;
   entered_.store(false, std::memory_order_relaxed);
 }
 
 std::size_t PoolReserve::room_of(PoolOwner owner, PoolLevel level) const {
   if (owner == PoolOwner::kNobody) return level.free();
-  level.used -= std::min(level.used, beyond_);
+  level.used -= std::min(level.used, all_beyond_);
   const std::size_t free = std::min(level.free(), level.max - level.reserve_from());
   const auto found = held_.find(owner);
   const std::size_t held = found == held_.end() ? 0 : std::min(found->second, free);
@@ -110,7 +126,8 @@ void PoolReserve::count(PoolOwner owner, std::size_t amount, PoolLevel before) {
   if (amount <= below) return;
   const std::size_t within = std::min(amount, room_of(owner, before));
   if (within > below) held_[owner] += within - below;
-  beyond_ += amount - within;
+  if (amount > within) beyond_[owner] += amount - within;
+  all_beyond_ += amount - within;
   last_used_ = std::max(last_used_, before.used + amount);
   entered_.store(true, std::memory_order_relaxed);
 }

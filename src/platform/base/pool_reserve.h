@@ -48,8 +48,9 @@ class PoolReserve {
 
   std::atomic<bool> entered_ = false;  // while false, the members below are empty
   std::atomic_flag busy_;
-  std::map<PoolOwner, std::size_t> held_;  // of the reserve; never 0
-  std::size_t beyond_ = 0;
+  std::map<PoolOwner, std::size_t> held_;    // of the reserve; never 0
+  std::map<PoolOwner, std::size_t> beyond_;  // taken beyond the owner's room; never 0
+  std::size_t all_beyond_ = 0;
   std::size_t unowned_ = 0;  // what the level has risen by without a take, as by nodes
   std::size_t last_used_ = 0;
 };

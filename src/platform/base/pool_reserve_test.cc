@@ -77,5 +77,24 @@ TEST(PoolReserve, WhatOneTakesBeyondItsRoomIsNotTakenFromOthers) {
   EXPECT_EQ(reserve.room(PoolOwner{2}, {1800, 1600}), 50U);
 }
 
+TEST(PoolReserve, AnExcessThatComesAndGoesGivesNoRoom) {
+  SharedPool pool{1600};
+  pool.fill(1);
+  pool.reserve.took(PoolOwner{1}, 10, {1500, 1600});
+  pool.reserve.gave_back(PoolOwner{1}, 10);
+  EXPECT_EQ(pool.fill(1), 0U);
+  EXPECT_EQ(pool.fill(2), 50U);
+}
+
+TEST(PoolReserve, NobodyPaysOffTheExcessOfAnother) {
+  SharedPool pool{1600, 1800};
+  pool.reserve.took(PoolOwner{1}, 1800, {0, 1600});
+  ASSERT_EQ(pool.fill(2), 50U);
+  pool.reserve.gave_back(PoolOwner{2}, 50);
+  pool.used -= 50;
+  EXPECT_EQ(pool.fill(1), 0U);
+  EXPECT_EQ(pool.fill(2), 50U);
+}
+
 }  // namespace
 }  // namespace moldau::base
