@@ -37,10 +37,15 @@ ShareStateResult unstored(wire::ErrorCode error, std::string message = {}) {
 class ShareCoordinator::Keys {
  public:
   using Map = std::map<SharePartitionKey, Timeline<StoredShareState>>;
+  struct Change {
+    Map::iterator at;            // an unsettled timeline is not vacant, so this stays valid
+    base::PoolOwner credited{};  // with the state that goes when the change is settled or undone
+  };
   // A batch; or an answer alone, which waits for the batch before it.
   struct Waiting {
     std::uint64_t batch = 0;
-    std::vector<Map::iterator> changed;  // an unsettled timeline is not vacant, so these stay valid
+    base::PoolOwner caller{};
+    std::vector<Change> changed;
     base::Instant deadline = base::kNever;
     std::optional<ShareAnswer> answer;
   };
@@ -57,7 +62,8 @@ class ShareCoordinator::Keys {
     return found == map.end() ? nullptr : found->second.latest();
   }
 
-  // The state before stays charged until the change is settled.
+  // The state before stays charged until the change is settled. So a caller pays for the
+  // difference, and a deleted key goes back to its owner, whoever deletes it.
   void change(const ShareStateRecord& record, std::optional<StoredShareState> next, Waiting& entry,
               ShareOutput& output) {
     if (!output.append) {
@@ -66,22 +72,30 @@ class ShareCoordinator::Keys {
     }
     output.append.value().records.push_back(encode_share_state(record));
     const auto at = map.try_emplace(record.key).first;
+    const StoredShareState* before = at->second.latest();
+    const base::PoolOwner owner = before == nullptr ? base::PoolOwner::kNobody : before->owner;
+    entry.changed.push_back({.at = at, .credited = next ? entry.caller : owner});
+    if (next) next->owner = owner == base::PoolOwner::kNobody ? entry.caller : owner;
     at->second.change(std::move(next));
     bytes += share_key_bytes(at->first, at->second.latest());
-    entry.changed.push_back(at);
   }
 
-  void settle(Waiting& entry) {
-    for (const Map::iterator at : entry.changed) {
-      bytes -= share_key_bytes(at->first, at->second.committed());
+  void release(base::PoolOwner owner, std::size_t amount, ShareOutput& output) {
+    bytes -= amount;
+    if (amount > 0) output.freed.push_back({.owner = owner, .bytes = amount});
+  }
+
+  void settle(Waiting& entry, ShareOutput& output) {
+    for (const auto& [at, credited] : entry.changed) {
+      release(credited, share_key_bytes(at->first, at->second.committed()), output);
       at->second.settle();
       if (at->second.vacant()) map.erase(at);
     }
   }
 
-  void undo(Waiting& entry) {
-    for (const Map::iterator at : entry.changed) {
-      bytes -= share_key_bytes(at->first, at->second.latest());
+  void undo(Waiting& entry, ShareOutput& output) {
+    for (const auto& [at, credited] : entry.changed) {
+      release(credited, share_key_bytes(at->first, at->second.latest()), output);
       at->second.undo();
       if (at->second.vacant()) map.erase(at);
     }
@@ -110,8 +124,9 @@ class ShareCoordinator::Keys {
     }
     const std::size_t room = moment.bytes_left + (before == nullptr ? 0 : moment.reserve_bytes);
     if (share_key_bytes(key, &next) <= share_key_bytes(key, before) + room) return {};
-    return unstored(wire::ErrorCode::kCoordinatorNotAvailable,
-                    "The groups of this broker have used up moldau.groups.bytes.");
+    return unstored(
+        wire::ErrorCode::kCoordinatorNotAvailable,
+        "The groups of this broker have used up moldau.groups.bytes, or this user's share of it.");
   }
 
   // A slice waits for the one before, so that they do not pile up while the log stands still.
@@ -227,6 +242,12 @@ ShareOutput ShareCoordinator::resign() {
   for (Keys::Waiting& entry : keys_->waiting) {
     Keys::fail(entry, wire::ErrorCode::kNotCoordinator, output);
   }
+  std::map<base::PoolOwner, std::size_t> owned;
+  for (const auto& [key, timeline] : keys_->map) {
+    const StoredShareState* stored = timeline.committed();
+    if (stored != nullptr) owned[stored->owner] += share_key_bytes(key, stored);
+  }
+  for (const auto& [owner, bytes] : owned) output.freed.push_back({.owner = owner, .bytes = bytes});
   keys_->active = false;
   return output;
 }
@@ -245,6 +266,7 @@ ShareOutput ShareCoordinator::step(Token token, const ShareStateCall& call,
   ShareDecision decision = decide_share_call(call, stored, *keys.image,
                                              keys.settings.updates_per_snapshot, moment.time.wall);
   Keys::Waiting entry;
+  entry.caller = call.owner;
   if (const auto& record = decision.record) {
     auto next = state_after(stored, *record, moment.committed_end);
     ShareStateResult refused;
@@ -274,7 +296,7 @@ ShareOutput ShareCoordinator::committed(std::uint64_t batch) {
   ShareOutput output;
   while (!keys.waiting.empty() && keys.waiting.front().batch <= batch) {
     Keys::Waiting& entry = keys.waiting.front();
-    keys.settle(entry);
+    keys.settle(entry, output);
     if (entry.answer) output.answers.push_back(std::move(*entry.answer));
     keys.waiting.pop_front();
     if (keys.expired > 0) --keys.expired;
@@ -287,7 +309,7 @@ ShareOutput ShareCoordinator::append_refused(std::uint64_t batch, wire::ErrorCod
   Keys& keys = *keys_;
   ShareOutput output;
   while (!keys.waiting.empty() && keys.waiting.back().batch >= batch) {
-    keys.undo(keys.waiting.back());
+    keys.undo(keys.waiting.back(), output);
     Keys::fail(keys.waiting.back(), response_error(error), output);
     keys.waiting.pop_back();
   }

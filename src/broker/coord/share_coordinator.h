@@ -55,10 +55,16 @@ struct ShareAnswer {
   ShareStateResult result;
 };
 
+struct FreedShareBytes {
+  base::PoolOwner owner{};
+  std::size_t bytes = 0;
+};
+
 struct ShareOutput {
   std::vector<ShareAnswer> answers;
   std::optional<Append> append;
   std::optional<base::Offset> prune_to;  // the records below may be deleted
+  std::vector<FreedShareBytes> freed;    // what memory_bytes() has fallen by
   bool lacked_memory = false;
 };
 
@@ -74,7 +80,7 @@ class ShareCoordinator {
   void activate(const Moment& moment);
   // After activate(). No older than the election: the keys of topics that it lacks are deleted.
   void set_image(std::shared_ptr<const metadata::Image> image, const Moment& moment);
-  // Answers everything that waits with kNotCoordinator.
+  // Answers everything that waits with kNotCoordinator. All committed state counts as freed.
   [[nodiscard]] ShareOutput resign();
 
   [[nodiscard]] ShareOutput step(Token token, const ShareStateCall& call,

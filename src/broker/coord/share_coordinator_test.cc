@@ -77,6 +77,7 @@ class ShareStates : public testing::Test {
     for (ShareAnswer& answer : output.answers) {
       EXPECT_TRUE(results_.emplace(answer.token, std::move(answer.result)).second);
     }
+    for (const FreedShareBytes& freed : output.freed) freed_[freed.owner] += freed.bytes;
     if (const auto to = output.prune_to) {
       EXPECT_LE(*to, end_);
       while (!log_.empty() && log_.front().offset < *to) log_.pop_front();
@@ -106,7 +107,8 @@ class ShareStates : public testing::Test {
 
   Token send(CallKind kind, const SharePartitionKey& key, ShareState state = {}) {
     const Token token = next_token_++;
-    take(core_->step(token, {.kind = kind, .key = key, .state = std::move(state)}, moment()));
+    take(core_->step(token, {.kind = kind, .key = key, .state = std::move(state), .owner = caller_},
+                     moment()));
     return token;
   }
   wire::ErrorCode initialize(const SharePartitionKey& key, int epoch, std::int64_t start) {
@@ -146,6 +148,8 @@ class ShareStates : public testing::Test {
   base::Instant now_{std::chrono::hours(1)};
   Token next_token_ = 1;
   std::map<Token, ShareStateResult> results_;
+  base::PoolOwner caller_{};
+  std::map<base::PoolOwner, std::size_t> freed_;
 };
 
 TEST(ShareKey, IsHashedAsTheTextThatFindCoordinatorNames) {
@@ -168,6 +172,28 @@ TEST(StateBatchesCombined, KeepGapsAndLoseOverlaps) {
                             base::Offset(3)),
             (StateBatches{span_of(3, 7, 0, 2), span_of(8, 8, 4, 2), span_of(9, 9, 0, 2),
                           span_of(10, 14, 2, 1), span_of(20, 31, 2, 1)}));
+}
+
+TEST_F(ShareStates, AKeyGoesBackToItsOwnerWhoeverRemovesIt) {
+  constexpr base::PoolOwner kFirst{7};
+  constexpr base::PoolOwner kSecond{8};
+  caller_ = kFirst;
+  initialize(state_key(0), 1, 0);
+  const std::size_t each = core_->memory_bytes();
+  initialize(state_key(1), 1, 0);
+  initialize(state_key(0, 2), 1, 0);
+  caller_ = kSecond;
+  write(state_key(0), written(1, {}));
+  send(CallKind::kDelete, state_key(0));
+  EXPECT_EQ(freed_[kFirst], each);
+  wire::RemoveTopicRecord removal;
+  removal.topic_id = state_key(0, 2).topic;
+  apply(removal);
+  advance(std::chrono::seconds(2));
+  EXPECT_EQ(freed_[kFirst], 2 * each);
+  start();
+  EXPECT_EQ(freed_[kFirst], 3 * each);
+  EXPECT_EQ(freed_[kSecond], each) << "only what its write had taken";
 }
 
 TEST_F(ShareStates, APartitionMustBeInitializedAndExist) {

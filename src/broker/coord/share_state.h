@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/pool_owner.h"
 #include "wire/error_code.h"
 
 namespace moldau::coord {
@@ -66,6 +67,7 @@ struct ShareStateCall {
   Kind kind = Kind::kRead;
   SharePartitionKey key;
   ShareState state;
+  base::PoolOwner owner{};  // what the state grows by counts for this user
 };
 
 struct ShareStateResult {

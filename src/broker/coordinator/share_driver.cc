@@ -1,11 +1,22 @@
 // Each call of the runtime is one step of the core.
 #include "coordinator/share_driver.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "coordinator/share_host.h"
 
 namespace moldau::broker {
+namespace {
+
+// Loaded state names no user, nor do the calls of Kafka and of older releases. As one owner, they
+// leave room for the users who are known.
+base::PoolOwner share_payer(base::PoolOwner owner) {
+  constexpr base::PoolOwner kUnknownUsers{1};
+  return owner == base::PoolOwner::kNobody ? kUnknownUsers : owner;
+}
+
+}  // namespace
 
 ShareDriver::ShareDriver(ShareHost& host, ReplicaManager& replicas, Partition& partition)
     : CoordinatorRuntime(host.kind_, replicas, partition), host_(&host) {}
@@ -16,33 +27,33 @@ void ShareDriver::ask(const coord::ShareStateCall& call, ShareCallsWait::One& wa
     wait.result.error = wire::ErrorCode::kNotCoordinator;
   }
   if (wait.result.error != wire::ErrorCode::kNone) return wait.all->finish_one();
-  take(core_->step(reinterpret_cast<coord::Token>(&wait), call, share_moment()));
+  take(core_->step(reinterpret_cast<coord::Token>(&wait), call, share_moment(call.owner)),
+       call.owner);
 }
 
-coord::ShareMoment ShareDriver::share_moment() const {
-  const GroupCount& memory = host_->groups_->count();
+coord::ShareMoment ShareDriver::share_moment(base::PoolOwner owner) const {
+  GroupCount& memory = host_->groups_->count();
   return {.time = moment(),
           .committed_end = partition().replica()->high_watermark(),
-          .bytes_left = memory.bytes_left(),
+          .bytes_left = memory.room(owner).bytes,
           .reserve_bytes = memory.reserve_bytes()};
 }
 
-void ShareDriver::count_bytes(std::size_t bytes) {
+void ShareDriver::count_bytes(std::size_t bytes, base::PoolOwner owner) {
   if (bytes == counted_bytes_) return;
-  // Brokers write this state for all users. As one owner, it leaves room for their other groups.
-  constexpr base::PoolOwner kSharePartitions{1};
   GroupCount& count = host_->groups_->count();
   if (bytes > counted_bytes_) {
-    static_cast<void>(count.room(kSharePartitions));
-    count.took(kSharePartitions, {.bytes = bytes - counted_bytes_});
-  } else {
-    count.gave_back(kSharePartitions, {.bytes = counted_bytes_ - bytes});
+    static_cast<void>(count.room(share_payer(owner)));
+    count.took(share_payer(owner), {.bytes = bytes - counted_bytes_});
   }
   count.change_bytes(std::exchange(counted_bytes_, bytes), bytes);
 }
 
-void ShareDriver::take(coord::ShareOutput output) {
-  count_bytes(core_->memory_bytes());
+void ShareDriver::take(coord::ShareOutput output, base::PoolOwner owner) {
+  for (const coord::FreedShareBytes& freed : output.freed) {
+    host_->groups_->count().gave_back(share_payer(freed.owner), {.bytes = freed.bytes});
+  }
+  count_bytes(core_->memory_bytes(), owner);
   if (output.lacked_memory) host_->groups_->tell_full();
   for (coord::ShareAnswer& answer : output.answers) {
     auto& wait = *reinterpret_cast<ShareCallsWait::One*>(answer.token);
@@ -66,7 +77,12 @@ void ShareDriver::abandon_load() { core_.reset(); }
 
 void ShareDriver::activate() {
   core_->activate(moment());
-  count_bytes(core_->memory_bytes());
+  // What lies above moldau.groups.bytes lessens everybody's room. Otherwise each load would let the
+  // state grow further.
+  GroupCount& count = host_->groups_->count();
+  const std::size_t bytes = core_->memory_bytes();
+  count_bytes(std::min(bytes, base::PoolLevel{count.bytes(), count.bytes_max()}.free()));
+  count.change_bytes(std::exchange(counted_bytes_, bytes), bytes);
 }
 
 void ShareDriver::image_changed(const ImagePtr& image) {

@@ -52,9 +52,10 @@ class ShareDriver final : public CoordinatorRuntime {
   void tick() override;
   void resign() override;
 
-  [[nodiscard]] coord::ShareMoment share_moment() const;
-  void take(coord::ShareOutput output);
-  void count_bytes(std::size_t bytes);
+  [[nodiscard]] coord::ShareMoment share_moment(base::PoolOwner owner = {}) const;
+  // What the state has grown by counts for `owner`.
+  void take(coord::ShareOutput output, base::PoolOwner owner = {});
+  void count_bytes(std::size_t bytes, base::PoolOwner owner = {});
 
   ShareHost* host_;
   std::unique_ptr<coord::ShareCoordinator> core_;  // while it loads or is active

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/endian.h"
+#include "base/pool_owner.h"
 #include "wire/unknown_tag.h"
 
 namespace moldau::wire {
@@ -19,6 +20,8 @@ inline constexpr std::uint32_t kFirstPartitionsTag = 19'970;
 // Frozen, and without content. In a group of DescribeShareGroupOffsets: also give the start offset
 // of a partition that has never had a record.
 inline constexpr std::uint32_t kAllShareStartsTag = 19'971;
+// Frozen. In a partition of the requests 83 to 87: the user for whom the broker asks.
+inline constexpr std::uint32_t kShareOwnerTag = 19'972;
 
 // None for 0.
 [[nodiscard]] inline UnknownTags first_partitions_tags(std::int32_t count) {
@@ -37,6 +40,21 @@ inline constexpr std::uint32_t kAllShareStartsTag = 19'971;
 
 [[nodiscard]] inline bool asks_all_share_starts(const UnknownTags& tags) {
   return std::ranges::count(tags, kAllShareStartsTag, &UnknownTag::tag) > 0;
+}
+
+// None for kNobody.
+[[nodiscard]] inline UnknownTags share_owner_tags(base::PoolOwner owner) {
+  if (owner == base::PoolOwner::kNobody) return {};
+  std::array<std::byte, sizeof(owner)> bytes{};
+  base::store_be(bytes.data(), static_cast<std::uint64_t>(owner));
+  return {{.tag = kShareOwnerTag, .bytes = base::SharedBytes::copy_of(bytes)}};
+}
+
+// kNobody when the field is missing or malformed.
+[[nodiscard]] inline base::PoolOwner share_owner_in(const UnknownTags& tags) {
+  const auto found = std::ranges::find(tags, kShareOwnerTag, &UnknownTag::tag);
+  if (found == tags.end() || found->bytes.size() < sizeof(std::uint64_t)) return {};
+  return base::PoolOwner{base::load_be<std::uint64_t>(found->bytes.data())};
 }
 
 }  // namespace moldau::wire

@@ -29,8 +29,11 @@ ShareBeatResponse refused_share_beat(wire::ErrorCode error,
 }
 
 rt::Task<> initialize_for_members(ApiContext* shard, base::TopicIdPartition coordinator,
-                                  base::GroupId group, coord::ShareWork work) {
-  const ShareChange change = co_await do_share_work(shard, coordinator, group, std::move(work));
+                                  base::GroupId group, coord::ShareWork work,
+                                  base::PoolOwner owner) {
+  rt::Bill bill(owner);
+  const ShareChange change =
+      co_await do_share_work(shard, coordinator, group, std::move(work)).billed_to(&bill);
   if (change.failures.empty() || change.outcome.error_code != wire::ErrorCode::kNone) co_return;
   const ShareStateResult& failure = change.failures.begin()->second;
   shard->groups().kind().notes.write(
@@ -51,8 +54,9 @@ rt::Task<ShareBeatResponse> share_beat_here(ApiContext* shard, base::TopicIdPart
   }
   // The member does not wait for it: a share coordinator may be away for longer than a session.
   if (!outcome.work.empty()) {
+    const base::PoolOwner owner = rt::owner_of(co_await rt::CurrentBill());
     shard->share_states().spawn(
-        initialize_for_members(shard, coordinator, group, std::move(outcome.work)));
+        initialize_for_members(shard, coordinator, group, std::move(outcome.work), owner));
   }
   co_return std::move(outcome.heartbeat);
 }

@@ -11,6 +11,7 @@
 #include "coordinator/share_host.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
+#include "wire/share_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -33,7 +34,8 @@ StateCalls state_calls_in(const Request& request, StateCallKind kind) {
                        .key = {.group = request.group_id,
                                .topic = topic.topic_id,
                                .partition = partition.partition},
-                       .state = coord::state_in(partition)});
+                       .state = coord::state_in(partition),
+                       .owner = wire::share_owner_in(partition.unknown_tags)});
     }
   }
   return calls;
@@ -103,6 +105,7 @@ rt::Task<StateResults> send_state_request(ApiContext* shard, base::BrokerId brok
     auto& partition = request.topics.back().partitions.emplace_back();
     partition.partition = place.partition;
     coord::put_state(calls[position].state, partition);
+    partition.unknown_tags = wire::share_owner_tags(calls[position].owner);
   }
   const auto response =
       co_await shard->replicas().brokers().template call<Response>(broker, std::move(request));

@@ -12,6 +12,7 @@
 #include "apis/broker_services.h"
 #include "apis/share/share_state_calls.h"
 #include "base/backoff.h"
+#include "base/pool_reserve.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "rt/scope.h"
@@ -43,7 +44,8 @@ class ShareStateClient::Impl {
 
   rt::Task<ShareStateResult> run(coord::ShareStateCall call,
                                  base::Duration patience = kShareStatePatience) {
-    if (calls_ == kShareStateCallsMax) {
+    call.owner = rt::owner_of(co_await rt::CurrentBill());
+    if (!reserve_.try_take(call.owner, 1, {calls_, kShareStateCallsMax})) {
       co_return no_share_coordinator("Too many calls wait for share coordinators.");
     }
     ++calls_;
@@ -62,6 +64,7 @@ class ShareStateClient::Impl {
       if (!may_pass(result.error, call.key) || loop.now() >= deadline) break;
       co_await rt::sleep_for(loop, backoff.next(), scope_.token());
     }
+    reserve_.gave_back(call.owner, 1);
     --calls_;
     co_return result;
   }
@@ -186,6 +189,7 @@ class ShareStateClient::Impl {
 
   ApiContext* shard_;
   std::size_t calls_ = 0;
+  base::PoolReserve reserve_;  // of calls_: those of a user without room wait longest
   std::map<base::BrokerId, Lane> lanes_;
   rt::Scope scope_;  // last: its frames use the members above
 };

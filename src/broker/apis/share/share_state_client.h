@@ -34,7 +34,8 @@ using coord::StateBatch;
 // or COORDINATOR_LOAD_IN_PROGRESS: a write may then be stored or not.
 //
 // Two calls for one key that overlap in time may be applied in either order: keep one under way for
-// each key, and merge what comes meanwhile into the next.
+// each key, and merge what comes meanwhile into the next. A call counts for the owner of its task's
+// bill.
 class ShareStateClient {
  public:
   explicit ShareStateClient(ApiContext& shard);

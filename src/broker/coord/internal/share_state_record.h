@@ -31,6 +31,7 @@ struct StoredShareState {
   base::Timestamp created{0};
   base::Timestamp written{0};
   base::Offset needed_from{0};  // the snapshot is not below this offset of the log
+  base::PoolOwner owner{};      // the first who changed it under this coordinator; in no record
 };
 
 // `before` may be null. The record is not below `at` in the log.

@@ -106,7 +106,8 @@ std::expected<std::shared_ptr<SharePartition>, Problem> LoopShares::find_or_make
 }
 
 rt::Task<> LoopShares::drive(std::shared_ptr<SharePartition> partition, base::PoolOwner owner) {
-  co_await partition->run();
+  rt::Bill bill(owner);
+  co_await partition->run().billed_to(&bill);
   reserve_.gave_back(owner, 1);
   partitions_.erase(partition->key());
 }
