@@ -4,6 +4,7 @@
 
 #include "apis/broker_services.h"
 #include "apis/transactions/txn_markers.h"
+#include "node/plain_tokens.h"
 #include "rt/call.h"
 
 namespace moldau::broker {
@@ -27,6 +28,10 @@ rt::Task<> Shard::stop(const FeatureList* features) {
   matching().request_stop();
   co_await transaction_host_.stop();
   co_await share_host_.stop();
+}
+
+rt::Task<> Shard::follow_edge(std::string principal, base::SharedBytes users, rt::StopToken stop) {
+  co_await follow_edge_tokens(this, std::move(principal), std::move(users), stop);
 }
 
 rt::Task<> Shard::join() {

@@ -27,6 +27,8 @@ class Shard final : public ApiContext, private TransactionServices {
   [[nodiscard]] std::unique_ptr<Session> open_session(ClientConnection& connection) override {
     return gateway_.open_session(connection);
   }
+  rt::Task<> follow_edge(std::string principal, base::SharedBytes users,
+                         rt::StopToken stop) override;
   [[nodiscard]] TxnVerifier& txn_verifier() override { return txn_verifier_; }
   [[nodiscard]] ShareHost& share_coordinators() override { return share_host_; }
   [[nodiscard]] ShareStateClient& share_states() override { return share_states_; }

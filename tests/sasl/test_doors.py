@@ -26,14 +26,16 @@ FETCH, DESCRIBE_QUORUM = 1, 55
 
 
 @contextlib.contextmanager
-def edge_of(node, folder):
+def edge_of(node, folder, *settings, address=None):
     """Yields its address. It logs in as bob, whose password comes from a variable."""
-    address, status = (f"127.0.0.1:{port}" for port in ports.free_ports(2))
+    free, status = (f"127.0.0.1:{port}" for port in ports.free_ports(2))
+    address = address or free
     (folder / "edge.properties").write_text("\n".join([
         f"listeners=SASL_PLAINTEXT://{address}", f"moldau.http.listener={status}", *PROVIDERS,
         "sasl.enabled.mechanisms=SCRAM-SHA-256", f"cluster.bootstrap.servers={node.edges}",
         "cluster.security.protocol=SASL_PLAINTEXT", "cluster.sasl.mechanism=SCRAM-SHA-512",
-        f'cluster.sasl.jaas.config={SCRAM} username="bob" password="${{env:OF_BOB}}";']))
+        f'cluster.sasl.jaas.config={SCRAM} username="bob" password="${{env:OF_BOB}}";',
+        *settings]))
 
     def is_ready():
         with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{status}/readyz"):

@@ -1,9 +1,12 @@
-"""The tokens of PLAIN users whom only the third node has, when that node is in trouble."""
+"""The tokens of PLAIN users whom only one node or one edge has."""
+
+import contextlib
 
 from harness import guards
 from place import PLAIN_USERS, SCRAM, expect, format_node, refusal, until
-from raw import Connection
+from raw import Connection, RefusedError
 from test_cluster import accepts, start_all
+from test_doors import edge_of, node_with_all_doors
 from test_rights import ask, at_controller, by_token, errors_in, jaas_key, quorum, store
 
 
@@ -20,6 +23,12 @@ def token_of(user, address, witness):
     _, *token = Connection(address).plain(user, "secret").create_token()
     until(lambda: token[0] in tokens_at(witness), "the token is known")
     return token
+
+
+def takes_plain(node, user):
+    with contextlib.suppress(RefusedError):
+        return bool(node.connect().plain(user, "secret"))
+    return False
 
 
 def store_untried(voters, third, key, value):
@@ -59,6 +68,20 @@ def check_other_unusable_listener(voters, third):
     restart_without_dan(voters, third)
 
 
+def check_unusable_users(voters, third):
+    """The values have the wrong login module. Only the second has lost a user."""
+    key = jaas_key("sasl")
+    store_untried(voters, third, key, users_at("sasl", "dan", "fay").partition("=")[2])
+    until(lambda: takes_plain(third, "fay"), "the node has the user")
+    kept, gone = (token_of(user, third.bootstrap, voters[0]) for user in ("dan", "fay"))
+    for users in ('user_dan="secret" user_fay="secret"', 'user_dan="secret"'):
+        store_untried(voters, third, key, f"{SCRAM} {users};")
+    until(lambda: gone[0] not in tokens_at(voters[0]), "fay's token is revoked")
+    store_untried(voters, third, key, users_at("sasl", "dan").partition("=")[2])
+    until(lambda: takes_plain(third, "dan"), "the value is mended")
+    by_token(third.connect(), *kept)
+
+
 def check_unregistered_broker(voters, third):
     token = token_of("dan", third.bootstrap, voters[0])
     by_token(voters[0].connect(), *token)
@@ -96,9 +119,53 @@ def start_three(place):
 def test_a_plain_token_ends_with_its_user_and_no_sooner(place):
     nodes = start_three(place)
     try:
-        for check in (check_hidden_listener, check_other_unusable_listener,
+        for check in (check_hidden_listener, check_other_unusable_listener, check_unusable_users,
                       check_unregistered_broker):
             check(nodes[:2], nodes[2])
     finally:
         for node in nodes:
             node.destroy()
+
+
+def unbound_token_for(node, user):
+    """Nobody has that user yet, so the token is stored as releases before 0.11.0 store theirs."""
+    before = set(tokens_at(node))
+    expect(node.connect().scram("carol", "carol-secret").create_token_for("User", user) == 0, user)
+    until(lambda: set(tokens_at(node)) - before, "the token is known")
+    return (set(tokens_at(node)) - before).pop()
+
+
+def wait_until_bound(node, token):
+    until(lambda: f"{token} now ends with" in node.log.read_text(), "the token is bound")
+
+
+@guards("access")
+def test_an_older_token_and_one_of_an_edge_end_with_their_plain_users(place):
+    node = node_with_all_doors(place, "bound")
+
+    def edge_with(*users, address=None):
+        return edge_of(node, place.folder, users_at("sasl_plaintext", *users),
+                       "listener.name.sasl_plaintext.sasl.enabled.mechanisms=PLAIN",
+                       address=address)
+
+    of_node, of_edge, of_nobody = (unbound_token_for(node, user) for user in ("fay", "gil", "hal"))
+    with edge_with("dan", "erin") as (edge, _):
+        gone, kept = (token_of(user, edge, node) for user in ("dan", "erin"))
+    worker = by_token(node.connect(), *gone)
+    with edge_with("erin", address=edge):
+        until(lambda: gone[0] not in tokens_at(node), "dan's token is revoked")
+    expect(not worker.is_served(), "a connection outlives its token")
+    with edge_with("gil") as (other, _):
+        wait_until_bound(node, of_edge)
+    with edge_with(address=other):
+        until(lambda: of_edge not in tokens_at(node), "gil's token is revoked")
+    node.stop()
+    node.overrides.append(users_at("sasl", "fay"))
+    node.start()
+    wait_until_bound(node, of_node)
+    node.stop()
+    node.overrides.pop()
+    node.start()
+    until(lambda: "of User:fay: its PLAIN user was removed" in node.log.read_text(), "fay is gone")
+    until(lambda: set(tokens_at(node)) == {kept[0], of_nobody}, "only the other tokens are left")
+    node.stop()

@@ -1,6 +1,8 @@
 """A broker and a controller whose files differ from each other, and from what is stored."""
 
 import hashlib
+import signal
+import time
 
 from harness import guards
 from node import ports
@@ -21,6 +23,7 @@ from test_rights import (
 )
 
 CUT_OFF = "new logins are checked again"
+DOUBTED_SECONDS = 5  # before a node notices that it is cut off
 WITH_DAN = f'{PLAIN_USERS[:-1]} user_dan="dan-secret";'
 
 
@@ -63,8 +66,14 @@ def check_cut_off_broker(broker, controller):
     with edge_of(broker, broker.log.parent) as (edge, _):
         before = Connection(edge).scram("carol", "carol-secret")
         expect(before.create_token()[0] == 0, "the edge lets no token be made")
+        time.sleep(DOUBTED_SECONDS + 1)
         told = broker.log.read_text().count(CUT_OFF)
-        controller.stop()
+        doors = (broker.bootstrap, edge)
+        controller.process.send_signal(signal.SIGSTOP)
+        # The broker has not noticed yet.
+        stale = [Connection(door).scram("erin", "erin-secret") for door in doors]
+        valid = [Connection(door).scram("frank", "frank-secret") for door in doors]
+        controller.kill()
         aside = f"127.0.0.1:{ports.free_ports(1)[0]}"
         controller.overrides += [f"listeners=CONTROLLER://{aside}",
                                  f"controller.quorum.voters=2@{aside}"]
@@ -78,13 +87,12 @@ def check_cut_off_broker(broker, controller):
         controller.stop()
         del controller.overrides[-2:]
         until(lambda: broker.log.read_text().count(CUT_OFF) > told, "the broker is cut off")
-        doors = (broker.bootstrap, edge)
-        stale = [Connection(door).scram("erin", "erin-secret") for door in doors]
-        valid = [Connection(door).scram("frank", "frank-secret") for door in doors]
+        stale += [Connection(door).scram("erin", "erin-secret") for door in doors]
+        valid += [Connection(door).scram("frank", "frank-secret") for door in doors]
         controller.start()
         until(lambda: lets_in(lambda: Connection(edge), "erin", "new-secret"), "the news is there")
         served = [each.is_served() for each in (*stale, *valid, before)]
-        expect(served == [False, False, True, True, True], f"served: {served}")
+        expect(served == [False] * 4 + [True] * 5, f"served: {served}")
         refusal(before.create_token)
 
 

@@ -43,7 +43,12 @@ rt::Task<std::expected<void, std::string>> Edge::start() {
   if (const std::optional<config::HostPort> http = network->http) {
     CO_TRY(co_await http_.start({.host = http->host, .port = http->port}));
   }
-  CO_TRY(co_await uplinks_.start());
+  broker::EdgeUsers users;
+  for (const wire::PlainUser& user : logins_.plain_users()) users.names.insert(user.name);
+  for (const auto& [name, address] : listeners_.advertised(broker::ListenerKind::kBroker)) {
+    users.addresses.insert(address.to_string());
+  }
+  CO_TRY(co_await uplinks_.start(std::move(users)));
   co_await listeners_.serve(broker::ListenerKind::kBroker);
   for (const auto& [name, address] : listeners_.advertised(broker::ListenerKind::kBroker)) {
     LOG_INFO(scope_.loop().log(), "edge", "clients connect to {address} (listener {listener})",

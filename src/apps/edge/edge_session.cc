@@ -152,11 +152,13 @@ class EdgeSession final : public broker::Session {
     if (carried_->stream != nullptr) carried_->stream->close();
   }
 
+  void login_advanced(const broker::RequestContext& context) override;
   rt::Task<broker::Answer> serve(broker::Request request) override;
 
  private:
   // False when no tunnel is open.
   bool open_stream(const broker::RequestContext& context);
+  void introduce();
   rt::Task<bool> has_former_password();
   rt::Task<broker::Answer> relay_fetch(broker::Request* request);
   // `turn`: a fetch first waits in line for so much memory, which its response then takes over.
@@ -165,30 +167,41 @@ class EdgeSession final : public broker::Session {
   EdgeProcessor* edge_;
   std::shared_ptr<Carried> carried_;
   std::list<broker::ClientConnection*>::iterator place_;
-  base::SharedBytes introduction_;               // the client's last ApiVersions request
+  base::SharedBytes introduction_;  // the client's last ApiVersions request
+  bool introduced_ = false;
   std::optional<std::size_t> last_fetch_bytes_;  // of the response
 };
 
-// The broker learns from the client's own ApiVersions request which software it is and which node
-// it means. That leaves together with the first request, so it costs no round trip.
 bool EdgeSession::open_stream(const broker::RequestContext& context) {
   tunnel::Tunnel* tunnel = edge_->uplinks_->choose();
   if (tunnel == nullptr) return false;
   carried_->tunnel = tunnel;
   tunnel::Opening opening = opening_for(context);
-  if (const broker::Account& account = carried_->connection->account();
-      account.kind != broker::Account::Kind::kPlain) {
-    opening.account_kind = std::to_underlying(account.kind);
-    opening.account_name = account.name;
-    if (account.unconfirmed) opening.account_verifier = account.verifier.reveal();
+  const broker::Account& account = carried_->connection->account();
+  opening.account_kind = std::to_underlying(account.kind);
+  opening.account_name = account.name;
+  if (account.kind == broker::Account::Kind::kScram) {
+    opening.account_verifier = account.verifier.reveal();
   }
   carried_->stream = tunnel->open(opening);
   edge_->readers_.spawn(read_responses(edge_, edge_->uplinks_, carried_));
-  if (!introduction_.empty()) {
-    carried_->stream->send_frame(base::ByteChain(std::exchange(introduction_, {})));
-    carried_->waiters.push_back(nullptr);
-  }
   return true;
+}
+
+// The verifier may have been outdated. The broker checks it when the stream opens, and later it
+// could not tell whether the login or the new password came first.
+void EdgeSession::login_advanced(const broker::RequestContext& context) {
+  const bool by_scram = carried_->connection->account().kind == broker::Account::Kind::kScram;
+  if (by_scram && carried_->stream == nullptr) open_stream(context);
+}
+
+// The broker learns from the client's own ApiVersions request which software it is and which node
+// it means. That leaves together with the first request, so it costs no round trip.
+void EdgeSession::introduce() {
+  introduced_ = true;
+  if (introduction_.empty()) return;
+  carried_->stream->send_frame(base::ByteChain(std::exchange(introduction_, {})));
+  carried_->waiters.push_back(nullptr);
 }
 
 rt::Task<bool> EdgeSession::has_former_password() {
@@ -206,8 +219,7 @@ rt::Task<bool> EdgeSession::has_former_password() {
 rt::Task<broker::Answer> EdgeSession::serve(broker::Request request) {
   const broker::RequestContext& context = request.context;
   if (context.api_key == wire::ApiKey::kApiVersions) {
-    const bool keeps =
-        carried_->stream == nullptr && request.frame.size() <= tunnel::kPieceBytesMax;
+    const bool keeps = !introduced_ && request.frame.size() <= tunnel::kPieceBytesMax;
     if (keeps) introduction_ = request.frame;
     co_return co_await edge_->serve_request(std::move(request));
   }
@@ -263,6 +275,7 @@ rt::Task<broker::Answer> EdgeSession::relay(broker::Request* asked, std::size_t 
   }
   if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
     co_return hang_up();
+  if (!introduced_) introduce();
   tunnel::Stream* stream = carried_->stream.get();
   // A connection that is handed back stops its token, too, and still wants its responses.
   const rt::OnStop guard(context.peer_gone, [edge = edge_, &unread = *stream] {

@@ -76,7 +76,9 @@ rt::Task<std::expected<client::ChannelSecurity, std::string>> Uplinks::load_secu
   co_return security;
 }
 
-rt::Task<std::expected<void, std::string>> Uplinks::start() {
+rt::Task<std::expected<void, std::string>> Uplinks::start(broker::EdgeUsers users) {
+  users_ = std::move(users);
+  started_ = loop_->now();
   security_ = CO_TRY(co_await load_security());
   if (security_.tls == nullptr) {
     LOG_WARN(loop_->log(), "edge",
@@ -143,10 +145,12 @@ rt::Task<> Uplinks::keep(std::size_t server) {
 }
 
 rt::Task<std::string> Uplinks::run_tunnel(rt::Endpoint server) {
+  users_.uptime = std::chrono::duration_cast<base::Milliseconds64>(loop_->now() - started_);
   const tunnel::Hello hello{.role = tunnel::Role::kEdge,
                             .cluster_id = cluster_id_,
                             .window_bytes = kUplinkWindowBytes,
-                            .ring_bytes = settings_->cache_bytes};
+                            .ring_bytes = settings_->cache_bytes,
+                            .users = broker::edge_users_bytes(users_)};
   broker::PeerDialer dialer(*loop_, {broker::PeerPurpose::kRelay, {.security = security_}});
   auto dialled = co_await tunnel::dial(&dialer, {.endpoint = server}, hello, scope_.token());
   if (!dialled || scope_.stop_requested()) co_return dialled ? "" : dialled.error();

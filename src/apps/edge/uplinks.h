@@ -17,6 +17,7 @@
 #include "client/channel.h"
 #include "edge/edge_settings.h"
 #include "rt/scope.h"
+#include "server/edge_users.h"
 #include "server/login_settings.h"
 #include "tunnel/tunnel.h"
 
@@ -35,7 +36,7 @@ class Uplinks {
   Uplinks(rt::Loop& loop, const UplinkSettings& settings);
 
   // Begins to dial. The error is a sentence about the settings.
-  rt::Task<std::expected<void, std::string>> start();
+  rt::Task<std::expected<void, std::string>> start(broker::EdgeUsers users);
   rt::Task<> stop();
 
   // For a new stream; null when no tunnel is open. Valid until the next await.
@@ -79,6 +80,8 @@ class Uplinks {
   rt::Loop* loop_;
   const UplinkSettings* settings_;
   client::ChannelSecurity security_;
+  broker::EdgeUsers users_;
+  base::Instant started_;
   std::string cluster_id_;
   wire::ApiVersionsResponse versions_;
   std::string trouble_ = "the first link is being dialled";

@@ -9,12 +9,13 @@
 
 namespace moldau::broker {
 
-// In its oldest version, which every controller knows.
+// By default in its oldest version, which every controller knows.
 template <class Message>
 rt::Task<std::expected<ResponseOf<Message>, wire::ErrorCode>> ask_controller_as(
-    ApiContext* shard, RequestContext context, Message message, base::Instant deadline) {
+    ApiContext* shard, RequestContext context, Message message, base::Instant deadline,
+    std::int16_t version = Message::kMinVersion) {
   context.api_key = Message::kApiKey;
-  context.api_version = Message::kMinVersion;
+  context.api_version = version;
   const auto frame =
       wire::request_frame(message, context.api_version, context.correlation_id, context.client_id);
   if (!frame) co_return std::unexpected(wire::ErrorCode::kInvalidRequest);

@@ -158,8 +158,13 @@ class ChangeReader {
     add("deleted " + password_of(record));
   }
   void read(const wire::DelegationTokenRecord& record) {
-    add((before_->tokens().contains(record.token_id) ? "changed the expiry of" : "created") +
-        (" the delegation token " + record.token_id + " of " + record.owner));
+    const wire::DelegationTokenRecord* was = before_->tokens().find(record.token_id);
+    const std::string token = " the delegation token " + record.token_id + " of " + record.owner;
+    if (was != nullptr && was->unknown_tags.size() < record.unknown_tags.size()) {
+      add("bound" + token + " to its PLAIN user");
+    } else {
+      add((was != nullptr ? "changed the expiry of" : "created") + token);
+    }
   }
   void read(const wire::RemoveDelegationTokenRecord& record) {
     add("removed the delegation token " + record.token_id);

@@ -36,6 +36,8 @@ Standing standing_in(const metadata::Image& image, const Account& account) {
 }
 
 void AccountWatch::watch(Account account) {
+  doubts_ = logins_->doubts();
+  since_ = logins_->current_at();
   unconfirmed_ = (account.unconfirmed || !logins_->is_current()) && !account.verifier.empty();
   account_ = account.kind == Account::Kind::kNone
                  ? nullptr
@@ -52,6 +54,11 @@ const Account& AccountWatch::account() const {
 Standing AccountWatch::standing() {
   if (account_ == nullptr || standing_ == Standing::kDeleted || standing_ == Standing::kStale)
     return standing_;
+  if (const std::uint32_t doubts = logins_->doubts(); doubts != doubts_) [[unlikely]] {
+    doubts_ = doubts;
+    if (since_ >= logins_->doubted_since() && !account_->verifier.empty()) unconfirmed_ = true;
+    version_.reset();
+  }
   // First: what is looked at below is at least as new.
   const bool confirms = unconfirmed_ && logins_->is_current();
   const std::uint64_t version = logins_->version();

@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "base/secret.h"
+#include "base/time.h"
 
 namespace moldau::metadata {
 class Image;
@@ -36,7 +37,7 @@ struct Account {
   // Whose settings have a PLAIN user.
   base::BrokerId node{-1};
   std::string listener{};
-  bool unconfirmed = false;  // as in ScramAccount
+  bool unconfirmed = false;  // an edge has checked the password, perhaps an outdated one
 };
 
 enum class Standing : std::uint8_t {
@@ -68,6 +69,8 @@ class AccountWatch {
   const ListenerInfo* listener_;
   std::shared_ptr<const Account> account_;
   std::optional<std::uint64_t> version_;  // at which standing_ was found
+  base::Instant since_;                   // Logins::current_at() at the login
+  std::uint32_t doubts_ = 0;              // Logins::doubts() when it last looked
   Standing standing_ = Standing::kValid;
   bool unconfirmed_ = false;  // it has not been valid by current metadata yet
 };

@@ -36,7 +36,6 @@ base::ByteChain account_frame(const ScramAccount& account) {
   out.boolean(account.principal.by_token);
   out.i64(account.expires.value_or(base::kNoTimestamp).value());
   out.string(account.refusal, true);
-  if (account.unconfirmed) out.boolean(true);
   return out.finish().value_or(base::ByteChain());
 }
 
@@ -53,7 +52,6 @@ std::optional<ScramAccount> account_of(base::SharedBytes frame) {
     account.expires = expires;
   }
   account.refusal = in.string(true, false).value_or("");
-  account.unconfirmed = in.remaining() > 0 && in.boolean();
   if (!in.ok()) return std::nullopt;
   return account;
 }

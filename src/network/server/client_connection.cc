@@ -88,7 +88,7 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
   if (stream == nullptr && has_sasl(listener.protocol)) {
     login_ = std::make_unique<LoginSession>(processor, listener, account_);
   }
-  // An edge has checked the password. Whether the account still exists is known here.
+  // An edge has checked the password. Whether that still holds is known here.
   if (stream != nullptr) {
     const tunnel::Opening& opening = stream->opening();
     const auto kind = static_cast<Account::Kind>(opening.account_kind);
@@ -97,6 +97,7 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
                       .name = opening.account_name,
                       .verifier = opening.account_verifier,
                       .unconfirmed = true});
+      account_.standing();
     }
   }
 }
@@ -543,6 +544,12 @@ void ClientConnection::speak_for_client(RequestContext& context, bool alone) {
   if (alone && opening.hops > 0) context.peer_gone = stream_->patience(stream_requests_);
 }
 
+bool ClientConnection::finish_login_step() {
+  if (!settle_seat(true)) return false;
+  if (session_ != nullptr && !closing_) session_->login_advanced(context());
+  return true;
+}
+
 rt::Task<> ClientConnection::serve_alone(ServedApi api, Request request, Slot& slot) {
   co_await serve(api, std::move(request), slot);
   alone_ = false;
@@ -575,7 +582,7 @@ rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
   } else {
     slot.answer = co_await std::move(handler).billed_to(&bill);
   }
-  if (slot.logs_in && !settle_seat(true)) slot.answer = {.frame = std::nullopt, .close = true};
+  if (slot.logs_in && !finish_login_step()) slot.answer = {.frame = std::nullopt, .close = true};
   // The user may have been deleted meanwhile. A fetch would bring it later records, and an older
   // controller makes a token that comes after the deletion.
   const bool fetches = fetches_records(api.key);

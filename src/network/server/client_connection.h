@@ -128,6 +128,8 @@ class ClientConnection {
   // That, or its user is deleted or its token revoked and it is no connection between nodes.
   [[nodiscard]] bool has_lost_account();
   void close_for_lost_account();
+  // False when the user that has logged in gets no seat.
+  bool finish_login_step();
   rt::Task<> close_without_login();
   // Once the principal is known. False when it has its share, which the log then says. A node
   // that has not `spoken` yet cannot be told from a client, and keeps the seat until it does.

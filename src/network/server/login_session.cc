@@ -281,8 +281,7 @@ rt::Task<LoginSession::Step> LoginSession::finish_scram(security::ScramServer ex
                  .expires = account.expires,
                  .account = {.kind = query_.by_token ? Kind::kDelegationToken : Kind::kScram,
                              .name = query_.user,
-                             .verifier = verifier,
-                             .unconfirmed = account.unconfirmed}};
+                             .verifier = verifier}};
 }
 
 rt::Task<LoginSession::Step> LoginSession::scram_step(security::ScramMechanism mechanism,

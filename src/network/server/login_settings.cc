@@ -295,6 +295,19 @@ LoginSettings remaining_login_settings(const config::Layers& layers, const JaasF
   return settings;
 }
 
+bool mentions_plain_user(const config::Layers& layers, const JaasFile& file,
+                         const std::string& listener, const std::string& user) {
+  const std::string mechanisms =
+      MechanismKeys(layers, listener, "").text("sasl.enabled.mechanisms");
+  if (!security::ascii_lower(mechanisms).contains("plain")) return false;
+  const MechanismKeys keys(layers, listener, security::kPlainMechanism);
+  const std::string option = "user_" + user;
+  const std::string text = keys.text(kJaasConfigKey);
+  auto entry = keys.entry(file);
+  if (!entry) entry = security::parse_jaas_config(text);
+  return entry ? entry->options.contains(option) : text.contains(option);
+}
+
 bool stores_other_users(const config::Values& stored, const std::string& listener,
                         const std::string& user) {
   const config::Layers none;

@@ -73,6 +73,9 @@ using JaasFile = std::expected<security::JaasSections, std::string>;
 [[nodiscard]] LoginSettings remaining_login_settings(const config::Layers& layers,
                                                      const JaasFile& file,
                                                      const std::string& listener);
+// Whether the listener's settings, usable or not, name PLAIN and that user.
+[[nodiscard]] bool mentions_plain_user(const config::Layers& layers, const JaasFile& file,
+                                       const std::string& listener, const std::string& user);
 // Whether these stored settings of a node give the listener PLAIN users, and not that one.
 [[nodiscard]] bool stores_other_users(const config::Values& stored, const std::string& listener,
                                       const std::string& user);

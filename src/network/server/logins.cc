@@ -13,6 +13,7 @@
 #include "rt/sleep.h"
 #include "rt/work.h"
 #include "security/sasl_messages.h"
+#include "security/sasl_text.h"
 #include "wire/plain_token_tag.h"
 
 namespace moldau::broker {
@@ -30,6 +31,12 @@ rt::Task<JaasFile> read_jaas_file(rt::Loop* loop, std::string path) {
   auto sections = security::parse_jaas_file(*text);
   if (!sections) co_return std::unexpected(start + " cannot be read: " + sections.error());
   co_return sections;
+}
+
+bool has_unusable_listener(const config::Layers& layers, const std::string& listener) {
+  return security::ascii_lower(layers.get("listeners").value_or(""))
+             .contains(security::ascii_lower(listener) + ":") &&
+         !config::load_anew(layers).ok();
 }
 
 rt::Task<> refresh_key_set(std::shared_ptr<KeySet> set) { co_await set->refresh_unless_fresh(); }
@@ -170,6 +177,17 @@ Account Logins::plain_account(std::string listener, std::string user, base::Secr
           .listener = std::move(listener)};
 }
 
+void Logins::set_current(base::Instant now) {
+  current_at_ = now;
+  current_ = true;
+}
+
+void Logins::doubt(base::Instant since) {
+  current_ = false;
+  doubted_since_ = since;
+  ++doubts_;  // last: whoever sees it move reads the others
+}
+
 void Logins::accounts_changed() {
   ++version_;
   if (!awaited_ || scope_.stop_requested()) return;
@@ -242,6 +260,12 @@ std::vector<wire::PlainUser> Logins::plain_users() const {
     }
   }
   return users;
+}
+
+bool Logins::names_plain_user(const config::Layers& layers, const std::string& listener,
+                              const std::string& user) const {
+  return (of(listener) != nullptr || has_unusable_listener(layers, listener)) &&
+         mentions_plain_user(layers, jaas_file_, listener, user);
 }
 
 std::vector<std::string> Logins::configure(const config::Layers& layers,

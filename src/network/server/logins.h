@@ -61,8 +61,6 @@ struct ScramAccount {
   std::string refusal;
   // Nobody could be asked. The connection is closed without a refusal, so that clients try again.
   bool unavailable = false;
-  // The broker that has told an edge of it may have had outdated metadata.
-  bool unconfirmed = false;
 };
 
 struct ScramQuery {
@@ -112,8 +110,13 @@ class Logins {
                                                          const config::Layers& after) const;
   // Whether the image has what the quorum has committed. A login of a time when it had not ends if
   // it is no longer valid once it has (AccountWatch).
-  void set_current(bool current) { current_ = current; }
   [[nodiscard]] bool is_current() const { return current_; }
+  [[nodiscard]] base::Instant current_at() const { return current_at_; }
+  void set_current(base::Instant now);
+  // A node notices late that its image is outdated, so the logins from `since` on count too.
+  void doubt(base::Instant since);
+  [[nodiscard]] std::uint32_t doubts() const { return doubts_; }
+  [[nodiscard]] base::Instant doubted_since() const { return doubted_since_; }
   // True once, when a listener has SASL: that caller is to call set_current(). Loop 0.
   [[nodiscard]] bool begin_watch() {
     return !listeners_.load()->empty() && !std::exchange(watched_, true);
@@ -139,6 +142,9 @@ class Logins {
   [[nodiscard]] Account plain_account(std::string listener, std::string user,
                                       base::Secret password) const;
   [[nodiscard]] std::vector<wire::PlainUser> plain_users() const;
+  // Whether the settings name that listener, PLAIN and that user, even if they cannot be used.
+  [[nodiscard]] bool names_plain_user(const config::Layers& layers, const std::string& listener,
+                                      const std::string& user) const;
 
   // Null when the listener has no SASL.
   [[nodiscard]] ListenerLoginsRef of(const std::string& listener) const;
@@ -192,6 +198,9 @@ class Logins {
   std::atomic<std::uint64_t> version_{0};
   bool watched_ = false;
   std::atomic<bool> current_{true};
+  std::atomic<base::Instant> current_at_;
+  std::atomic<base::Instant> doubted_since_;
+  std::atomic<std::uint32_t> doubts_{0};
   std::atomic<bool> awaited_{false};                    // somebody has waited for a change
   std::vector<std::unique_ptr<rt::Signal>> changed_;    // by loop
   std::vector<std::unique_ptr<rt::Mutex>> stretching_;  // by loop

@@ -123,6 +123,8 @@ std::string Processor::stream_refusal(const tunnel::Hello&, const tunnel::Openin
   return "this is not a broker";
 }
 
+rt::Task<> Processor::follow_edge(std::string, base::SharedBytes, rt::StopToken) { co_return; }
+
 bool Processor::take_relayed(AnswerBudget::Hold& hold, std::size_t bytes, Recipient* recipient) {
   const std::size_t most =
       limits_.answer_bytes_max + limits_.tunnel_bytes_max / shared_.loops.size();

@@ -98,6 +98,9 @@ class Processor {
                                              const tunnel::Hello& hello) const;
   [[nodiscard]] virtual std::string stream_refusal(const tunnel::Hello& hello,
                                                    const tunnel::Opening& opening) const;
+  // Runs beside each tunnel of an edge, with its Hello::users.
+  virtual rt::Task<> follow_edge(std::string principal, base::SharedBytes users,
+                                 rt::StopToken stop);
   [[nodiscard]] tunnel::TunnelStats& served_tunnels() { return served_tunnels_; }
 
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }

@@ -51,6 +51,10 @@ class ServedTunnel {
 
   rt::Task<> run(rt::Connection* connection) {
     scope_.spawn(watch());
+    if (hello_.role == tunnel::Role::kEdge && !hello_.users.empty()) {
+      scope_.spawn(
+          processor_->follow_edge(asker_.principal.to_string(), hello_.users, scope_.token()));
+    }
     co_await tunnel_.run(connection);
     for (ClientConnection& client : clients_) client.close();
     co_await scope_.stop_and_join();
@@ -144,10 +148,8 @@ rt::Task<> ServedTunnel::tell_account(tunnel::Stream* stream) {
   const auto frame = co_await stream->next_frame();
   const std::optional<ScramQuery> query = frame ? query_of(*frame) : std::nullopt;
   if (!query) co_return;
-  const bool is_current = processor_->logins().is_current();
   ScramAccount account = co_await processor_->logins().scram_account(
       &processor_->loop(), ListenerKind::kBroker, query->mechanism, query->user, query->by_token);
-  account.unconfirmed = !is_current && !query->by_token;
   tunnel::Opening user;
   user.principal_name = account.principal.name;
   if (std::string why = processor_->stream_refusal(hello_, user); !why.empty()) {

@@ -11,6 +11,8 @@ namespace moldau::broker {
 class Session {
  public:
   virtual ~Session() = default;
+  // Called after each step of a login.
+  virtual void login_advanced(const RequestContext& /*context*/) {}
   // Called in the order of the requests; pipelined ones overlap.
   virtual rt::Task<Answer> serve(Request request) = 0;
 };

@@ -48,6 +48,7 @@ base::SharedBytes encoded(const Hello& hello) {
   out.i32(hello.node.value());
   out.u32(hello.window_bytes);
   out.u32(hello.ring_bytes);
+  if (!hello.users.empty()) out.bytes(hello.users, true);
   return written(out);
 }
 
@@ -58,6 +59,9 @@ std::optional<Hello> hello_of(base::SharedBytes bytes) {
               .node = base::BrokerId(in.i32()),
               .window_bytes = in.u32(),
               .ring_bytes = in.u32()};
+  if (hello.role == Role::kEdge && in.remaining() > 0) {
+    hello.users = in.sized_bytes(true, false).value_or(base::SharedBytes());
+  }
   if (!in.ok() || hello.role > Role::kEdge || hello.window_bytes < kWindowBytesMin ||
       hello.window_bytes > kWindowBytesMax || hello.ring_bytes > kRingBytesMax) {
     return std::nullopt;

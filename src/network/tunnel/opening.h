@@ -36,6 +36,7 @@ struct Hello {
   base::BrokerId node{-1};  // the same; -1: any
   std::uint32_t window_bytes = kNodeWindowBytes;
   std::uint32_t ring_bytes = 0;
+  base::SharedBytes users{};  // of an edge, from release 0.11.0 on: a broker::EdgeUsers
 };
 
 struct Welcome {
@@ -73,10 +74,10 @@ struct Opening {
   // principal of the edge before that node, if there is one.
   base::BrokerId entry{-1};
   std::string edge;
-  // What the client's login at an edge rests on: a broker::Account. 0: nothing of the cluster's.
+  // What the client's login at an edge rests on: a broker::Account. 0: nothing to revoke.
   std::uint8_t account_kind = 0;
   std::string account_name;
-  std::string account_verifier{};  // only of an account that is `unconfirmed`
+  std::string account_verifier{};  // only of a SCRAM user
 
   friend bool operator==(const Opening&, const Opening&) = default;
 };

@@ -1,11 +1,13 @@
 // Tagged fields of our own in a DelegationTokenRecord: where its requester had logged in with
 // PLAIN, and where its owner, if that is somebody else, was a PLAIN user. The second is also in a
-// forwarded CreateDelegationToken. Kafka does not read them. Pure; any loop.
+// forwarded CreateDelegationToken, and both are in a RenewDelegationToken of kTokenBinder. Kafka
+// does not read them. Pure; any loop.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/ids.h"
 #include "wire/tag_content.h"
@@ -15,10 +17,22 @@ namespace moldau::wire {
 inline constexpr std::uint32_t kPlainTokenTag = 19'862;  // frozen
 inline constexpr std::uint32_t kPlainOwnerTag = 19'864;  // frozen
 
+// No login yields this principal. Its renewal renews nothing, and adds the tags that a token lacks.
+// Older controllers refuse it, since it is no renewer.
+inline constexpr std::string_view kTokenBinder = "Node:plain-users";  // frozen
+
 struct PlainLogin {
   base::BrokerId node;
   std::string listener;
+
+  friend bool operator==(const PlainLogin&, const PlainLogin&) = default;
 };
+
+// Edges with one principal that advertise one address are the same to their clients.
+[[nodiscard]] inline PlainLogin login_at_edge(const std::string& principal,
+                                              const std::string& address) {
+  return {.node = base::BrokerId(-1), .listener = principal + "@" + address};
+}
 
 [[nodiscard]] inline UnknownTag plain_token_tag(std::uint32_t tag, const PlainLogin& login) {
   Writer out;

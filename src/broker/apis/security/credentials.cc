@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 #include <type_traits>
+#include <utility>
 
 #include "apis/admin/controller.h"
 #include "apis/forward.h"
@@ -63,23 +64,42 @@ bool has_former_plain_password(const ApiContext& shard, const RequestContext& co
          shard.logins().standing_of(*account, *context.listener) != Standing::kValid;
 }
 
-// Tells the controller that the owner whom the request names is a PLAIN user of this node.
+// Tells the controller that the owner whom the request names is a PLAIN user of this node. It
+// drops a client's own tag, which would keep the owner's node from binding the token.
 void note_plain_owner(const ApiContext& shard, Request& request,
                       wire::CreateDelegationTokenRequest& message) {
   const std::string owner = token_owner(request.context, message).name;
   if (request.context.forwarded || owner == request.context.principal.name) return;
   const std::vector<wire::PlainUser> users = shard.logins().plain_users();
   const auto user = std::ranges::find(users, owner, &wire::PlainUser::name);
-  if (user == users.end()) return;
-  message.unknown_tags = {
-      wire::plain_token_tag(wire::kPlainOwnerTag, {shard.node_id(), user->listener})};
+  if (user == users.end() && message.unknown_tags.empty()) return;
+  message.unknown_tags.clear();
+  if (user != users.end()) {
+    message.unknown_tags.push_back(
+        wire::plain_token_tag(wire::kPlainOwnerTag, {shard.node_id(), user->listener}));
+  }
   wire::Writer out;
   out.raw(request.frame.span().first(request.body_from));
   encode(message, request.context.api_version, out);
   if (auto frame = out.finish()) request.frame = frame->flatten();
 }
 
-// A client can send the owner's tag too, which can only end its token sooner.
+// Tells the controller that the requester is a PLAIN user of an edge.
+void note_edge_user(RequestContext& context) {
+  const tunnel::Opening* opening = context.relayed;
+  if (context.forwarded || opening == nullptr || context.listener->edge.empty() ||
+      opening->account_kind != std::to_underlying(Account::Kind::kPlain)) {
+    return;
+  }
+  const auto login = wire::login_at_edge(context.listener->edge, opening->advertised.to_string());
+  context.principal.account =
+      std::make_shared<const Account>(Account{.kind = Account::Kind::kPlain,
+                                              .name = context.principal.name,
+                                              .node = login.node,
+                                              .listener = login.listener});
+}
+
+// An older broker passes on whatever tags its client has sent.
 wire::UnknownTags plain_user_tags(const Account* requester, const wire::UnknownTags& sent) {
   constexpr std::size_t kListenerNameBytesMax = 255;
   wire::UnknownTags tags;
@@ -182,7 +202,10 @@ rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
   controller::SentBy<Message> sent;
   Message& message = sent;
   if (auto refused = read_body(*shard, request, message)) co_return std::move(*refused);
-  if constexpr (kCreates) note_plain_owner(*shard, request, message);
+  if constexpr (kCreates) {
+    note_edge_user(request.context);
+    note_plain_owner(*shard, request, message);
+  }
   ResponseOf<Message> response;
   response.error_code = token_refusal(shard->authorizer(), context, message);
   if (kCreates && has_former_plain_password(*shard, context)) {
@@ -199,7 +222,7 @@ rt::Task<Answer> serve_token_change(ApiContext* shard, Request request) {
   } else {
     sent.principal = context.principal.to_string();
     const Account* account = context.principal.account.get();
-    sent.unknown_tags = plain_user_tags(account, sent.unknown_tags);
+    if constexpr (kCreates) sent.unknown_tags = plain_user_tags(account, sent.unknown_tags);
     sent.by_plain = !sent.unknown_tags.empty();
     const auto check = [&](const metadata::Image& image, const Message& asked) {
       const CommitRights rights(shard->broker(), image);

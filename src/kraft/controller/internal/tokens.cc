@@ -8,6 +8,7 @@
 #include "controller/internal/decisions.h"
 #include "controller/internal/stored_bytes.h"
 #include "security/scram.h"
+#include "wire/plain_token_tag.h"
 
 namespace moldau::controller {
 namespace {
@@ -88,6 +89,24 @@ Decision<Response> token_expiring(const View& view, wire::DelegationTokenRecord 
   return decision;
 }
 
+Decision<wire::RenewDelegationTokenResponse> token_bound(const View& view,
+                                                         wire::DelegationTokenRecord token,
+                                                         const wire::UnknownTags& sent) {
+  Decision<wire::RenewDelegationTokenResponse> decision;
+  decision.response.expiry_timestamp_ms = token.expiration_timestamp;
+  const std::size_t before = token.unknown_tags.size();
+  for (const std::uint32_t tag : {wire::kPlainTokenTag, wire::kPlainOwnerTag}) {
+    const auto login = wire::plain_login_in(sent, tag);
+    if (!login || login->listener.size() > kTokenNamesBytesMax ||
+        wire::has_tag(token.unknown_tags, tag))
+      continue;
+    token.unknown_tags.push_back(wire::plain_token_tag(tag, *login));
+  }
+  std::ranges::sort(token.unknown_tags, {}, &wire::UnknownTag::tag);
+  if (token.unknown_tags.size() > before) decision.records.push_back(view.record(std::move(token)));
+  return decision;
+}
+
 }  // namespace
 
 Decision<wire::CreateDelegationTokenResponse> create_token(
@@ -150,6 +169,9 @@ Decision<wire::RenewDelegationTokenResponse> renew_token(
   if (!token) return token_refused<Response>(token.error());
   if (token_is_over(*token, context.wall_now)) {
     return token_refused<Response>(ErrorCode::kDelegationTokenExpired);
+  }
+  if (request.principal == wire::kTokenBinder) {
+    return token_bound(view, std::move(*token), request.unknown_tags);
   }
   if (!may_renew_token(*token, request.principal)) {
     return token_refused<Response>(ErrorCode::kDelegationTokenOwnerMismatch);
