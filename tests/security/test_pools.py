@@ -294,6 +294,46 @@ def test_producers_of_other_leaders_leave_room(folder):
         expect(site.take_producer("ann", "b"), "ann is refused")
 
 
+def joins_share_group(site, user, number):
+    """Whether it is in, and whether it has partitions. The long id is in the state of each."""
+    port = int(site.node.users.split(":")[1])
+    with contextlib.closing(messages.Connection(port, user, user)) as one:
+        response = one.ask("ShareGroupHeartbeat", 1, group_id=f"{user}{number:02000}",
+                           member_id="m", member_epoch=0, subscribed_topic_names=[user])
+    return response["error_code"] == 0, bool((response["assignment"] or {}).get("topic_partitions"))
+
+
+def fill_share_state(site, keeper):
+    """Node 1 coordinates the groups, and `keeper` their state. All join before there is any."""
+    def join_all():
+        return sum(joins_share_group(site, "hog", number)[0] for number in range(16)) == 16
+
+    def is_refused():
+        join_all()
+        return "is refused: the groups" in keeper.log.read_text()
+
+    topics = [text(name) + struct.pack(">ih5i", -1, -1, 1, 0, 1, leader, 0)
+              for name, leader in (("__consumer_offsets", 1), ("__share_group_state", keeper.id))]
+    site.of("node").ask(19, 2, array(topics) + struct.pack(">i?", 60_000, False))
+    site.cluster.wait("hog has its groups", join_all)
+    site.cluster.create_topic("hog", 30)
+    site.cluster.wait("hog is refused", is_refused)
+
+
+@guards("access")
+def test_share_groups_leave_state_to_other_users(folder):
+    settings = {"moldau.groups.bytes": 1 << 20, "group.share.assignment.interval.ms": 0}
+    for count in 1, 2:
+        with Site(folder / str(count), settings, TWO[:count]) as site:
+            site.prepare()
+            keeper = site.cluster[count]
+            fill_share_state(site, keeper)
+            site.cluster.create_topic("ann", 3)
+            site.cluster.wait("ann is served", lambda s=site: joins_share_group(s, "ann", 0)[1])
+            states = keeper.metric('moldau_share_coordinator_partitions{loop="0"}')
+            expect(250 < states <= 373, f"{states} states, where hog has room for 370 at most")
+
+
 @guards("access")
 def test_a_follower_is_known_by_its_login(folder):
     with Site(folder, LIMIT, TWO) as site:
