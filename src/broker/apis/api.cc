@@ -24,11 +24,15 @@ constexpr std::size_t kUsualNameBytes = 1024;
 constexpr std::size_t kUsualDecodedPerMemberByte = 4;
 // Up to here a request is not worth the search for its row.
 constexpr std::size_t kFewEntries = 16;
+constexpr std::string_view kHeldByOthers = "other large requests hold it; send it again";
 
-// Null for a request with few entries.
-const Api* row_to_charge(ApiContext& shard, const RequestContext& context, std::size_t entries) {
-  if (entries <= kFewEntries) return nullptr;
+const Api* row_to_charge(ApiContext& shard, const RequestContext& context) {
   return shard.apis().find(static_cast<std::int16_t>(context.api_key), context.listener->kind);
+}
+
+// A routed listener also cuts a request into parts, and merges their responses.
+std::size_t with_routing(const RequestContext& context, std::size_t bytes) {
+  return bytes + (context.listener->routed ? bytes / 2 : 0);
 }
 
 // The protocol has no response that refuses a request without listing its entries.
@@ -53,16 +57,18 @@ bool is_beyond_loop(ApiContext& shard, const Request& request, std::size_t bytes
 
 bool reserve_on_node(ApiContext& shard, const Request& request, std::size_t bytes,
                      std::size_t decoded_bytes, bool has_long_names) {
+  if (!shard.limits().in_container) return true;
   const RequestContext& context = request.context;
   const wire::ApiKey key = context.api_key;
   const std::size_t of_one = shard.limits().served_bytes_max;
   if (may_wait_for_others(key) && has_long_names) return request.share->reserve(bytes, of_one);
   // These wait for as long as their group likes, so they must leave room for all others. Those of
   // real members are bounded by their frames, and need none.
-  if (key == wire::ApiKey::kJoinGroup || key == wire::ApiKey::kSyncGroup) {
+  if (const Api* api = row_to_charge(shard, context); api != nullptr && api->awaits_group) {
     return decoded_bytes <= kUsualDecodedPerMemberByte * request.frame.size() ||
            request.share->reserve(bytes, of_one);
   }
+  if (may_wait_for_others(key)) request.share->weigh_parked(bytes);
   const bool of_node = context.forwarded || (context.listener->kind == ListenerKind::kBroker &&
                                              request.share->is_of(shard.frame_budget_of_nodes()));
   if (of_node || !is_beyond_loop(shard, request, bytes)) return true;
@@ -78,7 +84,7 @@ std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
   if (request.share == nullptr) return std::nullopt;
   const RequestContext& context = request.context;
   const std::size_t entries = in.entries();
-  const Api* api = row_to_charge(shard, context, entries);
+  const Api* api = entries <= kFewEntries ? nullptr : row_to_charge(shard, context);
   const std::size_t each = api == nullptr ? 0 : api->entry_bytes.value_or(kEntryBytes);
   const std::size_t copies = api == nullptr || api->copies_names ? kCopiesOfInheritedBytes : 0;
   const std::size_t names = (in.inherited_bytes() * copies) + (entries * context.client_id.size());
@@ -94,15 +100,22 @@ std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
                             std::to_string(most) +
                             "; send it in parts, or raise socket.request.max.bytes");
   }
-  // A routed listener also cuts it into parts, and merges their responses.
-  const std::size_t served = bytes + (context.listener->routed ? bytes / 2 : 0);
+  const std::size_t served = with_routing(context, bytes);
   // Long names count like the frame, which also holds without a container and while it is parked.
   request.share->add(in.decoded_bytes() + long_names, served);
   if (may_wait_for_others(context.api_key)) request.share->park();
   if (is_limited && !reserve_on_node(shard, request, served, in.decoded_bytes(), long_names > 0)) {
-    return refuse_unfit(shard, context, "other large requests hold it; send it again");
+    return refuse_unfit(shard, context, kHeldByOthers);
   }
   return std::nullopt;
+}
+
+std::optional<Answer> charge_session(ApiContext& shard, const Request& request, std::size_t bytes) {
+  if (request.share == nullptr || bytes <= kFewEntries * kEntryBytes ||
+      reserve_on_node(shard, request, with_routing(request.context, bytes), 0, false)) {
+    return std::nullopt;
+  }
+  return refuse_unfit(shard, request.context, kHeldByOthers);
 }
 
 std::optional<Answer> charge_member(ApiContext& shard, const Request& request,

@@ -93,6 +93,7 @@ struct Api {
   std::optional<std::size_t> entry_bytes = std::nullopt;
   // The handler may copy the strings around a list for each of its entries.
   bool copies_names = true;
+  bool awaits_group = false;  // for as long as the other members like
   ResponseBytes response_bytes = nullptr;
   bool awaits_nodes = false;  // while it holds response_bytes
 
@@ -135,6 +136,10 @@ inline constexpr std::size_t kDecodedBytesMin = std::size_t{64} << 10;
 // Charges what serving the request takes, which `in` has decoded. Refuses one that cannot fit.
 [[nodiscard]] std::optional<Answer> charge_request(ApiContext& shard, const Request& request,
                                                    const wire::Reader& in);
+
+// After charge_request(): a fetch also serves the partitions of its session, which take `bytes`.
+[[nodiscard]] std::optional<Answer> charge_session(ApiContext& shard, const Request& request,
+                                                   std::size_t bytes);
 
 // The response may hold the member's assignment, or all members of its group.
 [[nodiscard]] constexpr bool repeats_group(wire::ApiKey key) {

@@ -87,10 +87,10 @@ constexpr auto kRows = std::to_array<Api>({
             per_entry(kFetchedOffsetBytes,
                       copying_no_names(routed(kGroup, by_broker<&handle_offset_fetch>())))),
     routed(kView, by_broker<&handle_find_coordinator>()),
-    routed(kGroup, by_broker<&handle_join_group>()),
+    awaiting_group(routed(kGroup, by_broker<&handle_join_group>())),
     routed(kGroup, by_broker<&handle_heartbeat>()),
     routed(kGroup, by_broker<&handle_leave_group>()),
-    copying_no_names(routed(kGroup, by_broker<&handle_sync_group>())),
+    copying_no_names(awaiting_group(routed(kGroup, by_broker<&handle_sync_group>()))),
     listing(&sizes::of_groups, routed(kGroup, by_broker<&handle_describe_groups>())),
     listing(&sizes::of_groups, routed(kAllNodes, by_broker<&handle_list_groups>())),
     on_both<wire::SaslHandshakeRequest>(

@@ -71,6 +71,11 @@ constexpr Api copying_no_names(Api api) {
   return api;
 }
 
+constexpr Api awaiting_group(Api api) {
+  api.awaits_group = true;
+  return api;
+}
+
 // The response holds what this node stores.
 constexpr Api listing(ResponseBytes bytes, Api api) {
   api.response_bytes = bytes;

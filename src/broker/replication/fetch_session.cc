@@ -25,7 +25,10 @@ bool differs(const FetchSession::Entry& known, const wire::FetchResponse::Partit
 }  // namespace
 
 std::vector<FetchTarget> targets_of(const wire::FetchRequest& request) {
+  std::size_t count = 0;
+  for (const auto& topic : request.topics) count += topic.partitions.size();
   std::vector<FetchTarget> targets;
+  targets.reserve(count);
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) {
       targets.push_back({.topic = topic.topic,

@@ -75,7 +75,8 @@ void FrameBudget::Share::add(std::size_t decoded_bytes, std::size_t served_bytes
 }
 
 bool FrameBudget::Share::reserve(std::size_t served_bytes, std::size_t most) {
-  if (!budget_->is_tight() || reserved_) return true;
+  if (!budget_->is_tight() || reserved_.bytes() >= served_bytes) return true;
+  reserved_ = {};
   reserved_ = budget_->overdraft_->served.try_take(served_bytes, most);
   return static_cast<bool>(reserved_);
 }
@@ -88,6 +89,16 @@ void FrameBudget::Share::park() {
   parked_ = true;
   budget_->parked_bytes_ += bytes_;
   budget_->returned_.notify_all();
+}
+
+void FrameBudget::Share::weigh_parked(std::size_t served_bytes) {
+  constexpr std::size_t kServedPerParkedByte = 8;
+  ASSERT(parked_);
+  served_bytes_ = std::max(served_bytes_, served_bytes);
+  const std::size_t more = std::max(bytes_, served_bytes_ / kServedPerParkedByte) - bytes_;
+  bytes_ += more;
+  budget_->used_ += more;
+  budget_->parked_bytes_ += more;
 }
 
 void FrameBudget::Share::release() {

@@ -78,6 +78,9 @@ class FrameBudget {
     void complete();
     // The request waits for what others do: nobody should wait for its bytes.
     void park();
+    // Serving the parked request takes at least that much. A part of it counts like the frame, so
+    // that parked_too_much() also bounds what is made of small frames.
+    void weigh_parked(std::size_t served_bytes);
     // What a complete frame has decoded to, and what serving it takes in all. Never waits, so the
     // budget may be overdrawn: new frames and requests wait then.
     void add(std::size_t decoded_bytes, std::size_t served_bytes);

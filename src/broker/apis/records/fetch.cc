@@ -15,6 +15,7 @@
 #include "apis/records/fetch_poll.h"
 #include "apis/records/follower_fetch.h"
 #include "apis/records/leader_hint.h"
+#include "apis/records/session_charge.h"
 #include "apis/records/turned_consumers.h"
 #include "apis/security/residency_gate.h"
 #include "record/filter.h"
@@ -459,6 +460,7 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
     if (quotas.enabled()) response.throttle_time_ms = co_await quotas.pause_after_request(context);
     co_return response;
   }
+  request.topics.clear();  // The plan has them.
   const std::optional<std::int32_t> allowed =
       quotas.enabled() ? quotas.fetch_bytes_max(context) : std::nullopt;
   if (allowed) request.max_bytes = std::min(request.max_bytes, *allowed);
@@ -511,6 +513,9 @@ rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
   if (follower_of(message) >= base::BrokerId(0)) {
     response = co_await handle_follower_fetch(&shard, request.context, std::move(message), &waited);
   } else {
+    if (auto refused = charge_fetch_session(shard, request, message.session_id)) {
+      co_return std::move(*refused);
+    }
     response = co_await handle_fetch(shard, request.context, std::move(message), &waited,
                                      request.overdrawn, request.recipient);
   }

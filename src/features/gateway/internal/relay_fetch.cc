@@ -10,6 +10,7 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/records/follower_fetch.h"
+#include "apis/records/session_charge.h"
 #include "gateway/internal/router.h"
 #include "replication/topic_lookup.h"
 #include "rt/scope.h"
@@ -36,7 +37,6 @@ class RelayedFetch {
         request_(&request),
         image_(shard_->image()),
         plan_(std::move(plan)),
-        data_(plan_.targets.size()),
         hold_(shard_->answer_budget()),
         first_(shard_->loop()) {
     bytes_max_ = static_cast<std::size_t>(
@@ -184,6 +184,7 @@ class RelayedFetch {
   // A full response has the partitions in the order of its request; a throttled one has none.
   void take(const Leg& leg, wire::FetchResponse& response) {
     throttle_ = std::max(throttle_, response.throttle_time_ms);
+    data_.resize(plan_.targets.size());
     auto position = leg.positions.begin();
     for (auto& topic : response.responses) {
       for (FetchData& data : topic.partitions) {
@@ -286,7 +287,7 @@ class RelayedFetch {
   const Request* request_;
   ImagePtr image_;  // by which it is routed
   FetchPlan plan_;
-  std::vector<std::optional<FetchData>> data_;  // for each target of the plan
+  std::vector<std::optional<FetchData>> data_;  // for each target, once a leader has responded
   std::vector<Leg> legs_;
   std::vector<OutOfRange> out_of_range_;
   std::size_t bytes_max_ = 0;
@@ -305,6 +306,9 @@ rt::Task<Answer> relay_fetch(Router* router, Request request) {
   wire::FetchRequest message;
   if (auto refused = read_body(shard, request, message)) co_return std::move(*refused);
   if (follower_of(message) >= base::BrokerId(0)) co_return refuse_of_nodes(shard, context);
+  if (auto refused = charge_fetch_session(shard, request, message.session_id)) {
+    co_return std::move(*refused);
+  }
   auto plan = shard.fetch_sessions().plan(message, context.api_version, shard.loop().now());
   if (!plan) {
     wire::FetchResponse response;
@@ -313,6 +317,7 @@ rt::Task<Answer> relay_fetch(Router* router, Request request) {
     if (has_quotas(shard)) throttle = co_await pause_after_request(shard, context);
     co_return throttled_answer(shard, context, response, throttle);
   }
+  message.topics.clear();  // The plan has them.
   RelayedFetch fetch(*router, request, message, std::move(*plan));
   co_return co_await fetch.run();
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "apis/api_context.h"
+#include "apis/records/session_charge.h"
 #include "apis/records/share_member.h"
 #include "gateway/internal/router.h"
 #include "rt/scope.h"
@@ -54,6 +55,12 @@ class RelayedShare {
       base::Milliseconds32 throttle(0);
       if (has_quotas(*shard_)) throttle = co_await pause_after_request(*shard_, context);
       co_return throttled_answer(*shard_, context, response, throttle);
+    }
+    if (kFetches && epoch != share::kFinalEpoch) {
+      const std::size_t partitions = sessions.at(key).session.partitions().size();
+      if (auto unfit = charge_share_session(*shard_, *request_, partitions)) {
+        co_return std::move(*unfit);
+      }
     }
     if (legs_.empty()) leg_of(shard_->node_id());
     if (legs_.size() == 1) {

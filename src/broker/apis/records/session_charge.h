@@ -1,0 +1,32 @@
+// What a fetch is charged for the partitions of its session, which it need not name. Many fetches
+// may use one session at a time, and outlive it. On the loop of the connection.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "apis/api.h"
+#include "apis/api_context.h"
+
+namespace moldau::broker {
+
+// Quiet partitions count too: they may wake while the fetch waits.
+[[nodiscard]] inline std::optional<Answer> charge_fetch_session(ApiContext& shard,
+                                                                const Request& request,
+                                                                std::int32_t session_id) {
+  constexpr std::size_t kServedPerSessionByte = 3;
+  if (!shard.limits().in_container) return std::nullopt;
+  const FetchSession* session = shard.fetch_sessions().find(session_id);
+  if (session == nullptr) return std::nullopt;
+  return charge_session(shard, request, session->memory_bytes() * kServedPerSessionByte);
+}
+
+[[nodiscard]] inline std::optional<Answer> charge_share_session(ApiContext& shard,
+                                                                const Request& request,
+                                                                std::size_t partitions) {
+  constexpr std::size_t kServedPartitionBytes = 512;
+  return charge_session(shard, request, partitions * kServedPartitionBytes);
+}
+
+}  // namespace moldau::broker
