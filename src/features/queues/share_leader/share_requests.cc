@@ -8,6 +8,7 @@
 #include "apis/may.h"
 #include "apis/on_partition.h"
 #include "apis/records/leader_hint.h"
+#include "apis/records/session_charge.h"
 #include "apis/records/share_member.h"
 #include "apis/security/residency_gate.h"
 #include "rt/sleep.h"
@@ -284,6 +285,9 @@ rt::Task<Answer> serve_share_fetch(NodeShares* node, ApiContext* shard, Request 
     co_return co_await refuse_share<Response>(shard, context, session.error());
   }
   const bool ends = step->epoch == share::kFinalEpoch;
+  if (auto unfit = charge_share_session(*shard, request, ends ? 0 : session->partitions.size())) {
+    co_return std::move(*unfit);
+  }
   ShareTerms terms = terms_of(*step, *session);
   if (!ends) terms = fetch_terms_of(*shard, context, message, std::move(terms));
   if (step->routed) terms.confirm_grace = lock_timeout_of(shares, step->group) / kLockTimeToGrace;
