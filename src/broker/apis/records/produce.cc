@@ -11,6 +11,7 @@
 #include "apis/handlers.h"
 #include "apis/on_partition.h"
 #include "apis/records/leader_hint.h"
+#include "apis/records/produce_versions.h"
 #include "apis/security/residency_gate.h"
 #include "apis/transactions/must_abort.h"
 #include "apis/transactions/txn_verifier.h"
@@ -27,9 +28,7 @@
 namespace moldau::broker {
 namespace {
 
-constexpr std::int16_t kProduceByIdVersion = 13;
 constexpr std::int16_t kZstdVersion = 7;
-constexpr std::int16_t kProduceHintVersion = 10;
 constexpr std::int16_t kRecordErrorsVersion = 8;
 constexpr std::int16_t kProduceAbortableVersion = 11;
 // From here on a transactional batch adds its partition to the transaction (KIP-890).

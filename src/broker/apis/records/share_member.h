@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 
@@ -11,6 +12,7 @@
 namespace moldau::broker {
 
 inline constexpr std::size_t kShareMemberIdBytesMax = 36;
+inline constexpr std::int8_t kShareRecordLimitMode = 1;
 
 [[nodiscard]] inline wire::ErrorCode check_share_member(const ApiContext& shard,
                                                         const RequestContext& context,

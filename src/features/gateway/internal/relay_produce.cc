@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "apis/api_context.h"
+#include "apis/records/produce_versions.h"
 #include "gateway/internal/router.h"
 #include "replication/topic_lookup.h"
 #include "wire/produce_request.h"
@@ -13,9 +14,6 @@
 
 namespace moldau::broker::gateway {
 namespace {
-
-constexpr std::int16_t kProduceByIdVersion = 13;
-constexpr std::int16_t kProduceHintVersion = 10;
 
 using ProduceResult = wire::ProduceResponse::PartitionProduceResponse;
 

@@ -23,7 +23,6 @@
 namespace moldau::broker::gateway {
 namespace {
 
-constexpr std::int8_t kShareRecordLimitMode = 1;
 // Before the error for a leader that cannot be reached, and of a poll that leaves leaders out.
 constexpr base::Milliseconds32 kSharePause(100);
 

@@ -24,7 +24,6 @@ namespace {
 using wire::ErrorCode;
 using ShareItems = std::map<base::TopicIdPartition, ShareItem>;
 
-constexpr std::int8_t kRecordLimitMode = 1;
 // Of a client whose fetch may not wait here.
 constexpr base::Milliseconds32 kRefusedWaitPause(1000);
 // Records that wait in a gateway for this leader's response lose at most that part of their lock.
@@ -185,7 +184,7 @@ std::expected<SessionStep, ErrorCode> fetch_step_of(const ApiContext& shard,
   const bool acknowledges =
       std::ranges::any_of(items, [](const auto& item) { return item.second.acknowledges; });
   if ((message.is_renew_ack && asks) || (step.epoch == share::kOpeningEpoch && acknowledges) ||
-      message.share_acquire_mode < 0 || message.share_acquire_mode > kRecordLimitMode) {
+      message.share_acquire_mode < 0 || message.share_acquire_mode > kShareRecordLimitMode) {
     return std::unexpected(ErrorCode::kInvalidRequest);
   }
   step.fetches = true;
@@ -220,7 +219,7 @@ ShareTerms fetch_terms_of(ApiContext& shard, const RequestContext& context,
   }
   terms.acquire.records_max = message.max_records;
   terms.acquire.batch_size = message.batch_size;
-  terms.acquire.strict = message.share_acquire_mode == kRecordLimitMode;
+  terms.acquire.strict = message.share_acquire_mode == kShareRecordLimitMode;
   terms.acquire.bytes_max = std::min(static_cast<std::size_t>(std::max(bytes, 1)),
                                      shard.answer_budget().fetch_bytes_max());
   terms.bytes_min =
