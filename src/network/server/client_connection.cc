@@ -226,6 +226,9 @@ bool ClientConnection::is_relayed() const {
 bool ClientConnection::is_full() const {
   if (slots_.empty()) return false;
   if (slots_.size() >= kPipelinedRequestsMax || unsent_bytes_ > kUnsentBytesMax) return true;
+  if (listener_->kind == ListenerKind::kController) {
+    return unsent_bytes_ > 0 && processor_->answer_budget().full();
+  }
   // Small frames wait for nobody, so their number has to be bounded.
   const FrameBudget& frames = frames_.budget();
   const bool frames_full = frames.is_tight() && frames.free_bytes() == 0 && !is_relayed();
@@ -628,6 +631,12 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
   ResponseWeight weight(stream_ == nullptr);
   if (slot.answer.frame) weight.add(*slot.answer.frame);
   slot.weight = weight.bytes();
+  if (listener_->kind == ListenerKind::kController &&
+      slot.share.is_of(processor_->frame_budget_of_nodes()) &&
+      !processor_->keep_for_node(slot.weight, slot.overdrawn, peer())) {
+    slot.answer = {.frame = std::nullopt, .close = true};
+    slot.weight = 0;
+  }
   if (fetches_records(api.key)) last_fetch_bytes_ = slot.weight;
   if (fetches_records(api.key) || running_ == 0) slot.pass = std::exchange(recipient_.pass, {});
   slot.pass.shrink_to(slot.weight);

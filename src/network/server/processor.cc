@@ -136,6 +136,23 @@ bool Processor::take_relayed(AnswerBudget::Hold& hold, std::size_t bytes, Recipi
   return true;
 }
 
+// Nodes never wait for room, and without ACLs anybody counts as one. At this limit the budget of
+// some loop is full, so those who do not read are soon cut off.
+bool Processor::keep_for_node(std::size_t bytes, Allowance::Charge& charge,
+                              const rt::Endpoint& peer) {
+  if (!limits_.in_container || bytes <= kSmallFrameBytes || charge) return true;
+  const std::size_t most =
+      limits_.served_bytes_max + (limits_.answer_bytes_max * shared_.loops.size());
+  charge = shared_.memory->unsent_by_controller.try_take(bytes, most + bytes);
+  if (charge) return true;
+  peer_log_.write(base::LogLevel::kWarn,
+                  "closing the connection from {}: unread responses of the controller listeners "
+                  "take their limit of {} bytes; let only nodes reach those listeners, or give the "
+                  "container more memory",
+                  {peer.to_string(), most});
+  return false;
+}
+
 bool Processor::has_nodes(const ListenerInfo& listener) const {
   return listener.name == shared_.config->network.inter_broker_listener ||
          !listener.relay.edges.empty();

@@ -51,6 +51,7 @@ struct NetworkLimits {
 struct SharedMemory {
   Overdraft large_frames;
   Overdraft large_answers;
+  Allowance unsent_by_controller;
   SeatPool connections;  // in bytes
   // For when clients have taken all of `connections`.
   SeatPool spare_of_brokers;
@@ -115,6 +116,10 @@ class Processor {
   // Whether a response of that size may be read from a tunnel. If so, `hold` grows by it.
   [[nodiscard]] bool take_relayed(AnswerBudget::Hold& hold, std::size_t bytes,
                                   Recipient* recipient);
+  // Whether a controller listener may keep a response of that size for a node. If so, `charge`
+  // counts it.
+  [[nodiscard]] bool keep_for_node(std::size_t bytes, Allowance::Charge& charge,
+                                   const rt::Endpoint& peer);
   [[nodiscard]] std::atomic<std::size_t>& unread_in_tunnels() const {
     return shared_.memory->unread_in_tunnels;
   }
