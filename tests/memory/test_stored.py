@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 from container import Connection, array, contained, frame, string
-from harness import expect, thorough
+from harness import Cluster, expect, thorough
 from ports import free_ports
 from test_batches import crc32c
 
@@ -161,6 +161,28 @@ def test_acls_end_at_a_limit_of_bytes_and_load_beyond_it(folder):
         expect("SCRAM-SHA-512" in changed, f"the old password stays: {changed}")
         expect(code(admin.call(31, 1, array([ALL_ACLS])), 8) == 0, "deleting was refused")
         cluster.create_topic("t")
+
+
+def test_a_full_cluster_adds_replicas_under_a_throttle(folder):
+    settings = SETTINGS | {"moldau.metadata.bytes": 1 << 20, "min.insync.replicas": 2}
+    with Cluster(folder, 3, settings) as cluster:
+        # The throttled replicas of the second are too many to list for free.
+        for topic, partitions in (("narrow", 1), ("wide", 20)):
+            cluster.run("topic", "create", topic, "-p", partitions, "--replication-factor", 1)
+        admin = Connection(cluster[1].bootstrap)
+        fill(lambda number: create_acls(admin, [str(number).ljust(1_000, "x")]), POLICY_VIOLATION)
+        names = itertools.count()
+        cluster.wait("no setting fits", lambda: cluster.run(
+            "config", "set", "group", next(names), "consumer.heartbeat.interval.ms=6000",
+            status=None).stderr.count("moldau.metadata.bytes"))
+        cluster.run("cluster", "replicate", "--execute", "--throttle", "10MB")
+        cluster.wait("all have three replicas", lambda: all(
+            len(each["isr"]) == 3 for each in cluster.partitions("wide")))
+        long_list = "leader.replication.throttled.replicas=" + ",".join(f"{n}:1" for n in range(20))
+        other = ("broker", "all", "log.retention.ms=9000000", "log.retention.bytes=9000000")
+        for change in (("topic", "wide", long_list), other):
+            said = cluster.run("config", "set", *change, status=1).stderr
+            expect("moldau.metadata.bytes" in said, said)
 
 
 def fill_assignments(cluster, connection):

@@ -95,10 +95,16 @@ rt::Task<ClientResult<void>> set_move_throttle(client::Cluster* cluster, const M
     CO_TRY(co_await admin.change(ConfigResource::kBroker, broker, rates));
   }
   for (const auto& [topic, replicas] : topics) {
-    const std::vector<client::SettingChange> lists{
+    std::vector<client::SettingChange> lists{
         {kLeaderReplicasKey, or_all_replicas(replicas.leaders)},
         {kFollowerReplicasKey, or_all_replicas(replicas.followers)}};
-    CO_TRY(co_await admin.change(ConfigResource::kTopic, topic.value(), lists));
+    auto changed = co_await admin.change(ConfigResource::kTopic, topic.value(), lists);
+    // A cluster at moldau.metadata.bytes takes only short lists.
+    if (!changed && changed.error().code == wire::ErrorCode::kPolicyViolation) {
+      for (client::SettingChange& list : lists) list.value = "*";
+      changed = co_await admin.change(ConfigResource::kTopic, topic.value(), lists);
+    }
+    if (!changed) co_return changed;
   }
   co_return {};
 }

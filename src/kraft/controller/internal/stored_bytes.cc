@@ -1,9 +1,12 @@
 #include "controller/internal/stored_bytes.h"
 
 #include <algorithm>
+#include <array>
 #include <concepts>
 #include <string_view>
 #include <variant>
+
+#include "config/replication_floor.h"
 
 namespace moldau::controller {
 namespace {
@@ -24,6 +27,19 @@ constexpr std::int64_t kCopiesOfText = 4;
 constexpr std::int64_t kCopiesOfIndexedText = 6;
 // Lies within its string. So a number in a setting can be changed in a full cluster.
 constexpr std::size_t kShortTextBytes = 15;
+// What a move sets on topics and brokers is free while it is short, so that a full cluster can move
+// replicas. If it counted and were merely let in, a topic's owner could take other users' room.
+constexpr std::size_t kFreeMoveSettingBytesMax = 64;
+// That of a topic. A broker's id may be written with any number of leading zeros.
+constexpr std::size_t kMovedNameBytesMax = 249;
+constexpr std::array<std::string_view, 7> kMoveSettingKeys = {
+    "leader.replication.throttled.replicas",
+    "follower.replication.throttled.replicas",
+    "leader.replication.throttled.rate",
+    "follower.replication.throttled.rate",
+    "replica.alter.log.dirs.io.max.bytes.per.second",
+    "min.insync.replicas",
+    config::kReplicationFloorKey};
 
 std::int64_t text_cost(std::string_view text, std::int64_t copies = kCopiesOfText) {
   return text.size() <= kShortTextBytes ? 0 : copies * std::ssize(text);
@@ -34,6 +50,9 @@ std::int64_t topic_cost(const base::TopicName& name) {
 }
 
 std::int64_t setting_cost(std::string_view resource, std::string_view key, std::string_view value) {
+  const bool of_move =
+      std::ranges::count(kMoveSettingKeys, key) > 0 && resource.size() <= kMovedNameBytesMax;
+  if (of_move && value.size() <= kFreeMoveSettingBytesMax) return 0;
   return kStoredSettingBytes + text_cost(resource) + text_cost(key) + text_cost(value);
 }
 
