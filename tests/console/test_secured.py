@@ -122,7 +122,7 @@ def check_changes_of_access(node):
         trail = node.run("consume", "__moldau_audit", "--from", "beginning", "--exit")
         expect("of-bob" not in trail + (node.folder / "server.log").read_text(), "a password")
         return {entry.get("request") for entry in map(json.loads, trail.splitlines())
-                if entry["principal"] == "User:admin" and "bob" in json.dumps(entry)
+                if entry.get("principal") == "User:admin" and "bob" in json.dumps(entry)
                 } >= {"CreateAcls", "DeleteAcls", "AlterUserScramCredentials"}
 
     wait_for("the audit trail has the changes", audited, WAIT_SECONDS_MAX)

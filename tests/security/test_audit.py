@@ -379,6 +379,23 @@ def test_an_overflow_leaves_a_counted_gap(folder):
             cluster.run("consume", TOPIC, "--from", "beginning", "--exit").stdout))
 
 
+def test_a_start_marks_where_a_killed_node_may_have_lost_entries(folder):
+    file = folder / "trail.jsonl"
+    with Cluster(folder, 1, {"moldau.audit.file": file}) as cluster:
+        cluster.create_topic("before")
+        cluster.wait("the file has it", lambda: "topic before" in file.read_text())
+        wait_for_entry(cluster, "created topic before")
+        cluster[1].kill()
+        cluster.start()
+        cluster.create_topic("after")
+        wait_for_entry(cluster, "created topic after")
+        in_topic = trail(cluster)
+        cluster[1].stop()
+        for entries in (in_topic, map(json.loads, file.read_text().splitlines())):
+            events = [entry["event"] for entry in entries if TOPIC not in entry["detail"]]
+            expect(events == ["started", "change", "started", "change"], events)
+
+
 def accounted(lines):
     return lines.count('"event":"change"') + sum(map(int, re.findall(r'"count":(\d+)', lines)))
 

@@ -30,6 +30,17 @@ rt::Task<AuditBatch> next_audit_batch(AuditTrail* trail, base::Offset stored) {
   co_return trail->next_batch(stored);
 }
 
+// Every start leaves it, since no disk knows whether the last process delivered all: a clean stop
+// may find the topic without a leader. A node's entries arrive in order, so it marks the only
+// place.
+AuditEntry start_entry(base::Timestamp time, base::BrokerId node) {
+  constexpr std::string_view kDetail =
+      "if this node ran before, entries between its previous entry and this one may be missing";
+  return {.kind = AuditKind::kChange,
+          .time = time,
+          .json = audit_json(time, node, {{"event", "started"}, {"detail", kDetail}})};
+}
+
 }  // namespace
 
 AuditTrail::AuditTrail(BrokerServices& broker)
@@ -53,6 +64,7 @@ rt::Task<std::expected<void, std::string>> AuditTrail::start() {
   loop_->fill_random(std::as_writable_bytes(std::span(&chance, 1)));
   first_ = base::Offset(static_cast<std::int64_t>(chance >> 2));
   progress_ = loop_->now();
+  own_entries_.push_back(start_entry(loop_->wall_now(), broker_->config().node_id));
   started_ = true;
   scope_.spawn(run());
   co_return {};
@@ -95,7 +107,7 @@ rt::Task<> AuditTrail::stop() {
 
 rt::Task<> AuditTrail::gather() {
   const auto turn = co_await gathering_.lock();
-  std::vector<AuditEntry> entries;
+  std::vector<AuditEntry> entries = std::exchange(own_entries_, {});
   for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
     ApiContext& shard = broker_->shard(i);
     if (!shard.audit().has_news()) continue;

@@ -75,6 +75,7 @@ class AuditTrail {
   BrokerServices* broker_;
   rt::Loop* loop_;
   std::size_t waiting_bytes_max_;
+  std::vector<AuditEntry> own_entries_;  // for the next gather(), as those of the loops
   std::deque<Waiting> waiting_;
   std::size_t waiting_bytes_ = 0;
   base::Offset first_{0};  // the number of the first one that waits
