@@ -204,6 +204,34 @@ def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
 
 
 @guards("link-source")
+def test_earlier_batches_show_a_restore_that_repeats_the_epoch_of_a_compacted_batch(folder):
+    with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
+        def is_compacted():
+            # Compaction keeps the header of an idempotent producer's last batch.
+            eu.write("scores", ["ann:later"], *KEYED, "--no-idempotence")
+            return eu.records("scores")[2]["offset"] > 8
+
+        eu.create_topic("scores", 1, *EAGER_TABLE)
+        eu.write("scores", ["bob:stays"], *KEYED)
+        back_up(eu)
+        for key in names("lost", 6):
+            eu.write("scores", [f"{key}:lost"], *KEYED)
+        us.link_from(eu, "scores")
+        us.wait_for_no_lag("eu", "scores")
+        us.run("link", "pause", "eu")
+        restore(eu)
+        eu.write("scores", ["cem:new"], *KEYED)
+        eu.wait("compaction takes the last copied offset", is_compacted)
+        us.run("link", "resume", "eu")
+        expect(stops(us, "eu", "scores") == [(0, "lost", 1, 6)], us.link("eu"))
+        us.run("link", "rejoin", "eu")
+        side = us.wait_for_state("eu", "scores", "mirroring")["side_topic"]
+        table = {"bob": "stays", "cem": "new", "ann": "later"}
+        us.wait("the mirror is the source's", lambda: us.table("scores") == table)
+        expect(us.values(side) == ["lost"] * 6, us.values(side))
+
+
+@guards("link-source")
 def test_both_sides_of_a_merge_recover_from_an_unclean_election(folder):
     risky = ("--replication-factor", 2, "-c", "min.insync.replicas=1",
              "-c", "unclean.leader.election.enable=true")

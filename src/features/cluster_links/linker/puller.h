@@ -102,6 +102,7 @@ class Puller {
     base::BrokerId leader{-1};
     links::Shown shown;
     base::Offset began{0};  // a source that began as a mirror never had the records below
+    bool compared = false;  // the batches that compaction has left do not contradict the mirror
   };
 
   struct Pull {
@@ -185,6 +186,10 @@ class Puller {
   // Whether a merge is to go on at an offset that no batch vouches for, as one from a lineage.
   [[nodiscard]] bool presumes(const Pull& pull) const;
   rt::Task<bool> test_presumption(PullRef pull, Doubt asked);
+  // Whether compaction has taken a mirror's last batch from the source, and may have left earlier
+  // ones.
+  [[nodiscard]] bool has_remains(const Pull& pull, const Doubt& asked) const;
+  rt::Task<bool> test_remains(PullRef pull, Doubt asked);
   rt::Task<bool> stop_for_loss(PullRef pull, links::Shown shown);
   rt::Task<std::optional<links::Mark>> find_divergence(PullRef pull, broker::Partition* partition,
                                                        links::Shown shown);

@@ -164,6 +164,28 @@ rt::Task<std::optional<KinCompared>> compare_kin(storage::Log* log, client::Clus
   co_return compared;
 }
 
+// Looks for the source's newest batch in the range, and holds each that it meets against the
+// mirror. If the mirror has compacted one away, earlier ones decide. Nothing on any trouble.
+rt::Task<std::optional<bool>> remains_differ(storage::Log* log, client::Cluster* source,
+                                             PullTarget target, base::Offset start,
+                                             base::Offset upto) {
+  links::DivergenceSearch search(start, upto);
+  while (const std::optional<base::Offset> at = search.next()) {
+    const auto there = co_await source_batch_at(source, &target, *at);
+    if (!there || there->next_offset() <= *at) co_return std::nullopt;
+    const auto read = co_await own_batch_in(log, std::max(*at, there->base_offset), upto);
+    if (!read) co_return std::nullopt;
+    const std::optional<record::BatchHeader>& own = *read;
+    if (own && links::contradicts(*own, *there)) co_return true;
+    if (own && own->base_offset < there->next_offset() && there->base_offset < search.upto()) {
+      search.found_same(links::Mark::of(*there), there->next_offset());
+    } else {
+      search.found_other();
+    }
+  }
+  co_return false;
+}
+
 }  // namespace
 
 // A promotion makes the log forget its producers, and the first checkpoint is only an offset.
@@ -261,6 +283,8 @@ rt::Task<> Puller::examine() {
         const Doubt& asked = doubts[unsettled[i]];
         if (links::judge_continuity(pull->last, asked.shown) == Continuity::kLost) {
           searches.add(*loop_, stop_for_loss(pull, asked.shown));
+        } else if (kind_ == PullKind::kMirror) {
+          searches.add(*loop_, test_remains(pull, asked));
         } else {
           searches.add(*loop_, test_presumption(pull, asked));
         }
@@ -346,6 +370,8 @@ bool Puller::settle(Pull& pull, const Doubt& asked) {
   const bool skipped = note.owed_from > pull.last.end;
   if (found == Continuity::kLost && told && !skipped && !loss_stands && !pull.dropped) return false;
   if (found == Continuity::kUntested && told && presumes(pull) && !pull.dropped) return false;
+  const bool unproved = found == Continuity::kSameEpoch || found == Continuity::kUntested;
+  if (unproved && told && !skipped && has_remains(pull, asked) && !pull.dropped) return false;
   pull.doubt.reset();
   if (pull.dropped || skipped || scope_.stop_requested()) {
     retry(pull);
@@ -406,6 +432,33 @@ rt::Task<bool> Puller::test_presumption(PullRef pull, Doubt asked) {
   begin_proof(*pull);
   join_lane(*pull, asked.leader);
   co_return true;
+}
+
+bool Puller::has_remains(const Pull& pull, const Doubt& asked) const {
+  return kind_ == PullKind::kMirror && !link_.settings.empty() && !asked.compared &&
+         asked.shown.batch && asked.shown.start < pull.last.end && !pull.target.stored.note.stop &&
+         !intended(pull).stop;
+}
+
+// A restore can repeat a leader epoch, so the epoch decides only when no batch speaks against it.
+rt::Task<bool> Puller::test_remains(PullRef pull, Doubt asked) {
+  const base::Offset end = pull->last.end;
+  std::optional<bool> differ;
+  if (broker::Partition* partition = writable(*pull)) {
+    const broker::Partition::Use use(*partition);
+    const base::Offset start = std::max({asked.shown.start, partition->log()->log_start_offset(),
+                                         pull->target.stored.note.owed_from});
+    differ = co_await remains_differ(partition->log(), examiner_.get(), pull->target, start, end);
+    if (writable(*pull) != partition || scope_.stop_requested()) differ.reset();
+  }
+  if (!differ || pull->last.end != end) {
+    pull->doubt.reset();
+    retry(*pull, "The source has yet to show that it still has what was copied.");
+    co_return false;
+  }
+  if (*differ) co_return co_await stop_for_loss(pull, asked.shown);
+  asked.compared = true;
+  co_return settle(*pull, asked);
 }
 
 rt::Task<bool> Puller::stop_for_loss(PullRef pull, links::Shown shown) {

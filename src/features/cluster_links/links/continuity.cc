@@ -37,7 +37,7 @@ std::int64_t maker_of(const record::BatchHeader& header) {
   return static_cast<std::int64_t>(hash.value() >> 40) + kAnyClient + 1;
 }
 
-// The source's batch holds the mark's last offset.
+// The source's batch shares an offset with the mark's.
 Continuity compare_with_mark(const Mark& last, const record::BatchHeader& header) {
   const Mark there = Mark::of(header);
   if (last.span > 0) {
@@ -145,6 +145,19 @@ Continuity judge_continuity(const Mark& last, const Shown& shown) {
   if (last.identifies() && !shown.batch && shown.start < last.end) return Continuity::kUnknown;
   const bool by_epoch = last.epoch != base::kNoLeaderEpoch && shown.epoch_end >= last.end;
   return by_epoch ? Continuity::kSameEpoch : Continuity::kUntested;
+}
+
+bool contradicts(const record::BatchHeader& own, const record::BatchHeader& there) {
+  // Each cluster may put markers and placeholders of its own where it lacks records.
+  const auto has_data = [](const record::BatchHeader& header) {
+    return header.record_count > 0 && !header.attributes.control();
+  };
+  const bool overlap =
+      own.base_offset < there.next_offset() && there.base_offset < own.next_offset();
+  Mark mark = Mark::of(own);
+  mark.epoch = base::kNoLeaderEpoch;
+  return overlap && has_data(own) && has_data(there) &&
+         compare_with_mark(mark, there) == Continuity::kLost;
 }
 
 std::optional<base::Offset> DivergenceSearch::next() const {

@@ -73,6 +73,10 @@ enum class Continuity : std::uint8_t {
 
 [[nodiscard]] Continuity judge_continuity(const Mark& last, const Shown& shown);
 
+// Whether two batches cannot be of one history, whatever compaction has done to either log. `own`
+// is a mirror's.
+[[nodiscard]] bool contradicts(const record::BatchHeader& own, const record::BatchHeader& there);
+
 // Finds the newest batch of this cluster's log that the source still has. It looks back from the
 // end in growing steps, since a source seldom loses much, and then halves.
 class DivergenceSearch {

@@ -67,6 +67,21 @@ TEST(LinkContinuity, AThinnedBatchIsHeldToItsProducerAndEpoch) {
   EXPECT_EQ(thinned(4, 12), Continuity::kLost);
 }
 
+TEST(LinkContinuity, OnlyOtherRecordsAtTheSameOffsetsContradictAMirror) {
+  const record::BatchHeader own = copied_header();
+  record::BatchHeader there = own;
+  there.partition_leader_epoch = LeaderEpoch(9);
+  EXPECT_FALSE(contradicts(own, there));
+  there.crc = 78;
+  EXPECT_TRUE(contradicts(own, there));
+  there.record_count = 3;  // compaction explains the checksum
+  EXPECT_FALSE(contradicts(own, there));
+  there.base_offset = Offset(59);
+  EXPECT_TRUE(contradicts(own, there));
+  there.base_offset = Offset(60);
+  EXPECT_FALSE(contradicts(own, there));
+}
+
 TEST(LinkContinuity, AnImportIsKnownByItsOffsetsAndTime) {
   const Mark last = Mark::of_import(Offset(60), 10, base::Timestamp(1000));
   EXPECT_EQ(judged_with(last, [](auto&) {}), Continuity::kSameBatch);
