@@ -3,6 +3,7 @@
 import base64
 import dataclasses
 import functools
+import gzip
 import json
 import re
 
@@ -28,6 +29,7 @@ class Call:
     method: str
     target: str
     body: str | None = None
+    compressed: bytes | None = None  # sent in place of the body
 
     def __str__(self):
         body = self.body or ""
@@ -36,8 +38,10 @@ class Call:
     def send(self, scales, user):
         login = base64.b64encode(f"{user}:{PASSWORD}".encode()).decode()
         headers = {"Content-Type": "application/json", "Authorization": f"Basic {login}"}
+        if self.compressed:
+            headers["Content-Encoding"] = "gzip"
         return status_of(scales.cluster.folder, scales.doors[self.door], self.method, self.target,
-                         self.body, headers)
+                         self.compressed or self.body, headers)
 
 
 @functools.cache
@@ -111,3 +115,15 @@ def registry_calls():
 def calls():
     yield from registry_calls()
     yield from console_calls()
+
+
+def compressed_calls():
+    """Each filled body; and for each route one that unpacks to more than the node has."""
+    endless, routes = gzip.compress(b" " * (300 * MIB)), set()
+    for call in calls():
+        if len(call.body or "") < QUERY_BYTES:
+            continue
+        yield dataclasses.replace(call, compressed=gzip.compress(call.body.encode(), 1))
+        if (call.method, call.target) not in routes:
+            routes.add((call.method, call.target))
+            yield dataclasses.replace(call, body="300 MiB of spaces", compressed=endless)

@@ -9,8 +9,8 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "kafka" / "refusals"))
 
+import container
 import messages
-from container import string
 from test_batches import plain_batch
 
 REQUESTS = {each.key: each for each in messages.parse_all(messages.SCHEMAS)
@@ -100,9 +100,30 @@ class Case:
         """With its size; and how many of the entries had room."""
         writer = Filler(self, names, count)
         client_id = LONG_NAME if self.fill == LONG_BESIDE else "test"
-        frame = (struct.pack(">hhi", self.message.key, self.version, 1) + string(client_id)
+        frame = (struct.pack(">hhi", self.message.key, self.version, 1)
+                 + container.string(client_id)
                  + b"\0" * writer.flexible + writer.structure(self.message.body, {}))
         return struct.pack(">i", len(frame)) + frame, writer.count
+
+
+class Enveloped(Case):
+    """As a broker forwards it for a user with all rights."""
+
+    def __str__(self):
+        return f"an Envelope of {super().__str__()}"
+
+    def frame(self, names, count):
+        inner, count = super().frame(names, count)
+        return frame_of("Envelope", 0, names, request_data=inner[4:],
+                        request_principal=b"\0\0\5User\6admin\0\0",
+                        client_host_address=bytes([127, 0, 0, 1])), count
+
+
+def frame_of(api, version, names, **given):
+    message = messages.REQUESTS[api]
+    writer = messages.Writer(message, version, names)
+    return container.frame(message.key, version,
+                           b"\0" * writer.flexible + writer.structure(message.body, given))
 
 
 class Filler(messages.Writer):
@@ -159,12 +180,12 @@ class Filler(messages.Writer):
         return self.length(self.count, ">i") + numbered(entry, self.count)
 
 
-def cases_of(message, versions, fills):
+def cases_of(message, versions, fills, kind=Case):
     """Without those that give the same request as another."""
     seen = set()
     for version in versions:
         for path in lists_of(message.body, version):
-            for case in (Case(message, version, path, fill) for fill in fills):
+            for case in (kind(message, version, path, fill) for fill in fills):
                 frame = case.frame(messages.Names(REAL, REAL, REAL), 2)
                 if frame not in seen:
                     seen.add(frame)

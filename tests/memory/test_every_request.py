@@ -14,6 +14,8 @@ from full_requests import (
     LONG_AROUND,
     LONG_BESIDE,
     REQUESTS,
+    Case,
+    Enveloped,
     cases_of,
     lists_of,
 )
@@ -25,18 +27,21 @@ UNCHARGED_BYTES = 8 * MIB
 # The frame, and its lists while they grow to what a request may decode to.
 REFUSAL_BYTES_MAX = 24 * MIB
 CROWD = 16
+ENVELOPE = struct.pack(">h", 58)
 # After a refusal: about the most entries that any API takes, which saves many tries.
 SECOND_TRY = {LONG_AROUND: 360, LONG_BESIDE: 1000}
 
 
 def send(scales, door, user, frame):
-    """Whether a response came."""
+    """Whether a response came, also to the request in an Envelope."""
     with (contextlib.suppress(ConnectionError),
           contextlib.closing(scales.connect(door, user)) as connection):
         connection.stream.write(frame)
         connection.stream.flush()
         size = connection.stream.read(4)
-        return bool(size and connection.stream.read(struct.unpack(">i", size)[0]))
+        response = size and connection.stream.read(struct.unpack(">i", size)[0])
+        # An Envelope ends with its error code and its tags.
+        return bool(response) and (frame[4:6] != ENVELOPE or response.endswith(bytes(3)))
     return False
 
 
@@ -60,13 +65,13 @@ def during(what):
         raise Failure(f"{what}: {error}") from error
 
 
-def fullest(scales, door, case):
+def fullest(scales, door, case, user):
     """The first frame that the node serves, of ever shorter ones; its weight; and its charge."""
     count, before = ENTRIES_MAX, scales.charged()
     usual = 190_000 if case.message.api == "OffsetFetch" else 56_000
     while count:
         frame, count = case.frame(scales.names, count)
-        weight, [served] = beside_another_user(scales, 1, send, door, NOBODY, frame)
+        weight, [served] = beside_another_user(scales, 1, send, door, user, frame)
         if served:
             return frame, weight, scales.charged() - before
         expect(weight.peak <= REFUSAL_BYTES_MAX, f"a refusal took {weight.peak // MIB} MiB")
@@ -81,8 +86,9 @@ def walk_api(scales, door, cases, crowd):
         if door == "routed" and case.message.api == "AddPartitionsToTxn" and case.version > 3:
             continue  # Only nodes send it, and this listener closes their connections.
         with during(case):
-            frame, weight, charge = fullest(scales, door, case)
-            yield from flaws_of(f"{case} from {NOBODY}", weight, charge)
+            first = ADMIN if isinstance(case, Enveloped) else NOBODY
+            frame, weight, charge = fullest(scales, door, case, first)
+            yield from flaws_of(f"{case} from {first}", weight, charge)
             before = scales.charged()
             weight, [served] = beside_another_user(scales, 1, send, door, ADMIN, frame)
             expect(served, f"{ADMIN} gets no response")
@@ -100,7 +106,7 @@ def advertised(scales, door):
     return {row["api_key"]: row["max_version"] for row in rows}
 
 
-def walk_apis(folder, doors, wide):
+def walk_apis(folder, doors, wide, kind=Case):
     """Each API at the first of the doors that has it, and on a new node: it may delete or fill."""
     apis, flaws = {}, []
     fills = [each for each in FILLS if wide or each not in (LONG, LONG_BESIDE)]
@@ -111,10 +117,12 @@ def walk_apis(folder, doors, wide):
         message = REQUESTS[key]
         if not any(lists_of(message.body, newest)):
             continue
+        if kind is Enveloped and not message.forwardable:
+            continue
         in_depth = wide or message.api in ("Produce", "Fetch")
         # Only the older versions of some name their topics.
         versions = {newest, message.versions[0]} if in_depth else {newest}
-        cases = cases_of(message, sorted(versions), fills)
+        cases = cases_of(message, sorted(versions), fills, kind)
         with on_scales(folder / message.api) as scales:
             for flaw in walk_api(scales, door, cases, CROWD * in_depth):
                 print(flaw, flush=True)
@@ -122,10 +130,10 @@ def walk_apis(folder, doors, wide):
     expect(not flaws, "\n".join(flaws))
 
 
-def walk_routes(folder, crowd):
+def walk_routes(folder, crowd, calls=full_calls.calls):
     flaws = []
     with on_scales(folder, https=True) as scales:
-        for call in full_calls.calls():
+        for call in calls():
             for user in (NOBODY, ADMIN):
                 with during(call):
                     weight, statuses = beside_another_user(scales, crowd, call.send, user)
@@ -162,3 +170,13 @@ def test_crowds_and_old_versions_on_a_routed_listener(folder):
 @thorough
 def test_crowds_on_every_route(folder):
     walk_routes(folder, 2 * CROWD)
+
+
+@thorough
+def test_crowds_of_envelopes(folder):
+    walk_apis(folder, ("controller",), wide=True, kind=Enveloped)
+
+
+@thorough
+def test_crowds_of_compressed_bodies(folder):
+    walk_routes(folder, CROWD, full_calls.compressed_calls)

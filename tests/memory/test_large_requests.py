@@ -1,14 +1,15 @@
 """Honest requests that name all that 256 MiB can hold, and small ones that ask for much."""
 
+import contextlib
 import dataclasses
 import struct
 
 import loads
-from container import array, frame, string
-from full_requests import REAL, TEXT_MARK, VALID, messages, numbered
-from harness import expect
-from scales import PARTITIONS, on_scales
-from test_batches import plain_batch
+from container import array, contained, frame, string
+from full_requests import REAL, TEXT_MARK, VALID, frame_of, messages, numbered
+from harness import expect, thorough
+from scales import ADMIN, MIB, PARTITIONS, on_scales
+from test_batches import plain_batch, zstd_batch
 
 LIST_OFFSETS, JOIN_GROUP = 2, 11
 COORDINATOR_NOT_AVAILABLE = 15
@@ -84,3 +85,82 @@ def test_subscriptions_of_many_short_names_fill_the_groups_and_no_more(folder):
                                       protocol_type="consumer", metadata=subscription)["error_code"]
                  for number in range(40)}
         expect(codes == {0, COORDINATOR_NOT_AVAILABLE}, f"the joins got {codes}")
+
+
+def poll_on_many_connections(scales, door, polls):
+    """The epochs of a session must arrive in order: each poll has a round trip's lead."""
+    with contextlib.ExitStack() as stack, scales.weighing() as weight:
+        for poll in polls:
+            connection = stack.enter_context(contextlib.closing(scales.connect(door, ADMIN)))
+            connection.stream.write(poll)
+            connection.stream.flush()
+        scales.serve_bystander()
+        held = scales.memory()[0]
+    expect(held + weight.peak < 128 * MIB, f"polls at {door} took {held + weight.peak} bytes")
+
+
+def test_a_session_that_many_connections_poll(folder):
+    each = [{"partition": n, "partition_index": n} for n in range(1000)]
+    waiting = {"topics": [], "forgotten_topics_data": [], "max_wait_ms": 60_000, "min_bytes": MIB,
+               "max_bytes": MIB}
+    with on_scales(folder, {"moldau.partitions.max": 2000, "moldau.cores": 1}) as scales:
+        names = scales.create_topic("wide", len(each))
+        scales.must("ListOffsets", 7, names, replica_id=-1, timestamp=-1, partitions=each)
+        for door in ("users", "routed"):
+            session = scales.must("Fetch", 12, names, partitions=each, partition_max_bytes=MIB,
+                                  session_epoch=0, forgotten_topics_data=[])["session_id"]
+            expect(session, "the node makes no session")
+            poll_on_many_connections(scales, door, (
+                frame_of("Fetch", 12, names, session_id=session, session_epoch=epoch, **waiting)
+                for epoch in range(1, 250)))
+
+
+def test_a_share_session_that_many_connections_poll(folder):
+    each = [{"partition_index": n} for n in range(1000)]
+    member = {"group_id": "shared", "member_id": "m", "forgotten_topics_data": [], "min_bytes": 1,
+              "max_bytes": MIB, "max_records": 500, "batch_size": 500}
+    with on_scales(folder, {"moldau.partitions.max": 2000, "moldau.cores": 1}) as scales:
+        names = scales.create_topic("wide", len(each))
+        scales.must("ShareGroupHeartbeat", 1, names, group_id="shared", member_id="m",
+                    subscribed_topic_names=["wide"])
+        scales.must("ShareFetch", 1, names, partitions=each, acknowledgement_batches=[],
+                    max_wait_ms=1000, **member)
+        poll_on_many_connections(scales, "users", (
+            frame_of("ShareFetch", 1, names, share_session_epoch=epoch, topics=[],
+                     max_wait_ms=60_000, **member) for epoch in range(1, 500)))
+
+
+def test_unread_responses_of_a_controller_without_acls(folder):
+    request = frame_of("DeleteTopics", 4, messages.Names(),
+                       topic_names=[f"{number:030000}" for number in range(50)])
+    with contained(folder) as cluster:
+        door = loads.Door(cluster[1].controller)
+        with loads.crowd(door, 250, request) as clients:
+            loads.wait_until_quiet(clients)
+        cluster.create_topic("served")
+        sizes = cluster.wait("large responses come again",
+                             lambda: loads.call_at_once(door, 1, request))
+        expect(sizes[0] > MIB, "the response is small")
+
+
+@thorough
+def test_crowds_of_produces_full_of_compressed_batches(folder):
+    batch = zstd_batch(["k"], 64, window_log=23)
+    each = [{"index": n} for n in range(PARTITIONS)]
+    with on_scales(folder) as scales:
+        given = {"acks": 1, "records": batch, "partition_data": each, "timeout_ms": 60_000}
+        scales.must("Produce", 9, scales.names, **given)
+        request = frame_of("Produce", 9, scales.names, **given)
+        served = loads.call_at_once(loads.Door(scales.node.bootstrap), 16, request)
+        expect(len(served) == 16, f"only {len(served)} were served")
+
+
+def test_a_produce_full_of_batches_that_the_topic_stores_unpacked(folder):
+    """The first two batches are too large. The second gets its worker after all others."""
+    first, other = zstd_batch(["k"], 16), zstd_batch(["k" * 17_000], 7)
+    with on_scales(folder, {"compression.type": "uncompressed"}) as scales:
+        response = scales.bystander.ask("Produce", 9, scales.names, acks=1, records=other,
+                                        timeout_ms=60_000,
+                                        partition_data=[{"records": first}] * 2 + [{}] * 320)
+        offsets = [each["base_offset"] for each in response["responses"][0]["partition_responses"]]
+        expect(offsets == [-1, -1, *range(1, 321)], f"the batches got the offsets {offsets}")
