@@ -458,8 +458,13 @@ void Partition::note_judgement(const base::SharedBytes& records, bool postponed)
 rt::Task<> Partition::validate_ahead(base::SharedBytes records, ProduceTerms terms,
                                      ValidationAhead* ahead) {
   const std::unique_ptr<BatchCheck> check = new_check();
+  const std::size_t sent_bytes = records.size();
   Validation validation = co_await validate(std::move(records), terms, check.get());
-  if (!check || !check->undecided()) ahead->result.emplace(std::move(validation));
+  // In the topic's codec it may be far larger. Without room it is validated again in its turn.
+  const bool grew = validation && validation->batch.body.size() > sent_bytes;
+  if (grew) ahead->growth = replicas_->charge_growth(validation->batch.body.size() - sent_bytes);
+  const bool fits = !grew || ahead->growth;
+  if (fits && (!check || !check->undecided())) ahead->result.emplace(std::move(validation));
   ahead->done.set();
 }
 
@@ -477,18 +482,11 @@ rt::Task<Validation> Partition::validate(base::SharedBytes records, ProduceTerms
     options.decompressed_bytes_max = bytes_max;
   }
   if (check != nullptr) check->begin(false);
-  struct Job {
-    record::CodecContexts contexts;
-    Validation validation;
-  };
-  Job job = co_await rt::run_work(
-      replicas_->loop(), [records = std::move(records), options,
-                          contexts = replicas_->take_work_contexts()]() mutable {
-        Validation validation = record::validate(records, options, contexts);
-        return Job{std::move(contexts), std::move(validation)};
-      });
-  replicas_->give_back_work_contexts(std::move(job.contexts));
-  co_return std::move(job.validation);
+  co_return co_await rt::run_work(replicas_->loop(), [records = std::move(records), options] {
+    // A decoder can take 16 MiB, so each worker has one, and not each job.
+    thread_local record::CodecContexts contexts;
+    return record::validate(records, options, contexts);
+  });
 }
 
 bool Partition::may_append(const ProduceTerms& terms, ProduceOutcome& outcome) const {
@@ -568,6 +566,7 @@ rt::Task<> Partition::produce_in_turn(ProduceInput input, ProduceTerms terms,
   if (input.ahead != nullptr) {
     co_await input.ahead->done.wait();
     validation = std::move(input.ahead->result);
+    input.ahead->growth = {};
   }
   if (!validation) {
     const std::unique_ptr<BatchCheck> check = new_check();

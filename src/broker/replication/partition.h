@@ -31,6 +31,7 @@
 #include "replication/remote_log.h"
 #include "rt/sync.h"
 #include "rt/timed_event.h"
+#include "server/allowance.h"
 #include "server/request_stats.h"
 #include "storage/log_store.h"
 #include "wire/error_code.h"
@@ -88,6 +89,7 @@ struct ValidationAhead {
   explicit ValidationAhead(rt::Loop& loop) : done(loop) {}
   rt::Event done;
   std::optional<Validation> result;  // stays empty when only its turn can decide
+  Allowance::Charge growth;          // of the result, beyond what its request is charged
 };
 struct ProduceInput {
   base::SharedBytes records;

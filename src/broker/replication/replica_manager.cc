@@ -15,8 +15,6 @@ namespace {
 
 // Consumers' fetch sessions may take this part of moldau.answer.bytes, in addition to it.
 constexpr std::size_t kSessionsPart = 4;
-// Codec memory that waits for the next job off the loop; a decoder of it can be 16 MiB.
-constexpr std::size_t kWorkContextsKeptMax = 2;
 
 std::size_t held_bytes_of(const config::BrokerConfig& settings) {
   // Twice the window of zstd's level 19: no common producer needs more.
@@ -62,15 +60,8 @@ ReplicaManager::ReplicaManager(ReplicationServices& node, rt::Loop& loop, Traffi
 
 ReplicaManager::~ReplicaManager() = default;
 
-record::CodecContexts ReplicaManager::take_work_contexts() {
-  if (work_contexts_.empty()) return {};
-  record::CodecContexts contexts = std::move(work_contexts_.back());
-  work_contexts_.pop_back();
-  return contexts;
-}
-
-void ReplicaManager::give_back_work_contexts(record::CodecContexts contexts) {
-  if (work_contexts_.size() < kWorkContextsKeptMax) work_contexts_.push_back(std::move(contexts));
+Allowance::Charge ReplicaManager::charge_growth(std::size_t bytes) {
+  return grown_.try_take(bytes, held_bytes_max_ / node_->loops().size());
 }
 
 ImagePtr ReplicaManager::image() const {

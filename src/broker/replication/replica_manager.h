@@ -25,6 +25,7 @@
 #include "replication/replication_services.h"
 #include "rt/loop.h"
 #include "rt/scope.h"
+#include "server/allowance.h"
 #include "server/request_stats.h"
 #include "storage/log_store.h"
 
@@ -69,9 +70,9 @@ class ReplicaManager {
   [[nodiscard]] record::CodecContexts& codec_contexts() { return codec_contexts_; }
   // For record::ValidateOptions: follows the memory limit.
   [[nodiscard]] std::size_t held_bytes_max() const { return held_bytes_max_; }
-  // Codec memory for one job off the loop; it comes back with the job, and some of it is kept.
-  [[nodiscard]] record::CodecContexts take_work_contexts();
-  void give_back_work_contexts(record::CodecContexts contexts);
+  // For what a batch has grown by in its validation, while it waits for its turn. Empty without
+  // room.
+  [[nodiscard]] Allowance::Charge charge_growth(std::size_t bytes);
 
   // Before the first partition comes.
   void add_feature(std::unique_ptr<PartitionFeature> feature) {
@@ -134,7 +135,7 @@ class ReplicaManager {
   FetchContacts fetch_contacts_;
   std::map<base::TopicPartition, const storage::DataDirectory*> wished_directories_;
   record::CodecContexts codec_contexts_;
-  std::vector<record::CodecContexts> work_contexts_;  // of jobs that ended
+  Allowance grown_;
   BrokerChannels brokers_;
   rt::Semaphore filling_turn_{*loop_, 1};
   AppendPolicy default_append_policy_;
