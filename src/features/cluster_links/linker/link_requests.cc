@@ -15,6 +15,7 @@
 #include "linker/access_export.h"
 #include "linker/commands.h"
 #include "linker/link_node.h"
+#include "linker/past_teller.h"
 #include "linker/surveyor.h"
 #include "rt/call.h"
 #include "wire/link_commands.h"
@@ -122,6 +123,11 @@ rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiC
 rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiContext* shard,
                                                 RequestContext context,
                                                 wire::VisitSourceRequest request) {
+  if (!request.pasts.empty()) {
+    co_return co_await rt::call(
+        shard->loop(), shard->broker().loop0(),
+        linker::tell_pasts(&shard->broker(), std::move(context), std::move(request)));
+  }
   if (request.asks_groups) {
     co_return co_await rt::call(shard->loop(), shard->broker().loop0(),
                                 links->census(std::move(context), request.asks_hidden));

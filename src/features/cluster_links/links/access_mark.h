@@ -18,6 +18,7 @@ enum class SourcePast : std::int8_t {
   kKept = 0,  // or nothing tells
   kGoneBack = 1,
   kAnotherLog = 2,
+  kUnsure = 3,  // only in a visit: the broker lacks the place, and cannot tell whether it lags
 };
 
 // What is committed of a metadata log.

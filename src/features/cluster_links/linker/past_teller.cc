@@ -1,0 +1,59 @@
+#include "linker/past_teller.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "apis/api_context.h"
+#include "apis/forward.h"
+#include "links/access_mark.h"
+#include "quorum/raft_driver.h"
+
+namespace moldau::linker {
+namespace {
+
+// The log is never behind the image, so the mark covers the leader epochs.
+wire::VisitSourceResponse judge_pasts(broker::BrokerServices& broker,
+                                      const broker::RequestContext& context,
+                                      const wire::VisitSourceRequest& request, bool caught_up) {
+  const broker::ImagePtr image = broker.image();
+  const raft::LogSummary& log = broker.raft().log_summary();
+  const links::MetadataPast own{.founded = log.committed().founded, .epochs = log.history()};
+  wire::VisitSourceResponse response;
+  for (const auto& asked : request.pasts) {
+    auto& told = response.pasts.emplace_back();
+    told.leader_epoch = base::kNoLeaderEpoch;
+    const metadata::Topic* topic = image->topic(asked.topic_id);
+    const metadata::Partition* partition =
+        topic == nullptr ? nullptr : topic->partitions.find(base::PartitionIndex(asked.partition));
+    links::SourcePast past = links::SourcePast::kUnsure;
+    if (partition != nullptr &&
+        broker.shard(0).authorizer().allows(context, broker::Operation::kRead,
+                                            broker::ResourceType::kTopic, topic->name.view())) {
+      told.leader_epoch = partition->leader_epoch;
+      if (response.mark.empty()) response.mark = own.mark();
+      const links::SourcePast judged = own.judge(asked.mark);
+      if (caught_up || judged != links::SourcePast::kGoneBack) past = judged;
+    }
+    told.verdict = std::to_underlying(past);
+  }
+  return response;
+}
+
+}  // namespace
+
+rt::Task<wire::VisitSourceResponse> tell_pasts(broker::BrokerServices* broker,
+                                               broker::RequestContext context,
+                                               wire::VisitSourceRequest request) {
+  if (request.pasts.size() > kPastsInVisitMax) co_return wire::VisitSourceResponse();
+  wire::VisitSourceResponse response = judge_pasts(*broker, context, request, false);
+  const bool may_lag = std::ranges::any_of(response.pasts, [](const auto& told) {
+    return told.leader_epoch != base::kNoLeaderEpoch &&
+           links::SourcePast{told.verdict} == links::SourcePast::kUnsure;
+  });
+  // Only then, since a link has to go on while its source has no controller.
+  if (!may_lag) co_return response;
+  const bool caught_up = co_await broker::catch_up(broker);
+  co_return judge_pasts(*broker, context, request, caught_up);
+}
+
+}  // namespace moldau::linker
