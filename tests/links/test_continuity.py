@@ -38,6 +38,16 @@ def earliest(region, topic):
     return region.query("topic", "describe", topic, "--offsets")[0]["partitions"][0]["earliest"]
 
 
+def overwrite_past(region, topic, offset):
+    """Writes the key ann until compaction has left no record of it up to that offset."""
+    def is_compacted():
+        region.write(topic, ["ann:later"], *KEYED, "--no-idempotence")
+        return all(each["offset"] > offset for each in region.records(topic)
+                   if each["key"] == "ann")
+
+    region.wait(f"compaction passes offset {offset}", is_compacted)
+
+
 def ranges(entries):
     return [(each["partition"], each["kind"], each["first_offset"], each["last_offset"])
             for each in entries]
@@ -229,6 +239,72 @@ def test_earlier_batches_show_a_restore_that_repeats_the_epoch_of_a_compacted_ba
         table = {"bob": "stays", "cem": "new", "ann": "later"}
         us.wait("the mirror is the source's", lambda: us.table("scores") == table)
         expect(us.values(side) == ["lost"] * 6, us.values(side))
+
+
+@guards("link-source")
+def test_a_mirror_stops_when_the_source_has_gone_back_and_no_batch_shows_it(folder):
+    with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
+        eu.create_topic("scores", 1, *EAGER_TABLE)
+        eu.write("scores", ["bob:stays"], *KEYED)
+        for topic in ("bets", "calm"):
+            eu.create_topic(topic, 1)
+            eu.write(topic, ["old"])
+        back_up(eu)
+        eu.write("scores", ["cem:lost", "dan:lost"], *KEYED)
+        eu.write("bets", ["lost"])
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "scores", "bets", "calm")
+        us.run("link", "pause", "eu")
+        restore(eu)
+        overwrite_past(eu, "scores", 4)
+        for value in ("hidden", "new"):
+            eu.write("bets", [value])
+        eu.run("topic", "trim", "bets", "--before", 2, "--execute")
+        restart(us)
+        us.run("link", "resume", "eu")
+        expect(stops(us, "eu", "scores") == [(0, "lost", 1, 2)], us.link("eu"))
+        us.wait_for_state("eu", "bets", "stopped", "metadata has gone back")
+        us.run("link", "rejoin", "eu")
+        side = us.wait_for_state("eu", "scores", "mirroring")["side_topic"]
+        us.wait("the tables agree", lambda: us.table("scores") == {"bob": "stays", "ann": "later"})
+        expect(us.values(side) == ["lost"] * 2, us.values(side))
+        us.wait("bets goes on", lambda: us.values("bets")[-1:] == ["new"])
+
+        # A partition that has shown its batch after the restore may go by the epoch again.
+        us.wait_for_no_lag("eu", "calm")
+        eu.run("topic", "trim", "calm", "--before", 1, "--execute")
+        restart(eu)
+        eu.write("calm", ["new"])
+        us.wait("calm goes on", lambda: us.values("calm")[-1:] == ["new"])
+
+
+@guards("link-source")
+def test_a_merge_goes_by_the_epoch_only_while_the_source_has_not_gone_back(folder):
+    with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
+        eu.create_topic("scores", 1, *EAGER_TABLE)
+        us.create_topic("scores", 1, *TABLE)
+        merge_all((eu, us), "scores")
+        for record in ("bob:stays", "ann:first"):
+            eu.write("scores", [record], *KEYED, "--no-idempotence")
+        wait_until_merged((eu, us), "scores")
+        for region, link in ((us, "eu"), (eu, "us")):
+            region.run("link", "pause", link)
+        back_up(eu)
+        overwrite_past(eu, "scores", 3)
+        us.run("link", "resume", "eu")
+        us.wait("a restart is no restore", lambda: us.table("scores")["ann"] == "later")
+        us.wait_for_no_lag("eu", "scores")
+
+        copied = eu.records("scores")[-1]["offset"]
+        us.run("link", "pause", "eu")
+        restore(eu)
+        eu.write("scores", ["cem:new"], *KEYED)
+        overwrite_past(eu, "scores", copied + 2)
+        us.run("link", "resume", "eu")
+        us.wait_for_state("eu", "scores", "stopped", "metadata has gone back")
+        us.run("link", "rejoin", "eu")
+        table = {"bob": "stays", "cem": "new", "ann": "later"}
+        us.wait("the record at a reused offset", lambda: us.table("scores") == table)
 
 
 @guards("link-source")

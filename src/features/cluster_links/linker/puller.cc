@@ -84,7 +84,9 @@ std::optional<links::PullReport> Puller::report(const broker::Partition& partiti
   } else if (pull.prepared) {
     if (writable(pull) != nullptr) note_committed(pull, *partition.log());
     told.position = pull.committed.last.end;
-    told.checkpoint = pull.committed.text();
+    // No epoch is stored before its witness.
+    const bool witnessed = intended(pull).witness == pull.target.stored.note.witness;
+    told.checkpoint = (witnessed ? pull.committed : pull.target.checkpoint).text();
   }
   const std::optional<links::Stop>& stop = pull.target.stored.note.stop;
   // Of a partition that exists only here there is nothing to prove, and it is in no lane.
@@ -231,6 +233,7 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   auto batches = links::whole_batches(data.records.value_or(base::ByteChain()));
   if (!batches) co_return halt(*pull, batches.error());
   if (pull->proving && !take_proof(*pull, *batches)) co_return;
+  note_witness(*pull, *batches);
   const base::LeaderEpoch epoch =
       batches->empty() ? pull->fetched_epoch : batches->back().header().partition_leader_epoch;
   if (!batches->empty() && !co_await wait_for_room(pull)) co_return retry(*pull);

@@ -105,6 +105,13 @@ class Puller {
     bool compared = false;  // the batches that compaction has left do not contradict the mirror
   };
 
+  // What the source has told of its metadata, on the connection of the proof.
+  struct ToldPast {
+    links::EpochWitness asked;
+    links::SourcePast verdict = links::SourcePast::kKept;
+    links::EpochWitness now;
+  };
+
   struct Pull {
     PullTarget target;
     bool prepared = false;
@@ -121,9 +128,10 @@ class Puller {
     links::Mark last;                        // how far the source is copied
     bool proving = true;                     // the source has yet to show `last`
     std::weak_ptr<client::Channel> channel;  // a proof holds only for its connection
-    std::optional<Doubt> doubt;              // meanwhile it is in no lane
-    std::optional<links::CopyNote> wanted;   // in the place of the stored one
-    std::optional<links::CopyNote> sent;     // to the controller
+    std::optional<ToldPast> past;
+    std::optional<Doubt> doubt;             // meanwhile it is in no lane
+    std::optional<links::CopyNote> wanted;  // in the place of the stored one
+    std::optional<links::CopyNote> sent;    // to the controller
     bool takes_own = false;  // a table takes back its own writes, until it has all of its peer
     base::Offset compacted_upto{0};  // as in its report
     base::Offset new_start{-1};      // of a mirror that has begun above offset 0
@@ -193,6 +201,13 @@ class Puller {
   rt::Task<bool> stop_for_loss(PullRef pull, links::Shown shown);
   rt::Task<std::optional<links::Mark>> find_divergence(PullRef pull, broker::Partition* partition,
                                                        links::Shown shown);
+
+  // puller_past.cc
+  // Before each fetch. It sends nothing once the partitions are proved. Yields the problem, if any.
+  rt::Task<std::string> ask_pasts(client::Channel* channel, const std::vector<PullRef>* pulls);
+  [[nodiscard]] static links::SourcePast past_of(const Pull& pull);
+  // After the proof, and before the batches are taken.
+  void note_witness(Pull& pull, const links::Batches& batches);
 
   // puller_notes.cc
   [[nodiscard]] static const links::CopyNote& intended(const Pull& pull [[clang::lifetimebound]]);

@@ -98,6 +98,8 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
   const auto channel = co_await source_->channel(leader);
   if (!channel) co_return retry_all(channel.error().message);
   for (const PullRef& pull : pulls) fetches_over(*pull, *channel);
+  const std::string untold = co_await ask_pasts(channel->get(), &pulls);
+  if (!untold.empty()) co_return retry_all(untold);
   const bool has_ids = std::ranges::none_of(
       pulls, [](const PullRef& pull) { return pull->target.source_id.is_zero(); });
   const std::int16_t newest = has_ids ? wire::FetchRequest::kStableVersion : kFetchEpochVersion;

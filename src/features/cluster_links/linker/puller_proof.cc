@@ -220,6 +220,7 @@ void Puller::begin_proof(Pull& pull) {
   const base::Offset owed_from = pull.target.stored.note.owed_from;
   if (owed_from > pull.last.end) pull.last = {.end = owed_from};
   pull.proving = true;
+  pull.past.reset();
   pull.cursor = pull.last.identifies() ? pull.last.end - 1 : pull.last.end;
   pull.fetched_epoch = base::kNoLeaderEpoch;
 }
@@ -243,7 +244,8 @@ bool Puller::take_proof(Pull& pull, links::Batches& batches) {
     return false;
   }
   const record::BatchHeader first = batches.front().header();
-  const Continuity found = links::judge_continuity(pull.last, {.batch = first});
+  const Continuity found =
+      links::judge_continuity(pull.last, {.batch = first, .past = past_of(pull)});
   if (found == Continuity::kUnknown || found == Continuity::kLost) {
     doubt(pull, first);
     return false;
@@ -258,8 +260,8 @@ bool Puller::take_proof(Pull& pull, links::Batches& batches) {
 }
 
 void Puller::doubt(Pull& pull, std::optional<record::BatchHeader> batch) {
-  pull.doubt =
-      Doubt{.leader = std::exchange(pull.leader, base::kNoBroker), .shown = {.batch = batch}};
+  pull.doubt = Doubt{.leader = std::exchange(pull.leader, base::kNoBroker),
+                     .shown = {.batch = batch, .past = past_of(pull)}};
   if (!std::exchange(examining_, true)) scope_.spawn(examine());
 }
 
@@ -476,11 +478,15 @@ rt::Task<bool> Puller::stop_for_loss(PullRef pull, links::Shown shown) {
       const std::optional<links::Stop>& stored = pull->target.stored.note.stop;
       const bool certain = shown.leader_epoch >= pull->last.epoch ||
                            (stored && stored->kind == links::StopKind::kLost);
+      links::Shown of_log = shown;
+      of_log.past = links::SourcePast::kKept;
       stop = {.kind = certain ? links::StopKind::kLost : links::StopKind::kLostByOldLeader,
               .from = *from,
               .to = pull->last,
               .time = loop_->wall_now(),
-              .own_end = own_end};
+              .own_end = own_end,
+              .suspected = shown.past == links::SourcePast::kGoneBack &&
+                           links::judge_continuity(pull->last, of_log) != Continuity::kLost};
       // Retention may have taken the common batch since, and the lost records stay lost.
       if (stored && stored->kind == links::StopKind::kLost && stored->from.end < from->end) {
         stop->from = stored->from;

@@ -63,6 +63,26 @@ bool epoch_ends_early(const Mark& last, const Shown& shown) {
          shown.epoch_end < last.end;
 }
 
+Continuity judge_by_log(const Mark& last, const Shown& shown) {
+  if (shown.batch && shown.batch->base_offset < last.end) {
+    return compare_with_mark(last, *shown.batch);
+  }
+  if (shown.start < base::Offset(0) || shown.end < base::Offset(0)) return Continuity::kUnknown;
+  // A leader that may be an older copy leaves the end open, and another replica may have the rest.
+  if (shown.epoch_end == base::Offset(INT64_MAX)) return Continuity::kUnknown;
+  const bool before_epoch =
+      shown.leader_epoch != base::kNoLeaderEpoch && shown.leader_epoch < last.epoch;
+  // Only the offset counts. A replica that has copied a compacted log may lack a whole epoch.
+  if (shown.end < last.end || before_epoch || epoch_ends_early(last, shown)) {
+    return Continuity::kLost;
+  }
+  if (shown.start > last.end) return Continuity::kGap;
+  // A source that was restored may have used the epoch again, so a batch that is there decides.
+  if (last.identifies() && !shown.batch && shown.start < last.end) return Continuity::kUnknown;
+  const bool by_epoch = last.epoch != base::kNoLeaderEpoch && shown.epoch_end >= last.end;
+  return by_epoch ? Continuity::kSameEpoch : Continuity::kUntested;
+}
+
 }  // namespace
 
 Mark Mark::of(const record::BatchHeader& header) {
@@ -128,23 +148,12 @@ std::string numbers_text(std::initializer_list<std::int64_t> numbers) {
 }
 
 Continuity judge_continuity(const Mark& last, const Shown& shown) {
-  if (shown.batch && shown.batch->base_offset < last.end) {
-    return compare_with_mark(last, *shown.batch);
-  }
-  if (shown.start < base::Offset(0) || shown.end < base::Offset(0)) return Continuity::kUnknown;
-  // A leader that may be an older copy leaves the end open, and another replica may have the rest.
-  if (shown.epoch_end == base::Offset(INT64_MAX)) return Continuity::kUnknown;
-  const bool before_epoch =
-      shown.leader_epoch != base::kNoLeaderEpoch && shown.leader_epoch < last.epoch;
-  // Only the offset counts. A replica that has copied a compacted log may lack a whole epoch.
-  if (shown.end < last.end || before_epoch || epoch_ends_early(last, shown)) {
-    return Continuity::kLost;
-  }
-  if (shown.start > last.end) return Continuity::kGap;
-  // A source that was restored may have used the epoch again, so a batch that is there decides.
-  if (last.identifies() && !shown.batch && shown.start < last.end) return Continuity::kUnknown;
-  const bool by_epoch = last.epoch != base::kNoLeaderEpoch && shown.epoch_end >= last.end;
-  return by_epoch ? Continuity::kSameEpoch : Continuity::kUntested;
+  const Continuity found = judge_by_log(last, shown);
+  const bool unproved = found == Continuity::kSameEpoch || found == Continuity::kUntested ||
+                        found == Continuity::kGap;
+  if (!unproved || !last.identifies()) return found;
+  if (shown.past == SourcePast::kGoneBack) return Continuity::kLost;
+  return shown.past == SourcePast::kUnsure ? Continuity::kUnknown : found;
 }
 
 bool contradicts(const record::BatchHeader& own, const record::BatchHeader& there) {
@@ -188,6 +197,8 @@ Mark DivergenceSearch::result(const Mark& last, const Shown& shown) const {
   // anew: its end is merely how far it has written since.
   const bool by_epoch = epoch_ends_early(last, shown) && shown.leader_epoch != last.epoch;
   base::Offset from = by_epoch ? shown.epoch_end : shown.start;
+  // It may also have begun that epoch anew, and have ended it since.
+  if (shown.past == SourcePast::kGoneBack) from = std::min(from, shown.start);
   // The source begins inside of the batch that has shown the loss.
   if (shown.batch && shown.batch->base_offset < shown.start) {
     from = std::min(from, shown.batch->base_offset);

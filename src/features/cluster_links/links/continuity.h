@@ -13,6 +13,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "links/access_mark.h"
 #include "record/batch.h"
 
 namespace moldau::links {
@@ -59,7 +60,8 @@ struct Shown {
   base::Offset start{-1};
   base::Offset end{-1};
   base::LeaderEpoch leader_epoch{-1};
-  base::Offset epoch_end{-1};  // where the mark's epoch ends there
+  base::Offset epoch_end{-1};           // where the mark's epoch ends there
+  SourcePast past = SourcePast::kKept;  // of its metadata, since the mark's epoch was copied
 };
 
 enum class Continuity : std::uint8_t {
@@ -68,7 +70,7 @@ enum class Continuity : std::uint8_t {
   kSameEpoch,  // it has compacted or deleted the batch, and nothing speaks against its log
   kUntested,   // neither the batch nor its epoch can be compared
   kGap,        // it has deleted records that follow the mark
-  kLost,       // it has lost records that were copied
+  kLost,       // it has lost records that were copied, or has gone back and cannot show them
 };
 
 [[nodiscard]] Continuity judge_continuity(const Mark& last, const Shown& shown);

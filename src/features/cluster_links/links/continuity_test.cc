@@ -133,6 +133,20 @@ TEST(LinkContinuity, TheSearchFindsEveryDivergenceInFewSteps) {
   }
 }
 
+TEST(LinkContinuity, OnlyTheBatchVouchesForASourceThatHasGoneBack) {
+  const Mark last = Mark::of(copied_header());
+  Shown shown = shown_range(last.end.value(), 900, 900);
+  EXPECT_EQ(judge_continuity(last, shown), Continuity::kSameEpoch);
+  shown.past = SourcePast::kUnsure;
+  EXPECT_EQ(judge_continuity(last, shown), Continuity::kUnknown);
+  shown.past = SourcePast::kGoneBack;
+  EXPECT_EQ(judge_continuity(last, shown), Continuity::kLost);
+  shown.start = last.end + 1;
+  EXPECT_EQ(judge_continuity(last, shown), Continuity::kLost);
+  shown.batch = copied_header();
+  EXPECT_EQ(judge_continuity(last, shown), Continuity::kSameBatch);
+}
+
 TEST(LinkContinuity, WithoutACommonBatchTheEpochsEndIsTheDivergence) {
   const DivergenceSearch search(Offset(60), Offset(60));
   EXPECT_EQ(search.result(Mark::of(copied_header()), shown_range(5, 90, 30)).end, Offset(30));

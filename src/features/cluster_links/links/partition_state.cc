@@ -16,7 +16,8 @@ constexpr std::size_t kMarkNumbers = 6;
 // A note is words with blanks between: a letter, and numbers (frozen). Unknown letters are ignored.
 void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbers) {
   if (numbers.empty()) return;
-  numbers.resize(3 + (2 * kMarkNumbers));
+  if (letter == 'p') note.witness = EpochWitness::of(numbers[0], std::span(numbers).subspan(1));
+  numbers.resize(4 + (2 * kMarkNumbers));
   const std::span<const std::int64_t> all(numbers);
   const base::Offset first(all[0]);
   const base::Offset second(all[1]);
@@ -33,7 +34,8 @@ void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbe
                      .from = Mark::from(all.subspan(3)),
                      .to = Mark::from(all.subspan(3 + kMarkNumbers)),
                      .time = base::Timestamp(all[1]),
-                     .own_end = third};
+                     .own_end = third,
+                     .suspected = all.back() == 1};
   } else if (letter == 'r' && all[0] > 0) {
     note.rejoined = {.count = all[0], .from = Mark::from(all.subspan(2)), .own_end = second};
   } else if (letter == 'k') {
@@ -87,6 +89,12 @@ bool is_checkpoints_text(std::string_view text) {
 
 }  // namespace
 
+EpochWitness EpochWitness::of(std::int64_t epoch, std::span<const std::int64_t> mark) {
+  if (epoch < 0 || epoch > INT32_MAX || mark.size() < 5) return {};
+  return {.epoch = base::LeaderEpoch(static_cast<std::int32_t>(epoch)),
+          .mark = numbers_text({mark[0], mark[1], mark[2], mark[3], mark[4]})};
+}
+
 std::string CopyNote::text() const {
   std::string words = "o" + numbers_text({owed_from.value(), partitions});
   for (const CopyNote::Epoch& one : epochs) {
@@ -95,7 +103,7 @@ std::string CopyNote::text() const {
   if (stop) {
     const std::int64_t kind = std::to_underlying(stop->kind);
     words += " s" + numbers_text({kind, stop->time.value(), stop->own_end.value()}) + ":" +
-             stop->from.text() + ":" + stop->to.text();
+             stop->from.text() + ":" + stop->to.text() + (stop->suspected ? ":1" : "");
   }
   if (const CopyNote::Rejoined& again = rejoined; again.count > 0) {
     words += " r" + numbers_text({again.count, again.own_end.value()}) + ":" + again.from.text();
@@ -108,6 +116,9 @@ std::string CopyNote::text() const {
     words += " f" + numbers_text({earlier_skips, earlier_skipped_offsets});
   }
   if (last != Mark()) words += " l" + last.text();
+  if (!witness.mark.empty()) {
+    words += " p" + numbers_text({witness.epoch.value()}) + ":" + witness.mark;
+  }
   return words;
 }
 
@@ -189,6 +200,7 @@ StoredNote read_note(const config::Values& settings, base::TopicId source_id, st
   // Another copy of the source has the same offsets, and epochs of its own.
   if (of_former_log || words[1] != source_id.to_string()) {
     note.epochs.clear();
+    note.witness = {};
     note.stop.reset();
   }
   return stored;

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,7 @@ struct Stop {
   Mark to;
   base::Timestamp time{0};
   base::Offset own_end{0};  // of a loss: all that the log here has of that source lies below
+  bool suspected = false;   // of a loss: only the source's metadata speaks of it
 
   friend bool operator==(const Stop&, const Stop&) = default;
 };
@@ -47,6 +49,18 @@ struct Skip {
   base::Timestamp time{0};
 
   friend bool operator==(const Skip&, const Skip&) = default;
+};
+
+// A place in the source's metadata log behind the election of a leader epoch. While the source has
+// that place, it has given no epoch up to this one to the partition twice.
+struct EpochWitness {
+  base::LeaderEpoch epoch{-1};
+  std::string mark;  // of MetadataPast; empty: there is no witness
+
+  // None unless the numbers are those of a mark.
+  [[nodiscard]] static EpochWitness of(std::int64_t epoch, std::span<const std::int64_t> mark);
+
+  friend bool operator==(const EpochWitness&, const EpochWitness&) = default;
 };
 
 struct CopyNote {
@@ -76,6 +90,7 @@ struct CopyNote {
   std::int64_t earlier_skips = 0;
   std::int64_t earlier_skipped_offsets = 0;
   Mark last{};  // of the last batch of a mirror that retention has emptied
+  EpochWitness witness{};
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static CopyNote from(std::string_view text);

@@ -69,6 +69,7 @@ std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::s
     CopyNote next = stored.note;
     next.stop.reset();
     next.last = {};
+    next.witness = {};
     next.owed_from = std::min(next.owed_from, from.end);
     std::erase_if(next.epochs, [&](const auto& one) { return one.from >= from.end; });
     if (merges) next.rejoined = {next.rejoined.count + 1, from, stop->own_end};
@@ -164,9 +165,22 @@ std::string stop_text(const Stop& stop, std::string_view link, bool merges) {
       !merges && stop.to.epoch == base::kNoLeaderEpoch
           ? "If the source is a mirror that has yet to copy them, wait: the link then goes on. "
           : "";
-  return "The source has lost records that were copied, as after an unclean election or a restore. "
-         "It does not show " +
-         range + " as they were. " + std::string(may_catch_up) +
+  const std::string finding =
+      stop.suspected
+          ? "The source's metadata has gone back, as after a restore, so it may have lost records "
+            "that were copied. Compaction or retention prevents a comparison of " +
+                (stop.from.end < stop.to.end
+                     ? range
+                     : "the records below offset " + std::to_string(stop.to.end.value())) +
+                ". "
+          : "The source has lost records that were copied, as after an unclean election or a "
+            "restore. It does not show " +
+                range + " as they were. ";
+  if (stop.suspected && stop.from.end >= stop.to.end) {
+    return finding + "To keep them here, and go on behind them: moldau link rejoin " +
+           std::string(link);
+  }
+  return finding + std::string(may_catch_up) +
          (merges ? "To keep them here, and merge what the source has from that offset on: "
                  : "To make the mirror writable as it is, use moldau link failover. To move them "
                    "into a side topic, and mirror the source again: ") +
