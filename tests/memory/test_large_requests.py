@@ -143,7 +143,6 @@ def test_unread_responses_of_a_controller_without_acls(folder):
         expect(sizes[0] > MIB, "the response is small")
 
 
-@thorough
 def test_crowds_of_produces_full_of_compressed_batches(folder):
     batch = zstd_batch(["k"], 64, window_log=23)
     each = [{"index": n} for n in range(PARTITIONS)]
@@ -164,3 +163,25 @@ def test_a_produce_full_of_batches_that_the_topic_stores_unpacked(folder):
                                         partition_data=[{"records": first}] * 2 + [{}] * 320)
         offsets = [each["base_offset"] for each in response["responses"][0]["partition_responses"]]
         expect(offsets == [-1, -1, *range(1, 321)], f"the batches got the offsets {offsets}")
+
+
+@thorough
+def test_bursts_of_routed_fetches_that_wait(folder):
+    def poll(connection, request):
+        with contextlib.closing(connection):
+            connection.stream.write(request)
+            connection.stream.flush()
+            return connection.stream.read(4) or None
+
+    def burst(entries, count):
+        request = frame_of("Fetch", 7, scales.names, max_wait_ms=1000, min_bytes=MIB,
+                           partition_max_bytes=MIB, forgotten_topics_data=[],
+                           partitions=[{"partition": n % PARTITIONS} for n in range(entries)])
+        connections = [scales.connect("routed", ADMIN) for _ in range(count)]
+        return loads.at_once(count, lambda number: poll(connections[number], request))
+
+    with on_scales(folder) as scales:
+        for entries, count in ((300, 600), (3000, 100), (12_000, 40), (28_000, 20)):
+            expect(burst(entries, count), f"no fetch of {entries} partitions is served")
+        peak = scales.memory()[1] // MIB
+        expect(peak < 140, f"{peak} MiB leave no room for stored state")
