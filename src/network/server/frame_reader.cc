@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <string_view>
+#include <utility>
 
 #include "base/block_growth.h"
 #include "base/endian.h"
@@ -33,6 +34,9 @@ bool has_client_id_of_node(base::Bytes frame) {
 
 rt::Task<std::expected<void, FrameError>> FrameReader::stage(std::size_t bytes) {
   ASSERT(bytes <= kFrameStagingBytes);
+  if (staged_to_ - staged_from_ >= bytes) co_return {};
+  // next() may have kept only the staged bytes.
+  if (!staged().empty()) static_cast<void>(staging_.extend(kFrameStagingBytes - staging_.size()));
   if (staged_from_ + bytes > kFrameStagingBytes) {
     const base::MutableBytes block = staging_.mutable_span();
     std::memmove(block.data(), block.data() + staged_from_, staged_to_ - staged_from_);
@@ -121,6 +125,15 @@ rt::Task<std::expected<Frame, FrameError>> FrameReader::next(rt::StopToken token
   const std::size_t here = std::min(frame_size, staged_to_ - staged_from_);
   block.append(staged().first(here));
   staged_from_ += here;
+  // A connection may wait long before it reads on, and its share has no room for the whole block.
+  if (budget_->is_tight() && staging_.size() == kFrameStagingBytes &&
+      staged().size() <= kFrameStagingBytes / 2) {
+    base::ByteBuffer rest;
+    rest.append(staged());
+    staging_ = std::move(rest);
+    staged_from_ = 0;
+    staged_to_ = staging_.size();
+  }
   CO_TRY(co_await receive_rest(block, frame_size, frame.share, token));
   in_frame_ = false;
   known_ = true;

@@ -244,7 +244,8 @@ void Processor::count_request(const ServedRequest& request, const PhaseTimes& ph
   slow_requests_.report(request, phases, peer);
 }
 
-rt::Task<Admission> Processor::admit(Arrival arrival) {
+// Inlined, its frame would be a part of the frame of every connection.
+[[gnu::noinline]] rt::Task<Admission> Processor::admit(Arrival arrival) {
   arrival.extra_seats = static_cast<std::int32_t>(extra_seats_);
   const Admission admission = co_await rt::call(*loop_, *shared_.loops.front(),
                                                 admit_on_loop0(shared_, std::move(arrival)));
@@ -253,7 +254,8 @@ rt::Task<Admission> Processor::admit(Arrival arrival) {
   co_return admission;
 }
 
-rt::Task<> Processor::leave(Arrival arrival) {
+// Inlined, its frame would be a part of the frame of every connection.
+[[gnu::noinline]] rt::Task<> Processor::leave(Arrival arrival) {
   --connections_;
   co_await rt::call(*loop_, *shared_.loops.front(),
                     leave_on_loop0(shared_.admissions, std::move(arrival)));

@@ -10,7 +10,9 @@ namespace moldau::broker {
 TlsGate::TlsGate(Processor& processor, const ListenerInfo& listener)
     : processor_(&processor), listener_(&listener), ended_(processor.loop()) {}
 
-rt::Task<rt::ConnectionPtr> TlsGate::pass(rt::ConnectionPtr connection, rt::StopToken token) {
+// Inlined, its frame would be a part of the frame of every connection.
+[[gnu::noinline]] rt::Task<rt::ConnectionPtr> TlsGate::pass(rt::ConnectionPtr connection,
+                                                            rt::StopToken token) {
   using Kind = rt::TlsError::Kind;
   if (closed_) co_return nullptr;
   ListenerTls* tls = listener_->tls.get();
