@@ -2,11 +2,25 @@
 #include "http/gunzip.h"
 
 #include <algorithm>
+#include <bit>
 #include <memory>
 
 #include <zlib.h>
 
+#include "base/bytes.h"
+#include "base/endian.h"
+
 namespace moldau::console {
+namespace {
+
+// Only a hint: it is the size of the last member, and nothing has checked it yet.
+std::size_t announced_size(std::string_view packed) {
+  if (packed.size() < sizeof(std::uint32_t)) return 0;
+  const base::Bytes size = base::as_bytes(packed).last(sizeof(std::uint32_t));
+  return std::byteswap(base::load_be<std::uint32_t>(size.data()));
+}
+
+}  // namespace
 
 std::expected<std::string, GunzipError> gunzip(std::string_view packed, std::size_t bytes_max) {
   constexpr int kGzipOnly = MAX_WBITS + 16;
@@ -17,6 +31,8 @@ std::expected<std::string, GunzipError> gunzip(std::string_view packed, std::siz
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
   stream.avail_in = static_cast<uInt>(packed.size());
   std::string content;
+  // A string that doubles takes up to three times the size that the request is charged.
+  content.reserve(std::min(announced_size(packed), bytes_max) + kStepBytes);
   for (;;) {
     const std::size_t before = content.size();
     const std::size_t room = std::min(kStepBytes, bytes_max - before + 1);
