@@ -22,6 +22,8 @@ class SyslogReader {
 
   // `source` is the sender's address; it stands in for a missing host, as `now` does for the time.
   [[nodiscard]] Read read(const SyslogFrame& frame, std::string_view source, Microseconds now);
+  // Frees the JSON of the last message.
+  void release() { std::string().swap(json_); }
 
  private:
   std::string json_;

@@ -156,6 +156,7 @@ rt::Task<> SyslogLoop::read_stream(rt::Connection* connection, SyslogSender* sen
     while (const auto frame = frames.next(bytes, ended)) {
       if (!sender->try_write(*frame, connection->peer().host, now)) co_await sender->write_last();
     }
+    sender->release_last();
     if (!keep_unfinished(begun, bytes)) {
       log_.write(base::LogLevel::kWarn,
                  "closing the syslog connection from {} within a message, whose first {} bytes are "

@@ -31,6 +31,8 @@ class SyslogSender {
   [[nodiscard]] bool try_write(const logformat::SyslogFrame& frame, std::string_view source,
                                base::Timestamp now);
   rt::Task<> write_last();
+  // After messages: a silent sender should not keep the memory of its longest one.
+  void release_last() { reader_.release(); }
   // Waits for the fate of all messages. Awaited before destruction.
   rt::Task<> finish();
 
