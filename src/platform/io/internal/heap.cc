@@ -32,6 +32,9 @@ namespace {
 
 // Whoever needs new pages waits for one such step.
 constexpr std::size_t kTrimStepBytes = std::size_t{4} << 20;
+constexpr const char* kThreadCaches = "tcmalloc.max_total_thread_cache_bytes";
+// Their part of the limit while memory is short. A cached block keeps its whole span resident.
+constexpr std::size_t kTightCachesPart = 128;
 
 std::size_t property(const char* name) {
   std::size_t value = 0;
@@ -84,7 +87,6 @@ std::size_t heap_resident_bytes() {
 }
 
 void limit_thread_caches(std::size_t bytes) {
-  constexpr const char* kThreadCaches = "tcmalloc.max_total_thread_cache_bytes";
   MallocExtension::instance()->SetNumericProperty(kThreadCaches,
                                                   std::min(property(kThreadCaches), bytes));
 }
@@ -97,6 +99,9 @@ void set_heap_limit(std::size_t bytes) {
 void return_pages_at_once(bool on) {
   MallocExtension::instance()->SetNumericProperty("tcmalloc.aggressive_memory_decommit",
                                                   on ? 1 : 0);
+  static const std::size_t usual = property(kThreadCaches);
+  const std::size_t tight = std::min(usual, heap_limit() / kTightCachesPart);
+  MallocExtension::instance()->SetNumericProperty(kThreadCaches, on ? tight : usual);
 }
 
 #else

@@ -31,7 +31,7 @@ void set_heap_limit(std::size_t bytes);
 [[nodiscard]] std::size_t heap_limit();
 // Used and free bytes together.
 [[nodiscard]] std::size_t heap_resident_bytes();
-// Whether pages go back to the system as soon as they are freed.
+// Whether pages go back to the system as soon as they are freed, and the threads' caches shrink.
 void return_pages_at_once(bool on);
 
 }  // namespace moldau::io::internal
