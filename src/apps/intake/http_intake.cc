@@ -140,8 +140,12 @@ console::Response as_otlp_status(console::Response refused, OtlpEncoding encodin
 
 class HttpIntake {
  public:
-  HttpIntake(rt::Loop& loop, const config::IntakeSettings& settings, Counters& counters)
-      : settings_(&settings), counters_(&counters), parsing_(loop) {}
+  HttpIntake(rt::Loop& loop, const config::IntakeSettings& settings, Counters& counters,
+             std::size_t request_bytes_max)
+      : settings_(&settings),
+        counters_(&counters),
+        records_max_(std::min(logformat::kBodyRecordsMax, request_bytes_max / kPostedRecordBytes)),
+        parsing_(loop) {}
 
   rt::Task<Outcome> post_records(Exchange* exchange);
   rt::Task<Outcome> post_logs(Exchange* exchange);
@@ -158,6 +162,7 @@ class HttpIntake {
 
   const config::IntakeSettings* settings_;
   Counters* counters_;
+  std::size_t records_max_;  // of a body: the charge for more would be refused
   // What a parser makes is counted only afterwards. The node's own work needs the threads, too.
   rt::Turns parsing_;
 };
@@ -191,7 +196,8 @@ rt::Task<Outcome> HttpIntake::post_records(Exchange* exchange) {
   const logformat::BodyRules rules{.kind = kind,
                                    .value_bytes_max = room,
                                    .keeps_odd = options.keeps_odd.value_or(false),
-                                   .wrapped_bytes_max = made_bytes_max()};
+                                   .wrapped_bytes_max = made_bytes_max(),
+                                   .records_max = records_max_};
   const logformat::BodyValues lines = CO_TRY(co_await split(exchange, body, rules));
   const std::vector<std::string_view>& values = lines.values;
   std::size_t made = 0;
@@ -291,8 +297,8 @@ rt::Task<Outcome> HttpIntake::post_logs(Exchange* exchange) {
 }  // namespace
 
 void add_routes(console::Console& console, rt::Loop& loop, const config::IntakeSettings& settings,
-                Counters& counters) {
-  const auto routes = std::make_shared<HttpIntake>(loop, settings, counters);
+                Counters& counters, std::size_t request_bytes_max) {
+  const auto routes = std::make_shared<HttpIntake>(loop, settings, counters, request_bytes_max);
   console.add({"POST", "/v1/topics/{topic}/records", {routes, &HttpIntake::post_records}});
   console.add({"POST", "/v1/logs", {routes, &HttpIntake::post_logs}});
   console.add_metrics([&counters](console::MetricsText& text) { counters.write(text); });

@@ -9,8 +9,9 @@
 
 namespace moldau::intake {
 
-// The settings and the counters outlive the console's stop.
+// The settings and the counters outlive the console's stop. `request_bytes_max` is that of the
+// console's HttpLimits.
 void add_routes(console::Console& console, rt::Loop& loop, const config::IntakeSettings& settings,
-                Counters& counters);
+                Counters& counters, std::size_t request_bytes_max);
 
 }  // namespace moldau::intake

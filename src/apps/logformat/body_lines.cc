@@ -103,9 +103,9 @@ class BodySplitter {
 
  private:
   std::expected<void, BodyProblem> add(std::string_view value) {
-    if (made_.values.size() == kBodyRecordsMax) {
+    if (made_.values.size() == rules_.records_max) {
       return std::unexpected(BodyProblem{true, "The body has more than " +
-                                                   std::to_string(kBodyRecordsMax) +
+                                                   std::to_string(rules_.records_max) +
                                                    " lines. Send it in smaller parts."});
     }
     made_.values.push_back(value);

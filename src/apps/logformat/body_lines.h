@@ -34,6 +34,7 @@ struct BodyRules {
   // it is kept: as the message of a log line, or of as many as it needs.
   bool keeps_odd = false;
   std::size_t wrapped_bytes_max = 0;  // of all those log lines together
+  std::size_t records_max = kBodyRecordsMax;
 };
 
 struct BodyValues {
