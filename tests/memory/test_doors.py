@@ -1,6 +1,7 @@
 """Every kind of listener of a node or an edge in 256 MB, under the loads of loads.py."""
 
 import contextlib
+import http.client
 import pathlib
 import ssl
 import subprocess
@@ -144,6 +145,28 @@ def test_all_listeners_under_load_while_stored_state_is_full(folder):
         load_all_together(doors, list_state)
         # The others may need a new producer, for which there is no room.
         expect_service(cluster, {kind: doors[kind] for kind in KAFKA_DOORS})
+
+
+def test_pipelined_requests_end_anywhere_in_the_staging_block(folder):
+    with contained(folder) as cluster, \
+            contextlib.closing(Door(cluster[1].bootstrap).connect()) as client:
+        expected = client.call(loads.API_VERSIONS, 0, b"")
+        for size in (0, *range(4040, 4090), *range(8120, 8180), 70_000):
+            sizes = (size, 0, 3000, size, 1)
+            client.socket.sendall(b"".join(frame(loads.API_VERSIONS, 0, bytes(n)) for n in sizes))
+            expect(all(client.response() == expected for _ in sizes), f"wrong after {size} bytes")
+
+
+def test_a_body_of_too_many_lines_is_refused_while_it_is_split(folder):
+    with contained(folder) as cluster, contextlib.closing(
+            http.client.HTTPConnection("127.0.0.1", cluster[1].http, timeout=120)) as client:
+        cluster.create_topic(TOPIC)
+        for lines, status, text in ((280_000, 200, b""), (900_000, 413, b"327680 lines")):
+            client.request("POST", f"/v1/topics/{TOPIC}/records", b"a\n" * lines,
+                           {"Content-Type": "text/plain"})
+            response = client.getresponse()
+            body = response.read()
+            expect(response.status == status and text in body, f"{lines} lines: {body[:200]}")
 
 
 def test_a_follower_comes_back_while_clients_hold_all_memory_of_its_listener(folder):
