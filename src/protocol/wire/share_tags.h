@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/endian.h"
 #include "base/pool_owner.h"
+#include "wire/tag_content.h"
 #include "wire/unknown_tag.h"
 
 namespace moldau::wire {
@@ -33,13 +34,13 @@ inline constexpr std::uint32_t kShareOwnerTag = 19'972;
 
 // 0 when the field is missing or malformed.
 [[nodiscard]] inline std::int32_t first_partitions_in(const UnknownTags& tags) {
-  const auto found = std::ranges::find(tags, kFirstPartitionsTag, &UnknownTag::tag);
-  if (found == tags.end() || found->bytes.size() < sizeof(std::int32_t)) return 0;
-  return std::max(base::load_be<std::int32_t>(found->bytes.data()), 0);
+  const base::SharedBytes content = tag_content(tags, kFirstPartitionsTag);
+  if (content.size() < sizeof(std::int32_t)) return 0;
+  return std::max(base::load_be<std::int32_t>(content.data()), 0);
 }
 
 [[nodiscard]] inline bool asks_all_share_starts(const UnknownTags& tags) {
-  return std::ranges::count(tags, kAllShareStartsTag, &UnknownTag::tag) > 0;
+  return has_tag(tags, kAllShareStartsTag);
 }
 
 // None for kNobody.
@@ -52,9 +53,9 @@ inline constexpr std::uint32_t kShareOwnerTag = 19'972;
 
 // kNobody when the field is missing or malformed.
 [[nodiscard]] inline base::PoolOwner share_owner_in(const UnknownTags& tags) {
-  const auto found = std::ranges::find(tags, kShareOwnerTag, &UnknownTag::tag);
-  if (found == tags.end() || found->bytes.size() < sizeof(std::uint64_t)) return {};
-  return base::PoolOwner{base::load_be<std::uint64_t>(found->bytes.data())};
+  const base::SharedBytes content = tag_content(tags, kShareOwnerTag);
+  if (content.size() < sizeof(std::uint64_t)) return {};
+  return base::PoolOwner{base::load_be<std::uint64_t>(content.data())};
 }
 
 }  // namespace moldau::wire
