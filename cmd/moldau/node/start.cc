@@ -249,8 +249,7 @@ rt::Task<bool> serve_with_console(broker::Broker& node, io::Runtime& runtime, rt
                                             .tls = *tls,
                                             .limits = limits});
     add_routes(*console, node);
-    intake::add_routes(*console, loop, node.config().intake, counters,
-                       http_limits(node.config()).request_bytes_max);
+    intake::add_routes(*console, loop, node.config().intake, counters, limits.request_bytes_max);
     const auto listening = co_await console->start();
     if (!listening && !node.config().layers.file.contains("moldau.http.listener")) {
       // Nobody asked for that port; most often a second node runs on this machine.
