@@ -13,6 +13,7 @@ import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.KeyValue;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.StreamsConfig;
+import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler;
 import org.apache.kafka.streams.kstream.GlobalKTable;
 import org.apache.kafka.streams.kstream.KStream;
 import org.apache.kafka.streams.kstream.Materialized;
@@ -46,6 +47,13 @@ public final class Enrich {
         });
   }
 
+  // With group.protocol=streams, a change of leader during poll() can end the client's thread.
+  private static boolean isPositionRace(Throwable error) {
+    return error != null
+        && (isPositionRace(error.getCause())
+            || String.valueOf(error.getMessage()).startsWith("Cannot set a new position"));
+  }
+
   public static void main(String[] arguments) {
     Properties settings = new Properties();
     settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, arguments[0]);
@@ -77,6 +85,11 @@ public final class Enrich {
             Materialized.as("departures"));
 
     KafkaStreams streams = new KafkaStreams(builder.build(), settings);
+    streams.setUncaughtExceptionHandler(
+        error ->
+            isPositionRace(error)
+                ? StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD
+                : StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.SHUTDOWN_CLIENT);
     Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
     streams.start();
   }

@@ -14,6 +14,7 @@ import java.util.function.Supplier;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
@@ -182,6 +183,33 @@ public final class Load {
     }
   }
 
+  /**
+   * With the protocols consumer and streams, the client's own thread may learn of a new leader
+   * while poll() collects that partition's records. poll() then throws, whichever broker runs.
+   */
+  private static boolean isPositionRace(Throwable error) {
+    return error != null && (isPositionRace(error.getCause())
+        || String.valueOf(error.getMessage()).startsWith("Cannot set a new position"));
+  }
+
+  /** `next` holds the positions after the last poll() that has returned. */
+  private static ConsumerRecords<Integer, Integer> poll(
+      KafkaConsumer<Integer, Integer> consumer, Map<TopicPartition, OffsetAndMetadata> next) {
+    try {
+      var records = consumer.poll(POLL);
+      next.putAll(records.nextOffsets());
+      return records;
+    } catch (IllegalStateException error) {
+      if (!isPositionRace(error)) throw error;
+      error.printStackTrace();
+      // The client has dropped what it had collected of other partitions, and moved past it.
+      for (TopicPartition partition : consumer.assignment()) {
+        consumer.seek(partition, next.getOrDefault(partition, new OffsetAndMetadata(0)));
+      }
+      return ConsumerRecords.empty();
+    }
+  }
+
   /** A member keeps its partitions while its coordinator moves, so it reads nothing twice. */
   private void joinGroup(String protocol) {
     Map<String, Numbers> read = new HashMap<>();
@@ -193,8 +221,9 @@ public final class Load {
       var consumer = consumer(Map.of("group.id", protocol, "group.protocol", protocol));
       consumer.subscribe(read.keySet());
       Map<TopicPartition, Integer> last = new HashMap<>();
+      Map<TopicPartition, OffsetAndMetadata> next = new HashMap<>();
       while (true) {
-        var records = consumer.poll(POLL);
+        var records = poll(consumer, next);
         for (ConsumerRecord<Integer, Integer> record : records) {
           Integer before = last.put(new TopicPartition(record.topic(), record.partition()),
               record.value());
@@ -256,8 +285,8 @@ public final class Load {
         "default.key.serde", Serdes.IntegerSerde.class,
         "default.value.serde", Serdes.IntegerSerde.class)));
     streams.setUncaughtExceptionHandler(error -> {
-      fail(error);
-      return StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
+      if (!isPositionRace(error)) fail(error);
+      return StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD;
     });
     streams.start();
     for (int key = 0; key < KEYS; key++) counts.put(key, 0);

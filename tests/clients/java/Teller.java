@@ -38,14 +38,19 @@ public final class Teller {
     }
   }
 
-  /** The consumer's own thread may give up a partition while poll() collects its records. */
+  /**
+   * The consumer's own thread may give up a partition, or learn of its new leader, while poll()
+   * collects its records.
+   */
   private static ConsumerRecords<String, String> poll(KafkaConsumer<String, String> consumer) {
     if (mustRewind) rewind(consumer);
     try {
       ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(100));
       return mustRewind ? ConsumerRecords.empty() : records;
     } catch (IllegalStateException error) {
-      if (!error.getMessage().startsWith("No current assignment")) throw error;
+      if (!error.getMessage().matches("(No current assignment|Cannot set a new position).*")) {
+        throw error;
+      }
       mustRewind = true;
       return ConsumerRecords.empty();
     }
