@@ -81,7 +81,26 @@ std::string wrong_offsets(const CommandScene& scene, const client::PromotedTopic
   return "";
 }
 
-std::string loss_in(const CommandScene& scene, const std::string& name, const SeenTopic& copy) {
+// The logs are read seconds after the command. By then the rival of an earlier promotion may have
+// made the topic fail back.
+bool has_given_way(const CommandScene& scene, const std::string& name, const SeenTopic& copy) {
+  const SeenTopic* promoted = scene.at_end.topic(scene.route.into, name);
+  return !scene.settled && promoted != nullptr && promoted->writable && !copy.writable;
+}
+
+void add_diverged(const CommandScene& scene, const std::string& name, SeenTopic& copy) {
+  for (const auto& [place, side] : scene.after.topics) {
+    if (place.region != scene.route.into || !place.topic.starts_with(name + ".diverged-") ||
+        scene.at_end.topics.contains(place)) {
+      continue;
+    }
+    copy.records.insert(copy.records.end(), side.records.begin(), side.records.end());
+  }
+}
+
+std::string loss_in(const CommandScene& scene, const std::string& name, SeenTopic copy) {
+  const bool gave_way = has_given_way(scene, name, copy);
+  if (gave_way) add_diverged(scene, name, copy);
   for (const SentRecord& one : scene.racing) {
     if (name != scene.raced || !one.acknowledged || copy.compacted) continue;
     if (!copy.has(one.record.value)) return "it lacks " + one.record.value + ", written meanwhile";
@@ -94,8 +113,8 @@ std::string loss_in(const CommandScene& scene, const std::string& name, const Se
   if (wrong.empty() && scene.settled && earlier != nullptr) {
     wrong = scene.model->lack(*earlier, copy, name, {}, false);
   }
-  return wrong.empty() && !source->fence.empty() ? scene.model->conflict(*source, copy, name)
-                                                 : wrong;
+  if (!wrong.empty() || source->fence.empty() || gave_way) return wrong;
+  return scene.model->conflict(*source, copy, name);
 }
 
 std::string silence_on_topics(const CommandScene& scene) {
@@ -246,7 +265,10 @@ std::string judge_verdict(const CommandScene& scene, const std::string& topic, b
     return equal ? "verify: " + topic + " is equal, it says, but one side lacks it" : "";
   }
   if (scene.before.links.at(scene.route).merges) {
-    return !equal && source->table() == copy->table()
+    // A source that ends before what was copied is a difference too, whatever its keys have.
+    const bool lost = told->state == wire::link_word::kStopped &&
+                      told->problem.contains("The source has lost records");
+    return !equal && !lost && source->table() == copy->table()
                ? "verify: the tables of " + topic + " differ, it says, but they are equal"
                : "";
   }

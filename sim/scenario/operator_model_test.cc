@@ -222,6 +222,20 @@ TEST_F(OperatorClaimsTest, NothingIsLostOnlyWhenTheMirrorHasAll) {
   EXPECT_EQ(judge_switchover(switched(), done), "");
 }
 
+TEST_F(OperatorClaimsTest, ASideTopicCountsOnlyAfterThePromotedTopicHasGivenWay) {
+  const SeenRecord moved = view.topics[uk].records.back();
+  drop_last(uk);
+  CommandScene scene = switched();
+  scene.settled = false;
+  SeenTopic& side = scene.after.topics[{1, "bets.diverged-1"}];
+  side.records = {moved};
+  EXPECT_EQ(rule_of(judge_switchover(scene, done)), "lost");
+  scene.after.topics[uk].writable = false;
+  EXPECT_EQ(judge_switchover(scene, done), "");
+  side.records.clear();
+  EXPECT_EQ(rule_of(judge_switchover(scene, done)), "lost");
+}
+
 TEST_F(OperatorClaimsTest, ATopicThatIsLeftOutIsNamed) {
   view.topics[{0, "odds"}] = {.id = "other", .logs = {{}}};
   view.links[kEuIntoUk].pattern.insert("odds");
@@ -272,6 +286,15 @@ TEST_F(OperatorClaimsTest, VerifyTellsEqualFromDifferent) {
   drop_last(eu);
   write(eu, "c");
   EXPECT_EQ(rule_of(judge_verdict(switched(), "bets", true)), "verify");
+  EXPECT_EQ(judge_verdict(switched(), "bets", false), "");
+}
+
+TEST_F(OperatorClaimsTest, EqualTablesDifferOnlyWhenTheSourceHasLostRecords) {
+  merge();
+  EXPECT_EQ(rule_of(judge_verdict(switched(), "bets", false)), "verify");
+  link(kEuIntoUk, "stopped", true).problem = "Partition 0: The source has deleted the records";
+  EXPECT_EQ(rule_of(judge_verdict(switched(), "bets", false)), "verify");
+  link(kEuIntoUk, "stopped", true).problem = "Partition 0: The source has lost records that were";
   EXPECT_EQ(judge_verdict(switched(), "bets", false), "");
 }
 
