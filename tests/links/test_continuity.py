@@ -4,6 +4,7 @@ import shutil
 
 from harness import expect, guards
 from regions import Region, merge_all, wait_until_merged
+from test_unreadable import replace_in_metadata
 
 KEYED = ("-K", ":")
 TABLE = ("-c", "cleanup.policy=compact")
@@ -41,11 +42,20 @@ def earliest(region, topic):
 def overwrite_past(region, topic, offset):
     """Writes the key ann until compaction has left no record of it up to that offset."""
     def is_compacted():
+        # Compaction keeps the header of an idempotent producer's last batch.
         region.write(topic, ["ann:later"], *KEYED, "--no-idempotence")
         return all(each["offset"] > offset for each in region.records(topic)
                    if each["key"] == "ann")
 
     region.wait(f"compaction passes offset {offset}", is_compacted)
+
+
+def forget_witnesses(region):
+    """As if the source were Apache Kafka, which tells no place in its metadata log."""
+    region[1].stop()
+    # A note's words with an unknown letter are ignored.
+    expect(replace_in_metadata(region[1], rb" p(?=\d+(:-?\d+){5})", b" z") > 0, "no witness")
+    region.start()
 
 
 def ranges(entries):
@@ -216,11 +226,6 @@ def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
 @guards("link-source")
 def test_earlier_batches_show_a_restore_that_repeats_the_epoch_of_a_compacted_batch(folder):
     with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
-        def is_compacted():
-            # Compaction keeps the header of an idempotent producer's last batch.
-            eu.write("scores", ["ann:later"], *KEYED, "--no-idempotence")
-            return eu.records("scores")[2]["offset"] > 8
-
         eu.create_topic("scores", 1, *EAGER_TABLE)
         eu.write("scores", ["bob:stays"], *KEYED)
         back_up(eu)
@@ -231,8 +236,10 @@ def test_earlier_batches_show_a_restore_that_repeats_the_epoch_of_a_compacted_ba
         us.run("link", "pause", "eu")
         restore(eu)
         eu.write("scores", ["cem:new"], *KEYED)
-        eu.wait("compaction takes the last copied offset", is_compacted)
+        overwrite_past(eu, "scores", 8)
+        forget_witnesses(us)
         us.run("link", "resume", "eu")
+        us.wait_for_state("eu", "scores", "stopped", "The source has lost records")
         expect(stops(us, "eu", "scores") == [(0, "lost", 1, 6)], us.link("eu"))
         us.run("link", "rejoin", "eu")
         side = us.wait_for_state("eu", "scores", "mirroring")["side_topic"]

@@ -16,18 +16,23 @@ CHECKSUM_AT = slice(17, 21)
 REWINDING_WITHOUT_A_CUT = b"\x12moldau.link.state\x0arewinding\x01\x63\x03pad"
 
 
-def replace_synced(node, topic, record):
-    """Turns one ConfigRecord of a stopped node into another of the same length."""
+def replace_in_metadata(node, pattern, replacement):
+    """Of a stopped node, and by as many bytes. Yields how often."""
     (path,) = node.data.glob("__cluster_metadata-0/*.log")
-    content, count = re.subn(
-        topic + rb"\x13moldau.link.synced\x0e\d{13}\x00",
-        topic + record, path.read_bytes())
-    expect(count == 1, count)
+    content, count = re.subn(pattern, replacement, path.read_bytes())
     content = bytearray(content)
     for each in segments.batches(path):
         batch = memoryview(content)[each.position:each.position + each.size]
         batch[CHECKSUM_AT] = crc32c(batch[CHECKSUM_AT.stop:]).to_bytes(4, "big")
     path.write_bytes(content)
+    return count
+
+
+def replace_synced(node, topic, record):
+    """Turns one ConfigRecord of a stopped node into another of the same length."""
+    count = replace_in_metadata(node, topic + rb"\x13moldau.link.synced\x0e\d{13}\x00",
+                                topic + record)
+    expect(count == 1, count)
 
 
 @guards("link-source")
