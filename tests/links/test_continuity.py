@@ -188,6 +188,41 @@ def test_each_gap_is_skipped_by_itself_and_is_kept(folder):
 
 
 @guards("link-source")
+def test_records_that_a_restore_brings_back_below_a_mirror_count_as_skipped(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        topics = ("bets", "empty", "rejoined", "trimmed")
+        for topic in topics:
+            eu.create_topic(topic, 1)
+            for prefix in "ab":
+                eu.write(topic, names(prefix, 5))
+        eu.run("topic", "trim", "bets", "--before", 2, "--execute")
+        back_up(eu)
+        starts = {"bets": 5, "empty": 10, "rejoined": 5}
+        for topic, before in starts.items():
+            eu.run("topic", "trim", topic, "--before", before, "--execute")
+        eu.write("rejoined", ["lost"])
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", *topics)
+        us.wait("the starts move", lambda: {each: earliest(us, each) for each in starts} == starts)
+        # This mirror has had its first records, so the link has skipped nothing.
+        us.run("topic", "trim", "trimmed", "--before", 5, "--execute")
+        us[1].stop()
+        restore(eu)
+        us.start()
+        expect(stops(us, "eu", "rejoined") == [(0, "lost", 10, 10)], us.link("eu"))
+        us.run("link", "rejoin", "eu", "--topic", "rejoined")
+        us.wait_for_no_lag("eu", *topics)
+        skipped = {each["name"]: ranges(each["skipped"]) for each in us.link("eu")["topics"]}
+        expect(skipped == {"bets": [(0, "gap", 2, 4)], "empty": [(0, "gap", 0, 9)],
+                           "rejoined": [(0, "gap", 0, 4)], "trimmed": []}, skipped)
+        said = us.run("link", "verify", "eu").stdout
+        expect("bets: The link has skipped records" in said, said)
+        told = us.query("link", "switchover", "eu")
+        doubted = sorted(each["topic"] for each in told["doubts"])
+        expect(not told["nothing_lost"] and doubted == sorted(starts), told)
+
+
+@guards("link-source")
 def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
     with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
         def compact_away(offset):

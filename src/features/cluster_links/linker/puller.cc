@@ -93,7 +93,8 @@ std::optional<links::PullReport> Puller::report(const broker::Partition& partiti
   const bool shown = pull.leader == base::kNoBroker
                          ? pull.last.end == base::Offset(0)
                          : pull.target.stored.note.owed_from >= base::Offset(0);
-  told.unproved = !pull.prepared || pull.proving || stop || !shown;
+  const bool skips_stored = intended(pull).skips == pull.target.stored.note.skips;
+  told.unproved = !pull.prepared || pull.proving || stop || !shown || !skips_stored;
   told.source_end = pull.source_end;
   told.compacted_upto = std::min(pull.compacted_upto, pull.source_end);
   told.source_end_age_ms = milliseconds_in(loop_->now() - pull.heard_at);
@@ -233,6 +234,7 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   auto batches = links::whole_batches(data.records.value_or(base::ByteChain()));
   if (!batches) co_return halt(*pull, batches.error());
   if (pull->proving && !take_proof(*pull, *batches)) co_return;
+  note_source_start(*pull, data.log_start_offset);
   note_witness(*pull, *batches);
   const base::LeaderEpoch epoch =
       batches->empty() ? pull->fetched_epoch : batches->back().header().partition_leader_epoch;

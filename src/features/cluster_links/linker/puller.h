@@ -217,6 +217,8 @@ class Puller {
   // Ends the proof, unless a stop holds.
   [[nodiscard]] bool go_on(Pull& pull, links::Continuity found);
   void meet_gap(Pull& pull, const Doubt& asked);
+  // After the proof.
+  void note_source_start(Pull& pull, base::Offset start);
   void stop_at(Pull& pull, const links::Stop& stop);
   void halt_as_stored(Pull& pull);
   void note_last_batch(Pull& pull);

@@ -385,6 +385,7 @@ bool Puller::settle(Pull& pull, const Doubt& asked) {
     meet_gap(pull, asked);
   } else if (go_on(pull, found)) {
     loop_->mark("continuity shown without the last batch");
+    note_source_start(pull, shown.start);
     join_lane(pull, asked.leader);
   }
   return true;
