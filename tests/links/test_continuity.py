@@ -223,6 +223,32 @@ def test_records_that_a_restore_brings_back_below_a_mirror_count_as_skipped(fold
 
 
 @guards("link-source")
+def test_a_rejoin_keeps_the_records_before_a_skipped_gap(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("bets", 1)
+        eu.write("bets", names("a", 5))
+        back_up(eu)
+        us.link_from(eu, "bets")
+        us.wait_for_no_lag("eu", "bets")
+        us[1].stop()
+        for value in ("skipped", "lost"):
+            eu.write("bets", [value])
+        eu.run("topic", "trim", "bets", "--before", 6, "--execute")
+        us.start()
+        expect(stops(us, "eu", "bets") == [(0, "gap", 5, 5)], us.link("eu"))
+        us.run("link", "resume", "eu", "--skip-gap")
+        us.wait("the record behind the gap", lambda: us.values("bets")[-1:] == ["lost"])
+        us[1].stop()
+        restore(eu)
+        eu.write("bets", names("new", 3))
+        us.start()
+        expect(stops(us, "eu", "bets") == [(0, "lost", 5, 6)], us.link("eu"))
+        us.run("link", "rejoin", "eu")
+        us.wait("the new records", lambda: us.values("bets")[-1:] == ["new2"])
+        expect(us.values("bets") == names("a", 5) + names("new", 3), us.values("bets"))
+
+
+@guards("link-source")
 def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
     with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
         def compact_away(offset):

@@ -8,6 +8,7 @@
 #include "links/former_table.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
+#include "links/stops.h"
 #include "links/stored_cut.h"
 #include "links/succession.h"
 #include "links/trim_plan.h"
@@ -136,6 +137,19 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   return {topic.change_to(next)};
 }
 
+// A partition that is cut to nothing loses also what it had copied before a skipped gap, so it must
+// not go on behind that gap.
+void owe_from_cut(Change& change, const LocalTopic& topic, const Rewinding& rewinding) {
+  for (std::size_t i = 0; i < topic.partitions(); ++i) {
+    const StoredNote stored = note_of(topic, topic.source_id(), i);
+    const std::optional<base::Offset> end = rewinding.end_of(i);
+    if (stored.note.skips.empty() || !end || *end >= stored.note.owed_from) continue;
+    CopyNote next = stored.note;
+    next.owed_from = *end;
+    stored.replace(change, next);
+  }
+}
+
 std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& topic,
                                  const LeaderReports& reports) {
   const auto& rewinding = std::get<Rewinding>(topic.stored().phase);
@@ -148,6 +162,7 @@ std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& t
   next.since = situation.now;
   next.tails.clear();
   Change change = topic.change_to(next);
+  owe_from_cut(change, topic, rewinding);
   change.new_leader_epochs = true;
   return {std::move(change)};
 }
