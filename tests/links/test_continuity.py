@@ -4,6 +4,7 @@ import shutil
 
 from harness import expect, guards
 from regions import Region, merge_all, wait_until_merged
+from test_unreadable import replace_in_metadata
 
 KEYED = ("-K", ":")
 TABLE = ("-c", "cleanup.policy=compact")
@@ -41,11 +42,20 @@ def earliest(region, topic):
 def overwrite_past(region, topic, offset):
     """Writes the key ann until compaction has left no record of it up to that offset."""
     def is_compacted():
+        # Compaction keeps the header of an idempotent producer's last batch.
         region.write(topic, ["ann:later"], *KEYED, "--no-idempotence")
         return all(each["offset"] > offset for each in region.records(topic)
                    if each["key"] == "ann")
 
     region.wait(f"compaction passes offset {offset}", is_compacted)
+
+
+def forget_witnesses(region):
+    """As if the source were Apache Kafka, which tells no place in its metadata log."""
+    region[1].stop()
+    # A note's words with an unknown letter are ignored.
+    expect(replace_in_metadata(region[1], rb" p(?=\d+(:-?\d+){5})", b" z") > 0, "no witness")
+    region.start()
 
 
 def ranges(entries):
@@ -178,6 +188,67 @@ def test_each_gap_is_skipped_by_itself_and_is_kept(folder):
 
 
 @guards("link-source")
+def test_records_that_a_restore_brings_back_below_a_mirror_count_as_skipped(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        topics = ("bets", "empty", "rejoined", "trimmed")
+        for topic in topics:
+            eu.create_topic(topic, 1)
+            for prefix in "ab":
+                eu.write(topic, names(prefix, 5))
+        eu.run("topic", "trim", "bets", "--before", 2, "--execute")
+        back_up(eu)
+        starts = {"bets": 5, "empty": 10, "rejoined": 5}
+        for topic, before in starts.items():
+            eu.run("topic", "trim", topic, "--before", before, "--execute")
+        eu.write("rejoined", ["lost"])
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", *topics)
+        us.wait("the starts move", lambda: {each: earliest(us, each) for each in starts} == starts)
+        # This mirror has had its first records, so the link has skipped nothing.
+        us.run("topic", "trim", "trimmed", "--before", 5, "--execute")
+        us[1].stop()
+        restore(eu)
+        us.start()
+        expect(stops(us, "eu", "rejoined") == [(0, "lost", 10, 10)], us.link("eu"))
+        us.run("link", "rejoin", "eu", "--topic", "rejoined")
+        us.wait_for_no_lag("eu", *topics)
+        skipped = {each["name"]: ranges(each["skipped"]) for each in us.link("eu")["topics"]}
+        expect(skipped == {"bets": [(0, "gap", 2, 4)], "empty": [(0, "gap", 0, 9)],
+                           "rejoined": [(0, "gap", 0, 4)], "trimmed": []}, skipped)
+        said = us.run("link", "verify", "eu").stdout
+        expect("bets: The link has skipped records" in said, said)
+        told = us.query("link", "switchover", "eu")
+        doubted = sorted(each["topic"] for each in told["doubts"])
+        expect(not told["nothing_lost"] and doubted == sorted(starts), told)
+
+
+@guards("link-source")
+def test_a_rejoin_keeps_the_records_before_a_skipped_gap(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("bets", 1)
+        eu.write("bets", names("a", 5))
+        back_up(eu)
+        us.link_from(eu, "bets")
+        us.wait_for_no_lag("eu", "bets")
+        us[1].stop()
+        for value in ("skipped", "lost"):
+            eu.write("bets", [value])
+        eu.run("topic", "trim", "bets", "--before", 6, "--execute")
+        us.start()
+        expect(stops(us, "eu", "bets") == [(0, "gap", 5, 5)], us.link("eu"))
+        us.run("link", "resume", "eu", "--skip-gap")
+        us.wait("the record behind the gap", lambda: us.values("bets")[-1:] == ["lost"])
+        us[1].stop()
+        restore(eu)
+        eu.write("bets", names("new", 3))
+        us.start()
+        expect(stops(us, "eu", "bets") == [(0, "lost", 5, 6)], us.link("eu"))
+        us.run("link", "rejoin", "eu")
+        us.wait("the new records", lambda: us.values("bets")[-1:] == ["new2"])
+        expect(us.values("bets") == names("a", 5) + names("new", 3), us.values("bets"))
+
+
+@guards("link-source")
 def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
     with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
         def compact_away(offset):
@@ -216,11 +287,6 @@ def test_epochs_decide_where_compaction_has_taken_the_last_batch(folder):
 @guards("link-source")
 def test_earlier_batches_show_a_restore_that_repeats_the_epoch_of_a_compacted_batch(folder):
     with Region(folder, "eu", settings=EAGER) as eu, Region(folder, "us") as us:
-        def is_compacted():
-            # Compaction keeps the header of an idempotent producer's last batch.
-            eu.write("scores", ["ann:later"], *KEYED, "--no-idempotence")
-            return eu.records("scores")[2]["offset"] > 8
-
         eu.create_topic("scores", 1, *EAGER_TABLE)
         eu.write("scores", ["bob:stays"], *KEYED)
         back_up(eu)
@@ -231,8 +297,10 @@ def test_earlier_batches_show_a_restore_that_repeats_the_epoch_of_a_compacted_ba
         us.run("link", "pause", "eu")
         restore(eu)
         eu.write("scores", ["cem:new"], *KEYED)
-        eu.wait("compaction takes the last copied offset", is_compacted)
+        overwrite_past(eu, "scores", 8)
+        forget_witnesses(us)
         us.run("link", "resume", "eu")
+        us.wait_for_state("eu", "scores", "stopped", "The source has lost records")
         expect(stops(us, "eu", "scores") == [(0, "lost", 1, 6)], us.link("eu"))
         us.run("link", "rejoin", "eu")
         side = us.wait_for_state("eu", "scores", "mirroring")["side_topic"]
