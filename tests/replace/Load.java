@@ -21,7 +21,9 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.ElectionType;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.serialization.IntegerDeserializer;
 import org.apache.kafka.common.serialization.IntegerSerializer;
 import org.apache.kafka.common.serialization.Serdes;
@@ -162,25 +164,42 @@ public final class Load {
     }
   }
 
+  /**
+   * A coordinator of Kafka that is deposed and has not resigned yet refuses to commit what its
+   * successor has begun. mixed.py demands a line in Kafka's log for each refusal that is noted.
+   */
+  private static boolean notesRefusedCommit(Throwable error) {
+    if (error == null) return false;
+    if (!(error instanceof InvalidTxnStateException)) return notesRefusedCommit(error.getCause());
+    System.err.println("a commit was refused");
+    return true;
+  }
+
   /** Every fourth is aborted. Those records are negative. */
   private void writeTransactions() throws Exception {
-    try (var producer = transactional("writer")) {
-      for (int round = 0, next = 0; writing; round++) {
-        boolean commits = round % 4 != 3;
-        producer.beginTransaction();
-        for (int i = next; i < next + 5; i++) {
-          producer.send(new ProducerRecord<>(TXN, i, commits ? i : -1));
-        }
-        if (commits) {
+    var producer = transactional("writer");
+    for (int round = 0, next = 0; writing; round++) {
+      boolean commits = round % 4 != 3;
+      producer.beginTransaction();
+      for (int i = next; i < next + 5; i++) {
+        producer.send(new ProducerRecord<>(TXN, i, commits ? i : -1));
+      }
+      if (commits) {
+        try {
           producer.commitTransaction();
           for (int i = 0; i < 5; i++) acknowledged.get(TXN).add(next++);
-        } else {
-          producer.flush();
-          producer.abortTransaction();
+        } catch (KafkaException error) {
+          if (!notesRefusedCommit(error)) throw error;
+          producer.close();
+          producer = transactional("writer");
         }
-        Thread.sleep(300);
+      } else {
+        producer.flush();
+        producer.abortTransaction();
       }
+      Thread.sleep(300);
     }
+    producer.close();
   }
 
   /**
@@ -285,7 +304,7 @@ public final class Load {
         "default.key.serde", Serdes.IntegerSerde.class,
         "default.value.serde", Serdes.IntegerSerde.class)));
     streams.setUncaughtExceptionHandler(error -> {
-      if (!isPositionRace(error)) fail(error);
+      if (!isPositionRace(error) && !notesRefusedCommit(error)) fail(error);
       return StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD;
     });
     streams.start();

@@ -20,6 +20,9 @@ SMALL = {"log.cleaner.dedupe.buffer.size": 8 << 20, "transaction.state.log.num.p
 USERS = ("node", "admin", "app")
 PASSWORD = "the-secret"
 MODULES = "org.apache.kafka.common.security"
+# The second line tells a deposed coordinator from one that has misread what Moldau stored.
+STALE_REFUSAL = re.compile(rb"but received transaction marker result to send: COMMIT"
+                           rb"(?=(?:.*\n){1,300}.*Resigned as the txn coordinator)")
 
 
 def kafka_home(version):
@@ -91,11 +94,14 @@ class MixedCluster(Cluster):
     def run(self, *arguments, **options):
         return super().run(*arguments, *self.flags, **options)
 
+    def kafka_logs(self):
+        return [log for node in self for log in node.logs if "kafka" in log.name]
+
     def expect_no_private_requests(self):
         """Apache Kafka logs an error for each request that it cannot read."""
         unreadable = re.compile("Error parsing request header|Unexpected api key|"
                                 "Error getting request for apiKey")
-        for log in (log for node in self for log in node.logs if "kafka" in log.name):
+        for log in self.kafka_logs():
             found = unreadable.search(log.read_text(errors="replace"))
             expect(not found, f"{log}: {found}")
 
@@ -176,3 +182,8 @@ class Load:
         response = self.process.stdout.readline().strip()
         expect(response.startswith("ok"), f"{command}: {response}; see {self.log}")
         return response.removeprefix("ok").strip()
+
+    def expect_only_kafka_refused_commits(self, cluster):
+        refused = self.log.read_bytes().count(b"a commit was refused")
+        by_kafka = sum(len(STALE_REFUSAL.findall(log.read_bytes())) for log in cluster.kafka_logs())
+        expect(refused <= by_kafka, f"Kafka's logs explain {by_kafka} of {refused} refused commits")
