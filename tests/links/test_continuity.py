@@ -223,6 +223,29 @@ def test_records_that_a_restore_brings_back_below_a_mirror_count_as_skipped(fold
 
 
 @guards("link-source")
+def test_a_source_that_starts_lower_without_records_there_leaves_no_doubt(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        eu.create_topic("scores", 1, "-c", "cleanup.policy=compact,delete")
+        for record in ("ann:trimmed", "bob:stays"):
+            eu.write("scores", [record], *KEYED)
+        eu.run("topic", "trim", "scores", "--before", 1, "--execute")
+        for region in (uk, us):
+            region.link_from(eu, "scores")
+            region.wait_for_no_lag("eu", "scores")
+            region.run("link", "pause", "eu")
+        uk.run("link", "failover", "eu")
+        # The tail makes eu copy the table again, and its new log starts at 0 at first.
+        eu.write("scores", ["cem:tail"], *KEYED)
+        eu.link_from(uk, "scores")
+        eu.wait_for_no_lag("uk", "scores")
+        us.run("link", "resume", "eu")
+        uk.write("scores", ["dan:new"], *KEYED)
+        us.wait("the new record", lambda: us.values("scores") == ["stays", "new"])
+        us.wait_for_no_lag("eu", "scores")
+        expect(not us.wait_for_state("eu", "scores", "mirroring")["skipped"], us.link("eu"))
+
+
+@guards("link-source")
 def test_a_rejoin_keeps_the_records_before_a_skipped_gap(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("bets", 1)

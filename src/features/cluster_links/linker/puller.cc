@@ -93,7 +93,8 @@ std::optional<links::PullReport> Puller::report(const broker::Partition& partiti
   const bool shown = pull.leader == base::kNoBroker
                          ? pull.last.end == base::Offset(0)
                          : pull.target.stored.note.owed_from >= base::Offset(0);
-  const bool skips_stored = intended(pull).skips == pull.target.stored.note.skips;
+  const bool skips_stored =
+      pull.lower_start.looks_left == 0 && intended(pull).skips == pull.target.stored.note.skips;
   told.unproved = !pull.prepared || pull.proving || stop || !shown || !skips_stored;
   told.source_end = pull.source_end;
   told.compacted_upto = std::min(pull.compacted_upto, pull.source_end);

@@ -74,6 +74,11 @@ struct PullTarget {
   std::shared_ptr<Table> table;
 };
 
+// The batch that holds the offset, or the next one. Nothing on any trouble.
+rt::Task<std::optional<record::BatchHeader>> source_batch_at(client::Cluster* cluster,
+                                                             const PullTarget* target,
+                                                             base::Offset offset);
+
 class Puller {
  public:
   // A link without settings is the own cluster.
@@ -112,6 +117,12 @@ class Puller {
     links::EpochWitness now;
   };
 
+  // The source starts below the offset at which the link began.
+  struct LowerStart {
+    base::Offset offset{-1};
+    int looks_left = 0;  // 0 once it is known whether records lie there
+  };
+
   struct Pull {
     PullTarget target;
     bool prepared = false;
@@ -129,6 +140,7 @@ class Puller {
     bool proving = true;                     // the source has yet to show `last`
     std::weak_ptr<client::Channel> channel;  // a proof holds only for its connection
     std::optional<ToldPast> past;
+    LowerStart lower_start;
     std::optional<Doubt> doubt;             // meanwhile it is in no lane
     std::optional<links::CopyNote> wanted;  // in the place of the stored one
     std::optional<links::CopyNote> sent;    // to the controller
@@ -217,12 +229,16 @@ class Puller {
   // Ends the proof, unless a stop holds.
   [[nodiscard]] bool go_on(Pull& pull, links::Continuity found);
   void meet_gap(Pull& pull, const Doubt& asked);
-  // After the proof.
-  void note_source_start(Pull& pull, base::Offset start);
   void stop_at(Pull& pull, const links::Stop& stop);
   void halt_as_stored(Pull& pull);
   void note_last_batch(Pull& pull);
   void note_epochs(Pull& pull, const links::Batches& batches);
+
+  // puller_below.cc
+  // After the proof.
+  void note_source_start(Pull& pull, base::Offset start);
+  rt::Task<> look_below_all();
+  rt::Task<> look_below(PullRef pull);
 
   // puller_fetch.cc
   rt::Task<> run_lane(base::BrokerId leader);
@@ -293,6 +309,7 @@ class Puller {
   std::map<base::BrokerId, Session> sessions_;
   std::shared_ptr<broker::ReplicationThrottle> rate_;
   bool changed_ = false;
+  bool looking_below_ = false;
   bool examining_ = false;
   bool storing_ = false;
   rt::Signal pause_{*loop_};

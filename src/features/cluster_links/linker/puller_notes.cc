@@ -110,21 +110,6 @@ void Puller::meet_gap(Pull& pull, const Doubt& asked) {
   retry(pull);
 }
 
-// A restore may bring back records that were gone when the link began. They have no place before
-// those that it has copied since, so they count as skipped, and no command claims to have them.
-void Puller::note_source_start(Pull& pull, base::Offset start) {
-  const links::CopyNote& known = intended(pull);
-  if (start < base::Offset(0) || start >= known.owed_from || known.stop) return;
-  // After a skipped gap `owed_from` no longer tells where the link began.
-  if (known.earlier_skips > 0 || !std::ranges::all_of(known.skips, &links::Skip::compacted)) return;
-  links::CopyNote note = known;
-  note.skip({.kind = links::StopKind::kGap,
-             .from = {.end = start},
-             .to = {.end = note.owed_from},
-             .time = loop_->wall_now()});
-  want(pull, std::move(note));
-}
-
 void Puller::stop_at(Pull& pull, const links::Stop& stop) {
   std::string problem = links::stop_text(stop, link_.name, kind_ != PullKind::kMirror);
   if (link_.settings.empty()) return halt(pull, std::move(problem));

@@ -57,21 +57,6 @@ rt::Task<links::EndsByTopic> ask_beginnings(client::Cluster* cluster,
   co_return began;
 }
 
-// The batch that holds the offset, or the next one. Nothing on any trouble.
-rt::Task<std::optional<record::BatchHeader>> source_batch_at(client::Cluster* cluster,
-                                                             const PullTarget* target,
-                                                             base::Offset offset) {
-  // With a minimum, the source waits a little for a download from its tier.
-  WantedBatches wanted{.topic = target->source_name,
-                       .topic_id = target->source_id,
-                       .partition = target->id.partition,
-                       .from = offset,
-                       .bytes_min = 1};
-  const auto batches = co_await fetch_batches(cluster, std::move(wanted));
-  if (!batches || batches->empty()) co_return std::nullopt;
-  co_return batches->front().header();
-}
-
 // The first batch in the range; with origins, the first that was written at one of them. `own` is
 // the origin of those that are no imports.
 rt::Task<std::expected<std::optional<record::BatchHeader>, std::string>> own_batch_in(
@@ -188,6 +173,20 @@ rt::Task<std::optional<bool>> remains_differ(storage::Log* log, client::Cluster*
 
 }  // namespace
 
+rt::Task<std::optional<record::BatchHeader>> source_batch_at(client::Cluster* cluster,
+                                                             const PullTarget* target,
+                                                             base::Offset offset) {
+  // With a minimum, the source waits a little for a download from its tier.
+  WantedBatches wanted{.topic = target->source_name,
+                       .topic_id = target->source_id,
+                       .partition = target->id.partition,
+                       .from = offset,
+                       .bytes_min = 1};
+  const auto batches = co_await fetch_batches(cluster, std::move(wanted));
+  if (!batches || batches->empty()) co_return std::nullopt;
+  co_return batches->front().header();
+}
+
 // A promotion makes the log forget its producers, and the first checkpoint is only an offset.
 rt::Task<> Puller::recall_last_import(PullRef pull, broker::Partition* partition) {
   const base::Offset end = pull->last.end;
@@ -221,6 +220,7 @@ void Puller::begin_proof(Pull& pull) {
   if (owed_from > pull.last.end) pull.last = {.end = owed_from};
   pull.proving = true;
   pull.past.reset();
+  pull.lower_start = {};
   pull.cursor = pull.last.identifies() ? pull.last.end - 1 : pull.last.end;
   pull.fetched_epoch = base::kNoLeaderEpoch;
 }
