@@ -177,7 +177,9 @@ rt::Task<int> delete_link(client::Cluster* cluster, const LinkOptions* options) 
                                  "deleted link",
                                  "keep their records, and a new link resumes at their end offsets. "
                                  "Mirrors stay read-only until: moldau link failover " +
-                                     escaped(options->name));
+                                     escaped(options->name) +
+                                     "\nDo not run that as a rehearsal: a source with a link from "
+                                     "this cluster then stops taking writes and becomes a mirror.");
 }
 
 rt::Task<int> encrypt_credentials(client::Cluster* cluster, const LinkOptions* options) {

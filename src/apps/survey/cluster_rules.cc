@@ -281,6 +281,15 @@ void brokers_that_differ(const CheckFacts& facts, Findings& found) {
   }
 }
 
+std::vector<std::string> reported_dirs(const ClusterFacts& cluster, base::BrokerId id) {
+  std::vector<std::string> paths;
+  const auto broker = std::ranges::find(cluster.brokers, id, &BrokerFacts::id);
+  if (broker == cluster.brokers.end()) return paths;
+  paths.reserve(broker->dirs.size());
+  for (const LogDirFacts& dir : broker->dirs) paths.push_back(dir.path);
+  return paths;
+}
+
 void settings_of_brokers(const CheckFacts& facts, Findings& found) {
   const bool remote_brokers =
       std::ranges::any_of(facts.cluster.brokers,
@@ -306,7 +315,8 @@ void settings_of_brokers(const CheckFacts& facts, Findings& found) {
                                             .remote_brokers = remote_brokers,
                                             .id = id,
                                             .own = broker.own,
-                                            .longer_retention_elsewhere = long_retention})) {
+                                            .longer_retention_elsewhere = long_retention,
+                                            .reported_dirs = reported_dirs(facts.cluster, id)})) {
       finding.where = "broker " + id_text(id);
       found.push_back(std::move(finding));
     }

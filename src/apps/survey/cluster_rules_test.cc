@@ -210,6 +210,26 @@ TEST(ClusterRules, SettingsOfARunningBrokerAreHeldAgainstTheRulesForFiles) {
   EXPECT_EQ(unclean->where, "broker 2");
 }
 
+TEST(ClusterRules, ARelativeDataDirectoryIsJudgedByThePathThatItsBrokerReports) {
+  CheckFacts facts = sound_cluster();
+  facts.brokers[BrokerId(2)].chosen.set("log.dirs", "data");
+  EXPECT_EQ(std::ranges::count(rules_of(facts), "data-in-tmp"), 0);
+
+  facts.cluster.brokers[1].dirs[0].path = "/tmp/trial/data";
+  const Findings findings = check_cluster(facts);
+  const auto found = std::ranges::find(findings, "data-in-tmp", &Finding::rule);
+  ASSERT_NE(found, findings.end());
+  EXPECT_EQ(found->where, "broker 2");
+  EXPECT_EQ(found->what, "the data is in /tmp/trial/data");
+}
+
+TEST(ClusterRules, ABrokerThatReportsNoDirectoryIsJudgedByItsSetting) {
+  CheckFacts facts = sound_cluster();
+  facts.brokers[BrokerId(2)].chosen.set("log.dirs", "/tmp/data");
+  facts.cluster.brokers[1].dirs.clear();
+  EXPECT_EQ(std::ranges::count(rules_of(facts), "data-in-tmp"), 1);
+}
+
 TEST(ClusterRules, TheQuorum) {
   CheckFacts facts = sound_cluster();
   facts.voters[1].behind = 1min;

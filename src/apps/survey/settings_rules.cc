@@ -60,7 +60,9 @@ bool is_local_cluster(const NodeSettings& node) {
 }
 
 void data_in_a_fleeting_folder(const NodeSettings& node, Findings& found) {
-  for (const std::string& dir : node.config.log.dirs) {
+  // Only the running broker knows the working directory that a relative log.dirs starts from.
+  const auto& dirs = node.reported_dirs.empty() ? node.config.log.dirs : node.reported_dirs;
+  for (const std::string& dir : dirs) {
     const std::string path = dir + "/";
     const bool fleeting = std::ranges::any_of(
         kFleetingFolders, [&](std::string_view folder) { return path.starts_with(folder); });
@@ -70,7 +72,7 @@ void data_in_a_fleeting_folder(const NodeSettings& node, Findings& found) {
                      .what = "the data is in " + dir,
                      .why = "Many systems empty that folder at a reboot or after some days. That "
                             "deletes the node's records and metadata.",
-                     .fix = "stop the node, move the folder, and set log.dirs=/var/lib/kafka"});
+                     .fix = "stop the node, move the folder, and set log.dirs=/var/lib/moldau"});
   }
 }
 
@@ -86,7 +88,7 @@ void oddly_named_directories(const NodeSettings& node, Findings& found) {
     if (dir.size() > 1 && dir[1] == ':') {
       add(Gravity::kWarning,
           "That looks like a path of Windows; a properties file drops its backslashes.",
-          "name a path of this machine: log.dirs=/var/lib/kafka");
+          "name a path of this machine: log.dirs=/var/lib/moldau");
     } else if (dir.contains(" #") || dir.contains("\t#")) {
       add(Gravity::kWarning,
           "In a properties file, # begins a comment only at the start of a line.",

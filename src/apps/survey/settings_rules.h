@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "config/broker_config.h"
@@ -24,8 +25,9 @@ struct NodeSettings {
   bool running = false;          // the settings come from a broker, and not from a file
   bool remote_brokers = false;   // some broker advertises an address that is not loopback
   base::BrokerId id = base::kNoBroker;
-  std::set<std::string> own{};              // keys with a dynamic value for this broker alone
-  bool longer_retention_elsewhere = false;  // another broker keeps records for over a week
+  std::set<std::string> own{};               // keys with a dynamic value for this broker alone
+  bool longer_retention_elsewhere = false;   // another broker keeps records for over a week
+  std::vector<std::string> reported_dirs{};  // the absolute paths from DescribeLogDirs, if any
 };
 
 // The min.insync.replicas with which a failure loses no acknowledged record and, from three copies

@@ -89,6 +89,15 @@ constexpr Case kCases[] = {
 };
 INSTANTIATE_TEST_SUITE_P(Each, SettingsRuleTest, testing::ValuesIn(kCases));
 
+// The package's systemd unit may write only its state directories.
+TEST(SettingsRules, AdvisesTheDataDirectoryOfThePackage) {
+  for (const std::string_view line : {"log.dirs=/tmp/kafka", "log.dirs=C:/kafka"}) {
+    const Findings findings = check_text(line);
+    ASSERT_EQ(findings.size(), 1u) << line;
+    EXPECT_TRUE(findings[0].fix.ends_with("log.dirs=/var/lib/moldau")) << findings[0].fix;
+  }
+}
+
 TEST(SettingsRules, AnEvenQuorumBearsNoMoreThanTheOddOneBelow) {
   const auto findings = check_text(
       "controller.quorum.voters=1@kafka1:9093,2@kafka2:9093,3@kafka3:9093,4@kafka4:9093\n");

@@ -292,13 +292,17 @@ void mirrors_without_link(const CheckFacts& facts, Findings& found) {
     by_link[mirror.link].push_back(mirror.topic.value());
   }
   for (const auto& [link, topics] : by_link) {
-    found.push_back({.gravity = Gravity::kWarning,
-                     .rule = "mirror-without-link",
-                     .where = some_of(topics),
-                     .what = "no link copies these mirrors, since the link " + link + " is deleted",
-                     .why = "They refuse writes and get no new records. Create the link again, or "
-                            "make them writable.",
-                     .fix = "moldau link failover " + link});
+    found.push_back(
+        {.gravity = Gravity::kWarning,
+         .rule = "mirror-without-link",
+         .where = some_of(topics),
+         .what = "no link copies these mirrors, since the link " + link + " is deleted",
+         .why = "They refuse writes and get no new records. A failover makes them writable, "
+                "but a source with a link from this cluster then stops taking writes and becomes "
+                "their mirror.",
+         .fix = "create the link again. Only if this cluster is to replace the source: moldau link "
+                "failover " +
+                link});
   }
 }
 
