@@ -3,16 +3,19 @@
 
   tools/lint.py                        everything, and that each exempt file exists
   tools/lint.py src/kraft/raft tools/a.py    only these folders and files
-  tools/lint.py --since COMMIT         clang-tidy skips the units whose inputs are as they were
+  tools/lint.py --since COMMIT         clang-tidy checks only the files whose text has changed
   tools/lint.py --refresh              rewrites the list after exempt files were moved or deleted
 
 clang-tidy needs a build tree with the generated headers: tools/build.sh release wire.
+It stores clean results in $MOLDAU_CACHE/clang-tidy, and skips the files that they cover.
 mypy skips tests. Prints one finding a line and exits with 1 if there is one.
 """
 
 import argparse
+import asyncio
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 
@@ -84,7 +87,7 @@ def main() -> int:
         print(f"{exempt.LIST}: {exempt.refresh(root, paths)} files")
         return 0
     _, old = exempt.read(root)
-    touched = changes.touched_since(root, options.since, paths) if options.since else set(paths)
+    languages = {path: exempt.language_of(root, path) for path in paths if path not in old}
     findings = []
     if options.paths:
         paths = [path for path in paths
@@ -92,11 +95,12 @@ def main() -> int:
     else:
         findings = [f"{exempt.LIST}: {path} does not exist: run tools/lint.py --refresh"
                     for path in sorted(old.difference(paths))]
-    languages = {path: exempt.language_of(root, path) for path in paths if path not in old}
     programs = install()
     checked = set()
     for linter in options.only or LINTERS:
-        files = [path for path, language in languages.items() if language == LINTERS[linter]]
+        files = [path for path in paths if languages.get(path) == LINTERS[linter]]
+        if linter == "clang-tidy" and options.since:
+            files = changes.changed_since(root, options.since, files)
         checked.update(files)
         if not files:
             continue
@@ -104,7 +108,8 @@ def main() -> int:
             build = (root / options.build).resolve()
             if not (build / "compile_commands.json").exists():
                 sys.exit(f"{build} is not configured: run tools/build.sh release wire")
-            findings += clang.check(root, build, files, touched, options.jobs)
+            linted = [path for path, language in languages.items() if language == "c++"]
+            findings += asyncio.run(clang.check(root, build, linted, set(files), options.jobs))
         else:
             findings += (check_types if linter == "mypy" else run)(programs / linter, root, files)
     print(*findings, f"{len(checked)} files, {len(findings)} findings", sep="\n")
@@ -112,4 +117,9 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    # A shell's background job starts with SIGINT ignored.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(128 + signal.SIGINT)

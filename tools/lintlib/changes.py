@@ -1,47 +1,19 @@
-"""The C++ files that clang-tidy may judge differently than it did at an earlier commit."""
+"""The files whose text the linters did not see at an earlier commit."""
 
-import collections
 import pathlib
-import re
 import subprocess
 
 from lintlib.exempt import LIST, git
 
-SETTINGS = {".clang-tidy", "CMakePresets.json", "cmake/dependencies.cmake", "cmake/modules.cmake",
-            "cmake/toolchain.cmake"}
-INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]', re.MULTILINE)
-# The headers of this module are generated from that folder.
-GENERATED, SCHEMA = "wire/", "schema/"
 
-
-def touched_since(root: pathlib.Path, commit: str, paths: list[str]) -> set[str]:
-    """Those of the paths that have changed, or that include such a file through any others. All of
-    them when the settings have changed, or when the clone lacks the commit."""
+def changed_since(root: pathlib.Path, commit: str, paths: list[str]) -> list[str]:
+    """Those of the paths whose text the commit has under no name, or only in an exempt file."""
     try:
-        changed = {*git(root, "diff", "--no-renames", "--name-only", commit, "--"),
-                   *git(root, "ls-files", "--others", "--exclude-standard")}
-        # A file that is no longer exempt has never been checked.
-        changed.update(line[1:] for line in git(root, "diff", commit, "--", LIST)
-                       if line.startswith("-"))
+        exempt = set(git(root, "show", f"{commit}:{LIST}"))
     except subprocess.CalledProcessError:
-        return set(paths)
-    if changed & SETTINGS:
-        return set(paths)
-    includers = collections.defaultdict(set)
-    for path in paths:
-        if path.endswith((".cc", ".h")):
-            for name in INCLUDE.findall((root / path).read_text(encoding="utf-8")):
-                includers[name].add(path)
-    due = list(changed)
-    if any(path.startswith(SCHEMA) for path in changed):
-        due += [name for name in includers if name.startswith(GENERATED)]
-    touched: set[str] = set()
-    while due:
-        path = due.pop()
-        if path not in touched:
-            touched.add(path)
-            # A file is included by any end of its path.
-            parts = path.split("/")
-            for first in range(len(parts)):
-                due += includers.get("/".join(parts[first:]), ())
-    return touched.intersection(paths)
+        print(f"git cannot show {LIST} of {commit}, so every file counts as changed")
+        return paths
+    entries = (line.split(maxsplit=3) for line in git(root, "ls-tree", "-r", commit))
+    seen = {blob for _, _, blob, path in entries if path not in exempt}
+    blobs = git(root, "hash-object", "--", *paths)
+    return [path for path, blob in zip(paths, blobs, strict=True) if blob not in seen]

@@ -1,15 +1,17 @@
-"""clang-tidy on some files: one unit for each target of the build, with only these files in it."""
+"""Runs clang-tidy on the files that no stored result covers."""
 
-import concurrent.futures
-import dataclasses
-import json
+import asyncio
 import os
 import pathlib
 import re
-import shlex
-import subprocess
+import shutil
 import tempfile
 
+from lintlib import units
+from lintlib.results import Results
+from lintlib.units import Batch, Unit
+
+PROGRAM = "clang-tidy-19"
 # Not by the clock: at idle priority a unit may wait for a core for long.
 UNIT_CPU_SECONDS_MAX = 800
 # As for the compiler in cmake/ccache.sh: walks of a large tree are quicker in large pages.
@@ -21,106 +23,87 @@ COMPILE_ERROR = "[clang-diagnostic-error]"
 NOT_FOR_TESTS = "-bugprone-unchecked-optional-access"
 
 
-@dataclasses.dataclass
-class Unit:
-    """The files that the build compiles together, and those of them that are to be checked."""
-
-    name: str
-    folder: str  # of the target's CMakeLists.txt
-    directory: str  # where the compiler runs
-    flags: list[str]
-    sources: list[str] = dataclasses.field(default_factory=list)
-    checked: list[str] = dataclasses.field(default_factory=list)
-
-    @property
-    def is_test(self) -> bool:
-        return self.name.endswith("_test")
+async def execute(command: list[str], directory: str) -> tuple[int, str]:
+    """The status and the output. The process ends when the task is cancelled, as by SIGINT."""
+    process = await asyncio.create_subprocess_exec(
+        *command, cwd=directory, env=os.environ | HEAP, stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.STDOUT)
+    try:
+        output, _ = await process.communicate()
+    finally:
+        if process.returncode is None:
+            process.kill()
+        status = await process.wait()
+    return status, output.decode(errors="replace")
 
 
-def flags_of(command: str) -> list[str]:
-    """Without input, output and the precompiled header, which need not have been built."""
-    command = re.sub(r" -Xclang -include-pch -Xclang \S+| -o \S+| -c \S+| -Werror\S*", "", command)
-    return [*shlex.split(command)[1:], "-w"]
+def path_of(root: pathlib.Path, unit: Unit, name: str) -> str:
+    """A name that clang has printed, as it is in every clone."""
+    path = os.path.join(unit.directory, name)
+    return os.path.relpath(path, root) if path.startswith(f"{root}/") else path
 
 
-def sources_of(root: pathlib.Path, build: pathlib.Path, file: pathlib.Path) -> list[str]:
-    """The project's files in a file that the build compiles, which may be a unity file."""
-    if not file.is_relative_to(build):
-        return [os.path.relpath(file, root)]
-    if not file.exists():  # generated, and not yet built
+async def run_on(root: pathlib.Path, unit: Unit, batch: Batch, results: Results) -> list[str]:
+    with tempfile.TemporaryDirectory() as scratch:
+        source, included = pathlib.Path(scratch, "unit.cc"), pathlib.Path(scratch, "included")
+        source.write_text(units.text_of(root, batch), encoding="utf-8")
+        status, output = await execute([
+            "prlimit", f"--cpu={UNIT_CPU_SECONDS_MAX}", PROGRAM, "--quiet",
+            f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",
+            *([f"--checks={NOT_FOR_TESTS}"] if unit.is_test else []),
+            str(source), "--", *unit.flags, "-w", "-Wfatal-errors",
+            "-Xclang", "-sys-header-deps", "-Xclang", "-header-include-file",
+            "-Xclang", str(included)], unit.directory)
+        found = [(path_of(root, unit, name), text) for name, text in FINDING.findall(output)]
+        findings = [f"{path}:{text}" for path, text in found
+                    if path in unit.checked or COMPILE_ERROR in text]
+        if findings:
+            return findings
+        # Findings in other files give status 1 too. An error in the flags names no file.
+        if status not in (0, 1) or (status == 1 and not found) or COMPILE_ERROR in output:
+            return [f"{unit.name}: clang-tidy ended with status {status}\n{output}"]
+        names = set(included.read_text(encoding="utf-8").splitlines())
+        results.store(unit, sorted({path_of(root, unit, name) for name in names}))
         return []
-    names = re.findall(r'^#include "(.*\.cc)"', file.read_text(encoding="utf-8"), re.MULTILINE)
-    return [os.path.relpath(root / name, root) for name in names]
 
 
-def read_units(root: pathlib.Path, build: pathlib.Path) -> list[Unit]:
-    units: dict[tuple[str, str], Unit] = {}
-    for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-        target = re.search(r" -o (\S*?)/?CMakeFiles/([^/]+)\.dir/", entry["command"])
-        file = pathlib.Path(entry["file"]).resolve()
-        if not target or target[2].endswith(("_pch", "_header_sets")):
-            continue
-        # What compile_apart() keeps out of the unity file may use the same local names.
-        apart = file.name if file.is_relative_to(build) and file.suffix == ".cc" else ""
-        unit = Unit(target[2], target[1], entry["directory"], flags_of(entry["command"]))
-        units.setdefault((unit.name, apart), unit).sources += sources_of(root, build, file)
-    return [unit for unit in units.values() if unit.sources]
+async def check_unit(root: pathlib.Path, build: pathlib.Path, unit: Unit, paths: set[str],
+                     results: Results) -> list[str]:
+    findings = await run_on(root, unit, units.smallest_batch(build, paths), results)
+    if errors := [finding for finding in findings if COMPILE_ERROR in finding]:
+        # A file may rest on what the build includes before it, or share a name with a fuzzer.
+        print(f"{unit.name} is checked again, in the build's own units, after: {errors[0]}",
+              flush=True)
+        findings = []
+        for batch in units.batches_as_built(unit, paths):
+            findings += await run_on(root, unit, batch, results)
+    return list(dict.fromkeys(findings))
 
 
-def unit_for(path: str, units: list[Unit]) -> Unit | None:
-    """The nearest target that compiles a source file, or the nearest target of a header's kind."""
-    is_header = path.endswith(".h")
-    for_tests = is_header and (path.endswith("_test.h") or "/testing/" in path)
-
-    def rank(unit: Unit) -> tuple[int, bool, int]:
-        depth = len(unit.folder) if path.startswith(unit.folder + "/") else -1
-        return depth, unit.is_test == for_tests, len(unit.sources)
-
-    return max((unit for unit in units if is_header or path in unit.sources), key=rank,
-               default=None)
-
-
-def run_on(root: pathlib.Path, unit: Unit, included: list[str]) -> list[str]:
-    with tempfile.NamedTemporaryFile("w", suffix=".cc") as file:
-        file.writelines(f'#include "{root / path}"\n' for path in included)
-        file.flush()
-        command = ["prlimit", f"--cpu={UNIT_CPU_SECONDS_MAX}", "clang-tidy-19", "--quiet",
-                   f"--config-file={root / '.clang-tidy'}", "--header-filter=.*",
-                   *([f"--checks={NOT_FOR_TESTS}"] if unit.is_test else []),
-                   file.name, "--", *unit.flags]
-        done = subprocess.run(command, cwd=unit.directory, capture_output=True, text=True,
-                              errors="replace", env=os.environ | HEAP, check=False)
-    found = [(os.path.relpath(pathlib.Path(unit.directory, name), root), text)
-             for name, text in FINDING.findall(done.stdout)]
-    if done.returncode < 0 or (done.returncode != 0 and not found):
-        return [f"{unit.name}: clang-tidy ended with status {done.returncode}\n{done.stderr}"]
-    return [f"{path}:{text}" for path, text in found
-            if path in unit.checked or COMPILE_ERROR in text]
-
-
-def check_unit(root: pathlib.Path, unit: Unit) -> list[str]:
-    findings = run_on(root, unit, unit.checked)
-    if any(COMPILE_ERROR in finding for finding in findings):
-        # In a unity build a file may rest on what the files before it include.
-        headers = [path for path in unit.checked if path.endswith(".h")]
-        return run_on(root, unit, unit.sources + headers)
-    return findings
-
-
-def check(root: pathlib.Path, build: pathlib.Path, paths: list[str], touched: set[str],
-          jobs: int) -> list[str]:
-    """Checks the units in which one of the paths is touched."""
-    units = read_units(root, build)
+async def check(root: pathlib.Path, build: pathlib.Path, linted: list[str], wanted: set[str],
+                jobs: int) -> list[str]:
+    """Checks the wanted files. A finding in another linted file of their unit counts too, because
+    a template in a header may show its fault only where a wanted file uses it."""
+    all_units = units.read_units(root, build)
     findings = []
-    for path in paths:
-        if unit := unit_for(path, units):
-            unit.checked.append(path)
-        else:
+    for path in linted:
+        if unit := units.unit_for(path, all_units):
+            unit.checked.add(path)
+        elif path in wanted:
             findings.append(f"{path}:1:1: error: no target in {build} compiles this file")
-    due = sorted((unit for unit in units if touched.intersection(unit.checked)),
-                 key=lambda unit: -len(unit.checked))
-    print(f"clang-tidy checks {len(due)} of {sum(bool(unit.checked) for unit in units)} units")
-    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        for found in pool.map(lambda unit: check_unit(root, unit), due):
-            findings += found
+    linter = [shutil.which(PROGRAM) or PROGRAM, __file__, units.__file__]
+    results = Results(root, [root / ".clang-tidy", *map(pathlib.Path, linter)])
+    asked = [(unit, paths) for unit in all_units if (paths := wanted & unit.checked)]
+    due = [(unit, left) for unit, paths in asked if (left := paths - results.covered(unit, paths))]
+    due.sort(key=lambda pair: len(pair[1]))
+    print(f"clang-tidy checks {sum(len(paths) for _, paths in due)} files in {len(due)} units; "
+          f"stored results cover {len(asked) - len(due)} more units", flush=True)
+
+    async def work() -> None:
+        while due:
+            findings.extend(await check_unit(root, build, *due.pop(), results))
+
+    async with asyncio.TaskGroup() as group:
+        for _ in range(max(jobs, 1)):
+            group.create_task(work())
     return findings
