@@ -239,7 +239,7 @@ class SimRun {
     for (const std::string& name : missing) {
       fmt::print("mark of {}, {}: NEVER REACHED\n", scenario, name);
     }
-    if (missing.empty() || report.judged_by_marks()) return;
+    if (report.judged_by_marks()) return;
     fmt::print("{} needs {} worlds to reach all its marks, and is not judged by them\n", scenario,
                report.worlds_for_marks());
   }
