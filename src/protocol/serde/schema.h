@@ -32,8 +32,6 @@ enum class Format : std::uint8_t { kAvro, kProtobuf, kJson };
 struct Error {
   std::string path;     // of the field, such as "legs[2].odds"; empty for the whole
   std::string message;  // a sentence
-  // Of Schema::unchecked(): other registries take the flaw, and no reader gets a wrong amount.
-  bool is_tolerated = false;
 
   [[nodiscard]] std::string text() const;  // both
 };
@@ -80,7 +78,7 @@ class Schema {
   // them, and so have stored such schemas.
   [[nodiscard]] virtual std::span<const std::string> missing() const { return {}; }
   // What validate() cannot check, or what is not understood, like a broken logical type. parse()
-  // takes such a schema, because a registry may have stored it.
+  // takes such a schema, because other registries do.
   [[nodiscard]] virtual std::vector<Error> unchecked() const { return {}; }
 
   // The full name of the payload's type, for subjects that are named after it. It may be empty.

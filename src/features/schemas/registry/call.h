@@ -135,6 +135,8 @@ struct Call {
   // Empty if it is not given.
   [[nodiscard]] std::string_view option(std::string_view name) const;
   [[nodiscard]] bool flag(std::string_view name) const;
+  // The first option or format that the registry does not know. Empty if it knows all.
+  [[nodiscard]] std::string ignored_option() const;
 };
 
 // The topic whose ACLs apply to a subject.

@@ -355,35 +355,36 @@ TEST_F(RegistryTest, ASchemaIsFoundWithItsReferencesResolved) {
   EXPECT_EQ(add("slip", kSlip, moved), "3");
 }
 
-TEST_F(RegistryTest, ABrokenLogicalTypeIsRefusedUnlessItIsStored) {
-  const std::string stake =
-      R"({"name":"s","type":{"type":"bytes","logicalType":"decimal","precision":"10"}})";
-  EXPECT_EQ(add("a", record_with(stake)), "42201");
-  EXPECT_EQ(call("POST /compatibility/subjects/a/versions", body(record_with(stake))), "42201");
-  write({Key{KeyKind::kSchema, "a", 1}.text(), body(record_with(stake), R"("id":1)")});
-  EXPECT_EQ(add("a", record_with(stake)), "1");
-  EXPECT_EQ(add("fork", record_with(stake)), "1");
-  EXPECT_EQ(add("a", record_with(R"({"name":"b","type":"int","default":0},)" + stake)), "2");
-  EXPECT_TRUE(last_.warning.contains("precision"));
-}
-
-TEST_F(RegistryTest, AMisplacedTimeIsWarnedOfAndAMisplacedDecimalIsRefused) {
-  std::string times = R"({"name":"at","type":{"type":"int","logical_type":"date"}})";
-  for (int i = 0; i < 200; ++i) {
-    times +=
-        R"(,{"type":"long","logicalType":"timestamp-millis","name":"t)" + std::to_string(i) + "\"}";
+TEST_F(RegistryTest, ABrokenLogicalTypeIsRegisteredWithAWarning) {
+  int count = 0;
+  for (const std::string type :
+       {R"({"type":"bytes","logicalType":"decimal","precision":"10"})",
+        R"({"type":"bytes","logicalType":"decimal","precision":64,"scale":127})",
+        R"("bytes","logicalType":"decimal")", R"("long","logicalType":"timestamp-millis")"}) {
+    const std::string id = std::to_string(++count);
+    const std::string schema = record_with(R"({"name":"stake","type":)" + type + "}");
+    EXPECT_EQ(call("POST /compatibility/subjects/" + id + "/versions", body(schema)),
+              R"({"is_compatible":true})");
+    EXPECT_EQ(add(id, schema), id);
+    EXPECT_TRUE(last_.warning.starts_with("stake: ")) << last_.warning;
   }
-  EXPECT_EQ(add("a", record_with(times)), "1");
-  EXPECT_TRUE(last_.warning.contains("no effect on a field"));
-  const std::string stake = R"(,{"name":"s","type":"bytes","logicalType":"decimal"})";
-  EXPECT_EQ(add("b", record_with(times + stake)), "42201");
 }
 
-TEST_F(RegistryTest, AnOptionHasItsEffectOrIsRefused) {
+TEST_F(RegistryTest, AnUnknownOptionOrSettingIsIgnoredAndNamed) {
+  add("a", kOne);
+  EXPECT_EQ(call("GET /subjects?tenant=eu&deleted=0"), R"(["a"])");
+  EXPECT_EQ(Call::parse("GET", "/subjects?deleted=0&tenant=eu")->ignored_option(), "tenant");
+  EXPECT_EQ(Call::parse("GET", "/schemas/ids/1?format=json")->ignored_option(), "format=json");
+  EXPECT_EQ(Call::parse("GET", "/schemas/ids/1?format=None&subject=a")->ignored_option(), "");
+  EXPECT_TRUE(call("PUT /config", R"({"compatibility":"FULL","normalise":true})")
+                  .contains("no setting 'normalise'"));
+  EXPECT_EQ(call("GET /config"), R"({"compatibilityLevel":"FULL"})");
+}
+
+TEST_F(RegistryTest, AKnownOptionHasItsEffectOrIsRefused) {
   add("a", kOne, R"("ruleSet":{"domainRules":[{"name":"ENCRYPT","type":"CEL"}]})");
-  for (const char* line : {"DELETE /subjects/a?permanant=true", "DELETE /subjects/a?permanent=1",
-                           "GET /schemas/ids/1?format=serialised",
-                           "GET /schemas/ids/1?findTags=PII", "DELETE /mode?recursive=true"}) {
+  for (const char* line : {"DELETE /subjects/a?permanent=1", "GET /schemas/ids/1?findTags=PII",
+                           "DELETE /mode?recursive=true"}) {
     EXPECT_EQ(call(line), "400") << line;
   }
   EXPECT_EQ(call("GET /subjects?deleted=False&&normalize=None&force=true&subject="), R"(["a"])");
@@ -392,7 +393,7 @@ TEST_F(RegistryTest, AnOptionHasItsEffectOrIsRefused) {
   EXPECT_EQ(call("POST /subjects/a/versions?force=true", body(kRequired)), "40901");
   EXPECT_TRUE(message_of(last_.response).contains("force"));
   EXPECT_EQ(add("b", kOne, R"("schemaTagsToAdd":[{}])"), "42205");
-  EXPECT_EQ(call("PUT /config", R"({"compatibility":"FULL","normalise":true})"), "42203");
+  EXPECT_EQ(call("PUT /config", R"({"normalise":true})"), "42203");
   EXPECT_EQ(call("PUT /config", R"({"compatibility":"FULL","alias":"","validateFields":false})"),
             R"({"compatibility":"FULL"})");
 }

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "apis/response_sizes.h"
+#include "base/json_text.h"
+#include "base/utf8.h"
 #include "config/link_settings.h"
 #include "config/memory_budget.h"
 #include "controller_server/admin_changes.h"
@@ -145,13 +147,29 @@ class SchemaRegistry final : public Feature {
   rt::Task<RegistryReply> serve_broker(ApiContext* shard, RequestContext context,
                                        RegistryQuestion question, std::string principal,
                                        std::string host);
+  void warn_of_ignored_option(rt::Loop& loop, const registry::Call& call);
 
   BrokerServices* broker_;
   std::shared_ptr<RegistryStatus> status_;  // the partitions outlive the feature
   PerLoop<RegistryRouter> routers_;
   KnownSchemas known_;
   std::array<std::atomic<std::uint64_t>, 3> calls_{};  // by the class of their status
+  std::atomic<base::Instant> next_option_warning_{base::Instant()};
 };
+
+// Many responses are arrays or numbers, which have no place for a warning. A client may send the
+// option with every request, so the log gets one line a minute.
+void SchemaRegistry::warn_of_ignored_option(rt::Loop& loop, const registry::Call& call) {
+  constexpr std::size_t kQuotedBytesMax = 100;
+  const std::string option = call.ignored_option();
+  if (option.empty() || loop.now() < next_option_warning_.load()) return;
+  next_option_warning_ = loop.now() + std::chrono::minutes(1);
+  std::string quoted;
+  base::append_json_string(quoted, base::utf8_prefix(option, kQuotedBytesMax));
+  LOG_WARN(loop.log(), "registry",
+           "the registry ignores the unknown option {option} of a request; check its spelling",
+           quoted);
+}
 
 template <class Request, class Response>
 rt::Task<Response> SchemaRegistry::serve_call(SchemaRegistry* self, ApiContext* shard,
@@ -199,6 +217,7 @@ rt::Task<RegistryReply> SchemaRegistry::serve_client(ApiContext* shard, RequestC
                                                      RegistryQuestion question) {
   const registry::Call& call = question.call;
   if (auto denied = lacks_right(*shard, context, call.right(), call.subject)) co_return *denied;
+  warn_of_ignored_option(shard->loop(), call);
   question.caller = context;
   RegistryReply reply;
   if (call.route == registry::Route::kForeignIds) {

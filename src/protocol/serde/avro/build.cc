@@ -152,7 +152,10 @@ class Builder {
       type.inner.push_back(TRY(read(*inner, space, depth + 1)));
     }
     if (type.is_named()) compare_with_references(type);
-    if (auto read = read_logical(type); !read) note_flaw(std::move(read).error());
+    if (auto read = read_logical(type); !read) {
+      if (type.logical == Logical::kNone) read.error().message += " Moldau uses the plain type.";
+      note_flaw(std::move(read).error());
+    }
     return &type;
   }
 
@@ -194,9 +197,7 @@ class Builder {
   }
 
   void note_flaw(Error flaw) {
-    // Tolerated flaws must not crowd out one that is refused.
-    const auto alike = std::ranges::count(model_.flaws, flaw.is_tolerated, &Error::is_tolerated);
-    if (std::cmp_less(alike, errors::kReportedMax)) model_.flaws.push_back(std::move(flaw));
+    if (model_.flaws.size() < errors::kReportedMax) model_.flaws.push_back(std::move(flaw));
   }
 
   Type& add(Kind kind, const json::Value* source) {

@@ -166,11 +166,6 @@ bool lacks_logical(const Type& type, std::string_view name) {
   return time != kTimeTypes.end() && time->kind == type.kind;
 }
 
-// Many working producers have a time whose logical type their readers ignore.
-std::unexpected<Error> ignored_logical(std::string_view name, std::string message) {
-  return std::unexpected(Error{.message = std::move(message), .is_tolerated = name != "decimal"});
-}
-
 }  // namespace
 
 Result<void> check_logical_place(const Field& field) {
@@ -178,10 +173,8 @@ Result<void> check_logical_place(const Field& field) {
   if (given == nullptr) return {};
   const auto lacks = [given](const Type* type) { return lacks_logical(*type, given->text); };
   if (!lacks(field.type) && std::ranges::none_of(field.type->inner, lacks)) return {};
-  return ignored_logical(
-      given->text,
-      fmt::format("\"logicalType\" has no effect on a field. Move it into the field's type{}.",
-                  given->text == "decimal" ? R"(, with "precision" and "scale")" : ""));
+  return refuse("\"logicalType\" has no effect on a field. Move it into the field's type{}.",
+                given->text == "decimal" ? R"(, with "precision" and "scale")" : "");
 }
 
 Result<void> read_logical(Type& type) {
@@ -190,7 +183,7 @@ Result<void> read_logical(Type& type) {
        {"logicaltype", "LogicalType", "logical_type", "logical-type"}) {
     const json::Value* misspelt = given == nullptr ? type.source->find(key) : nullptr;
     if (misspelt != nullptr && lacks_logical(type, misspelt->text)) {
-      return ignored_logical(misspelt->text, "Write the key " + cited(key) + " as logicalType.");
+      return refuse("Write the key {} as logicalType.", cited(key));
     }
   }
   if (given == nullptr || given->is(json::Kind::kNull)) return {};

@@ -119,12 +119,19 @@ class Document::Builder {
     });
   }
 
+  static bool is_same_value(const Value& one, const Value& other) {
+    return one.kind == other.kind && one.key == other.key && one.text == other.text &&
+           std::ranges::equal(one.items, other.items, is_same_value);
+  }
+
   std::size_t drop_repeated_keys(std::size_t count) {
     const auto members = std::span(open_).last(count);
     std::vector<bool> dropped;
     for (std::size_t i = 1; i < count; ++i) {
       if (members[order_[i - 1]].key != members[order_[i]].key) continue;
-      document_.repeated_key_ = members[order_[i]].key;
+      if (!is_same_value(members[order_[i - 1]], members[order_[i]])) {
+        document_.ambiguous_key_ = members[order_[i]].key;
+      }
       dropped.resize(count);
       dropped[order_[i - 1]] = true;
     }

@@ -50,8 +50,8 @@ class Document {
   // It stays where it is when the document moves.
   [[nodiscard]] const Value& root() const { return *root_; }
   [[nodiscard]] std::size_t heap_bytes() const { return heap_bytes_; }
-  // A key that one of its objects has more than once.
-  [[nodiscard]] std::optional<std::string_view> repeated_key() const { return repeated_key_; }
+  // A key that one of its objects has more than once, with different values.
+  [[nodiscard]] std::optional<std::string_view> ambiguous_key() const { return ambiguous_key_; }
 
  private:
   class Builder;
@@ -63,7 +63,7 @@ class Document {
   std::span<std::byte> free_;
   std::size_t heap_bytes_ = 0;
   const Value* root_ = nullptr;
-  std::optional<std::string_view> repeated_key_;
+  std::optional<std::string_view> ambiguous_key_;
 };
 
 struct Style {

@@ -138,7 +138,7 @@ class JsonSchema final : public Schema {
 
   static Result<json::Document> read_unambiguous(std::string_view text) {
     json::Document document = TRY(json::Document::parse(text, json::Source::kRecord));
-    const auto key = document.repeated_key();
+    const auto key = document.ambiguous_key();
     if (!key) return document;
     return refuse("An object has the property {} twice, and readers differ in which they take.",
                   cited(*key));

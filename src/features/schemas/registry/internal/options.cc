@@ -31,6 +31,7 @@ constexpr std::string_view kIdleOptions[] = {"associationType",
 
 // How clients print an argument that was left out.
 constexpr std::string_view kUnsetValues[] = {"", "NONE", "NULL", "UNDEFINED"};
+constexpr std::string_view kFalseValues[] = {"FALSE", "F", "0", "NO", "N", "OFF"};
 constexpr std::string_view kFormatValues[] = {"default", "ignore_extensions", "resolved",
                                               "serialized"};
 
@@ -40,15 +41,11 @@ bool is_among(std::span<const std::string_view> words, std::string_view word) {
 
 // The rest of a sentence about the option; empty if it is fine.
 std::string_view fault_of_option(const Call& call, std::string_view name, std::string_view value) {
-  const bool is_flag = is_among(kFlagOptions, name);
-  if (!is_flag && !is_among(kTextOptions, name) && !is_among(kIdleOptions, name)) {
-    return "is unknown. Check its spelling, or leave it out";
-  }
   const std::string word = in_capitals(value);
   if (is_among(kUnsetValues, word)) return {};
-  if (is_flag && word != "TRUE" && word != "FALSE") return "must be true or false";
-  if (name == "format" && !is_among(kFormatValues, value)) {
-    return "names an unknown format. Write serialized, or leave it out";
+  // Call::flag() would take 1 or yes for false.
+  if (is_among(kFlagOptions, name) && word != "TRUE" && !is_among(kFalseValues, word)) {
+    return "must be true or false";
   }
   if (name == "findTags") return "is not served, because this registry does not read tags";
   if (name == "recursive" && word == "TRUE" && call.route == Route::kDeleteMode &&
@@ -65,6 +62,20 @@ Result<void> check_options(const Call& call) {
     const std::string_view fault = fault_of_option(call, name, value);
     if (fault.empty()) continue;
     return refuse(Code::kBadRequest, fmt::format("The option '{}' {}.", name, fault));
+  }
+  return {};
+}
+
+std::string Call::ignored_option() const {
+  for (const auto& [name, value] : query) {
+    if (!is_among(kFlagOptions, name) && !is_among(kTextOptions, name) &&
+        !is_among(kIdleOptions, name)) {
+      return name;
+    }
+    if (name == "format" && !is_among(kFormatValues, value) &&
+        !is_among(kUnsetValues, in_capitals(value))) {
+      return "format=" + value;
+    }
   }
   return {};
 }

@@ -1,7 +1,6 @@
 // The calls that bring a schema: to find it in a subject, to check it, and to register it.
 #include <algorithm>
 #include <limits>
-#include <set>
 
 #include <fmt/core.h>
 
@@ -323,23 +322,6 @@ serde::SchemaPtr latest_schema(Turn& turn) {
   return latest == nullptr ? nullptr : turn.parsed.of(*latest->schema).value_or(nullptr);
 }
 
-// Avro's readers pass over a broken logical type, and so read a decimal as bytes. One that is
-// stored already may stay, so that its producers go on.
-Result<void> check_understood(Turn& turn, const Candidate& candidate) {
-  if (candidate.schema->format() != serde::Format::kAvro) return {};
-  const std::vector<serde::Error> flaws = candidate.schema->unchecked();
-  if (flaws.empty() || turn.state.with_definition(candidate.completed) != nullptr) return {};
-  std::set<std::string> inherited;
-  if (const serde::SchemaPtr old = latest_schema(turn)) {
-    for (const serde::Error& flaw : old->unchecked()) inherited.insert(flaw.text());
-  }
-  for (const serde::Error& flaw : flaws) {
-    if (flaw.is_tolerated || inherited.contains(flaw.text())) continue;
-    return refuse(Code::kInvalidSchema, "The AVRO schema is invalid. " + flaw.text());
-  }
-  return {};
-}
-
 // Empty if the whole schema is understood.
 std::string warning_about(const serde::Schema& schema) {
   std::vector<serde::Error> flaws = schema.unchecked();
@@ -368,7 +350,6 @@ Result<void> check_complete(Turn& turn, const Candidate& candidate) {
 Result<std::vector<std::string>> incompatibilities(Turn& turn, const Candidate& candidate,
                                                    const Version* only) {
   TRY(check_complete(turn, candidate));
-  TRY(check_understood(turn, candidate));
   std::vector<std::string> reasons;
   serde::Steps left = kComparedStepsMax;
   const std::string level = level_of(candidate);

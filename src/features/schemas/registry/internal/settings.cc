@@ -55,14 +55,22 @@ Result<void> store(Turn& turn, KeyKind kind, json::object value) {
 }
 
 // Clients send all fields of Confluent's configuration, also those that ask for nothing.
-Result<void> check_unstored_field(std::string_view name, const json::value& value) {
+bool is_harmless_field(std::string_view name, const json::value& value) {
   constexpr std::array<std::string_view, 5> kHarmless{
       "compatibility", "compatibilityLevel", "subject", "validateNewSchemas", "validateRules"};
-  if (std::ranges::count(kHarmless, name) > 0 || value == false || value == "") return {};
-  return refuse(
-      Code::kInvalidLevel,
-      fmt::format("This registry has no setting '{:.100}'. Check its spelling, or leave it out.",
-                  name));
+  return std::ranges::count(kHarmless, name) > 0 || value.is_null() || value == false ||
+         value == "";
+}
+
+// Empty if the registry stores all that the request asks for.
+std::string warning_about_fields(const json::object& body, const json::object& stored) {
+  for (const auto& entry : body) {
+    const std::string_view name = view_of(entry.key());
+    if (stored.contains(entry.key()) || is_harmless_field(name, entry.value())) continue;
+    return fmt::format(
+        "This registry has no setting '{:.100}', and ignores it. Check its spelling.", name);
+  }
+  return {};
 }
 
 // The fields of the request that are stored, by the names of the record.
@@ -95,7 +103,6 @@ Result<json::object> config_fields(const json::object& body) {
     } else if (name == "defaultRuleSet" || name == "overrideRuleSet") {
       TRY(check_rule_set(&value));
     } else if (name != "normalize" && name != "compatibilityGroup") {
-      TRY(check_unstored_field(name, value));
       continue;
     } else if (name == "normalize" ? !value.is_bool() : !value.is_string()) {
       return refuse(Code::kMalformedBody,
@@ -161,6 +168,8 @@ Body set_config(Turn& turn) {
   }
   TRY(store(turn, KeyKind::kConfig, std::move(config)));
   turn.outcome.change = fmt::format("configured {}: {}", owner_of(turn.call), told);
+  const std::string warning = warning_about_fields(body, fields);
+  if (!warning.empty()) fields["warning"] = warning;
   if (const auto level = text_at(fields, "compatibilityLevel")) {
     const std::string name(*level);
     fields.erase("compatibilityLevel");
