@@ -41,7 +41,7 @@ struct Review {
 [[nodiscard]] std::vector<Doubt> doubts_about_names(sqlite3* database, std::string_view sql);
 // `all_latest`: each table that a subquery may read has one row for a key.
 [[nodiscard]] std::vector<Doubt> doubts_about_selects(std::string_view sql, bool all_latest);
-// Refuses a query in which ->> would get something else than the column before it.
+// Refuses a query in which an operator spoils the document before ->> gets it.
 [[nodiscard]] Result<void> check_precedence(std::string_view sql);
 
 }  // namespace moldau::sql::internal

@@ -68,20 +68,35 @@ std::optional<Doubt> doubt_about_casts(const std::vector<Token>& tokens) {
   return std::nullopt;
 }
 
+// An operator that SQLite applies before the -> or ->> behind its operand.
+struct EarlyOperator {
+  std::string advice;
+  bool may_be_meant = false;
+};
+
+std::optional<EarlyOperator> early_operator_at(const Token* sign) {
+  if (!sign->is("||") && !is_minus_sign(sign)) return std::nullopt;
+  const Token* arrow = past_primary(sign + 1);
+  // An empty text before a document leaves it one.
+  if (!arrow->is_one_of({"->", "->>"}) || (sign[-1].text == "''" && !sign[-2].is("||"))) {
+    return std::nullopt;
+  }
+  const std::string_view operand(sign[1].text.begin(), arrow[-1].text.end());
+  // Pieces may join to a document, but a record holds a whole one. A number has no path but '$'.
+  const bool is_whole = arrow[-1].names_column() || sign[1].is("decode");
+  return EarlyOperator{
+      .advice = fmt::format("SQLite applies {0} to {1} before {2} takes the field; put parentheses "
+                            "around the field: {0} ({1} {2} {3})",
+                            sign->text, operand, arrow->text, arrow[1].text),
+      .may_be_meant = sign->is("||") ? !is_whole : arrow[1].text == "'$'"};
+}
+
 }  // namespace
 
 Result<void> check_precedence(std::string_view sql) {
   for (const Token& token : tokens_of(sql)) {
-    const Token* sign = &token;
-    if (!sign->is("||") && !is_minus_sign(sign)) continue;
-    const Token* arrow = past_primary(sign + 1);
-    // An empty text before a document leaves it one.
-    if (!arrow->is_one_of({"->", "->>"}) || (sign[-1].text == "''" && !sign[-2].is("||"))) continue;
-    const std::string_view document(sign[1].text.begin(), arrow[-1].text.end());
-    return fail(ErrorKind::kQuery,
-                fmt::format("SQLite applies {0} to {1} before {2} takes the field; put parentheses "
-                            "around the field: {0} ({1} {2} {3})",
-                            sign->text, document, arrow->text, arrow[1].text));
+    const auto early = early_operator_at(&token);
+    if (early && !early->may_be_meant) return fail(ErrorKind::kQuery, early->advice);
   }
   return {};
 }
@@ -90,6 +105,10 @@ std::vector<Doubt> doubts_about_names(sqlite3* database, std::string_view sql) {
   std::vector<Doubt> doubts;
   const std::vector<Token> tokens = tokens_of(sql);
   if (auto cast = doubt_about_casts(tokens)) doubts.push_back(std::move(*cast));
+  for (std::size_t at = 1; at < tokens.size() && doubts.size() < kWarningsMax; ++at) {
+    if (const auto early = early_operator_at(&tokens[at]))
+      doubts.push_back({.warning = early->advice});
+  }
   for (std::size_t at = 2; at < tokens.size() && doubts.size() < kWarningsMax; ++at) {
     const Token& alias = tokens[at];
     if (!tokens[at - 1].is("AS") || !alias.names_column() || tokens[at - 2].has_name_of(alias) ||
