@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "cmd/moldau/common/output.h"
 #include "cmd/moldau/records/misread_text.h"
 #include "rt/work.h"
 
@@ -75,19 +76,14 @@ std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
     if (start.size() < base::kByteOrderMarkBytesMax && !start.contains('\n') && !ended_) return {};
     sniffed_ = true;
     const base::ByteOrderMark mark = base::byte_order_mark(start);
-    const bool guesses = mark.bytes == 0 && !options_.has_zeros;
-    if (mark.encoding == base::TextEncoding::kUtf32 || (guesses && looks_like_utf32(start))) {
+    if (mark.encoding == base::TextEncoding::kUtf32) {
       return std::unexpected(path_ + " is UTF-32; save it as UTF-8, or send its bytes with --raw");
     }
     if (mark.encoding == base::TextEncoding::kUtf16Little ||
         mark.encoding == base::TextEncoding::kUtf16Big) {
       utf16_.emplace(mark.encoding);
     }
-    if (guesses && looks_like_utf16(start)) {
-      return std::unexpected(
-          path_ +
-          " is UTF-16 without a byte order mark; save it as UTF-8, or send its bytes with --raw");
-    }
+    if (mark.bytes == 0 && !options_.has_zeros) TRY(check_unmarked_text(start));
     at_ = scanned_ = fresh = mark.bytes;
   }
   if (!utf16_) return {};
@@ -99,13 +95,26 @@ std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
   return std::unexpected(path_ + " begins as UTF-16 and ends inside a character");
 }
 
-std::expected<void, std::string> LineInput::check_line_ends() const {
+// A cut at the byte of LF would tear a wide character. Without that byte the input stays whole.
+std::expected<void, std::string> LineInput::check_unmarked_text(std::string_view start) const {
+  const bool is_utf32 = looks_like_utf32(start);
+  if (!is_utf32 && !looks_like_utf16(start)) return {};
+  const std::string advice =
+      std::string(is_utf32 ? "UTF-32" : "UTF-16") +
+      " without a byte order mark; save it as UTF-8, or send its bytes with --raw";
+  if (start.contains('\n')) return std::unexpected(path_ + " is " + advice);
+  print_error("warning: " + path_ + " is sent unconverted, but looks like " + advice);
+  return {};
+}
+
+// One record may well have CRs in it, as a message of HL7 does.
+void LineInput::warn_of_cr_line_ends() const {
   const std::string_view all(buffer_.get() + at_, end_ - at_);
-  if (options_.keep_cr || options_.raw || lines_ > 0) return {};
-  if (all.contains('\n') || !has_cr_line_ends(all)) return {};
-  return std::unexpected(path_ +
-                         " ends its lines with CR alone; convert it with tr '\\r' '\\n', or send "
-                         "it as one record with --keep-cr");
+  if (options_.keep_cr || options_.raw || lines_ > 0) return;
+  if (all.contains('\n') || !has_cr_line_ends(all)) return;
+  print_error("warning: " + path_ +
+              " counts as one line, since CR alone ends none; split it with tr '\\r' '\\n', or "
+              "give --keep-cr if it is one record");
 }
 
 rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) {
@@ -115,7 +124,7 @@ rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) 
                               " bytes; use --file to send a whole file as one record");
   }
   CO_TRY(co_await read_piece(&loop));
-  if (ended_ || end_ - at_ > kLineBytesMax) CO_TRY(check_line_ends());
+  if (ended_ || end_ - at_ > kLineBytesMax) warn_of_cr_line_ends();
   co_return !ended_ || at_ < end_;
 }
 

@@ -1,7 +1,7 @@
 // LineInput reads a file or standard input in large pieces off the loop, so that what was read is
 // sent while a terminal or a pipe is slow, and cuts it into lines. Input that begins with a byte
-// order mark loses it, and is converted to UTF-8 if the mark says UTF-16. Text in UTF-16 without a
-// mark, in UTF-32, or with CR alone as its line end, is refused before its first line.
+// order mark loses it, and is converted to UTF-8 if the mark says UTF-16. Lines in UTF-16 without
+// a mark, or in UTF-32, are refused before the first one.
 #pragma once
 
 #include <cstddef>
@@ -52,7 +52,8 @@ class LineInput {
   LineInput(int descriptor, std::string path, LineOptions options)
       : descriptor_(descriptor), path_(std::move(path)), options_(options), sniffed_(options.raw) {}
   void make_room();
-  [[nodiscard]] std::expected<void, std::string> check_line_ends() const;
+  [[nodiscard]] std::expected<void, std::string> check_unmarked_text(std::string_view start) const;
+  void warn_of_cr_line_ends() const;
   rt::Task<std::expected<void, std::string>> read_piece(rt::Loop* loop);
   // Converts the bytes from `fresh` on, which were just read.
   std::expected<void, std::string> decode(std::size_t fresh);
