@@ -21,6 +21,7 @@ struct ProducedPart {
   std::optional<bool> encode;
   std::string message;  // of Protobuf; empty for the first
   schema_client::LoadedSchema encoded_by;
+  std::string warning;
 
   [[nodiscard]] std::string name() const { return is_key ? "key" : "value"; }
   [[nodiscard]] json::value schema_id() const {
@@ -62,6 +63,14 @@ serde::Result<std::string> payload_by(const serde::Schema& schema, const Produce
   return schema.from_json(quoted, part.message);
 }
 
+// A request that does not ask for encoding may mean its text as it is.
+Refusable<void> leave_unencoded(ProducedPart& part, bool demanded, int status,
+                                const std::string& why) {
+  if (part.encode.has_value() || demanded) return refusal(status, "Nothing was written: " + why);
+  part.warning = fmt::format("the {} was written as plain text: {}", part.name(), why);
+  return {};
+}
+
 rt::Task<Refusable<void>> encode_part(Call* call, const schema_client::Target* target,
                                       ProducedPart* part) {
   const bool is_key = part->is_key;
@@ -72,21 +81,22 @@ rt::Task<Refusable<void>> encode_part(Call* call, const schema_client::Target* t
   schema_client::ClusterRegistry registry(*call->cluster, kSchemaPatience);
   auto latest = co_await schema_client::load_schema(
       &registry, schema_client::subject_path(subject) + "/versions/latest");
+  const bool demanded = is_key ? target->demands_key_schema : target->demands_value_schema;
   if (!latest) {
-    co_return refusal(latest.error().kind == schema_client::ErrorKind::kAway ? 503 : 400,
-                      fmt::format("Nothing was written: cannot read the schema of subject {}: {}",
-                                  subject, latest.error().message));
+    const int status = latest.error().kind == schema_client::ErrorKind::kAway ? 503 : 400;
+    co_return leave_unencoded(
+        *part, demanded, status,
+        fmt::format("cannot read the schema of subject {}: {}", subject, latest.error().message));
   }
   // A JSON Schema may only describe a topic whose readers expect plain JSON.
-  const bool demanded = is_key ? target->demands_key_schema : target->demands_value_schema;
   if (!part->encode && !demanded && latest->schema->format() == serde::Format::kJson) co_return {};
   const auto payload =
       co_await rt::run_work(call->loop(), [&] { return payload_by(*latest->schema, *part); });
   if (!payload) {
-    co_return refusal(400,
-                      fmt::format("Nothing was written: the {} does not fit version {} of "
-                                  "subject {}: {}",
-                                  part->name(), latest->version, subject, payload.error().text()));
+    co_return leave_unencoded(
+        *part, demanded, 400,
+        fmt::format("the {} does not fit version {} of subject {}: {}", part->name(),
+                    latest->version, subject, payload.error().text()));
   }
   part->text = serde::frame(latest->id, *payload);
   part->encoded_by = std::move(*latest);
@@ -184,7 +194,10 @@ rt::Task<Reply> produce_record(Call* call) {
   if (const auto why = target.refusal(record)) {
     co_return refusal(target.registry_away ? 503 : 400, "Nothing was written: " + *why + ".");
   }
-  const auto warnings = co_await produce_warnings(call, &target, &key, record);
+  auto warnings = co_await produce_warnings(call, &target, &key, record);
+  for (const ProducedPart* part : {&key, &value}) {
+    if (!part->warning.empty()) warnings.push_back(part->warning);
+  }
   json::object document = CO_TRY(co_await send_one_record(call, record, index));
   document["key_schema"] = key.schema_id();
   document["value_schema"] = value.schema_id();
