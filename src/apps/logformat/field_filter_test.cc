@@ -76,28 +76,22 @@ TEST(FieldFilterTest, EachConditionMustHold) {
   EXPECT_FALSE(filter.passes(R"({"a":3,"b":2})"));
 }
 
+TEST(FieldFilterTest, ASingleTestMayHaveANameThatLooksLikeSyntax) {
+  const std::string json = R"({"!BADKEY":7,"not found":2,"logged in":true,"(ms) total":9})";
+  for (const char* text : {"!BADKEY", "not found=2", "logged in", "(ms) total>8"}) {
+    EXPECT_EQ(filtered(text, {json, "{}"}), "10") << text;
+  }
+  for (const char* text : {"!a", "NOT a=1", "not(a=1)", "where a=1", "a IN(1,2)", "a is null",
+                           "a like 'x%'", "\"a\":1"}) {
+    const std::string said = filtered_bets(text);
+    EXPECT_TRUE(said.starts_with("000no line") && said.contains("not understood")) << said;
+  }
+}
+
 TEST(FieldFilterTest, RefusesWhatItCannotRead) {
-  for (const char* text : {"",
-                           "=1",
-                           "a>b",
-                           "a>nan",
-                           "a>1,000",
-                           "1<a<5",
-                           "a>1 and",
-                           "a>1 and <5",
-                           "a>1 b>2",
-                           "!a",
-                           "NOT a=1",
-                           "not(a=1)",
-                           "where a=1",
-                           "a=1 and (b=1 or b=2)",
-                           "a IN(1,2)",
-                           "a is null",
-                           "a like 'x%'",
-                           "a between 1 and 5",
-                           "\"a\":1",
-                           "a>2026-02-30",
-                           "a>01/02/2026"}) {
+  for (const char* text :
+       {"", "=1", "a>b", "a>nan", "a>1,000", "1<a<5", "a>1 and", "a>1 and <5", "a>1 b>2",
+        "a=1 and (b=1 or b=2)", "a between 1 and 5", "a>2026-02-30", "a>01/02/2026"}) {
     EXPECT_TRUE(filtered_bets(text).starts_with("error: ")) << text;
   }
 }

@@ -17,6 +17,8 @@ struct FieldTest {
   std::string wanted;      // without its quotes
   std::optional<base::Decimal> number;
   std::optional<ExactTime> time;
+  // Advice if `name` may have been meant as syntax, like "not found"; else empty.
+  std::string name_doubt;
   bool quoted = false;
   // `wanted` is taken as one value, but may have been meant as more, like "won or void".
   bool ambiguous = false;
