@@ -76,4 +76,10 @@ using StoreSettings = std::variant<DirectorySettings, S3Settings>;
 [[nodiscard]] std::expected<StoreSettings, std::string> read_settings(
     const config::BrokerConfig& config);
 
+// An error of read_settings(). Releases before 0.11.0 started with such a bucket and served from
+// their disks, so it stops no start.
+inline constexpr const char* kDirectoryBucketUnsupported =
+    "moldau.tier.url names a directory bucket (S3 Express One Zone), which lists keys in no "
+    "order and has sessions of its own: use a general purpose bucket";
+
 }  // namespace moldau::objects

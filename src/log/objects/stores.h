@@ -23,6 +23,7 @@ class Stores {
   Stores(rt::Loops loops, const config::BrokerConfig& config);
 
   // The same reason as a sentence, if moldau.tier.url is set: such a node must not start.
+  // For a directory bucket it only logs a warning. On loop 0.
   [[nodiscard]] std::expected<void, std::string> check_settings() const;
 
   // Before the first of(): the simulator's store takes the place of the configured one.
