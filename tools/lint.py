@@ -90,8 +90,8 @@ def main() -> int:
     languages = {path: exempt.language_of(root, path) for path in paths if path not in old}
     findings = []
     if options.paths:
-        paths = [path for path in paths
-                 if any((root / path).is_relative_to(root / given) for given in options.paths)]
+        given = tuple(f"{root / path}/" for path in options.paths)
+        paths = [path for path in paths if f"{root}/{path}/".startswith(given)]
     else:
         findings = [f"{exempt.LIST}: {path} does not exist: run tools/lint.py --refresh"
                     for path in sorted(old.difference(paths))]
