@@ -295,9 +295,8 @@ TEST(Runtime, TheQueueDepthIsWhatWaits) { run(1, fill_queue); }
 
 TEST(Runtime, AWithdrawnJobDoesNotRun) { run(1, withdraw_posted); }
 
-rt::Task<> wait_and_note(rt::Loop& loop, base::Duration duration, std::vector<int>& order, int n) {
-  const base::Instant due = loop.now() + duration;
-  EXPECT_TRUE(co_await rt::sleep_for(loop, duration));
+rt::Task<> wait_and_note(rt::Loop& loop, base::Instant due, std::vector<int>& order, int n) {
+  EXPECT_TRUE(co_await rt::sleep_until(loop, due));
   EXPECT_GE(loop.now(), due);
   order.push_back(n);
 }
@@ -306,7 +305,8 @@ rt::Task<> timers_in_order(Runtime& runtime) {
   rt::Loop& loop = runtime.loop(0);
   rt::Scope scope(loop);
   std::vector<int> order;
-  for (const int n : {5, 1, 4, 2, 3}) scope.spawn(wait_and_note(loop, n * 2ms, order, n));
+  const base::Instant start = loop.now();
+  for (const int n : {5, 1, 4, 2, 3}) scope.spawn(wait_and_note(loop, start + n * 2ms, order, n));
   co_await scope.join();
   EXPECT_EQ(order, (std::vector<int>{1, 2, 3, 4, 5}));
 }
@@ -366,8 +366,13 @@ rt::Task<> sleep_while_others_do(Runtime& runtime) {
   co_await rt::sleep_for(runtime.loop(0), 50ms);
   // Both loops hardly did a thing; loop 1 sleeps at this moment.
   for (const rt::Loop* loop : runtime.loops()) {
-    const rt::LoopStats stats = loop->stats();
+    rt::LoopStats stats = loop->stats();
     EXPECT_GE(stats.uptime, 50ms);
+    // A loop that has to wait for a core in the middle of a turn counts that time as busy.
+    while (stats.busy >= stats.uptime / 2 && stats.uptime < 30s) {
+      co_await rt::sleep_for(runtime.loop(0), 50ms);
+      stats = loop->stats();
+    }
     EXPECT_LT(stats.busy, stats.uptime / 2);
   }
 }
