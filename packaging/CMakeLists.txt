@@ -8,6 +8,9 @@ install(DIRECTORY ${share}/ DESTINATION share)
 install(FILES server.properties moldau.service compose.yaml kubernetes.yaml
         DESTINATION share/doc/moldau/examples)
 install(DIRECTORY helm DESTINATION share/doc/moldau/examples)
+# Messages cite pages by their paths in the repository, so the folder keeps its name.
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/moldau)
+install(FILES ${PROJECT_SOURCE_DIR}/README.md DESTINATION share/doc/moldau)
 
 # Only in the package: these two have places outside /usr.
 install(FILES server.properties DESTINATION etc/moldau COMPONENT system EXCLUDE_FROM_ALL)
@@ -19,7 +22,7 @@ set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGING_INSTALL_PREFIX /)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_PACKAGE_CONTACT "The Moldau project")
-set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Apache Kafka in C++, one binary")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Kafka-compatible broker in C++, one binary")
 set(CPACK_DEBIAN_PACKAGE_DESCRIPTION
     "Kafka's protocol, files and metadata quorum. Kafka clients work unchanged.")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)

@@ -26,7 +26,7 @@ MAN_HEAD = """\
 .nh
 .ad l
 .SH NAME
-moldau \\- Apache Kafka in C++: a node, and the tools around it
+moldau \\- a Kafka\\-compatible broker, and the tools around it
 .SH SYNOPSIS
 .B moldau
 .I command
@@ -37,6 +37,10 @@ Moldau serves Kafka's protocol and keeps Kafka's files.
 runs a node. The client commands work with any Kafka cluster.
 .SH EXIT STATUS
 0 on success, 1 on failure, 2 for wrong usage or a bad value in the settings.
+.SH FILES
+.TP
+.I /usr/share/doc/moldau/docs/
+The manual, whose pages messages cite. With another prefix, that replaces /usr.
 .SH COMMANDS
 """
 

@@ -188,10 +188,21 @@ def check_licences(checks, name, share, more=()):
     checks.check(f"{name}: our licence", own.read_bytes() == (ROOT / "LICENSE").read_bytes())
 
 
+def check_manual(checks, name, binary, folder):
+    cited = {page.decode()
+             for page in re.findall(rb"[\0 ](docs/[\w/-]+\.md)", binary.read_bytes())}
+    checks.check(f"{name}: the binary's messages cite the manual", cited)
+    pages = {str(page.relative_to(ROOT)) for page in (ROOT / "docs").rglob("*.md")}
+    missing = sorted(page for page in {"README.md", *cited, *pages}
+                     if not (folder / page).is_file())
+    checks.check(f"{name}: the manual, with each page that a message cites", not missing, missing)
+
+
 def check_prefix(checks, name, prefix):
     """What lies under /usr, or under the prefix of `cmake --install`."""
     binary, share = prefix / "bin/moldau", prefix / "share"
     check_licences(checks, name, share)
+    check_manual(checks, name, binary, share / "doc/moldau")
     for shell, path in {"bash": "bash-completion/completions/moldau",
                         "zsh": "zsh/vendor-completions/_moldau",
                         "fish": "fish/vendor_completions.d/moldau.fish"}.items():

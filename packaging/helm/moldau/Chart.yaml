@@ -1,7 +1,7 @@
 # docs/operating/kubernetes.md says how to use this chart, and how it is tested.
 apiVersion: v2
 name: moldau
-description: Apache Kafka in C++, one binary
+description: Kafka-compatible broker in C++, one binary
 type: application
 version: 0.12.0
 appVersion: 0.12.0
