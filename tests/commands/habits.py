@@ -39,15 +39,19 @@ def lines_as_editors_save_them(client):
     wide = client.run("produce", "saved-raw", text="a\n".encode("utf-32"), status=2)
     expect(b"UTF-32" in wide.stderr, f"{wide}")
 
-    for words in (text, "Привет\nмир\n", "一丁七万丈三上下不与\n日本語の文字列\n", "one line",
+    for words in (text, "Привет\nмир\n", "一丁七万丈三上下不与\n日本語の文字列\n",
                   "\U0001f60a\n", "\U0001f600\U0001f60a" * 2, "你好\r\n"):
         for encoding in "UTF-16-LE", "UTF-16-BE", "UTF-32-LE", "UTF-32-BE":
             done = client.run("produce", "saved-empty", text=words.encode(encoding), status=2)
             expect(f"is {encoding[:6]}".encode() in done.stderr, f"{done}")
     client.run("produce", "saved-empty", text="你好\n".encode("utf-16-le"), status=2)
-    for command, content in (("produce", "saved-empty"), b"a\rb\r"), (("sql",), b"-- a\rSELECT 1"):
-        done = client.run(*command, text=content, status=2)
-        expect(b"CR alone" in done.stderr, f"{done}")
+    done = client.run("sql", text=b"-- a\rSELECT 1", status=2)
+    expect(b"CR alone" in done.stderr, f"{done}")
+    for n, (whole, warning) in enumerate(((b"MSH|a\rPID|b\r", b"CR alone"),
+                                          ("one line".encode("utf-16-le"), b"like UTF-16"),
+                                          ("one line".encode("utf-32-be"), b"like UTF-32"))):
+        records, said = sent(client, f"whole-{n}", whole)
+        expect(records == [(None, whole.decode())] and warning in said, f"{records} {said}")
     for n, binary in enumerate(("\0\0\0\0\1\ra", "abcd\0\nefgh\0\n", "\x08\1\x10\0\n",
                                 "\0\0\0d", "d\0\0\0e\0\0\0", "\0\0N " * 4, "abcd\0\n")):
         got = sent(client, f"binary-{n}", binary.encode())

@@ -167,6 +167,14 @@ def sql_mistakes(client):
         expect(query.stderr.read() == b"" and query.wait() == 1, "it outlives its reader")
 
 
+def sql_reads_a_document_that_an_operator_makes(client):
+    pieces = """(SELECT '{"n":' AS head, '7}' AS tail, 5 AS number)"""
+    for column, wanted in ("head || tail ->> 'n'", 7), ("-number ->> '$'", -5):
+        done = client.run("sql", "--json", f"SELECT {column} AS n FROM {pieces}")
+        expect(json.loads(done.stdout) == {"n": wanted} and b"parentheses" in done.stderr,
+               f"{done}")
+
+
 def sql_prompt(client):
     client.run("topic", "create", "listed", "-p", "1")
     screen, terminal = os.openpty()
@@ -462,6 +470,7 @@ def sql_decodes(client):
 KAFKA_TOO = (sql_queries, sql_reads_only_what_is_committed, sql_follows, sql_enriches,
              sql_sets_aside_what_the_broker_refuses)
 CHECKS = (*KAFKA_TOO, sql_fetches_no_more_than_it_must, sql_mistakes, sql_prompt,
+          sql_reads_a_document_that_an_operator_makes,
           sql_follows_partitions_that_are_added, sql_enriches_by_the_index,
           sql_begins_where_it_is_told, sql_gets_past_a_dead_letter_that_is_too_large,
           sql_exactly_once, sql_obeys_acls, sql_decodes)

@@ -89,7 +89,8 @@ def walk_logs(tab, cluster, pictures):
 def walk_filters(tab, pictures):
     tab.open("/topics/bets/records", "Müller")
     for text, result in [("stake>598 AND player='Smith' or stake<2", "Done: 3 matches"),
-                         ("stake in (1, 2)", "Cannot read the filter"),
+                         ("stake>many", "Cannot read the filter"),
+                         ("stake in (1, 2)", "is not understood"),
                          ("player=Smith or Novák", "was read as one text"),
                          ("stak>1", "No value that was searched has the field stak")]:
         tab.fill(field=text)

@@ -43,8 +43,11 @@ def test_produce_goes_by_the_schemas(folder):
         value = produce("avro", key="7", value=PAYMENT)["value"]
         expect(value == stored["value"] and value["decoded"]["text"] == PAYMENT, value)
         for body in ({"value": '{"id":1}'}, {"key": "seven", "value": None}):
-            api.call("POST", "/v1/topics/avro/produce", body, 400)
+            asked = body | {"encode_key": True, "encode_value": True}
+            api.call("POST", "/v1/topics/avro/produce", asked, 400)
         expect(len(api.all_records("avro")) == 3, "a refused record was written")
+        value = produce("avro", "written as plain text", value="ping")["value"]
+        expect(value["text"] == "ping", value)
         produce("avro", "deletes no record", key="7", value=None, encode_key=False)
         register("avro-key", "avro", '"long"')
         produce("avro", "older version", key="7", value=None)

@@ -68,6 +68,7 @@ def test_a_search_says_what_it_could_not_judge(folder):
                 (["-s", "error"], 1, "left out 1 line in which"),
                 (["-s", "error", "-g", "docker"], 1, ""),
                 (["--field", "User=7"], 0, "has the field User"),
+                (["--field", "not user=7"], 0, "is not understood"),
                 (["--field", "msg='docker' OR message=calm"], 2, ""),
                 (["--field", "message=calm or docker"], 0, "was read as one text"),
                 (["--field", "level>=50"], 1, "that is not a number"),
