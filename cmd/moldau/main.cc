@@ -1,4 +1,5 @@
 // moldau: a Kafka node and the tools around it, in one binary.
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
@@ -8,7 +9,41 @@
 #include "cmd/moldau/usage/completion.h"
 #include "cmd/moldau/usage/usage_error.h"
 
+namespace moldau::cmd {
 namespace {
+
+struct TopCommand {
+  std::string_view name;
+  void (*add)(CLI::App&, Action&);
+};
+
+// In the order of the help.
+constexpr TopCommand kTopCommands[] = {
+    {"start", add_start},       {"edge", add_edge},
+    {"storage", add_storage},   {"topic", add_topic},
+    {"group", add_group},       {"txn", add_txn},
+    {"produce", add_produce},   {"consume", add_consume},
+    {"get", add_get},           {"schema", add_schema},
+    {"logs", add_logs},         {"sql", add_sql},
+    {"config", add_config},     {"quota", add_quota},
+    {"user", add_user},         {"acl", add_acl},
+    {"security", add_security}, {"cluster", add_cluster},
+    {"link", add_link},         {"residency", add_residency},
+    {"tier", add_tier},         {"quorum", add_quorum},
+    {"metrics", add_metrics},   {"check", add_check},
+    {"log", add_log},           {"bench", add_bench},
+    {"sim", add_sim},           {"completion", add_completion},
+    {"version", add_version},
+};
+
+// Only the command that `first_word` names, or else all. Declaring the options of all commands
+// would be half of a short command's CPU time.
+void add_top_commands(CLI::App& app, Action& action, std::string_view first_word) {
+  const bool is_known = std::ranges::count(kTopCommands, first_word, &TopCommand::name) > 0;
+  for (const TopCommand& command : kTopCommands) {
+    if (!is_known || command.name == first_word) command.add(app, action);
+  }
+}
 
 // Hidden: parses the words that follow and runs nothing, to test the commands that messages name.
 constexpr std::string_view kParseCommand = "__parse";
@@ -30,6 +65,7 @@ std::vector<const char*> usual_spelling(int argc, char** argv) {
 }
 
 }  // namespace
+}  // namespace moldau::cmd
 
 int main(int argc, char** argv) {
   using namespace moldau::cmd;
@@ -43,43 +79,15 @@ int main(int argc, char** argv) {
       "  moldau topic create hello --partitions 3\n"
       "  echo world | moldau produce hello\n"
       "  moldau consume hello --from beginning --exit");
+  const bool only_parse = argc > 1 && argv[1] == kParseCommand;
+  const std::vector<const char*> arguments =
+      only_parse ? usual_spelling(argc - 1, argv + 1) : usual_spelling(argc, argv);
   Action action;
-  add_start(app, action);
-  add_edge(app, action);
-  add_storage(app, action);
-  add_topic(app, action);
-  add_group(app, action);
-  add_txn(app, action);
-  add_produce(app, action);
-  add_consume(app, action);
-  add_get(app, action);
-  add_schema(app, action);
-  add_logs(app, action);
-  add_sql(app, action);
-  add_config(app, action);
-  add_quota(app, action);
-  add_user(app, action);
-  add_acl(app, action);
-  add_security(app, action);
-  add_cluster(app, action);
-  add_link(app, action);
-  add_residency(app, action);
-  add_tier(app, action);
-  add_quorum(app, action);
-  add_metrics(app, action);
-  add_check(app, action);
-  add_log(app, action);
-  add_bench(app, action);
-  add_sim(app, action);
-  add_completion(app, action);
-  add_version(app, action);
+  add_top_commands(app, action, arguments.size() > 1 ? arguments[1] : "");
   if (argc > 1 && argv[1] == kCompleteCommand) {
     return print_candidates(app, {argv + 2, argv + argc});
   }
   if (argc > 1 && argv[1] == kTreeCommand) return print_command_tree(app);
-  const bool only_parse = argc > 1 && argv[1] == kParseCommand;
-  const std::vector<const char*> arguments =
-      only_parse ? usual_spelling(argc - 1, argv + 1) : usual_spelling(argc, argv);
   try {
     app.parse(static_cast<int>(arguments.size()), arguments.data());
   } catch (const CLI::Success& help) {
