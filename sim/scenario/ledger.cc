@@ -33,11 +33,15 @@ std::optional<RecordName> name_of(std::string_view key) {
 }
 
 std::string value_of(std::string_view partition, RecordName name, std::size_t bytes_max) {
-  std::string value = std::string(partition) + "/" + key_of(name) + "/";
   base::Fnv64 hash;
   hash.add(static_cast<std::uint64_t>(name.producer));
   hash.add(static_cast<std::uint64_t>(name.number));
-  value.append(hash.value() % (bytes_max + 1), static_cast<char>('a' + name.number % 26));
+  const std::size_t filler = hash.value() % (bytes_max + 1);
+  const std::string key = key_of(name);
+  std::string value;
+  value.reserve(partition.size() + key.size() + 2 + filler);
+  value.append(partition).append("/").append(key).append("/");
+  value.append(filler, static_cast<char>('a' + name.number % 26));
   return value;
 }
 

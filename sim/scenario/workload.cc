@@ -100,14 +100,14 @@ void Workload::take(client::ConsumedBatch& batch, int generation,
     }
     if (!*more) return;
     const auto name = name_of(base::as_text(record.key.value_or(base::Bytes())));
-    const std::string where = " at offset " + std::to_string(record.offset.value());
+    const auto where = [&] { return " at offset " + std::to_string(record.offset.value()); };
     if (!name) {
-      problems_->add(log.name() + ": a record that nobody sent" + where);
+      problems_->add(log.name() + ": a record that nobody sent" + where());
       return;
     }
     const std::string value = value_of(log.name(), *name, options_.value_bytes_max);
     if (base::as_text(record.value.value_or(base::Bytes())) != value) {
-      problems_->add(log.name() + ": record " + key_of(*name) + where + " has another value");
+      problems_->add(log.name() + ": record " + key_of(*name) + where() + " has another value");
     }
     log.see(record.offset, *name);
     if (reads != nullptr) reads->push_back({.offset = record.offset, .record = *name});

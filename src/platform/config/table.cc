@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <initializer_list>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -128,6 +129,14 @@ constexpr std::string_view kWithoutListedDefault[] = {
 
 constexpr std::string_view kListenerPrefix = "listener.name.";
 
+using KeysByName = std::unordered_map<std::string_view, const Key*>;
+
+KeysByName keys_by_name(Scope scope) {
+  KeysByName all;
+  for (const Key& key : keys(scope)) all.emplace(key.name, &key);
+  return all;
+}
+
 }  // namespace
 
 std::string_view to_string(Type type) {
@@ -177,9 +186,12 @@ std::span<const Key> keys(Scope scope) {
 }
 
 const Key* find_key(Scope scope, std::string_view name) {
-  const auto all = keys(scope);
-  const auto at = std::ranges::lower_bound(all, name, {}, &Key::name);
-  return at != all.end() && at->name == name ? &*at : nullptr;
+  // In the order of Scope. Hashed, because resolving a topic looks each key up several times.
+  static const std::array scopes{keys_by_name(Scope::kBroker), keys_by_name(Scope::kTopic),
+                                 keys_by_name(Scope::kGroup), keys_by_name(Scope::kClientMetrics)};
+  const KeysByName& all = scopes[std::to_underlying(scope)];
+  const auto at = all.find(name);
+  return at == all.end() ? nullptr : at->second;
 }
 
 std::optional<std::string_view> nearest_key(Scope scope, std::string_view name) {

@@ -193,7 +193,7 @@ void FileSystem::make_durable(const Transaction& transaction) {
 
 void FileSystem::sync_directory(const Inode& directory, std::uint64_t version) {
   // From the newest back: a change takes with it the earlier ones to the names that it touches.
-  std::set<NameKey> names;
+  std::set<std::pair<std::uint64_t, std::string_view>> names;
   std::vector<bool> chosen(unsynced_.size());
   for (std::size_t i = unsynced_.size(); i-- > 0;) {
     const Transaction& transaction = unsynced_[i];
@@ -208,7 +208,9 @@ void FileSystem::sync_directory(const Inode& directory, std::uint64_t version) {
       names.emplace(change.directory->id, change.name);
     }
   }
+  if (names.empty()) return;
   std::vector<Transaction> left;
+  left.reserve(unsynced_.size());
   for (std::size_t i = 0; i < unsynced_.size(); ++i) {
     if (chosen[i]) {
       make_durable(unsynced_[i]);
