@@ -6,7 +6,23 @@ from harness import expect, guards
 from stored.make_cluster import archive_of, clusters, lines, values
 
 
-def expect_it_opens(folder, commit, has_schemas=False):
+def expect_the_stored_cut(cluster):
+    """The source is down, so the link cannot have taken a new one."""
+    cluster.wait("the link has its cut",
+                 lambda: cluster.query("link", "describe", "source")["cut_age_seconds"] is not None)
+    read = values(cluster, "prices", "--isolation", "read_committed")
+    expect(read == lines(0, 20).split(), f"the cut has {read}")
+
+
+def expect_the_dropped_record(cluster):
+    (file,) = (file for node in cluster for file in node.data.glob("drafts-0.*.dropped"))
+    dump = cluster.run("log", "dump", file, "--records").stdout
+    expect("set-aside" in dump, dump)
+    cluster.wait("`moldau check` names the file",
+                 lambda: file.name in cluster.run("check", status=None).stdout)
+
+
+def expect_it_opens(folder, commit, has_schemas=False, further_checks=()):
     with clusters(folder) as (cluster, source):
         def holds(topic, wanted, *options):
             cluster.wait(f"{topic} holds {wanted.split()}",
@@ -30,6 +46,8 @@ def expect_it_opens(folder, commit, has_schemas=False):
                         "--sasl-password-file", folder / "password", status=status)
 
         holds("prices", lines(0, 20))
+        for check in further_checks:
+            check(cluster)
         source.start()
         source.write("prices", range(20, 30))
         holds("prices", lines(0, 30))
@@ -105,3 +123,9 @@ def test_a_cluster_of_81278e51_opens(folder):
 @guards("upgrade")
 def test_a_cluster_of_2a15de8c_opens(folder):
     expect_it_opens(folder, "2a15de8c", has_schemas=True)
+
+
+@guards("upgrade")
+def test_a_cluster_of_d456742a_opens(folder):
+    expect_it_opens(folder, "d456742a", has_schemas=True,
+                    further_checks=(expect_the_stored_cut, expect_the_dropped_record))

@@ -39,8 +39,9 @@ def expect_it_opens(folder, commit, *sync_options):
 def expect_it_is_restored(folder, commit):
     unpack(folder, commit)
     with Site(folder, "new", 1, SETTINGS) as site:
-        site.restore(Site(folder, "old"), "--take-over")
+        result = site.restore(Site(folder, "old"), "--take-over")
         expect_it_goes_on(site)
+    return result
 
 
 @guards("upgrade", "tier")
@@ -102,3 +103,14 @@ def test_a_node_of_2a15de8c_opens_with_its_store(folder):
 @guards("upgrade", "restore")
 def test_a_store_of_2a15de8c_is_restored(folder):
     expect_it_is_restored(folder, "2a15de8c")
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_d456742a_opens_with_its_store(folder):
+    expect_it_opens(folder, "d456742a", "--take-over")
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_d456742a_is_restored(folder):
+    result = expect_it_is_restored(folder, "d456742a")
+    expect(result["backups"][0]["cut_age_ms"] >= 0, f"the restore has found no cut: {result}")

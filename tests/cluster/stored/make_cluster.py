@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes a cluster for test_stored.py, with the binary of a release and named after its commit.
 
-usage: MOLDAU=$(tests/upgrade/released.sh 0.6.0) tests/cluster/stored/make_cluster.py 7b8dc9ff
+usage: MOLDAU=$(tests/upgrade/released.sh 0.11.0) tests/cluster/stored/make_cluster.py d456742a
 
 Three nodes, and one more that is the source of their link. Node 3 stops in order and misses the
 last records. The others get kill -9 while a transaction is open.
@@ -82,6 +82,24 @@ def add_checked_topic(cluster, folder):
     cluster.run("produce", "bets", "--schema", "bets-value", text='{"stake":5}\n')
 
 
+def set_a_record_aside(cluster):
+    """An unclean election makes the first leader drop it."""
+    cluster.create_topic("drafts", 1, "--replication-factor", 2, "--config",
+                         "min.insync.replicas=1", "--config", "unclean.leader.election.enable=true")
+    cluster.run("produce", "drafts", text="common\n")
+    leader = cluster.leader("drafts")
+    (follower,) = (cluster[each] for each in cluster.partitions("drafts")[0]["replicas"]
+                   if each != leader.id)
+    follower.stop()
+    cluster.run("produce", "drafts", text="set-aside\n")
+    leader.kill()
+    cluster.start(follower)
+    cluster.leader("drafts")
+    cluster.start(leader)
+    cluster.wait_for_full_isr("drafts")
+    expect(any(leader.data.glob("*.dropped")), "the first leader has no .dropped file")
+
+
 def fill(cluster, source):
     cluster.run("user", "set", "alice", text="alice-secret\n")
     cluster.create_topic("orders", 1)
@@ -98,9 +116,10 @@ def fill(cluster, source):
                  lambda: all(any(node.data.glob("plans-0/*.keys")) for node in cluster))
     cluster.run("produce", "plans", "-K", ":", text="alice:gold\n")
     source.create_topic("prices", 1)
-    source.write("prices", range(20))
+    source.write("prices", range(20), "--transactional-id", "pricer")
     cluster.run("link", "create", "source", "--source", source.bootstrap, "--topics", "prices")
-    cluster.wait("the mirror has all", lambda: len(values(cluster, "prices")) == 20)
+    cluster.wait("the mirror's cut has all",
+                 lambda: len(values(cluster, "prices", "--isolation", "read_committed")) == 20)
     cluster.create_topic("payments", 1)
     leave_open(cluster, "aborted")
     cluster.run("produce", "payments", "--transactional-id", "payer", text="committed\n")
@@ -114,6 +133,7 @@ def make(folder, archive):
         for each in (cluster, source):
             each.format()
             each.start()
+        set_a_record_aside(cluster)
         add_checked_topic(cluster, folder)
         fill(cluster, source)
         for end in ("pause", "kill"):

@@ -2,7 +2,7 @@
 """Writes a node and its store for test_released.py, with the binary of a release and named after
 its commit. The node gets kill -9 after a sync, while a transaction is open.
 
-usage: MOLDAU=$(tests/upgrade/released.sh 0.6.0) tests/tier/released/make_site.py 7b8dc9ff
+usage: MOLDAU=$(tests/upgrade/released.sh 0.11.0) tests/tier/released/make_site.py d456742a
 """
 
 import pathlib
@@ -50,6 +50,7 @@ def fill(site):
         site.wait_until_cold(topic)
     site.tier("sync")
     expect(site.objects("*.page"), "no manifest has a page")
+    expect(site.objects("eras/[!.]*"), "the store has no era")
     leave_open(site, "open")
 
 
