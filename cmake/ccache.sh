@@ -10,6 +10,8 @@ root=$1
 shift
 export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
 export CCACHE_SLOPPINESS=pch_defines,time_macros
+# Without this, each miss runs the preprocessor before the compiler.
+export CCACHE_DEPEND=1
 # The compiler's heap in large pages, grown in large steps, with more freed blocks at hand: an
 # eighth of its time (decision 7).
 GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864
@@ -42,7 +44,12 @@ up=$(realpath --relative-to=. "$root")
 arguments=()
 for argument in "$@"; do
   case $argument in
-    "$root"/*/cmake_pch.hxx) argument=$up/${argument#"$root"/} ;;
+    "$root"/*/cmake_pch.hxx)
+      near=$up/${argument#"$root"/}
+      # This file names the clone, and the checksum covers it. clang lists it under both paths.
+      export CCACHE_IGNOREHEADERS=$near:${argument#"$PWD"/}
+      argument=$near
+      ;;
     "$root"/*/Unity/unity_*)
       near=${argument%/*}/near_${argument##*/}
       sed "s|\"$root/|\"|" "$argument" >"$near"

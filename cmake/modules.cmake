@@ -68,6 +68,9 @@ endfunction()
 # For a test's own code. What it does with pointers is not under test, and checking each use of one
 # is an eighth of the time to compile it; AddressSanitizer still sees every access.
 set(TEST_CODE_OPTIONS -O0 -fno-sanitize=alignment,pointer-overflow)
+if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+  list(APPEND TEST_CODE_OPTIONS -g0) # A failed expectation names its line by itself.
+endif()
 
 # leave_unoptimised(<program> modules...): its own code, not that of the modules which it links.
 # Of a template that both instantiate the linker keeps the first copy, so the modules come first.
@@ -172,6 +175,7 @@ function(add_module name)
     set(scope PUBLIC)
     add_library(${name} STATIC ${sources})
     set_property(GLOBAL APPEND PROPERTY MOLDAU_MODULES ${name})
+    set_property(TARGET ${name} PROPERTY MOLDAU_DEPS ${arg_DEPS})
     if(fuzzers AND NOT arg_OWN_FUZZERS)
       use_fuzz_pch(${name})
     else()
@@ -208,12 +212,19 @@ function(add_module name)
 endfunction()
 
 # add_fuzzer(<name> SOURCES files... DEPS modules...)
+# Those of src/protocol have a tier of their own, which needs no module of a higher layer.
 function(add_fuzzer target)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES;DEPS")
   if(MOLDAU_FUZZ)
     add_executable(${target} ${arg_SOURCES})
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
-    add_to_tier(fuzz ${target} "")
+    set(protocol ${PROJECT_SOURCE_DIR}/src/protocol)
+    cmake_path(IS_PREFIX protocol ${CMAKE_CURRENT_SOURCE_DIR} is_of_protocol)
+    if(is_of_protocol)
+      add_to_tier(protocol_fuzz ${target} "")
+    else()
+      add_to_tier(fuzz ${target} "")
+    endif()
   else()
     add_executable(${target} ${arg_SOURCES} ${PROJECT_SOURCE_DIR}/cmake/fuzz_replay.cc)
   endif()

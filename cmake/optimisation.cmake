@@ -1,27 +1,28 @@
-# The release optimises lightly where no record passes, which more than halves the optimiser's time
-# (decision 7). A module that is not named at the end of this file is optimised in full.
+# The release optimises lightly, which saves a third of a unit's time (decision 7). What a record or
+# a benchmarked request passes is named at the end of this file, and is optimised in full.
 if(NOT CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" OR NOT MOLDAU_UNITY)
   return()
 endif()
 
 # Not -O0: that needs a precompiled header of its own, and runs ten times as long.
-set(LIGHT_OPTIONS -O1 -mllvm=-inline-threshold=10 -mllvm=-inlinehint-threshold=10)
-get_property(optimised_modules GLOBAL PROPERTY MOLDAU_MODULES)
+# With so little inlining, a stack trace names its functions without line tables.
+set(LIGHT_OPTIONS -O1 -g0 -mllvm=-inline-threshold=10 -mllvm=-inlinehint-threshold=10)
+get_property(modules GLOBAL PROPERTY MOLDAU_MODULES)
+set(optimised_targets "")
 
-# optimise_lightly(targets...): a feature whose folder was deleted is left out.
-function(optimise_lightly)
-  foreach(target IN LISTS ARGN)
-    if(TARGET ${target})
-      target_compile_options(${target} PRIVATE ${LIGHT_OPTIONS})
-    endif()
-  endforeach()
-  list(REMOVE_ITEM optimised_modules ${ARGN})
-  return(PROPAGATE optimised_modules)
+# optimise(targets...): all of their files.
+function(optimise)
+  list(APPEND optimised_targets ${ARGN})
+  return(PROPAGATE optimised_targets)
 endfunction()
 
 # optimise_only(<target> patterns...): a pattern is a regular expression for the end of a path,
-# without ".cc". The other files of the target's unity build move into light units.
+# without ".cc". The other files of the target's unity build move into light units, while those of
+# compile_apart() stay optimised. A further unit costs more than a few light files save.
 function(optimise_only target)
+  if(NOT TARGET ${target}) # The folder of a feature may be deleted.
+    return()
+  endif()
   get_target_property(sources ${target} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.cc$")
   foreach(pattern IN LISTS ARGN)
@@ -49,24 +50,49 @@ function(optimise_only target)
                  PROPERTY COMPILE_OPTIONS ${LIGHT_OPTIONS})
     math(EXPR index "${index} + 1")
   endwhile()
+  optimise(${target})
+  return(PROPAGATE optimised_targets)
 endfunction()
 
-optimise_lightly(config raft quorum controller controller_server membership fork audit node metrics
-                 survey)
+optimise(base pattern rt io sim_runtime)
+optimise(record security metadata schema_client)
 optimise_only(wire "(produce|fetch|metadata|offset_commit)_(request|response)"
               "(request|response)_header" "offset_commit_(key|value)" partition_record aborted_txn)
 optimise_only(client channel cluster partitioner "producer[a-z_]*" "consumer[a-z_]*")
+optimise_only(serde framing errors json "[a-z_]*schema" model "(de|en)code" branches logical views
+              resolution defaults lookahead regex validator builtin encoding indexes later_names
+              "message_[a-z_]+")
+optimise(logstate storage objects sim_bucket)
+optimise(peers server tunnel)
+optimise(replica replication txn coordinator link_state)
+optimise_only(coord "group_[a-z]+" "(live_)?groups" shard appends record durable_state sequel upkeep
+              idle_times offset_fetch_forms response_error assignors subscription target topics_hash
+              utf16 "consumer_(group|heartbeat|record|step)" "share_[a-z_]+")
 optimise_only(apis "records/[a-z_]+" "(api|api_context|serve|served_apis)" activity metadata
               on_partition standard_authorizer txn_verifier)
+optimise(gateway lookup key_lookup share share_leader tier tiering link_verify)
+optimise_only(links batches pull_session producer_view)
 optimise_only(linker puller)
+optimise_only(registry_host "produce_[a-z]+" known_schemas schema_cache)
+optimise_only(tier_host loop_tier tiered_partitions)
+optimise(edge http intake logformat)
+optimise_only(sql blocking_client cluster_source continuous query row arithmetic copied_headers
+              database decimal decoding digits distinct_lists doubts "[a-z_]*functions" instant
+              "json_[a-z]+" local_copy log_watch output statistics "(virtual_)?table" transactor
+              typed probes)
 optimise_only(web record_scan)
 optimise_only(sim "[a-z_]*ledger" "workload[a-z_]*" keyed_load replica_watch)
 optimise_only(moldau bench_load "(produce|consume)_run" "record_[a-z]+" line_input output_stream
               "log_(lines|search)" dump_batches result_text text_escape)
 
-# Of a template that several units instantiate, the linker keeps the first copy. The optimised
-# objects therefore stand before the archives, which then contribute only their light units.
-foreach(module IN LISTS optimised_modules)
-  target_link_libraries(moldau PRIVATE ${module})
-  target_link_options(moldau PRIVATE "$<FILTER:$<TARGET_OBJECTS:${module}>,EXCLUDE,/light_[0-9]+>")
+foreach(module IN LISTS modules)
+  if(module IN_LIST optimised_targets)
+    # Of a template that several units instantiate, the linker keeps the first copy. The optimised
+    # objects therefore stand before the archives, which then contribute only their light units.
+    target_link_libraries(moldau PRIVATE ${module})
+    target_link_options(moldau PRIVATE
+                        "$<FILTER:$<TARGET_OBJECTS:${module}>,EXCLUDE,/light_[0-9]+>")
+  else()
+    target_compile_options(${module} PRIVATE ${LIGHT_OPTIONS})
+  endif()
 endforeach()

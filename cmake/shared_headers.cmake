@@ -4,15 +4,20 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" OR NOT MOLDAU_UNITY OR NOT MOL
   return()
 endif()
 
-# share_headers(<name> HEADERS headers... USERS modules...)
+# share_headers(<name> HEADERS headers... FOR modules...): for these modules, and for each that has
+# one of them in its DEPS. A later call overrides an earlier one.
 function(share_headers name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "HEADERS;USERS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "HEADERS;FOR")
   add_pch(${name} HEADERS ${arg_HEADERS})
   target_link_libraries(${name} PRIVATE wire) # It generates some of the headers.
-  foreach(module IN LISTS arg_USERS)
-    if(TARGET ${module})
-      use_pch(${module} ${name})
-    endif()
+  get_property(modules GLOBAL PROPERTY MOLDAU_MODULES)
+  foreach(module IN LISTS modules)
+    get_target_property(deps ${module} MOLDAU_DEPS)
+    foreach(used IN LISTS module deps)
+      if(used IN_LIST arg_FOR)
+        use_pch(${module} ${name})
+      endif()
+    endforeach()
   endforeach()
 endfunction()
 
@@ -20,8 +25,12 @@ share_headers(protocol_pch
   HEADERS <base/result.h> <client/cluster.h> <config/broker_config.h> <config/topic_config.h>
           <metadata/image.h> <record/batch.h> <rt/scope.h> <rt/sleep.h> <wire/fetch_request.h>
           <wire/fetch_response.h>
-  USERS client server peers tunnel quorum controller controller_server replication coord
-        coordinator membership link_state links http metrics web survey intake sql edge)
+  FOR client metadata node)
+# Nothing here may include base/planted.h, which sim_planted_test reads with another definition.
 share_headers(broker_pch
-  HEADERS <apis/api.h> <apis/broker_services.h> <client/cluster.h>
-  USERS apis audit fork gateway key_lookup linker share_leader node sim)
+  HEADERS <apis/api.h> <apis/feature.h> <client/cluster.h> <coordinator/transaction_host.h>
+          <link_state/linked_topic.h>
+  FOR quorum replication sim)
+if(TARGET sim_planted_test)
+  use_pch(sim_planted_test broker_pch)
+endif()

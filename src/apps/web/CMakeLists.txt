@@ -12,6 +12,10 @@ set_source_files_properties(${assets} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_module(web DEPS base config rt wire record security metadata serde client schema_client
                     logformat survey http metrics
            SOURCES ${assets} OWN_FUZZERS)
+# As a step of `web` alone, the embedding would wait until all of its DEPS are built. So would the
+# commands' unit, which is the longest and has to start first.
+add_custom_target(web_assets DEPENDS ${assets})
+add_dependencies(web web_assets)
 add_fuzzer(web_text_fuzz
   SOURCES text_fuzz.cc internal/record_scan.cc internal/shown_record.cc internal/sessions.cc
           ${PROJECT_SOURCE_DIR}/src/broker/apis/activity.cc

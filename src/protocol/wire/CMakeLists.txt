@@ -17,3 +17,5 @@ file(GLOB hand_written *.cc internal/*.cc)
 # The table of all messages wants to see none of their structs.
 set_source_files_properties(${hand_written} ${PROJECT_BINARY_DIR}/generated/wire/registry_table.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+list(FILTER hand_written EXCLUDE REGEX "_(test|fuzz|bench)\\.cc$")
+compile_apart(wire hand_written ${hand_written})
