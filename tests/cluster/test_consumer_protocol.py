@@ -1,11 +1,10 @@
 """Java, librdkafka and franz-go in one group with group.protocol=consumer, while nodes die."""
 
-import contextlib
 import json
-import subprocess
 
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards, kafka_tool
-from verifiable import account, places_of
+from harness import ROOT, Cluster, expect, guards, kafka_tool
+from supervisor import Supervisor
+from verifiable import Tool, account, places_of
 
 TOPIC, GROUP, PARTITIONS = "orders", "billing", 6
 RECORDS_OF_ROUND = 120
@@ -21,70 +20,48 @@ def command_of(client, bootstrap):
         return [CLIENTS / "python/bin/python", ROOT / "tests/clients/python/member.py", bootstrap,
                 GROUP, "^ord.*"]
     if client == "kcat":
-        return ["kcat", "-b", bootstrap, "-G", GROUP, "-uE", "-X", "auto.offset.reset=earliest",
+        # It prints a record in pieces, and its messages must not come between them.
+        return ["sh", "-c", 'exec "$@" 2>> kcat.err', "sh",
+                "kcat", "-b", bootstrap, "-G", GROUP, "-uE", "-X", "auto.offset.reset=earliest",
                 "-X", "heartbeat.interval.ms=500", "-X", "auto.commit.interval.ms=100", "-f",
                 '{"name": "record_data", "partition": %p, "offset": %o, "value": "%s"}\n', TOPIC]
     return [kafka_tool("verifiable-consumer"), "--bootstrap-server", bootstrap, "--topic", TOPIC,
             "--group-id", GROUP, "--group-protocol", "consumer", "--verbose"]
 
 
-class Member:
-    """A running client, which prints one JSON event a line."""
-
-    def __init__(self, cluster, client):
-        self.log = cluster.folder / f"{client}.log"
-        with open(self.log, "wb") as out, open(self.log.with_suffix(".err"), "wb") as err:
-            self.process = subprocess.Popen(command_of(client, cluster.bootstrap),
-                                            stdin=subprocess.DEVNULL, stdout=out, stderr=err)
-        self.is_stopped = False
-
-    def events(self, *names):
-        expect(self.is_stopped or self.process.poll() is None, f"it has ended: {self.log}")
-        lines = self.log.read_bytes().rpartition(b"\n")[0].splitlines()
-        events = [json.loads(line) for line in lines if line.startswith(b'{"')]
-        return [event for event in events if event["name"] in names]
-
-    def changes(self, name):
-        return [each["partition"] for event in self.events(name) for each in event["partitions"]]
-
-    def stop(self):
-        self.is_stopped = True
-        self.process.terminate()
-        self.process.wait(WAIT_SECONDS_MAX)
-
-    def destroy(self):
-        self.process.kill()
-        self.process.wait()
-
-
-class Group(contextlib.ExitStack):
+class Group(Supervisor):
     """The members of the group. At the end they must have read the whole topic between them."""
 
     def __init__(self, cluster):
-        super().__init__()
-        self.cluster, self.members, self.produced = cluster, [], 0
+        super().__init__(self.expect_each_record_once, cluster)
+        self.cluster, self.produced = cluster, 0
         cluster.create_topic(TOPIC, PARTITIONS)
 
     def describe(self):
         return self.cluster.query("group", "describe", GROUP)[0]
 
     def join(self, client):
-        self.members.append(Member(self.cluster, client))
-        self.callback(self.members[-1].destroy)
-        return self.members[-1]
+        log = self.cluster.folder / f"{client}.log"
+        return Tool(self, log, command_of(client, self.cluster.bootstrap), cwd=log.parent)
 
     def consumed(self):
-        return [place for each in self.members for place in places_of(each.events("record_data"))]
+        return [place for each in self.clients for place in places_of(each.events("record_data"))]
 
     def settle(self, kind="consumer"):
         """Until all have even shares, and have read and committed records that come only then."""
-        count = sum(not each.is_stopped for each in self.members)
+        count = sum(not each.is_stopped for each in self.clients)
 
         def is_even():
+            self.look()
             group = self.describe()
             shares = [each["partitions"] for each in group["members"]]
             return (group["type"], group["state"], shares) == (
                 kind, "Stable", [PARTITIONS // count] * count)
+
+        def is_committed():
+            self.look()
+            return self.produced == sum(each["committed"] or 0
+                                        for each in self.describe()["partitions"])
 
         self.cluster.wait(f"{count} members have even shares", is_even)
         values = range(self.produced, self.produced + RECORDS_OF_ROUND)
@@ -93,8 +70,7 @@ class Group(contextlib.ExitStack):
                          text="".join(f"{value}:{value}\n" for value in values))
         self.cluster.wait("all records are read",
                           lambda: len({value for _, _, value in self.consumed()}) == self.produced)
-        self.cluster.wait("all records are committed", lambda: self.produced == sum(
-            each["committed"] or 0 for each in self.describe()["partitions"]))
+        self.cluster.wait("all records are committed", is_committed)
 
     def coordinator(self):
         listed, = self.cluster.wait("the group is listed",
@@ -114,8 +90,10 @@ def test_three_clients_share_a_group_while_its_coordinators_are_killed(folder):
         group.settle()
         group.join("librdkafka")
         group.settle()
-        revoked = java.changes("partitions_revoked")
-        expect(len(revoked) == PARTITIONS // 2, f"the first member had to give up {revoked}")
+        revoked = [each["partition"] for event in java.events("partitions_revoked")
+                   for each in event["partitions"]]
+        expect(len(revoked) == PARTITIONS // 2 or group.incidents,
+               f"the first member had to give up {revoked}")
         # The coordinator dies while a member joins, and the next one while a member leaves.
         first = group.coordinator()
         group.join("franz-go")
@@ -126,7 +104,6 @@ def test_three_clients_share_a_group_while_its_coordinators_are_killed(folder):
         java.stop()
         group.coordinator().kill()
         group.settle()
-        group.expect_each_record_once()
 
 
 @guards("crash")
@@ -141,10 +118,10 @@ def test_members_keep_their_partitions_when_all_nodes_are_killed(folder):
         group.settle()
         owners = [[each["member_id"] for each in seen["partitions"]]
                   for seen in (before, group.describe())]
-        expect(owners[0] == owners[1], f"the owners have changed: {owners}")
+        # A client that was restarted is a new member.
+        expect(owners[0] == owners[1] or group.incidents, f"the owners have changed: {owners}")
         for member in members:
             member.stop()
-        group.expect_each_record_once()
 
 
 def test_a_running_group_changes_its_protocol_and_back(folder):
@@ -160,4 +137,3 @@ def test_a_running_group_changes_its_protocol_and_back(folder):
         group.settle("classic")
         reason = group.describe()["last_rebalance"]["reason"]
         expect(reason.endswith(" left"), reason)
-        group.expect_each_record_once()

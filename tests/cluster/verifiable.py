@@ -2,10 +2,9 @@
 
 import collections
 import json
-import signal
-import subprocess
 
-from harness import WAIT_SECONDS_MAX, expect, kafka_tool
+from harness import expect, kafka_tool
+from supervisor import Client, Supervisor
 
 RECORDS_PER_SECOND = 200
 PARTITIONS = 3
@@ -20,27 +19,17 @@ max.block.ms=600000
 CONSUMER_SETTINGS = "request.timeout.ms=5000\nheartbeat.interval.ms=500\n"
 
 
-class Tool:
-    """A running tool, which prints one JSON event a line."""
+class Tool(Client):
+    """A running client, which prints one JSON event a line."""
 
-    def __init__(self, cluster, name, label, settings, *arguments):
-        self.log = cluster.folder / f"{label}.log"
-        file = cluster.folder / f"{label}.properties"
-        file.write_text(settings)
-        with open(self.log, "wb") as out:
-            self.process = subprocess.Popen(
-                [kafka_tool(name), "--bootstrap-server", cluster.bootstrap, "--command-config",
-                 file, *map(str, arguments)], stdin=subprocess.DEVNULL, stdout=out, stderr=out)
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
         self.position = 0
-        self.is_stopped = False
         self.found = collections.defaultdict(list)
 
     def events(self, name):
         """All events of this name so far."""
-        expect(self.is_stopped or self.process.poll() is None, f"it has ended: {self.log}")
-        with open(self.log, "rb") as file:
-            file.seek(self.position)
-            text = file.read().rpartition(b"\n")[0]
+        text = self.output(self.position)
         self.position += len(text)
         for line in text.splitlines():
             if line.startswith(b'{"'):
@@ -48,14 +37,13 @@ class Tool:
                 self.found[event["name"]].append(event)
         return self.found[name]
 
-    def stop(self):
-        self.is_stopped = True
-        self.process.send_signal(signal.SIGTERM)
-        self.process.wait(WAIT_SECONDS_MAX)
 
-    def destroy(self):
-        self.process.kill()
-        self.process.wait()
+def start_tool(supervisor, cluster, name, label, settings, *arguments):
+    file = cluster.folder / f"{label}.properties"
+    file.write_text(settings)
+    return Tool(supervisor, file.with_suffix(".log"),
+                [kafka_tool(name), "--bootstrap-server", cluster.bootstrap, "--command-config",
+                 file, *arguments], restarts=name == "verifiable-consumer")
 
 
 def places_of(events):
@@ -82,7 +70,7 @@ def account(acknowledged, consumed):
                f"partition {partition}: record {value} at offset {offset} follows {before}")
 
 
-class Load:
+class Load(Supervisor):
     """`with Load(cluster) as load:` makes a topic, and writes and reads it until the block ends.
 
     At the end no send may have failed, the consumer must have read every acknowledged record, and
@@ -90,20 +78,21 @@ class Load:
     """
 
     def __init__(self, cluster, topic="load"):
+        super().__init__(self.finish, cluster)
         self.cluster, self.topic, self.group = cluster, topic, f"{topic}-group"
         cluster.create_topic(topic, PARTITIONS)
         # With keys, records go to all partitions at all times.
-        self.producer = Tool(cluster, "verifiable-producer", "producer", PRODUCER_SETTINGS,
-                             "--topic", topic, "--acks", -1, "--throughput", RECORDS_PER_SECOND,
-                             "--repeating-keys", 30)
+        self.producer = start_tool(
+            self, cluster, "verifiable-producer", "producer", PRODUCER_SETTINGS, "--topic", topic,
+            "--acks", -1, "--throughput", RECORDS_PER_SECOND, "--repeating-keys", 30)
         self.consumers = []
         self.replace_consumer()
 
     def replace_consumer(self):
         """Starts a member of the group. The one before it must have been stopped."""
-        self.consumer = Tool(self.cluster, "verifiable-consumer", f"consumer-{len(self.consumers)}",
-                             CONSUMER_SETTINGS, "--topic", self.topic, "--group-id", self.group,
-                             "--verbose")
+        self.consumer = start_tool(
+            self, self.cluster, "verifiable-consumer", f"consumer-{len(self.consumers)}",
+            CONSUMER_SETTINGS, "--topic", self.topic, "--group-id", self.group, "--verbose")
         self.consumers.append(self.consumer)
 
     def __enter__(self):
@@ -113,18 +102,6 @@ class Load:
             self.destroy()
             raise
         return self
-
-    def __exit__(self, kind, *_):
-        try:
-            if kind is None:
-                self.finish()
-        finally:
-            self.destroy()
-
-    def destroy(self):
-        self.producer.destroy()
-        for consumer in self.consumers:
-            consumer.destroy()
 
     def acknowledged(self):
         failed = self.producer.events("producer_send_error")

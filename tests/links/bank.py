@@ -1,7 +1,8 @@
 """Two regions behind one HAProxy, and a bank whose clients know only that address.
 
 librdkafka orders `transfers`. A teller books each as two `entries`, in a transaction with its
-offsets. A group of franz-go copies those into `statements` likewise. No client is started twice.
+offsets. A group of franz-go copies those into `statements` likewise. A test passes only if no
+client had to be started twice.
 """
 
 import collections
@@ -13,6 +14,7 @@ import time
 
 from harness import ROOT, CommandError, expect
 from regions import Region, balancers, free_ports
+from supervisor import Client, Supervisor
 
 TOPICS = ("transfers", "entries", "statements")
 LINKED = "[a-z][^.]*"  # no side topics
@@ -29,19 +31,11 @@ SETTINGS = {"group.consumer.min.session.timeout.ms": 6000,
             "group.streams.heartbeat.interval.ms": 500}
 
 
-class Client(balancers.Process):
-    def __init__(self, log, *command):
-        super().__init__(log)
-        self.launch(command, stdin=subprocess.PIPE, bufsize=0)
-
-    def check_alive(self):
-        expect(self.process.poll() is None, f"it has ended: see {self.log}")
-
+class BankClient(Client):
     def said(self, word):
         """The rest of each line that begins so."""
-        text = self.log.read_text(errors="replace")
-        self.check_alive()
-        return [line.split()[1:] for line in text.split("\n")[:-1] if line.startswith(word)]
+        lines = self.output().decode(errors="replace").split("\n")
+        return [line.split()[1:] for line in lines if line.startswith(word)]
 
     def writes_since(self, since):
         return [at for words in self.said("wrote") if (at := int(words[0]) / 1000) >= since]
@@ -59,7 +53,8 @@ class TwoRegions(contextlib.ExitStack):
                                      for name in ("eu", "us"))
         self.fronts = {}
 
-    def start(self, *topics):
+    def start(self, *topics, audit):
+        """`audit` checks the records at the end of the block."""
         for region in (self.writer, self.standby):
             self.enter_context(region)
             self.fronts[region] = list(balancers.add_listener(
@@ -77,6 +72,7 @@ class TwoRegions(contextlib.ExitStack):
             self.writer.create_topic(topic, 2)
         self.standby.link_from(self.writer, LINKED)
         self.writer.link_from(self.standby, LINKED)
+        self.supervisor = self.enter_context(Supervisor(audit, self.writer, self.standby))
 
     def turn(self, closes=True):
         self.balancer.turn_to(self.fronts[self.writer], closes)
@@ -90,15 +86,19 @@ class TwoRegions(contextlib.ExitStack):
         self.writer, self.standby = self.standby, self.writer
         return self.writer.query("link", command, self.standby.name)
 
-    def client(self, name, *command):
-        return self.enter_context(Client(self.folder / f"{name}.log", *command))
+    def client(self, name, *command, **options):
+        return BankClient(self.supervisor, self.folder / f"{name}.log", command, **options)
+
+    def start_payer(self):
+        return self.client("payer", *LIBRDKAFKA, "payer", self.address, restarts=False,
+                           stdin=subprocess.PIPE, bufsize=0)
 
 
 class Bank(TwoRegions):
     def open(self, teller):
         """`teller`: librdkafka, or the group protocol of Java."""
-        self.start(*TOPICS)
-        self.payer = self.client("payer", *LIBRDKAFKA, "payer", self.address)
+        self.start(*TOPICS, audit=self.last_audit)
+        self.payer = self.start_payer()
         command = ([*LIBRDKAFKA, "teller", self.address] if teller == "librdkafka"
                    else [JAVA, "Teller", self.address, teller])
         self.clients = [self.payer, self.client("teller", *command),
@@ -152,6 +152,10 @@ class Bank(TwoRegions):
     def acknowledged(self):
         return {" ".join(words[1:]) for words in self.payer.said("wrote")}
 
+    def last_audit(self):
+        self.wait_for_writes()
+        self.audit()
+
     def audit(self, then=lambda: None):
         """The payer rests until the books balance, and `then` has run."""
         rests = len(self.payer.said("rests"))
@@ -165,6 +169,7 @@ class Bank(TwoRegions):
             wanted.update([(payer, f"{number} -{amount}"), (payee, f"{number} {amount}")])
 
         def balances(topic):
+            self.supervisor.look()
             found = collections.Counter(
                 (each["key"], each["value"])
                 for each in self.writer.records(topic, "--isolation", "read_committed"))

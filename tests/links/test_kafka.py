@@ -7,6 +7,7 @@ import types
 import verifiable
 from harness import expect, guards, kafka_tool
 from regions import Region, balancers, free_ports, pair
+from supervisor import Supervisor
 
 
 @guards("links")
@@ -20,9 +21,8 @@ def test_a_java_group_moves_without_a_repeated_or_missed_record(folder):
         kafka.wait()
 
         def start(cluster, name, label, settings, *arguments):
-            tool = verifiable.Tool(cluster, name, label, settings, "--topic", "orders", *arguments)
-            ending.callback(tool.destroy)
-            return tool
+            return verifiable.start_tool(supervisor, cluster, name, label, settings,
+                                         "--topic", "orders", *arguments)
 
         def consumer_at(cluster):
             return start(cluster, "verifiable-consumer", f"consumer-at-{cluster.name}", "",
@@ -31,6 +31,15 @@ def test_a_java_group_moves_without_a_repeated_or_missed_record(folder):
         def places(tool, event="record_data"):
             return verifiable.places_of(tool.events(event))
 
+        def audit():
+            read = places(before) + places(after)
+            stored = [(each["partition"], each["offset"], int(each["value"]))
+                      for each in new.records("orders")]
+            expect(sorted(read) == stored, f"{len(read)} records were read, of {len(stored)}")
+            expect(set(acknowledged) <= set(stored),
+                   "acknowledged records are not at their offsets")
+
+        supervisor = ending.enter_context(Supervisor(audit, new))
         balancers.moldau("topic", "create", "orders", "-p", 3, "-c", "retention.ms=9876543210",
                          "-b", source.bootstrap)
         producer = start(source, "verifiable-producer", "producer", verifiable.PRODUCER_SETTINGS,
@@ -54,11 +63,6 @@ def test_a_java_group_moves_without_a_repeated_or_missed_record(folder):
         new.wait("the group reads on", lambda: len(places(before) + places(after)) >=
                  len(acknowledged) + 10)
         after.stop()
-        read = places(before) + places(after)
-        stored = [(each["partition"], each["offset"], int(each["value"]))
-                  for each in new.records("orders")]
-        expect(sorted(read) == stored, f"{len(read)} records were read, of {len(stored)}")
-        expect(set(acknowledged) <= set(stored), "acknowledged records are not at their offsets")
         expect(len(places(after)) > 100, "the group had nothing left to read from Apache Kafka")
         expect("9876543210" in new.run("topic", "describe", "orders", "--json").stdout, "setting")
         print(f"      {len(places(before))} records were read from Apache Kafka, and "

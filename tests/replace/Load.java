@@ -1,6 +1,8 @@
 import java.io.BufferedReader;
 import java.io.FileReader;
 import java.io.InputStreamReader;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -14,7 +16,6 @@ import java.util.function.Supplier;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
@@ -46,6 +47,8 @@ import org.apache.kafka.streams.state.Stores;
  * </ul>
  *
  * Values are numbers. The first failed send, repeated record or aborted record ends the program.
+ * A consumer or a thread of Streams that throws starts again from its committed offsets. That
+ * happens here, because this program holds what was acknowledged and read.
  */
 public final class Load {
   private static final Duration POLL = Duration.ofMillis(200);
@@ -102,6 +105,14 @@ public final class Load {
     if (why instanceof Throwable error) error.printStackTrace();
     System.out.println("failed: " + why.toString().replace('\n', ' '));
     Runtime.getRuntime().halt(1);
+  }
+
+  /** One line for tests/supervisor.py, which judges the exception. */
+  private static void report(Throwable error) {
+    var trace = new StringWriter();
+    error.printStackTrace(new PrintWriter(trace));
+    System.err.print(trace);
+    System.out.println("Exception in thread of a group: " + trace.toString().replace('\n', '\0'));
   }
 
   private static Thread spawn(Work work) {
@@ -202,33 +213,6 @@ public final class Load {
     producer.close();
   }
 
-  /**
-   * With the protocols consumer and streams, the client's own thread may learn of a new leader
-   * while poll() collects that partition's records. poll() then throws, whichever broker runs.
-   */
-  private static boolean isPositionRace(Throwable error) {
-    return error != null && (isPositionRace(error.getCause())
-        || String.valueOf(error.getMessage()).startsWith("Cannot set a new position"));
-  }
-
-  /** `next` holds the positions after the last poll() that has returned. */
-  private static ConsumerRecords<Integer, Integer> poll(
-      KafkaConsumer<Integer, Integer> consumer, Map<TopicPartition, OffsetAndMetadata> next) {
-    try {
-      var records = consumer.poll(POLL);
-      next.putAll(records.nextOffsets());
-      return records;
-    } catch (IllegalStateException error) {
-      if (!isPositionRace(error)) throw error;
-      error.printStackTrace();
-      // The client has dropped what it had collected of other partitions, and moved past it.
-      for (TopicPartition partition : consumer.assignment()) {
-        consumer.seek(partition, next.getOrDefault(partition, new OffsetAndMetadata(0)));
-      }
-      return ConsumerRecords.empty();
-    }
-  }
-
   /** A member keeps its partitions while its coordinator moves, so it reads nothing twice. */
   private void joinGroup(String protocol) {
     Map<String, Numbers> read = new HashMap<>();
@@ -237,30 +221,39 @@ public final class Load {
       readers.add(new Reader(protocol, topic, read.get(topic)));
     }
     spawn(() -> {
-      var consumer = consumer(Map.of("group.id", protocol, "group.protocol", protocol));
-      consumer.subscribe(read.keySet());
       Map<TopicPartition, Integer> last = new HashMap<>();
-      Map<TopicPartition, OffsetAndMetadata> next = new HashMap<>();
       while (true) {
-        var records = poll(consumer, next);
-        for (ConsumerRecord<Integer, Integer> record : records) {
-          Integer before = last.put(new TopicPartition(record.topic(), record.partition()),
-              record.value());
-          boolean inOrder = record.value() > (before == null ? -1 : before);
-          if (!inOrder || !read.get(record.topic()).add(record.value())) {
-            fail(protocol + " has read an aborted, repeated or early record: " + record);
-          }
+        try (var consumer = consumer(Map.of("group.id", protocol, "group.protocol", protocol))) {
+          consumer.subscribe(read.keySet());
+          consume(protocol, consumer, read, last);
+        } catch (RuntimeException error) {
+          report(error);
         }
-        if (records.isEmpty()) continue;
-        try {
-          consumer.commitSync();
-        } catch (CommitFailedException error) {
-          // A new coordinator may raise the group's epoch, and Kafka 4.0 then refuses one commit.
-          if (!error.getMessage().contains("stale member epoch")) throw error;
-        }
-        Thread.sleep(POLL.toMillis());
       }
     });
+  }
+
+  private static void consume(String group, KafkaConsumer<Integer, Integer> consumer,
+      Map<String, Numbers> read, Map<TopicPartition, Integer> last) throws InterruptedException {
+    while (true) {
+      var records = consumer.poll(POLL);
+      for (ConsumerRecord<Integer, Integer> record : records) {
+        Integer before = last.put(new TopicPartition(record.topic(), record.partition()),
+            record.value());
+        boolean inOrder = record.value() > (before == null ? -1 : before);
+        if (!inOrder || !read.get(record.topic()).add(record.value())) {
+          fail(group + " has read an aborted, repeated or early record: " + record);
+        }
+      }
+      if (records.isEmpty()) continue;
+      try {
+        consumer.commitSync();
+      } catch (CommitFailedException error) {
+        // A new coordinator may raise the group's epoch, and Kafka 4.0 then refuses one commit.
+        if (!error.getMessage().contains("stale member epoch")) throw error;
+      }
+      Thread.sleep(POLL.toMillis());
+    }
   }
 
   /** A record may come again until its acknowledgement is confirmed. */
@@ -304,7 +297,7 @@ public final class Load {
         "default.key.serde", Serdes.IntegerSerde.class,
         "default.value.serde", Serdes.IntegerSerde.class)));
     streams.setUncaughtExceptionHandler(error -> {
-      if (!isPositionRace(error) && !notesRefusedCommit(error)) fail(error);
+      if (!notesRefusedCommit(error)) report(error);
       return StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse.REPLACE_THREAD;
     });
     streams.start();

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 from harness import CLUSTER_ID, MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, ClusterNode, expect
+from supervisor import UNCAUGHT, Supervisor
 
 sys.path.insert(0, str(ROOT / "tests" / "security"))
 
@@ -155,10 +156,12 @@ class SecuredCluster(MixedCluster):
             node.format(*options)
 
 
-class Load:
-    """Load.java: one JVM for all clients. It ends at the first thing that goes wrong."""
+class Load(Supervisor):
+    """Load.java: one JVM for all clients. No audit is possible without it, so it must not end."""
 
     def __init__(self, cluster, *groups):
+        super().__init__(self.finish, cluster)
+        self.cluster = cluster
         self.log = cluster.folder / "load.log"
         command = [kafka_home("4.3.1") / "bin/kafka-run-class.sh",
                    pathlib.Path(__file__).with_name("Load.java"), cluster.client_file("app"),
@@ -169,21 +172,25 @@ class Load:
                 command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True,
                 env=os.environ | {"KAFKA_HEAP_OPTS": "-Xmx300m", "KAFKA_OPTS": options})
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
+    def destroy(self):
         self.process.kill()
         self.process.wait()
 
     def ask(self, command):
         if self.process.poll() is None:
             print(command, file=self.process.stdin, flush=True)
-        response = self.process.stdout.readline().strip()
+        while UNCAUGHT.match(response := self.process.stdout.readline().strip()):
+            self.note(self.log, response.replace("\0", "\n"))
         expect(response.startswith("ok"), f"{command}: {response}; see {self.log}")
         return response.removeprefix("ok").strip()
 
-    def expect_only_kafka_refused_commits(self, cluster):
+    def finish(self):
+        print(f"     {self.ask('finish')}")
+        self.expect_only_kafka_refused_commits()
+        self.cluster.expect_no_private_requests()
+
+    def expect_only_kafka_refused_commits(self):
         refused = self.log.read_bytes().count(b"a commit was refused")
-        by_kafka = sum(len(STALE_REFUSAL.findall(log.read_bytes())) for log in cluster.kafka_logs())
+        by_kafka = sum(len(STALE_REFUSAL.findall(log.read_bytes()))
+                       for log in self.cluster.kafka_logs())
         expect(refused <= by_kafka, f"Kafka's logs explain {by_kafka} of {refused} refused commits")

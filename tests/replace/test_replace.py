@@ -124,9 +124,6 @@ def there_and_back(folder, version, dynamic, groups):
             active = cluster.active_controller()
             for node in sorted(cluster, key=lambda node: node is active):
                 replace(cluster, load, node, "kafka")
-            print(f"     Kafka {version}, {', '.join(groups)}: {load.ask('finish')}")
-        load.expect_only_kafka_refused_commits(cluster)
-        cluster.expect_no_private_requests()
 
 
 @guards("replace-kafka")

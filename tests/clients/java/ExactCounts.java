@@ -32,6 +32,7 @@ public final class ExactCounts {
     settings.put("default.value.serde", Serdes.StringSerde.class);
     KafkaStreams streams = new KafkaStreams(builder.build(), settings);
     streams.setUncaughtExceptionHandler(error -> {
+      System.err.print("Exception in thread of Streams: ");
       error.printStackTrace();
       if (args.length > 2) {
         System.err.println("replacing the thread");

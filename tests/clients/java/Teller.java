@@ -38,19 +38,14 @@ public final class Teller {
     }
   }
 
-  /**
-   * The consumer's own thread may give up a partition, or learn of its new leader, while poll()
-   * collects its records.
-   */
+  /** The consumer's own thread may give up a partition during poll(), as the manual warns. */
   private static ConsumerRecords<String, String> poll(KafkaConsumer<String, String> consumer) {
     if (mustRewind) rewind(consumer);
     try {
       ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(100));
       return mustRewind ? ConsumerRecords.empty() : records;
     } catch (IllegalStateException error) {
-      if (!error.getMessage().matches("(No current assignment|Cannot set a new position).*")) {
-        throw error;
-      }
+      if (!error.getMessage().startsWith("No current assignment")) throw error;
       mustRewind = true;
       return ConsumerRecords.empty();
     }
@@ -59,8 +54,10 @@ public final class Teller {
   public static void main(String[] args) {
     Map<String, Object> writing =
         Map.of("bootstrap.servers", args[0], "transactional.id", "teller", "max.block.ms", 600_000);
+    // A teller that has died keeps its instance id until its session ends.
+    String instance = "teller-" + ProcessHandle.current().pid();
     Map<String, Object> reading = Map.of("bootstrap.servers", args[0], "group.id", "teller",
-        "group.instance.id", "teller", "group.protocol", args[1], "auto.offset.reset", "earliest",
+        "group.instance.id", instance, "group.protocol", args[1], "auto.offset.reset", "earliest",
         "enable.auto.commit", false, "isolation.level", "read_committed");
     var producer = new KafkaProducer<>(writing, new StringSerializer(), new StringSerializer());
     producer.initTransactions();
