@@ -58,7 +58,7 @@ class Site:
     def host(self, name):
         """A new machine. It takes the name over from an earlier one."""
         machine = self.network.new_machine()
-        self.network.names.addresses[name] = machine.address
+        self.network.names.assign(name, machine.address)
         return Host(self, name, machine)
 
     def text_of(self, source):

@@ -19,6 +19,8 @@ PROXY_DEFAULTS = f"""global
   maxconn 400
 resolvers names
   nameserver only {CLIENTS}:53
+  # By default, 30 s of late responses take every server away.
+  hold timeout 1h
 listen kafka
   mode tcp
   timeout connect 5s
@@ -69,7 +71,7 @@ class NetworkNode(ClusterNode):
     def move_to(self, machine):
         """The node's name leads to this machine from now on, and its next launch is there."""
         self.machine, self.command = machine, [*machine.prefix, *self.program]
-        self.names.addresses[self.name] = machine.address
+        self.names.assign(self.name, machine.address)
 
     def format(self, *options):
         if not self.kafka_home:

@@ -136,7 +136,7 @@ def replaced_broker(trial, cluster, victim):
 def swapped_addresses(_trial, cluster, victim):
     """Two nodes restart with each other's addresses, and their names are stale for 5 s."""
     pair = victim, bystander(cluster, victim)
-    cluster.network.names.stale = {node.name: node.machine.address for node in pair}
+    cluster.network.names.set_fault(stale={node.name: node.machine.address for node in pair})
     for node in pair:
         node.kill()
     for node, machine in zip(pair, [pair[1].machine, pair[0].machine], strict=True):
@@ -144,14 +144,14 @@ def swapped_addresses(_trial, cluster, victim):
     for node in pair:
         node.launch()
     time.sleep(5)
-    cluster.network.names.stale = {}
+    cluster.network.names.set_fault()
 
 
 @guards("stale-name")
 @fault(settings={"connections.max.idle.ms": 5000})
 def slow_name_server(trial, cluster, victim):
     """Each lookup takes 5 s, and a node restarts."""
-    cluster.network.names.delay = 5
+    cluster.network.names.set_fault(delay=5)
     # Meanwhile the connections of the first election close as idle, as in a cluster of some age.
     time.sleep(7)
     victim.kill()
@@ -159,7 +159,7 @@ def slow_name_server(trial, cluster, victim):
     trial.hold()
     with trial.noting_failure():
         cluster.wait_until_whole()
-    cluster.network.names.delay = 0
+    cluster.network.names.set_fault()
 
 
 @guards("stale-name")
@@ -170,10 +170,10 @@ def no_name_server(trial, cluster, _victim):
     swapped_addresses(trial, cluster, cluster.others(controller)[0])
     cluster.wait_until_whole()
     time.sleep(2)  # A controller looks the voters up every second.
-    cluster.network.names.down = True
+    cluster.network.names.set_fault(down=True)
     controller.kill()
     trial.hold()
-    cluster.network.names.down = False
+    cluster.network.names.set_fault()
     controller.launch()
 
 

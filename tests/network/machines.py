@@ -9,18 +9,14 @@ import os
 import pathlib
 import re
 import signal
-import socket
-import socketserver
-import struct
 import subprocess
 import sys
-import threading
-import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "balancers"))
 
 from balancers import Process
 from harness import expect
+from name_server import NameServer
 
 SUBNET = "192.0.2"
 # The address of the trial's own process: of the clients, the name server and the load balancer.
@@ -54,7 +50,7 @@ class Network:
                            ("nsswitch.conf", "hosts: files dns\n")):
             (folder / name).write_text(text)
             run("mount", "--no-mtab", "--bind", folder / name, f"/etc/{name}")
-        self.names = NameServer()
+        self.names = NameServer(folder, CLIENTS)
 
     def new_machine(self):
         return Machine(self.folder, next(self.numbers))
@@ -99,42 +95,6 @@ class Machine:
             if peer != self.address and (not idle or int(idle[1]) < 2000):
                 found.append((int(own_port), peer))
         return found
-
-
-class NameServer(socketserver.ThreadingUDPServer):
-    """Serves `addresses`. Nodes get `stale` in preference, wait `delay` seconds, and get nothing
-    while it is `down`. Clients are spared, because the figures are to show the cluster."""
-
-    daemon_threads = True
-    HEADER = struct.Struct(">6H")
-    FOUND, NO_SUCH_NAME = 0x8480, 0x8483
-    TYPE_A_CLASS_IN = b"\0\1\0\1"
-
-    def __init__(self):
-        super().__init__((CLIENTS, 53), None)
-        self.addresses, self.stale, self.delay = {}, {}, 0
-        self.down = False
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def finish_request(self, request, client_address):
-        query, known = request[0], self.addresses
-        if client_address[0] != CLIENTS:
-            if self.down:
-                return
-            time.sleep(self.delay)
-            known = known | self.stale
-        end, labels = self.HEADER.size, []
-        while length := query[end]:
-            labels.append(query[end + 1:end + 1 + length].decode().lower())
-            end += 1 + length
-        question, address = query[self.HEADER.size:end + 5], known.get(".".join(labels))
-        records = []
-        if address and question.endswith(self.TYPE_A_CLASS_IN):
-            records.append(question + struct.pack(">IH4s", 0, 4, socket.inet_aton(address)))
-        header = self.HEADER.pack(int.from_bytes(query[:2]),
-                                  self.FOUND if address else self.NO_SUCH_NAME,
-                                  1, len(records), 0, 0)
-        self.socket.sendto(b"".join([header, question, *records]), client_address)
 
 
 class MemoryDisk:

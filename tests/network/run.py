@@ -74,9 +74,10 @@ def run_trial(folder, options, **more):
     argument = json.dumps({**vars(options), "folder": folder, **more}, default=str)
     with open(folder / "trial.log", "wb") as log:
         try:
+            # Linux may share the cores by session. Each node has one, and so must the clients.
             subprocess.run([*ISOLATED, sys.executable, "-Bu", HERE / "trial.py", argument],
                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=True,
-                           timeout=TRIAL_SECONDS_MAX + options.saturate)
+                           timeout=TRIAL_SECONDS_MAX + options.saturate, start_new_session=True)
             return json.loads((folder / "result.json").read_text())
         except subprocess.TimeoutExpired as error:
             failure = f"the trial did not end within {error.timeout:.0f} s"
