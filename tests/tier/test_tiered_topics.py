@@ -1,5 +1,6 @@
 """Tiered topics with real processes and librdkafka, in a directory and on an S3 server."""
 
+import contextlib
 import re
 import shutil
 import socket
@@ -100,7 +101,10 @@ def wait_until_offloaded(cluster, topic):
 
 
 def local_bytes(node, topic):
-    return sum(path.stat().st_size for path in (node.data / f"{topic}-0").glob("*.log"))
+    """A segment that the node deletes meanwhile makes it count again."""
+    while True:
+        with contextlib.suppress(FileNotFoundError):
+            return sum(path.stat().st_size for path in (node.data / f"{topic}-0").glob("*.log"))
 
 
 def local_bases(node, topic):

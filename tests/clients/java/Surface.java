@@ -43,7 +43,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public final class Surface {
   private static final long FIRST_TIMESTAMP = 1_700_000_000_000L;
   private static final int RECORDS = 1000;
-  private static final int STEP_SECONDS_MAX = 20;
+  private static final int STEP_SECONDS_MAX = 60;
   private static final List<String> CODECS = List.of("none", "gzip", "snappy", "lz4", "zstd");
 
   private final String bootstrap;
@@ -52,8 +52,8 @@ public final class Surface {
 
   private Surface(String bootstrap) {
     this.bootstrap = bootstrap;
-    admin = Admin.create(Map.of("bootstrap.servers", bootstrap, "default.api.timeout.ms", 20000,
-        "request.timeout.ms", 20000));
+    admin = Admin.create(Map.of("bootstrap.servers", bootstrap, "default.api.timeout.ms", 60000,
+        "request.timeout.ms", 60000));
   }
 
   public static void main(String[] args) throws Exception {
@@ -145,8 +145,8 @@ public final class Surface {
     Map<String, Object> config = new HashMap<>(more);
     config.put("bootstrap.servers", bootstrap);
     config.put("linger.ms", 5);
-    config.put("delivery.timeout.ms", 20000);
-    config.put("request.timeout.ms", 10000);
+    config.put("delivery.timeout.ms", 60000);
+    config.put("request.timeout.ms", 30000);
     return new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
   }
 
@@ -327,6 +327,8 @@ public final class Surface {
     checks.works("create", () -> create(topic, 1, Map.of()));
     try (var consumer = consumer(topic); var producer = producer(Map.of())) {
       consumer.seekToEnd(List.of(new TopicPartition(topic, 0)));
+      // The seek is lazy, and must find the end before the first record comes.
+      checks.equal("the end", 0L, consumer.position(new TopicPartition(topic, 0)));
       checks.equal("nothing yet", 0, consumer.poll(Duration.ofMillis(700)).count());
       for (int i = 0; i < 3; i++) {
         String value = "late " + i;

@@ -79,11 +79,11 @@ details() {
     check "acks=$acks" "acks $acks" "$(client -C -t "kcat-acks-$acks" -p 0 -o beginning -c 1 -q)"
   done
   # kcat waits at the end of the partition; what comes then reaches it by a long poll.
-  client -C -t $topic -p 0 -o end -c 1 -q -X fetch.wait.max.ms=5000 >"$work/tail" &
-  sleep 0.7
+  client -C -t $topic -p 0 -o end -c 1 -X fetch.wait.max.ms=1000 >"$work/tail" &
+  until grep -qs 'Reached end' "$work/tail" || ! kill -0 $!; do sleep 0.05; done
   echo late | client -P -t $topic -p 0 >/dev/null
   wait $!
-  check "a consumer at the end gets the next record" late "$(cat "$work/tail")"
+  check "a consumer at the end gets the next record" late "$(sed '/Reached end/d' "$work/tail")"
   check "an offset out of range is an error with auto.offset.reset=error" 1 \
     "$(read_from $topic 4711 '%s' -X topic.auto.offset.reset=error |
       grep -ci 'out of range\|unable to validate')"
