@@ -218,7 +218,7 @@ class LintTest(unittest.TestCase):
         for name, text in {"b": "", **programs}.items():
             self.write(f"src/m/{name}.cc", text)
         self.configure("src/m/a.cc", beside=[
-            self.entry("m", "src/m/b.cc", flags="-O1 -mllvm=-x", name="light_0.cc"),
+            self.entry("m", "src/m/b.cc", flags="-O1 -g0 -mllvm=-x", name="light_0.cc"),
             *(self.entry(f"m_{name}", f"src/m/{name}.cc") for name in programs)])
         self.assert_checks(6)
         self.assertEqual(len(list(self.results.iterdir())), 1)

@@ -7,14 +7,11 @@ import pathlib
 import re
 import shlex
 
-# Input, output, the precompiled header, warnings and optimisation. No check depends on them.
+# No check depends on input, output, precompiling, warnings, optimisation or debug information.
 UNUSED_FLAGS = re.compile(r" -Xclang -include(-pch)? -Xclang \S+| -(o|c|mllvm) \S+"
-                          r"| -(W|O|mllvm=)\S*")
+                          r"| -(W|O|g|mllvm=)\S*")
 PCH = re.compile(r" -Xclang -include -Xclang (\S+)")
 COMMON_PCH = "CMakeFiles/std_pch.dir/cmake_pch.hxx"
-# Other build trees compile these together with the rest of their target, so no names clash.
-# Whatever else compile_apart() keeps out of the unity file may use the same local names.
-SPLIT_FOR_RELEASE = re.compile(r"light_\d+|planted")
 PROGRAMS = ("_fuzz", "_bench")
 
 
@@ -60,7 +57,7 @@ def sources_of(root: pathlib.Path, build: pathlib.Path, file: pathlib.Path) -> l
 
 
 def read_units(root: pathlib.Path, build: pathlib.Path) -> list[Unit]:
-    units: dict[tuple[str, str, str], Unit] = {}
+    units: dict[tuple[str, str], Unit] = {}
     for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         command = entry["command"]
         target = re.search(r" -o (\S*?)/?CMakeFiles/([^/]+)\.dir/", command)
@@ -69,11 +66,9 @@ def read_units(root: pathlib.Path, build: pathlib.Path) -> list[Unit]:
         file = pathlib.Path(entry["file"]).resolve()
         if not (sources := sources_of(root, build, file)):
             continue
-        is_apart = (file.is_relative_to(build) and file.suffix == ".cc"
-                    and not SPLIT_FOR_RELEASE.fullmatch(file.stem))
         used = UNUSED_FLAGS.sub("", command)
         unit = Unit(target[2], target[1], entry["directory"], shlex.split(used)[1:])
-        unit = units.setdefault((unit.name, file.name if is_apart else "", used), unit)
+        unit = units.setdefault((unit.name, used), unit)
         pch = PCH.search(command)
         unit.batches.append(Batch(prelude_of(pathlib.Path(pch[1])) if pch else [], sources))
         unit.sources.update(sources)
