@@ -327,7 +327,7 @@ PROMISES = {
     "promise without a short test": (True, ROW, IN_CI[len(SHORT):], "tests/a/test_a.py", GUARD),
     "claim of no promise": (True, ROW, SHORT + "ci a a typo\n", "tests/a/test_a.py", ""),
     "guard outside CI": (True, ROW, SHORT, "tests/a/test_a.py", GUARD),
-    "guard among breadth": (True, ROW, IN_CI.replace("ci", "breadth"), "tests/a/test_a.py", GUARD),
+    "guard among breadth": (True, ROW, IN_CI.replace("ci", "second"), "tests/a/test_a.py", GUARD),
     "claim by a variable": (True, ROW, IN_CI, "tests/a/test_a.py", GUARD.replace('"', "")),
     "generated test": (True, ROW, SHORT, "tests/a/test_a.py", "globals()['test_a'] = print\n"),
     "assigned test": (True, ROW, SHORT, "tests/a/test_a.py", "test_a = print\n"),

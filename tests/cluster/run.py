@@ -18,6 +18,9 @@ import traceback
 
 sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent))
+
+from outcomes import INCONCLUSIVE_STATUS, Inconclusive
 
 
 def find_tests(folder, only):
@@ -44,7 +47,7 @@ def main():
     parser.add_argument("--folder", type=pathlib.Path, default=HERE, help="of other test files")
     options = parser.parse_intermixed_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    passed = failed = skipped = 0
+    passed = failed = skipped = inconclusive = 0
     for name, test in find_tests(options.folder.resolve(), options.only):
         if options.names and not any(wanted in name for wanted in options.names):
             continue
@@ -61,13 +64,20 @@ def main():
             test(folder)
             passed += 1
             print(f"ok    {name}  {time.monotonic() - started:.1f} s", flush=True)
+        except Inconclusive as doubt:
+            inconclusive += 1
+            # The second attempt takes the first one's folder.
+            kept = folder.with_name(f"{name}.inconclusive")
+            shutil.rmtree(kept, ignore_errors=True)
+            folder.rename(kept)
+            print(f"INCONCLUSIVE {name}: {doubt}\nlogs in {kept}", flush=True)
         except Exception:
             failed += 1
             print(f"{traceback.format_exc()}FAIL  {name}: logs in {folder}", flush=True)
-    if passed + failed + skipped == 0:
+    if passed + failed + skipped + inconclusive == 0:
         sys.exit(f"no test has one of {options.only or options.names} in its name")
     print(f"{passed} passed, {failed} failed, {skipped} skipped")
-    return 1 if failed else 0
+    return 1 if failed else INCONCLUSIVE_STATUS if inconclusive else 0
 
 
 if __name__ == "__main__":

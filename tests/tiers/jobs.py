@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOGS = ROOT / "build" / "test-logs"
-sys.path.insert(0, str(ROOT / "tools"))
+sys.path += [str(ROOT / "tools"), str(ROOT / "tests")]
 
 from tidylib.claims import Test
 
@@ -19,8 +19,8 @@ class Level(enum.IntEnum):
 
     QUICK = 0    # ./test quick, and ./test
     SHORT = 1    # ./test
-    CI = 2       # ./test ci
-    BREADTH = 3  # ./test ci, after the others and while time is left
+    FIRST = 2    # ./test ci, always: the first pass
+    SECOND = 3   # ./test ci, after the others and while time is left: the second pass
     ALL = 4      # ./test all, and its tier by name
 
 
@@ -47,7 +47,7 @@ class Job:
     name: str
     # ${NAME} in a word is a variable that a step of tools/setup.sh has exported.
     command: Sequence
-    level: Level = Level.CI
+    level: Level = Level.FIRST
     needs: Sequence["Job"] = ()
     load: Load = Load.WAITS
     step: Step | None = None
@@ -68,11 +68,11 @@ class Job:
     parts: Callable[[], list["Job"]] | None = None
     # The group of tools/setup.sh that a step installs.
     group: str = ""
-    # ./test ci leaves it out when it has not started by this minute, and says so in its last line.
-    last_minute: int | None = None
+    # It keeps what it has done when the clock ends it, as a build does.
+    resumes: bool = False
 
     def __post_init__(self):
-        assert not self.guards or self.level <= Level.CI, f"CI would skip the guard {self.title}"
+        assert not self.guards or self.level <= Level.FIRST, f"CI would skip the guard {self.title}"
         if not self.tests and not self.step:
             self.tests = [Test(self.title, tuple(self.guards))]
 

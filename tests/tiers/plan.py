@@ -3,6 +3,7 @@
 import os
 import sys
 
+import compatibility
 from jobs import LOGS, ROOT, Job, Level, Load, Step
 from sources import binaries, level_of, python_job, python_jobs, read, unit_tests
 from steps import (
@@ -25,9 +26,9 @@ def program(tier, name, *command, needs=(), **more):
     return Job(tier, name, command, needs=[moldau(), *needs], **more)
 
 
-def worlds(tier, name, scenario, *options, **more):
-    return program(tier, name, MOLDAU, "sim", "--scenario", scenario, "--jobs", 1, *options,
-                   load=Load.IDLE, **more)
+def worlds(tier, name, scenario, *options, through=(), **more):
+    return program(tier, name, *through, MOLDAU, "sim", "--scenario", scenario, "--jobs", 1,
+                   *options, load=Load.IDLE, **more)
 
 
 def scenarios():
@@ -50,7 +51,8 @@ def tidy():
                            ["config_docs", "tools/config_docs.py", "--check"]):
         yield Job("tidy", name, command, Level.QUICK, tools("check"))
     for path in ("tests/tiers/runner_test.py", "tools/setup_test.sh", "tools/build_test.py",
-                 "tools/tidy_test.py", "tools/command_docs_test.py"):
+                 "tools/tidy_test.py", "tools/command_docs_test.py",
+                 "tests/upgrade/released_test.py"):
         yield Job("tidy", os.path.basename(path), [path], needs=tools("build", "check"))
     yield Job("tidy", "presets", ["tests/tiers/presets.sh", LOGS / "tidy/presets", "asan", "dev"],
               needs=tools("build", "check"), load=Load.IDLE)
@@ -61,15 +63,19 @@ def clients():
     """real clients against live nodes: one table of all libraries; 1 GB of real input with kills"""
     logs = LOGS / "clients"
 
-    def suite(name, needs, **more):
-        # CLIENTS_MEGABYTES=N for another size of the input: 5000 is 1 GB a codec.
-        return program("clients", name, "tests/clients/run.py", name, logs, "--megabytes",
-                       os.environ.get("CLIENTS_MEGABYTES", "1000"), needs=needs, **more)
+    def suite(name, needs, *options, **more):
+        return program("clients", name, "tests/clients/run.py", name, logs, *options, needs=needs,
+                       **more)
 
     yield suite("kcat", tools("kcat"), level=Level.SHORT)
     yield suite("java", [client("java")], level=Level.SHORT)
-    for name in "stream", "partitions":
-        yield suite(name, all_clients(), guards=["crash"], load=Load.BUSY, is_long=True, shows=True)
+    heavy = {"load": Load.BUSY, "is_long": True, "shows": True}
+    yield suite("partitions", all_clients(), guards=["crash"], **heavy)
+    yield (small := suite("stream", all_clients(), "--megabytes", 200, guards=["crash"], **heavy))
+    # CLIENTS_MEGABYTES=N for another size of the input: 5000 is 1 GB a codec.
+    yield program("clients", "stream-of-a-gigabyte", *small.command[:-1],
+                  os.environ.get("CLIENTS_MEGABYTES", "1000"), needs=all_clients(),
+                  level=Level.ALL, replaces=small, **heavy)
     for name in "frameworks", "groups":
         yield suite(name, all_clients(), guards=["crash"], is_long=True)
     yield suite("abuse", all_clients(), load=Load.ALONE, shows=True)
@@ -146,6 +152,12 @@ def upgrade():
     for age, (version, commit) in enumerate(releases()):
         yield from roll(released_binary(commit), tuple(map(int, version.split(".")[:2])),
                         released(version, commit), f"from-{version}" if age else "")
+
+
+@tier
+def compatibility_():
+    """the last release's own tests of commands, SQL, the registry, HTTP, links and the tier"""
+    yield from compatibility.jobs()
 
 
 @tier
@@ -317,7 +329,7 @@ def kafka_():
     yield beside("fresh", "tests/kafka/directory/fresh.py", MOLDAU, home, logs)
     yield beside("refusals", "tests/kafka/refusals/run.py", MOLDAU, newest, home, logs,
                  guards=["access"])
-    compare, breadth = [build("release", "differential")], {"level": Level.BREADTH}
+    compare, breadth = [build("release", "differential")], {"level": Level.SECOND}
     yield beside("differential", "tests/kafka/differential/run.py", MOLDAU,
                  "build/release/differential", newest, logs, needs=compare, shows=True, **breadth)
     yield Job("kafka", "allowed", ["tests/kafka/differential/allowed_test.py",
@@ -342,25 +354,28 @@ def sim():
                   load=Load.IDLE, is_long=True,
                   tests=read("sim/planted/*_test.cc") if half == "0" else (),
                   environment={"GTEST_TOTAL_SHARDS": "2", "GTEST_SHARD_INDEX": half})
-    sanitized = Job("sim", "sim_test", ["build/fuzz/sim_test"], needs=[build("fuzz", "sim_test")],
-                    load=Load.IDLE, is_long=True, tests=read("sim/scenario/*_test.cc"))
-    batches = [worlds("sim", f"worlds/{name}", name, "--seeds", "marks", tests=[test])
+    optimised = Job("sim", "sim_test", ["build/release/sim_test"], load=Load.IDLE, is_long=True,
+                    needs=[build("release", "sim_test")], tests=read("sim/scenario/*_test.cc"))
+    sanitized = Job("sim", "sanitized", ["build/fuzz/sim_test"], Level.SECOND,
+                    [build("fuzz", "sim_test")], Load.IDLE, is_long=True)
+    batches = [worlds("sim", f"worlds/{name}", name, tests=[test],
+                      through=[sys.executable, "tests/tiers/seeds.py", LOGS / f"quick/{name}.log"])
                for name, test in scenarios().items()]
     batches += [worlds("sim", f"worlds/{name}-on-3", name, "--seeds", "1..10", "--nodes", 3)
                 for name in ("produce-consume", "groups", "consumer-protocol", "topics",
                              "compaction", "full-disk")]
-    yield from (sanitized, *batches)
+    yield from (optimised, sanitized, *batches)
     check = "tests/tiers/sim_checks.sh"
     yield program("sim", "pinned-world", check, "pinned_world", level=Level.QUICK)
     yield program("sim", "every-scenario", check, "every_scenario", *scenarios(), level=Level.QUICK)
-    yield program("sim", "same-worlds", check, "same_worlds", needs=[sanitized, *batches])
+    yield Job("sim", "same-worlds", [check, "same_worlds"], Level.SECOND, [optimised, sanitized])
     yield program("sim", "nothing-planted", check, "only_planted_there", needs=[planted])
 
 
 @tier
 def unit():
     """unit tests of every module under AddressSanitizer and UndefinedBehaviorSanitizer"""
-    yield unit_tests("unit", "fuzz", build("fuzz", "tier_unit"), Level.CI)
+    yield unit_tests("unit", "fuzz", build("fuzz", "tier_unit"), Level.SECOND)
 
 
 @tier
@@ -377,24 +392,36 @@ def fuzz():
     """every decoder and parser under libFuzzer, a few seconds each (FUZZ_SECONDS=N for longer)"""
     seconds = int(os.environ.get("FUZZ_SECONDS", "2"))
 
-    def parts():
-        return [Job("fuzz", name, ["tests/tiers/fuzz.sh", name, seconds, LOGS / "fuzz"],
-                    load=Load.BUSY, seconds_max=seconds + 300)
-                for name, *_ in binaries("fuzz", "fuzz")]
+    def fuzzers(kind, level, sources, *needs):
+        def parts():
+            return [Job("fuzz", name, ["tests/tiers/fuzz.sh", name, seconds, LOGS / "fuzz"], level,
+                        load=Load.BUSY, seconds_max=seconds + 300)
+                    for name, *_ in binaries("fuzz", kind)]
 
-    targets = sorted([*ROOT.glob("src/**/*_fuzz.cc"), *ROOT.glob("cmd/**/*_fuzz.cc")])
-    yield Job("fuzz", "fuzzers", [], parts=parts,
-              needs=[build("fuzz", "tier_fuzz"), build("fuzz", "codec_peer")],
-              tests=[claims.Test(str(path.relative_to(ROOT))) for path in targets])
+        return Job("fuzz", f"{kind}ers", [], level, [build("fuzz", f"tier_{kind}"), *needs],
+                   tests=[claims.Test(str(path.relative_to(ROOT))) for path in sorted(sources)],
+                   parts=parts)
+
+    every = {*ROOT.glob("src/**/*_fuzz.cc"), *ROOT.glob("cmd/**/*_fuzz.cc")}
+    of_protocol = {path for path in every if path.is_relative_to(ROOT / "src/protocol")}
+    yield fuzzers("protocol_fuzz", Level.FIRST, of_protocol, build("fuzz", "codec_peer"))
+    yield fuzzers("fuzz", Level.SECOND, every - of_protocol)
+
+
+def fuzzers_link():
+    """For ./test changed. Some fuzzers name their files one by one, and so miss a new file."""
+    return Job("fuzz", "link", ["tests/tiers/build.sh", "fuzz", "tier_protocol_fuzz", "tier_fuzz"],
+               needs=[build("fuzz", "tier_protocol_fuzz"), build("fuzz", "tier_fuzz")],
+               load=Load.IDLE, holds=["fuzz"])
 
 
 @tier
 def tsan():
     """the loops and what crosses them under ThreadSanitizer, and a whole node"""
     needs = [build("tsan", "rt_test", "io_test")]
-    yield Job("tsan", "rt_test", ["build/tsan/rt_test"], needs=needs, load=Load.BUSY)
+    yield Job("tsan", "rt_test", ["build/tsan/rt_test"], Level.SECOND, needs, Load.BUSY)
     for half in "01":
-        yield Job("tsan", f"io_test-{half}", ["build/tsan/io_test"], needs=needs, load=Load.BUSY,
+        yield Job("tsan", f"io_test-{half}", ["build/tsan/io_test"], Level.SECOND, needs, Load.BUSY,
                   environment={"GTEST_TOTAL_SHARDS": "2", "GTEST_SHARD_INDEX": half})
     # For a whole node all modules are compiled a third time (decision 7).
     yield program("tsan", "races", "tests/commands/races.py", LOGS / "tsan",
@@ -414,10 +441,9 @@ def lint():
         yield linter(name, "--only", name)
     # The build gives the generated headers and compile_commands.json.
     needs = [build("release", "wire")]
-    yield (changed := linter("clang-tidy", "--only", "clang-tidy", "--since", releases()[0][1],
-                             needs=needs, is_long=True))
-    yield linter("clang-tidy-of-all", "--only", "clang-tidy", needs=needs, level=Level.ALL,
-                 replaces=changed)
+    clang = {"needs": needs, "holds": ["clang-tidy"], "resumes": True, "is_long": True}
+    yield linter("clang-tidy", "--only", "clang-tidy", "--since", releases()[0][1], **clang)
+    yield linter("clang-tidy-of-all", "--only", "clang-tidy", level=Level.SECOND, **clang)
 
 
 @tier
@@ -429,7 +455,7 @@ def suites():
         command, some = ["tests/suites/run.py", name, LOGS / "suites"], None
         if name != "rust-rdkafka":
             yield (some := program("suites", name, *command, "--quick", needs=needs, shows=True,
-                                   level=Level.BREADTH, environment={"LIBRDKAFKA_AT_ONCE": "3"}))
+                                   level=Level.SECOND, environment={"LIBRDKAFKA_AT_ONCE": "3"}))
         # All of librdkafka's tests take half an hour.
         yield program("suites", f"all-of-{name}", *command, needs=[*needs, tool("rust")],
                       level=Level.ALL, replaces=some, seconds_max=5400, is_long=True, shows=True)
@@ -442,7 +468,7 @@ def examples():
     for name in "enrichment", "analytics":
         command = ["tests/examples/flights.py", LOGS / "examples", name]
         yield (sql := program("examples", name, *command, "--only-sql", needs=needs,
-                              level=Level.BREADTH))
+                              level=Level.SECOND))
         # The engines share installations, and two JVMs are too much for two cores.
         yield program("examples", f"{name}-with-engines", *command, needs=needs, level=Level.ALL,
                       replaces=sql, holds=["jvms"], load=Load.BUSY)
@@ -452,7 +478,7 @@ def examples():
 def walk():
     """README.md as a stranger walks through it: ./run, its first steps, kill -9, ./run again"""
     holds = ["release", "the ports of the README"]
-    yield program("walk", "walk", "tests/walk/walk.py", LOGS / "walk", level=Level.BREADTH,
+    yield program("walk", "walk", "tests/walk/walk.py", LOGS / "walk", level=Level.SECOND,
                   needs=[*tools("kcat", "go"), kafka(TOOLS)], holds=holds)
     # Once more on an empty Debian 12, which takes half an hour and root.
     if os.environ.get("WALK_BARE"):
@@ -463,7 +489,7 @@ def walk():
 @tier
 def packages():
     """the Debian package and the image, installed and used; its variables; compose and Helm"""
-    logs, breadth = LOGS / "packages", {"level": Level.BREADTH}
+    logs, breadth = LOGS / "packages", {"level": Level.SECOND}
     yield from python_jobs("packages")
     for name, group in ("deployments", "schemas"), ("chart", "helm"):
         yield program("packages", name, "${MOLDAU_SCHEMAS}/python", f"tests/packages/{name}.py",

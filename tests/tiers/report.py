@@ -4,12 +4,15 @@ import collections
 import re
 import time
 
+import budgets
 import results
 from jobs import LOGS, ROOT
+from scheduler import NO_TIME
 
 SILENCE_SECONDS_MAX = 30
 LONGEST_SHOWN = 8
 FAILURES_REPEATED_MAX = 10
+INCONCLUSIVE_MAX = 3
 
 
 def clock(seconds):
@@ -30,7 +33,12 @@ def print_failure(job, result):
 
 
 class Report:
-    def __init__(self):
+    """`continues`: this is ./test ci in .ci/run, and what plain ./test has noted counts too."""
+
+    def __init__(self, continues=False):
+        self.times, self.doubts = LOGS / "times.tsv", LOGS / "inconclusive.txt"
+        if not continues or not self.doubts.exists():
+            self.doubts.write_text("")
         self.began = self.spoke_at = time.monotonic()
         # The number of tests for each reason.
         self.not_run = collections.Counter()
@@ -50,6 +58,20 @@ class Report:
             names.append(job.title + (f" ({progress[-1]})" if progress else ""))
         self.say(scheduler, "running: " + ", ".join(names))
 
+    def note_time(self, job, result):
+        with open(self.times, "a") as times:
+            if times.tell() == 0:
+                times.write("job\tseconds\tCPU seconds\n")
+            times.write(f"{job.title}\t{result.seconds:.1f}\t{result.cpu_seconds:.1f}\n")
+
+    def inconclusive(self, scheduler, job, result):
+        self.note_time(job, result)
+        first = job.log.rename(job.log.with_suffix(".inconclusive.log"))
+        with open(self.doubts, "a") as doubts:
+            doubts.write(f"{job.title}: {result.inconclusive} (logs: {first.relative_to(ROOT)}, "
+                         f"{job.log.relative_to(ROOT)})\n")
+        self.say(scheduler, f"{job.title} is inconclusive, and will run once more, alone")
+
     def ended(self, scheduler, job, result):
         if result.reason and not result.failed:
             self.not_run[result.reason] += result.skipped
@@ -57,6 +79,7 @@ class Report:
             if result.failed:
                 self.say(scheduler, f"FAIL {job.title}: {result.reason}")
             return
+        self.note_time(job, result)
         verdict = "FAIL" if result.failed else "ok  " if result.passed else "skip"
         if job.step and result.is_usable and not result.failed:
             verdict = "done"
@@ -75,9 +98,6 @@ class Report:
     def print_times(self, ended):
         """The longest jobs. times.tsv has all, to find out where the time goes."""
         longest = sorted(ended.items(), key=lambda each: -each[1].cpu_seconds)
-        (LOGS / "times.tsv").write_text("job\tseconds\tCPU seconds\n" + "".join(
-            f"{job.title}\t{result.seconds:.1f}\t{result.cpu_seconds:.1f}\n"
-            for job, result in longest))
         print(f"\n{'wall':>6} {'CPU':>6}  the jobs that cost most; {LOGS.relative_to(ROOT)}/ "
               "has all logs, and times.tsv")
         for job, result in longest[:LONGEST_SHOWN]:
@@ -88,6 +108,8 @@ class Report:
     def close(self, ended, left_out):
         """Prints the summary, and returns whether the run is green."""
         self.print_times(ended)
+        for line in budgets.lines(ended):
+            print(line)
         # A build server may keep only the end of the output.
         failures = [(job, result) for job, result in ended.items()
                     if result.failed and result.seconds]
@@ -103,10 +125,14 @@ class Report:
             print(line)
         passed, failed, skipped = (sum(getattr(result, name) for result in ended.values())
                                    for name in ("passed", "failed", "skipped"))
+        doubts = self.doubts.read_text().splitlines()
+        for line in doubts:
+            print(f"INCONCLUSIVE {line}")
+        if len(doubts) > INCONCLUSIVE_MAX:
+            print(f"FAIL more than {INCONCLUSIVE_MAX} jobs were inconclusive: find their cause")
+            failed += 1
         print(f"{passed} passed, {failed} failed, {skipped} skipped")
-        for job, result in ended.items():
-            if job.last_minute is not None and not result.is_usable and not result.failed:
-                tiers = sorted({other.tier for other in ended if job in other.needs})
-                print(f"LEFT OUT: {job.title} and so the tests of ./test {' '.join(tiers)}, "
-                      f"because {result.reason}")
+        if late := [job.title for job, result in ended.items()
+                    if result.reason == NO_TIME and not job.step and not result.failed]:
+            print(f"LEFT OUT, because {NO_TIME} (./test second runs it): {', '.join(late)}")
         return failed == 0 and passed > 0

@@ -3,8 +3,11 @@
 import dataclasses
 import re
 
+from outcomes import INCONCLUSIVE_STATUS
+
 COUNT = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?", re.MULTILINE)
 NOT_RUN = "!!!! NOT RUN: "
+FAILURE = re.compile(r"^(FAIL\b|\[  FAILED  \])|\w+Sanitizer: |^\S+:\d+:\d+: error: ", re.MULTILINE)
 EXCERPT_LINES = 30
 
 
@@ -17,6 +20,8 @@ class Result:
     is_usable: bool = False
     # Why a job has not run, or has not run to its end.
     reason: str = ""
+    # Which foreign process has failed, in a job whose records were all accounted for.
+    inconclusive: str = ""
     seconds: float = 0
     cpu_seconds: float = 0
 
@@ -40,6 +45,13 @@ def count(text, status, is_step=False):
     if not failed and (status != 0 or not (passed or skipped or is_step)):
         failed = 1
     return Result(passed, failed, skipped, is_usable=status == 0)
+
+
+def why_inconclusive(text, status):
+    """The reason, if the status and the log both say that, and no test of the job has failed."""
+    said = re.search(r"^INCONCLUSIVE (.+)", text, re.MULTILINE)
+    has_failed = FAILURE.search(text) or any(int(failed) for _, failed, _ in COUNT.findall(text))
+    return said[1][:300] if said and status == INCONCLUSIVE_STATUS and not has_failed else ""
 
 
 def not_run(text):

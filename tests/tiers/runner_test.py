@@ -14,14 +14,19 @@ from unittest import mock
 
 sys.dont_write_bytecode = True
 
+import budgets
+import changed
 import jobs
 import main
 import plan
+import repeats
 import report
 import results
 import scheduler
+from costs import Cost, Costs
 from jobs import Job, Level, Load, Step
 
+INCONCLUSIVE = "echo INCONCLUSIVE a: the client has died; exit 75"
 BANNER = "[==========] 9 tests ran.\n"
 
 
@@ -55,20 +60,27 @@ class Runs(unittest.TestCase):
         for module in jobs, report:
             self.enterContext(mock.patch.object(module, "LOGS", self.folder))
         self.enterContext(mock.patch.dict(os.environ, CI=""))
+        self.costs = Costs(self.folder / "costs.json")
 
-    def run_jobs(self, *made, minute=None):
+    def run_jobs(self, *made, minute=None, continues=False, yields=True):
         """The lines that were printed. They end with the count, which the status must match."""
         began = None if minute is None else time.time() - 60 * minute
         with contextlib.redirect_stdout(io.StringIO()) as output:
-            told = report.Report()
-            is_green = told.close(scheduler.Scheduler(made, told, 2, began).run(), [])
+            told = report.Report(continues)
+            ended = scheduler.Scheduler(told, self.costs, 2, began, yields).run(made)
+            is_green = told.close(ended, [])
         self.output = output.getvalue()
         count = results.count(self.output, 0)
         self.assertEqual(is_green, count.passed > 0 and count.failed == 0, self.output)
         return self.output.splitlines()
 
-    def expect(self, last_line, *made, **options):
-        self.assertEqual(self.run_jobs(*made, **options)[-1], last_line, self.output)
+    def expect(self, count, *made, **options):
+        lines = self.run_jobs(*made, **options)
+        self.assertEqual(lines[-2 if lines[-1].startswith("LEFT OUT") else -1], count, self.output)
+
+    def python(self, name, text, *arguments, **more):
+        (self.folder / f"{name}.py").write_text(text)
+        return Job("made", name, [sys.executable, f"{name}.py", *arguments], **more)
 
     def test_counts_add_up(self):
         self.expect("5 passed, 1 failed, 2 skipped", job("a", "echo 3 passed, 0 failed, 2 skipped"),
@@ -129,30 +141,98 @@ class Runs(unittest.TestCase):
             self.expect("2 passed, 0 failed, 0 skipped",
                         *(job(load.name, script, load=load) for load in loads))
 
-    def test_breadth_waits_for_the_guards_to_start(self):
-        step = job("step", "sleep 0.3; touch built", step=Step.BUILDS)
-        self.expect("2 passed, 0 failed, 0 skipped", job("a", "test -e built", Level.BREADTH),
-                    job("b", "true", needs=[step]))
+    def test_recorded_shares_say_how_many_jobs_run(self):
+        meet = "touch here-{}; until [ $(ls here-* | wc -l) = 8 ]; do sleep 0.05; done"
+        made = [job(str(number), meet.format(number), seconds_max=120) for number in range(8)]
+        self.costs.known = {each.title: Cost(1, 0.1) for each in made}
+        self.expect("8 passed, 0 failed, 0 skipped", *made)
+        two = "for at in a b; do mkdir $at && sleep 0.2 && exec rmdir $at; done; false"
+        self.costs.known = {each.title: Cost(1, 1.9) for each in made}
+        self.expect("4 passed, 0 failed, 0 skipped", *(job(name, two) for name in "0123"))
 
-    def test_late_breadth_waits_for_the_guards_to_end(self):
-        self.expect("2 passed, 0 failed, 0 skipped", job("a", "test -e linted", Level.BREADTH),
-                    job("b", "sleep 0.3; touch linted", load=Load.IDLE), minute=60)
+    def test_costs_outlive_a_run_and_a_damaged_file_counts_as_none(self):
+        self.run_jobs(job("a", "true"), job("b", "false"))
+        self.costs.save()
+        self.assertEqual(list(Costs(self.costs.file).known), ["made/a"])
+        for text in "", "[]", '{"made/a": 1}', '{"made/a": ["x", 1]}':
+            self.costs.file.write_text(text)
+            self.assertEqual(Costs(self.costs.file).known, {})
 
-    def test_only_breadth_gives_way_to_the_clock(self):
-        made = job("a", "true"), job("b", "true", Level.BREADTH)
-        self.expect("2 passed, 0 failed, 0 skipped", *made, minute=70)
-        self.expect("1 passed, 0 failed, 1 skipped", *made, minute=76)
-        self.assertIn("NOT RUN: 1 test: no time was left", self.output)
+    def test_idle_priority_only_in_a_run_that_yields(self):
+        for yields, policy in (True, "IDLE"), (False, "OTHER"):
+            self.expect("1 passed, 0 failed, 0 skipped",
+                        job("a", f"chrt -p $BASHPID | grep {policy}", load=Load.IDLE),
+                        yields=yields)
+
+    def test_a_forked_program_is_like_a_started_one(self):
+        (self.folder / "plan.py").write_text("WHOSE = 'its own'")
+        self.expect("3 passed, 0 failed, 0 skipped", self.python(
+            "a", "import os, plan, sys\n"
+            "assert (plan.WHOSE, os.environ['A'], sys.argv[1:]) == ('its own', 'b', ['c'])\n"
+            "if __name__ == '__main__': print('3 passed, 0 failed')", "c", environment={"A": "b"}))
+        handler = "import atexit, os, sys, time\natexit.register(os.mkdir, 'ended')\n"
+        for end in "sys.exit(3)", "sys.exit('why')", "1 / 0", "os.kill(0, 2); time.sleep(600)":
+            self.expect("0 passed, 1 failed, 0 skipped", self.python("b", handler + end))
+            (self.folder / "ended").rmdir()
+
+    def test_an_inconclusive_job_runs_once_more_and_alone(self):
+        self.expect("2 passed, 0 failed, 0 skipped",
+                    job("a", f"if mkdir once; then {INCONCLUSIVE}; fi; test -e ended"),
+                    job("b", "sleep 0.5; touch ended"))
+        self.assertIn("INCONCLUSIVE made/a: a: the client has died", self.output)
+        self.assertIn("has died", (self.folder / "made/a.inconclusive.log").read_text())
+
+    def test_nothing_else_runs_again(self):
+        for script, runs in [(INCONCLUSIVE, 2), ("false", 1), ("exit 75", 1),
+                             ("echo INCONCLUSIVE a; exit 1", 1),
+                             (f"echo FAIL b; {INCONCLUSIVE}", 1),
+                             (f"echo 0 passed, 1 failed; {INCONCLUSIVE}", 1)]:
+            (self.folder / "runs").write_text("")
+            self.expect("0 passed, 1 failed, 0 skipped", job("a", f"echo >>runs; {script}"))
+            self.assertEqual((self.folder / "runs").read_text(), runs * "\n", script)
+
+    def test_the_fourth_inconclusive_job_of_both_commands_fails_the_run(self):
+        made = [job(name, f"if mkdir {name}; then {INCONCLUSIVE}; fi") for name in "abcde"]
+        self.expect("3 passed, 0 failed, 0 skipped", *made[:3])
+        self.expect("1 passed, 1 failed, 0 skipped", made[3], continues=True)
+        self.assertEqual((self.folder / "times.tsv").read_text().count("made/"), 8)
+        self.expect("1 passed, 0 failed, 0 skipped", made[4])
+
+    def test_a_function_that_is_inconclusive_keeps_its_folder(self):
+        (self.folder / "test_made.py").write_text(
+            "import os, outcomes\ndef test_it(folder):\n"
+            "    if not os.path.exists(f'{folder}.inconclusive'): raise outcomes.Inconclusive('x')")
+        self.expect("1 passed, 0 failed, 0 skipped", Job("made", "a", [
+            sys.executable, plan.ROOT / "tests/cluster/run.py", "logs", "--folder", "."]))
+        self.assertIn("INCONCLUSIVE made/a", self.output)
+
+    def test_the_second_pass_waits_for_the_first_to_start(self):
+        for load in Load.WAITS, Load.IDLE:
+            step = job("step", f"sleep 0.3; touch {load}", step=Step.BUILDS)
+            self.expect("2 passed, 0 failed, 0 skipped",
+                        job("a", f"test -e {load}", Level.SECOND, load=load),
+                        job("b", "true", needs=[step], load=load))
+
+    def test_only_the_second_pass_gives_way_to_the_clock(self):
+        step = job("step", "true", step=Step.BUILDS)
+        made = job("a", "true"), job("b", "true", Level.SECOND, [step])
+        self.expect("2 passed, 0 failed, 0 skipped", *made, minute=50)
+        self.assertNotIn("LEFT OUT", self.output)
+        self.expect("1 passed, 0 failed, 1 skipped", *made, minute=61)
+        self.assertRegex(self.output, r"\nLEFT OUT, .*: made/b\n$")
         self.expect("0 passed, 1 failed, 1 skipped", *made, minute=89.5)
+        self.costs.known = {each.title: Cost(11 * 60, 1) for each in made}
+        self.expect("1 passed, 0 failed, 1 skipped", *made, minute=50)
+        self.expect("2 passed, 0 failed, 0 skipped", *made)
 
     def test_what_still_runs_at_the_end_of_the_time(self):
         def is_past(_, minute):
             return (self.folder / "late").exists()
 
         self.enterContext(mock.patch.object(scheduler.Scheduler, "is_past", is_past))
-        for level, said, last_line in [(Level.BREADTH, "ok", "0 passed, 0 failed, 1 skipped"),
-                                       (Level.BREADTH, "FAIL a", "0 passed, 1 failed, 0 skipped"),
-                                       (Level.CI, "ok", "0 passed, 1 failed, 0 skipped")]:
+        for level, said, last_line in [(Level.SECOND, "ok", "0 passed, 0 failed, 1 skipped"),
+                                       (Level.SECOND, "FAIL a", "0 passed, 1 failed, 0 skipped"),
+                                       (Level.FIRST, "ok", "0 passed, 1 failed, 0 skipped")]:
             self.expect(last_line, job("a", f"echo {said}; touch late; sleep 600", level,
                                        load=Load.IDLE))
             (self.folder / "late").unlink()
@@ -163,13 +243,23 @@ class Runs(unittest.TestCase):
                     job("first", "touch first", load=Load.BUSY, holds=["it"]),
                     job("second", "test -e first", load=Load.IDLE, holds=["it"]))
 
-    def test_the_last_line_names_a_release_that_was_not_built(self):
-        step = job("old", "true", step=Step.BUILDS, last_minute=55)
-        made = job("a", "true"), job("b", "true", needs=[step])
-        self.expect("2 passed, 0 failed, 0 skipped", *made, minute=50)
-        lines = self.run_jobs(*made, minute=56)
-        self.assertEqual(lines[-2], "1 passed, 0 failed, 1 skipped")
-        self.assertRegex(lines[-1], "^LEFT OUT: made/old")
+    def test_later_seeds_are_judged_with_the_marks_of_the_first(self):
+        def missing(mark):
+            return f"mark of s, {mark}: NEVER REACHED"
+
+        def later(seeds, script, began=0):
+            return Job("made", "a", [sys.executable, plan.ROOT / "tests/tiers/seeds.py", "first",
+                                     "bash", "-c", f"[ $1 = {seeds} ] && {script}"],
+                       environment={"CI_BEGAN": str(began)})
+
+        first = f"{missing('a')}\ns needs 9 worlds to reach all its marks, and\n3 worlds\n"
+        (self.folder / "first").write_text(first + "3 passed, 0 failed\n")
+        self.expect("1 passed, 0 failed, 0 skipped", later("4..9", f"echo {missing('b')}"))
+        self.expect("0 passed, 1 failed, 0 skipped", later("4..9", f"echo {missing('a')}"))
+        self.expect("0 passed, 1 failed, 0 skipped", later("4..9", "false"))
+        self.expect("1 passed, 0 failed, 0 skipped", later("marks", "true", time.time() + 9))
+        (self.folder / "first").write_text(first + "2 passed, 1 failed\n")
+        self.expect("1 passed, 0 failed, 0 skipped", later("marks", "true"))
 
     def test_parts_run_in_the_place_of_their_job(self):
         self.expect("1 passed, 1 failed, 0 skipped",
@@ -198,9 +288,56 @@ class Commands(unittest.TestCase):
         self.assertEqual(every, self.chosen(*plan.TIERS))
 
     def test_no_program_that_claims_a_promise_can_be_left_out(self):
-        for level in Level.BREADTH, Level.ALL:
+        for level in Level.SECOND, Level.ALL:
             self.assertRaisesRegex(AssertionError, "CI would skip", job, "a", "true", level,
                                    guards=["crash"])
+
+    def test_the_first_pass_has_every_guard_and_the_linters(self):
+        first = self.chosen("", "first")
+        self.assertLessEqual({test.name for job in self.jobs for test in job.tests
+                              if test.promises}, {test.name for job in first for test in job.tests})
+        self.assertEqual({job.name for job in first if job.tier == "lint"},
+                         {"lint_test", "ruff", "mypy", "shellcheck", "clang-tidy"})
+
+    def test_each_group_of_ci_has_a_budget(self):
+        self.assertEqual(set(budgets.read()), {(job.tier, budgets.COLUMN_OF[job.level])
+                                               for job in self.chosen("", "ci") if not job.resumes})
+
+    def test_a_group_is_warned_of_at_a_tenth_over_its_budget(self):
+        yardstick = results.Result(is_usable=True, cpu_seconds=100 / budgets.YARDSTICKS_A_BUILD)
+        for factor, is_warned in (1.09, False), (1.11, True):
+            spent = results.Result(seconds=1, cpu_seconds=factor * budgets.read()["links", 1])
+            *_, row = budgets.lines({budgets.YARDSTICK: yardstick, Job("links", "a", []): spent})
+            self.assertEqual("WARNING" in row, is_warned, row)
+
+    def test_each_round_has_its_own_logs(self):
+        once = [job for job in self.chosen("") if job.tier in ("links", "network")]
+        every = [*once, *repeats.later_rounds(once, 20)]
+        self.assertEqual(len({job.log for job in every}), 20 * len(once))
+        self.assertEqual(len({tuple(job.command) for job in every}), 20 * len(once))
+
+    def test_a_test_changes_with_what_it_uses(self):
+        text = "N = 1\ndef aid(): return N\ndef test_a(): aid()\ndef test_b(): pass\n"
+        for after, expected in [(f"import os\n# why\n{text}", set()),
+                                (text.replace("1", "2"), {"test_a"}),
+                                (text.replace("pass", "1"), {"test_b"}),
+                                (text + "def test_c(): pass", {"test_c"}),
+                                (text + "prepare()", {"test_a", "test_b"})]:
+            names = changed.changed_names(text, after)
+            self.assertEqual({name for name in names if "test_" in name}, expected, after)
+
+    def test_a_changed_file_chooses_its_jobs(self):
+        def titles(path):
+            # The commit has no such file, so all of it is new.
+            with mock.patch.object(changed, "git", return_value=""):
+                return {job.title for job in changed.choose(self.jobs, [path], "commit")}
+
+        self.assertEqual(titles("tests/commands/sql.py"), {"commands/sql"})
+        self.assertEqual(titles("tests/links/test_bank.py"),
+                         {job.title for job in self.jobs if job.title.startswith("links/bank.")})
+        self.assertIn("network/hung-disk", titles("tests/network/faults.py"))
+        self.assertEqual(len(titles("tests/cluster/harness.py")), changed.USERS_OF_A_FILE_MAX)
+        self.assertFalse(titles("tests/README.md") | titles("tests/links/test_deleted.py"))
 
     def test_what_is_left_out_is_said_with_its_command(self):
         lines = main.left_out(self.jobs, self.chosen(""), [""])

@@ -4,65 +4,66 @@ Tests of real processes mostly wait, so several run on each core. Compilers, lin
 simulator run at idle priority, in the time that those tests leave.
 """
 
-import contextlib
 import dataclasses
 import math
 import os
-import re
 import signal
 import string
-import subprocess
 import time
 
+import processes
 import results
 from jobs import ROOT, Level, Load, Step, with_needs
+from processes import signal_group
 from results import Result
 
-SLOTS_OF = {Load.WAITS: 1, Load.BUSY: 2}
-SLOTS_MAX = 17
+# Jobs that have timeouts start while their shares of a core add up to less than this for each core.
+SHARE_OF_A_CORE_MAX = 0.9
+# Beyond that the disk is the limit.
+CORES_USED_MAX = 7
 # An idle job may have to wait for a core for as long as the others run, so its own limit counts
 # CPU time.
-IDLE_SECONDS_MAX = 5400
+IDLE_SECONDS_MAX = 3 * 3600
 # A Python program then says where it was, and ends its servers, which have their own sessions.
 END = signal.SIGINT
 GRACE_SECONDS = 10
 POLL_SECONDS = 0.05
+SECOND_PASS_ENDS_AT_MINUTE = 60
+NO_TIME = f"the second pass ends at minute {SECOND_PASS_ENDS_AT_MINUTE}"
 # The build server ends a run after 90 minutes.
-BREADTH_SHARES_UNTIL_MINUTE = 55
-BREADTH_STARTS_UNTIL_MINUTE = 75
-BREADTH_ENDS_AT_MINUTE = 86
 ALL_ENDS_AT_MINUTE = 89
 
 
 @dataclasses.dataclass
 class Running:
-    process: subprocess.Popen
+    pid: int
     began: float
     ended_at: float | None = None  # when the scheduler told it to end
     reason: str = ""
-    is_dropped: bool = False
-
-
-def signal_group(process, number):
-    with contextlib.suppress(ProcessLookupError, PermissionError):
-        os.killpg(process.pid, number)
 
 
 class Scheduler:
-    """`began` is the start of a run that has a time limit, by time.time()."""
+    """`began` is the start of a run that has a time limit, by time.time(). Without `yields` no job
+    has idle priority, at which it would never end beside other people's busy programs."""
 
-    def __init__(self, jobs, report, cores, began=None):
-        self.report, self.cores, self.began = report, cores, began
-        self.slots = min(SLOTS_MAX, 2 * cores + 1)
-        self.levels = with_needs(jobs)
-        self.waiting = sorted(self.levels, key=self.rank)
-        self.running, self.results = {}, {}
+    def __init__(self, report, costs, cores, began=None, yields=True):
+        self.report, self.costs, self.cores = report, costs, cores
+        self.began, self.yields = began, yields
+        self.levels, self.waiting, self.running, self.results = {}, [], {}, {}
+        self.repeated = set()
         self.environment = dict(os.environ)
 
     def rank(self, job):
-        return max(self.levels[job], Level.CI), not job.step, not job.is_long
+        return max(self.levels[job], Level.FIRST), not job.step, not self.costs.is_long(job)
 
-    def run(self):
+    def enqueue(self, levels):
+        self.levels.update(levels)
+        self.waiting = sorted([*self.waiting, *levels], key=self.rank)
+
+    def run(self, jobs):
+        """The results of these jobs, of what they need, and of earlier calls."""
+        self.enqueue({job: level for job, level in with_needs(jobs).items()
+                      if job not in self.levels})
         try:
             while self.waiting or self.running:
                 self.start_some()
@@ -78,8 +79,8 @@ class Scheduler:
         return self.began is not None and time.time() - self.began > 60 * minute
 
     def start_some(self):
-        # A job that lacks only room keeps its place. Otherwise small jobs would take each slot
-        # before it has two, and idle jobs what it is to hold.
+        # A job that lacks only room keeps its place. Otherwise small jobs would take all room
+        # that comes free, and idle jobs what it is to hold.
         is_full, reserved = False, set()
         for job in list(self.waiting):
             if not all(needed in self.results for needed in job.needs):
@@ -90,9 +91,9 @@ class Scheduler:
             elif job.parts:
                 self.expand(job)
             elif not self.is_blocked(job) and reserved.isdisjoint(job.holds):
-                if self.has_room(job) and (job.load is Load.IDLE or not is_full):
+                if (job.load is Load.IDLE or not is_full) and self.has_room(job):
                     self.start(job)
-                elif job.load in SLOTS_OF:
+                elif job.load in (Load.WAITS, Load.BUSY):
                     is_full = True
                     reserved.update(job.holds)
 
@@ -107,11 +108,9 @@ class Scheduler:
             if result.failed:
                 return Result(failed=max(count, 1), reason=reason)
             return Result(skipped=count, reason=reason)
-        minute = job.last_minute
-        if self.levels[job] is Level.BREADTH:
-            minute = BREADTH_STARTS_UNTIL_MINUTE
-        if minute is not None and self.is_past(minute):
-            return Result(skipped=count, reason=f"no time was left after minute {minute}")
+        if self.levels[job] is Level.SECOND and self.is_past(
+                SECOND_PASS_ENDS_AT_MINUTE - self.costs.seconds(job) / 60):
+            return Result(skipped=count, reason=NO_TIME)
         if self.is_past(ALL_ENDS_AT_MINUTE):
             return Result(failed=1, reason=f"it had not started by minute {ALL_ENDS_AT_MINUTE}")
         return None
@@ -120,29 +119,28 @@ class Scheduler:
         parts = job.parts()
         assert parts, f"{job.title} has no programs"
         self.waiting.remove(job)
-        self.levels.update(dict.fromkeys(parts, self.levels[job]))
-        self.waiting = sorted([*self.waiting, *parts], key=self.rank)
+        self.enqueue(dict.fromkeys(parts, self.levels[job]))
 
     def is_blocked(self, job):
-        if any(set(job.holds) & set(other.holds) for other in self.running):
+        if job.holds and any(set(job.holds) & set(other.holds) for other in self.running):
             return True
-        # Breadth would take the cores from the builds that the guards wait for, and late in the run
-        # from idle jobs that have to end.
-        before = [self.waiting[0]]
-        if self.is_past(BREADTH_SHARES_UNTIL_MINUTE):
-            before += self.running
-        return self.levels[job] is Level.BREADTH and any(
-            self.levels[other] < Level.BREADTH for other in before)
+        if self.levels[job] is not Level.SECOND:
+            return False
+        # The second pass takes only what the first has no more use for: idle time when all its
+        # steps and idle jobs have started, and room when all its jobs have.
+        return any(self.levels[other] < Level.SECOND
+                   and (job.load is not Load.IDLE or other.load is Load.IDLE or other.step)
+                   for other in self.waiting)
 
     def has_room(self, job):
-        loads = [other.load for other in self.running]
+        timed = [other for other in self.running if other.load is not Load.IDLE]
         if job.load is Load.IDLE:
             # A build starts even when the idle jobs are at their limit, because tests wait for it.
-            return "compiler" in job.holds or loads.count(Load.IDLE) < self.cores
-        taken = sum(SLOTS_OF.get(load, 0) for load in loads)
-        if Load.ALONE in loads:
-            return False
-        return taken == 0 if job.load is Load.ALONE else taken + SLOTS_OF[job.load] <= self.slots
+            return "compiler" in job.holds or len(self.running) - len(timed) < self.cores
+        if any(each.load is Load.ALONE for each in (job, *timed)):
+            return not timed
+        shares = sum(map(self.costs.share, (job, *timed)))
+        return shares <= SHARE_OF_A_CORE_MAX * min(self.cores, CORES_USED_MAX)
 
     def start(self, job):
         self.waiting.remove(job)
@@ -150,33 +148,37 @@ class Scheduler:
         command = [string.Template(str(word)).safe_substitute(environment) for word in job.command]
         if job.load is Load.IDLE:
             limit = [] if job.step else ["prlimit", f"--cpu={math.ceil(job.seconds_max)}"]
-            command = ["chrt", "--idle", "0", *limit, *command]
+            command = [*(["chrt", "--idle", "0"] if self.yields else []), *limit, *command]
         job.log.parent.mkdir(parents=True, exist_ok=True)
         with open(job.log, "wb") as log:
-            try:
-                process = subprocess.Popen(command, cwd=ROOT, env=environment, process_group=0,
-                                           stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-            except OSError as error:
-                self.finish(job, Result(failed=1, reason=f"{job.title} does not start: {error}"))
-                return
-        self.running[job] = Running(process, time.monotonic())
+            pid = processes.start(command, environment, ROOT, log)
+        self.running[job] = Running(pid, time.monotonic())
 
     def collect(self):
         """Whether a job has ended."""
         before = len(self.running)
         for job, running in list(self.running.items()):
-            pid, status, usage = os.wait4(running.process.pid, os.WNOHANG)
+            pid, status, usage = os.wait4(running.pid, os.WNOHANG)
             if pid == 0:
                 self.watch(job, running)
                 continue
-            running.process.returncode = os.waitstatus_to_exitcode(status)
-            signal_group(running.process, signal.SIGKILL)
             del self.running[job]
-            result = self.judge(job, running)
+            signal_group(running.pid, signal.SIGKILL)
+            result = self.judge(job, running, os.waitstatus_to_exitcode(status))
             result.seconds = time.monotonic() - running.began
             result.cpu_seconds = usage.ru_utime + usage.ru_stime
-            self.finish(job, result)
+            if result.inconclusive and job not in self.repeated:
+                self.repeat(job, result)
+            else:
+                self.finish(job, result)
         return len(self.running) < before
+
+    def repeat(self, job, result):
+        """Once and alone. It must then pass, so it no longer gives way to the clock."""
+        self.report.inconclusive(self, job, result)
+        self.repeated.add(job)
+        job.load = Load.ALONE
+        self.enqueue({job: Level.FIRST})
 
     def seconds_max(self, job):
         return max(job.seconds_max, IDLE_SECONDS_MAX) if job.load is Load.IDLE else job.seconds_max
@@ -185,11 +187,10 @@ class Scheduler:
         now = time.monotonic()
         if running.ended_at is not None:
             if now - running.ended_at > GRACE_SECONDS:
-                signal_group(running.process, signal.SIGKILL)
+                signal_group(running.pid, signal.SIGKILL)
             return
-        if self.levels[job] is Level.BREADTH and self.is_past(BREADTH_ENDS_AT_MINUTE):
-            running.reason = f"no time was left after minute {BREADTH_ENDS_AT_MINUTE}"
-            running.is_dropped = True
+        if self.levels[job] is Level.SECOND and self.is_past(SECOND_PASS_ENDS_AT_MINUTE):
+            running.reason = NO_TIME
         elif self.is_past(ALL_ENDS_AT_MINUTE):
             running.reason = f"{job.title} had not ended by minute {ALL_ENDS_AT_MINUTE}"
         elif now - running.began > self.seconds_max(job):
@@ -197,15 +198,16 @@ class Scheduler:
         else:
             return
         running.ended_at = now
-        signal_group(running.process, END)
+        signal_group(running.pid, END)
 
-    def judge(self, job, running):
+    def judge(self, job, running, status):
         text = job.log.read_text(errors="replace")
-        if running.is_dropped and not re.search(r"^FAIL\b", text, re.MULTILINE):
+        if running.reason == NO_TIME and not results.FAILURE.search(text):
             return Result(skipped=len(job.tests), reason=running.reason)
         if running.reason:
             return dataclasses.replace(results.count(text, 1), reason=running.reason)
-        status = running.process.returncode
+        if why := results.why_inconclusive(text, status):
+            return Result(failed=1, inconclusive=why)
         is_excused = job.step is Step.PROBES or (
             job.step is Step.FETCHES and self.environment.get("CI") != "true")
         if status != 0 and is_excused:
@@ -230,14 +232,15 @@ class Scheduler:
 
     def finish(self, job, result):
         self.results[job] = result
+        self.costs.record(job, result)
         self.report.ended(self, job, result)
 
     def end_all(self):
         """After Ctrl-C, which the jobs do not hear in their own process groups."""
         for running in self.running.values():
-            signal_group(running.process, END)
+            signal_group(running.pid, END)
         deadline = time.monotonic() + GRACE_SECONDS
         for running in self.running.values():
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                running.process.wait(max(0, deadline - time.monotonic()))
-            signal_group(running.process, signal.SIGKILL)
+            while os.waitpid(running.pid, os.WNOHANG)[0] == 0 and time.monotonic() < deadline:
+                time.sleep(POLL_SECONDS)
+            signal_group(running.pid, signal.SIGKILL)

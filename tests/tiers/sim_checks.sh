@@ -20,9 +20,9 @@ case ${1:?CHECK} in
     diff <(grep . <<<"$known" | sort) <(printf '%s\n' all "${@:2}" | sort)
     ;;
   same_worlds)
-    # And in every build: sim_test, under the sanitizers, says the same of some worlds.
-    told=$(grep '^seed' "$logs/sim_test.log" | sort)
-    if comm -23 <(echo "$told") <(sort "$logs"/worlds/*.log) | grep .; then exit 1; fi
+    # And in every build: sim_test says the same of its worlds under the sanitizers.
+    grep -q '^seed' "$logs/sim_test.log"
+    diff <(grep '^seed' "$logs/sim_test.log" | sort) <(grep '^seed' "$logs/sanitized.log" | sort)
     ;;
   only_planted_there)
     nm -C build/release/sim_planted_test | grep 'base::planted'

@@ -15,7 +15,7 @@ def read(*patterns):
 def level_of(test):
     if "thorough" in test.marks:
         return Level.ALL
-    return Level.SHORT if test.is_short else Level.CI
+    return Level.SHORT if test.is_short else Level.FIRST
 
 
 def python_job(tier, test, needs, python=sys.executable, variant="", **more):
@@ -53,7 +53,7 @@ def unit_tests(tier, preset, built, level):
         found = binaries(preset, "unit")
         # The largest binaries have the most tests.
         found.sort(key=lambda words: -(ROOT / "build" / preset / words[0]).stat().st_size)
-        return [Job(tier, name, [f"build/{preset}/{name}", *arguments], load=Load.BUSY,
+        return [Job(tier, name, [f"build/{preset}/{name}", *arguments], level, load=Load.BUSY,
                     is_long=True) for name, *arguments in found]
 
     tests = read("src/**/*_test.cc", "cmd/**/*_test.cc", "tests/**/*_test.cc")

@@ -11,8 +11,6 @@ CACHE = pathlib.Path(os.environ.get("MOLDAU_CACHE") or pathlib.Path.home() / ".c
 RELEASES = ROOT / "tests/upgrade/releases.txt"
 # The tests use the tools and clients of one Apache Kafka, and compare with the broker of another.
 TOOLS, NEWEST = "4.3.1", "4.4.0"
-# A build of an earlier release takes up to 20 minutes, and its tests 10.
-RELEASE_BUILD_LAST_MINUTE = 55
 # micromamba installs these, and tools/setup.sh goes on without it.
 FROM_CONDA = {"minio": "MOLDAU_MINIO", "seaweedfs": "MOLDAU_SEAWEEDFS", "helm": "MOLDAU_HELM",
               "etcd": "MOLDAU_ETCD", "kubernetes": "MOLDAU_KUBE_APISERVER"}
@@ -46,6 +44,7 @@ def kafka_home(version):
     return CACHE / f"kafka-{version}"
 
 
+@functools.cache
 def venv(name, script):
     """Before the tests that call the script too, because two must not install at once."""
     return Job("setup", name, [script], needs=tools("python"), step=Step.FETCHES)
@@ -112,6 +111,5 @@ def released(version, commit):
     """No step where the cache has the binary."""
     if released_binary(commit).exists():
         return []
-    # Behind our own build, whose objects it shares through ccache.
     return [compiles(f"release-{version}", ["tests/upgrade/released.sh", version],
-                     [moldau(), tool("node")], last_minute=RELEASE_BUILD_LAST_MINUTE)]
+                     [moldau(), tool("node")])]

@@ -12,7 +12,7 @@ from tidylib import claims
 from tidylib.source import Finding, Source
 
 RULE = "promise"
-# The first word of a listed line. CI drops `breadth` when its time runs out.
+# The first word of a listed line. CI drops `second` when its time runs out.
 PLAIN, ALWAYS = "test", ("test", "ci")
 
 # The marks of a Python test that CI may leave out.
