@@ -26,7 +26,8 @@ CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 COMBINED = "broker,controller"
 WAIT_SECONDS_MAX = float(os.environ.get("CLUSTER_WAIT_SECONDS", "120"))
 LOOPS = os.environ.get("CLUSTER_LOOPS")  # of each node, unless its test chooses
-POLL_SECONDS = 0.2
+# Most probes start a command, so a wait that lasts looks less often.
+POLL_SECONDS, POLL_SECONDS_MAX = 0.2, 0.5
 # A query that meets a paused node is given up after this long, and asked again.
 QUERY_SECONDS = 5
 
@@ -265,7 +266,7 @@ class Cluster:
 
     def wait(self, what, probe, seconds=WAIT_SECONDS_MAX):
         """The first true value of probe(). A moldau command that fails in it counts as false."""
-        deadline, last = time.monotonic() + seconds, None
+        began, last = time.monotonic(), None
         while True:
             self.check_alive()
             try:
@@ -273,8 +274,9 @@ class Cluster:
                     return last
             except CommandError as error:
                 last = error
-            expect(time.monotonic() < deadline, f"not within {seconds:g} s: {what}; last: {last}")
-            time.sleep(POLL_SECONDS)
+            waited = time.monotonic() - began
+            expect(waited < seconds, f"not within {seconds:g} s: {what}; last: {last}")
+            time.sleep(min(max(POLL_SECONDS, waited / 5), POLL_SECONDS_MAX))
 
     @property
     def bootstrap(self):
