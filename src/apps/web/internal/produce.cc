@@ -64,9 +64,8 @@ serde::Result<std::string> payload_by(const serde::Schema& schema, const Produce
 }
 
 // A request that does not ask for encoding may mean its text as it is.
-Refusable<void> leave_unencoded(ProducedPart& part, bool demanded, int status,
-                                const std::string& why) {
-  if (part.encode.has_value() || demanded) return refusal(status, "Nothing was written: " + why);
+Refusable<void> leave_unencoded(ProducedPart& part, bool demanded, const std::string& why) {
+  if (part.encode.has_value() || demanded) return refusal(400, "Nothing was written: " + why);
   part.warning = fmt::format("the {} was written as plain text: {}", part.name(), why);
   return {};
 }
@@ -83,10 +82,13 @@ rt::Task<Refusable<void>> encode_part(Call* call, const schema_client::Target* t
       &registry, schema_client::subject_path(subject) + "/versions/latest");
   const bool demanded = is_key ? target->demands_key_schema : target->demands_value_schema;
   if (!latest) {
-    const int status = latest.error().kind == schema_client::ErrorKind::kAway ? 503 : 400;
-    co_return leave_unencoded(
-        *part, demanded, status,
-        fmt::format("cannot read the schema of subject {}: {}", subject, latest.error().message));
+    const std::string why =
+        fmt::format("cannot read the schema of subject {}: {}", subject, latest.error().message);
+    // An outage must not decide whether a text that fits is encoded.
+    if (latest.error().kind == schema_client::ErrorKind::kAway) {
+      co_return refusal(503, "Nothing was written: " + why);
+    }
+    co_return leave_unencoded(*part, demanded, why);
   }
   // A JSON Schema may only describe a topic whose readers expect plain JSON.
   if (!part->encode && !demanded && latest->schema->format() == serde::Format::kJson) co_return {};
@@ -94,7 +96,7 @@ rt::Task<Refusable<void>> encode_part(Call* call, const schema_client::Target* t
       co_await rt::run_work(call->loop(), [&] { return payload_by(*latest->schema, *part); });
   if (!payload) {
     co_return leave_unencoded(
-        *part, demanded, 400,
+        *part, demanded,
         fmt::format("the {} does not fit version {} of subject {}: {}", part->name(),
                     latest->version, subject, payload.error().text()));
   }
