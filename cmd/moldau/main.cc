@@ -69,7 +69,7 @@ std::vector<const char*> usual_spelling(int argc, char** argv) {
 
 int main(int argc, char** argv) {
   using namespace moldau::cmd;
-  CLI::App app("Moldau: Apache Kafka in C++, one binary");
+  CLI::App app("Moldau: a Kafka-compatible broker in C++, one binary");
   app.require_subcommand(1);
   app.footer(
       "Run `moldau COMMAND --help` or `moldau help COMMAND` for its options and examples.\n"
