@@ -22,8 +22,8 @@ TREE = ROOT / "build/compatibility"
 # A line for each test: its name, and then its marks.
 TESTS = TREE / "tests.list"
 # The console's other files drive its pages, on which no program relies.
-FILES = ("registry/test_*.py", "intake/test_*.py", "console/test_api.py", "links/test_*.py",
-         "tier/test_*.py")
+FILES = ("registry/test_*.py", "intake/test_*.py", "console/test_api.py", "console/test_facts.py",
+         "console/test_secured.py", "links/test_*.py", "tier/test_*.py")
 # These need Apache Kafka or ThreadSanitizer.
 OTHER_PROGRAMS = ("on_kafka.py", "races.py")
 # What each part of build/clients is made from, under tests/.
