@@ -45,6 +45,8 @@ def lines_as_editors_save_them(client):
             done = client.run("produce", "saved-empty", text=words.encode(encoding), status=2)
             expect(f"is {encoding[:6]}".encode() in done.stderr, f"{done}")
     client.run("produce", "saved-empty", text="你好\n".encode("utf-16-le"), status=2)
+    client.run("produce", "saved-empty", text=("a" * 40000 + "\nb").encode("utf-16-le"), status=2)
+    client.run("produce", "saved-empty", "-K", ":", text="key:value".encode("utf-16-le"), status=2)
     done = client.run("sql", text=b"-- a\rSELECT 1", status=2)
     expect(b"CR alone" in done.stderr, f"{done}")
     for n, (whole, warning) in enumerate(((b"MSH|a\rPID|b\r", b"CR alone"),

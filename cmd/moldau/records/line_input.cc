@@ -83,9 +83,12 @@ std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
         mark.encoding == base::TextEncoding::kUtf16Big) {
       utf16_.emplace(mark.encoding);
     }
-    if (mark.bytes == 0 && !options_.has_zeros) TRY(check_unmarked_text(start));
+    if (mark.bytes == 0 && !options_.has_zeros) {
+      unmarked_ = looks_like_utf32(start) ? "UTF-32" : looks_like_utf16(start) ? "UTF-16" : "";
+    }
     at_ = scanned_ = fresh = mark.bytes;
   }
+  if (!unmarked_.empty()) return check_unmarked_text({buffer_.get() + fresh, end_ - fresh});
   if (!utf16_) return {};
   std::string utf8;
   utf16_->append(std::string_view(buffer_.get() + fresh, end_ - fresh), utf8);
@@ -95,15 +98,13 @@ std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
   return std::unexpected(path_ + " begins as UTF-16 and ends inside a character");
 }
 
-// A cut at the byte of LF would tear a wide character. Without that byte the input stays whole.
-std::expected<void, std::string> LineInput::check_unmarked_text(std::string_view start) const {
-  const bool is_utf32 = looks_like_utf32(start);
-  if (!is_utf32 && !looks_like_utf16(start)) return {};
+// A cut at an LF or behind a key would tear a wide character. Without one the input stays whole.
+std::expected<void, std::string> LineInput::check_unmarked_text(std::string_view fresh) const {
   const std::string advice =
-      std::string(is_utf32 ? "UTF-32" : "UTF-16") +
+      std::string(unmarked_) +
       " without a byte order mark; save it as UTF-8, or send its bytes with --raw";
-  if (start.contains('\n')) return std::unexpected(path_ + " is " + advice);
-  print_error("warning: " + path_ + " is sent unconverted, but looks like " + advice);
+  if (options_.has_keys || fresh.contains('\n')) return std::unexpected(path_ + " is " + advice);
+  if (ended_) print_error("warning: " + path_ + " is sent unconverted, but looks like " + advice);
   return {};
 }
 

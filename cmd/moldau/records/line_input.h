@@ -25,6 +25,7 @@ struct LineOptions {
   bool keep_cr = false;    // of a CRLF
   bool raw = false;        // and a byte order mark means nothing
   bool has_zeros = false;  // by design, so they are no sign of UTF-16
+  bool has_keys = false;   // so each line is cut once more
 };
 
 class LineInput {
@@ -52,7 +53,7 @@ class LineInput {
   LineInput(int descriptor, std::string path, LineOptions options)
       : descriptor_(descriptor), path_(std::move(path)), options_(options), sniffed_(options.raw) {}
   void make_room();
-  [[nodiscard]] std::expected<void, std::string> check_unmarked_text(std::string_view start) const;
+  [[nodiscard]] std::expected<void, std::string> check_unmarked_text(std::string_view fresh) const;
   void warn_of_cr_line_ends() const;
   rt::Task<std::expected<void, std::string>> read_piece(rt::Loop* loop);
   // Converts the bytes from `fresh` on, which were just read.
@@ -61,7 +62,8 @@ class LineInput {
   int descriptor_;
   std::string path_;
   LineOptions options_;
-  bool sniffed_;  // whether there is a byte order mark is known
+  bool sniffed_;               // whether there is a byte order mark is known
+  std::string_view unmarked_;  // the wide encoding that input without a mark looks like, if any
   std::optional<base::Utf16Decoder> utf16_;
   std::unique_ptr<char[]> buffer_;
   std::size_t capacity_ = 0;

@@ -74,6 +74,7 @@ std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options,
   ProducePlan plan = options.plan;
   plan.key_separator = separator_of(plan.key_separator);
   plan.lines.has_zeros = plan.key_separator.contains('\0');
+  plan.lines.has_keys = !plan.key_separator.empty();
   plan.topic = base::TopicName(options.topic);
   plan.producer = producer_options(options);
   plan.progress = !options.quiet;
