@@ -173,6 +173,11 @@ def sql_reads_a_document_that_an_operator_makes(client):
         done = client.run("sql", "--json", f"SELECT {column} AS n FROM {pieces}")
         expect(json.loads(done.stdout) == {"n": wanted} and b"parentheses" in done.stderr,
                f"{done}")
+    client.run("topic", "create", "pieces", "-p", "1")
+    client.run("produce", "pieces", text=b'{"a":"x","n":1}\n')
+    mistake = "SELECT v ->> 'a' || v ->> 'n' FROM (SELECT value AS v FROM pieces)"
+    done = client.run("sql", mistake, status=2)
+    expect(b"parentheses" in done.stderr, f"{done}")
 
 
 def sql_prompt(client):

@@ -135,6 +135,7 @@ struct Query::State {
   bool stepped = false;
   bool expects_decoding = false;
   internal::OwnErrors own_errors;
+  std::string precedence_advice;
   std::vector<ColumnForm> forms;
   std::vector<std::string> columns;
   std::vector<bool> loose;          // as in Rewritten; empty if the query runs as it is written
@@ -324,7 +325,7 @@ Result<void> Query::State::check_one_query(std::string_view sql) {
 
 // Until now no condition narrows a pass, so the program shows each of them.
 Result<void> Query::State::review(std::string_view body) {
-  TRY(internal::check_precedence(body));
+  precedence_advice = TRY(internal::check_precedence(body));
   const internal::Program program = TRY(internal::program_of(database.get(), body));
   for (const internal::Instruction& one : program) {
     if (one.begins(internal::kNoDocumentPlan))
@@ -498,6 +499,10 @@ Error Query::State::explain_failure() {
   if (culprit.empty()) {
     if (functions.culprit && error.message == internal::kMalformedJson) {
       error.message += " in " + internal::excerpt_of(*functions.culprit);
+      // As a record's error, this would make a dead letter of every good record.
+      if (!precedence_advice.empty()) {
+        return fail(ErrorKind::kQuery, error.message + "; " + precedence_advice).error();
+      }
     }
     for (const char* word = ", at ";
          const internal::VirtualTables::Stopped& pass : tables.stopped) {

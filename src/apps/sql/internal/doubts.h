@@ -41,7 +41,8 @@ struct Review {
 [[nodiscard]] std::vector<Doubt> doubts_about_names(sqlite3* database, std::string_view sql);
 // `all_latest`: each table that a subquery may read has one row for a key.
 [[nodiscard]] std::vector<Doubt> doubts_about_selects(std::string_view sql, bool all_latest);
-// Refuses a query in which an operator spoils the document before ->> gets it.
-[[nodiscard]] Result<void> check_precedence(std::string_view sql);
+// Refuses a query in which an operator spoils the document before ->> gets it. Where the operator
+// may make the document instead, it gives the advice for when that turns out to be no JSON.
+[[nodiscard]] Result<std::string> check_precedence(std::string_view sql);
 
 }  // namespace moldau::sql::internal

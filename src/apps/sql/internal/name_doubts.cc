@@ -93,12 +93,14 @@ std::optional<EarlyOperator> early_operator_at(const Token* sign) {
 
 }  // namespace
 
-Result<void> check_precedence(std::string_view sql) {
+Result<std::string> check_precedence(std::string_view sql) {
+  std::string advice;
   for (const Token& token : tokens_of(sql)) {
     const auto early = early_operator_at(&token);
     if (early && !early->may_be_meant) return fail(ErrorKind::kQuery, early->advice);
+    if (early && advice.empty()) advice = early->advice;
   }
-  return {};
+  return advice;
 }
 
 std::vector<Doubt> doubts_about_names(sqlite3* database, std::string_view sql) {
