@@ -182,6 +182,8 @@ TEST_F(RegistryTest, EachLevelComparesItsDirectionsAndVersions) {
   level("FULL_TRANSITIVE");
   EXPECT_EQ(add("grown", kRequired), "40901");
   EXPECT_TRUE(message_of(last_.response).contains("cannot read version 1"));
+  EXPECT_EQ(call("POST /compatibility/subjects/grown/versions/2?verbose=1", body(kRequired)),
+            call("POST /compatibility/subjects/grown/versions/2", body(kRequired)));
   EXPECT_EQ(call("POST /compatibility/subjects/grown/versions/2?verbose=True", body(kRequired)),
             R"({"is_compatible":true,"messages":[]})");
 }

@@ -42,7 +42,8 @@ bool is_among(std::span<const std::string_view> words, std::string_view word) {
 // The rest of a sentence about the option; empty if it is fine.
 std::string_view fault_of_option(const Call& call, std::string_view name, std::string_view value) {
   const std::string word = in_capitals(value);
-  if (is_among(kUnsetValues, word)) return {};
+  // No value of `verbose` changes the verdict.
+  if (is_among(kUnsetValues, word) || name == "verbose") return {};
   // Call::flag() would take 1 or yes for false.
   if (is_among(kFlagOptions, name) && word != "TRUE" && !is_among(kFalseValues, word)) {
     return "must be true or false";
@@ -75,6 +76,10 @@ std::string Call::ignored_option() const {
     if (name == "format" && !is_among(kFormatValues, value) &&
         !is_among(kUnsetValues, in_capitals(value))) {
       return "format=" + value;
+    }
+    if (name == "verbose" && !flag(name) && !is_among(kFalseValues, in_capitals(value)) &&
+        !is_among(kUnsetValues, in_capitals(value))) {
+      return "verbose=" + value;
     }
   }
   return {};
