@@ -88,19 +88,6 @@ class Judge:
         left = [f"{count} ({KINDS[kind]})" for kind, count in self.kinds.most_common()]
         return f"{self.passed} passed; left out: {', '.join(left) or 'none'}"
 
-    def to_repeat(self, asked):
-        """Of the tests that were asked for, those with a part that failed."""
-        failed = set(self.names).intersection(self.failures)
-        return [test for test in asked if any(is_part(name, test) for name in failed)]
-
-    def forgive(self, second):
-        """What passed in a second try; yields the lines to print."""
-        for name in [name for name in self.failures if name in second.names]:
-            if name not in second.failures:
-                self.failures.remove(name)
-                self.passed += 1
-                yield f"ok   {name}, at the second try"
-
     def end(self, asked, whole):
         """After the last result: the tests that were asked for, and whether those are all."""
         if not self.names:

@@ -79,16 +79,6 @@ class JudgeTest(unittest.TestCase):
                          "up), "
                          "1 (fails on Apache Kafka too)")
 
-    def test_a_second_try_forgives_what_then_passes(self):
-        first, second = judge.Judge([]), judge.Judge([])
-        for status, name in (("PASS", "a::x"), ("FAIL", "a::y"), ("FAIL", "b"), ("SKIP", "c")):
-            first.add(status, name)
-        self.assertEqual(first.to_repeat(["a", "b", "c", "d"]), ["a", "b"])
-        for status, name in (("PASS", "a::x"), ("PASS", "a::y"), ("FAIL", "b")):
-            second.add(status, name)
-        self.assertEqual(list(first.forgive(second)), ["ok   a::y, at the second try"])
-        self.assertEqual((first.passed, first.failures), (2, ["b", "c: skipped itself"]))
-
     def test_what_is_listed_may_fail_and_nothing_else(self):
         self.assertEqual(self.judged(("PASS", "a"), ("FAIL", "txn1"), ("SKIP", "txn2")), (1, 0, 2))
         self.assertEqual(self.judged(("FAIL", "a"), ("SKIP", "b")), (0, 2, 0))

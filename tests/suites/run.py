@@ -62,19 +62,6 @@ def run_tests(suite, tests, broker, logs, verdict):
         process.wait()
 
 
-def run_twice(suite, tests, broker, logs, verdict):
-    """Clients have races of their own, which a busy machine brings out: what fails gets a second
-    try, and the output says so."""
-    run_tests(suite, tests, broker, logs, verdict)
-    again = verdict.to_repeat(tests)
-    if again:
-        second = judge.Judge(verdict.left_out)
-        (logs / "again").mkdir(exist_ok=True)
-        run_tests(suite, again, broker, logs / "again", second)
-        for line in verdict.forgive(second):
-            print(line, flush=True)
-
-
 def run_on_cluster(options, tests, logs, verdict):
     settings = dict(line.split("=", 1) for line in judge.read_list(HERE / "cluster.properties"))
     # kfake's tests have the ids 0 to 2 written into them.
@@ -87,12 +74,12 @@ def run_on_cluster(options, tests, logs, verdict):
         cluster.format()
         cluster.start()
         os.environ["SUITE_LOGIN"] = login
-        run_twice(options.suite, tests, cluster[1].bootstrap, logs, verdict)
+        run_tests(options.suite, tests, cluster[1].bootstrap, logs, verdict)
 
 
 def run(options, tests, logs, verdict):
     if options.broker:
-        run_twice(options.suite, tests, options.broker, logs, verdict)
+        run_tests(options.suite, tests, options.broker, logs, verdict)
         return
     on_cluster = judge.read_list(HERE / options.suite / "on-cluster")
     on_node = [test for test in tests if test not in on_cluster]
@@ -116,7 +103,7 @@ def run_on_node(options, tests, logs, verdict):
     subprocess.run([MOLDAU, "user", "set", "scram", "-b", node.bootstrap], input="scram-secret\n",
                    text=True, stdout=subprocess.DEVNULL, check=True)
     os.environ["SUITE_LOGIN"] = login
-    run_twice(options.suite, tests, node.bootstrap, logs, verdict)
+    run_tests(options.suite, tests, node.bootstrap, logs, verdict)
     del os.environ["SUITE_LOGIN"]
     node.stop()
     if not verdict.failures:

@@ -455,7 +455,8 @@ def suites():
         command, some = ["tests/suites/run.py", name, LOGS / "suites"], None
         if name != "rust-rdkafka":
             yield (some := program("suites", name, *command, "--quick", needs=needs, shows=True,
-                                   level=Level.SECOND, environment={"LIBRDKAFKA_AT_ONCE": "3"}))
+                                   level=Level.SECOND, load=Load.BUSY,
+                                   environment={"LIBRDKAFKA_AT_ONCE": "3"}))
         # All of librdkafka's tests take half an hour.
         yield program("suites", f"all-of-{name}", *command, needs=[*needs, tool("rust")],
                       level=Level.ALL, replaces=some, seconds_max=5400, is_long=True, shows=True)
