@@ -14,7 +14,8 @@ UNCAUGHT = re.compile(r"Exception in thread |Error during processing, terminatin
                       r"|Traceback \(most recent call last\):|^panic: ", re.M)
 # The clients' own exceptions stand for a broker's error, a timeout or a response that is wrong.
 KAFKA_ERROR = re.compile(
-    r"(org\.apache\.kafka\.(common|clients)\.[\w.]*|Kafka)Exception(:.*)?$", re.M)
+    r"(org\.apache\.kafka\.(common|clients)\.[\w.]*|Kafka)Exception(:.*)?$"
+    r"|Unexpected error|Correlation id|BufferUnderflow", re.M)
 LOSS = re.compile(r"^.*(truncation|data ?loss|lost records|offset.*out.of.range).*", re.I | re.M)
 
 

@@ -69,4 +69,6 @@ def test_a_dead_client_excuses_nothing(folder):
     expect_outcome(Violation, "keep failing", folder, f"echo 1 > offset; {DIES}")
     expect_outcome(Violation, "given up", folder, "echo 'a send has failed'; exit 1")
     expect_outcome(Violation, FENCED, folder, throws(f"{RACE}\nCaused by: {FENCED}"))
+    for wrong in "Unexpected error", "Correlation id":
+        expect_outcome(Violation, wrong, folder, throws(f"IllegalStateException: {wrong} 87"))
     expect_outcome(Violation, "Truncation", folder, f"echo 'Truncation detected'; {DIES}")

@@ -81,16 +81,26 @@ def stem(path):
 def files_of(job):
     named = [*(test.name.partition(":")[0] for test in job.tests), *map(str, job.command)]
     return [path for path in dict.fromkeys(named)
-            if path.startswith("tests/") and path.endswith((".py", ".sh"))]
+            if path.startswith(("tests/", "tools/")) and path.endswith((".py", ".sh"))]
+
+
+@functools.cache
+def words_near(path):
+    """Those of the modules that a Python file imports from its own folder."""
+    near = (each for each in (ROOT / path).parent.glob("*.py") if each.stem in words_of(path))
+    return set().union(*(words_of(str(each.relative_to(ROOT))) for each in near))
 
 
 def users_of(path, jobs):
-    """A few jobs, the nearest first: those that run the file, that name it, or stand beside it."""
+    """A few of the nearest jobs: those that run the file, that name it, or that stand beside it."""
     def nearness(job):
         files = files_of(job)
-        return (path in files,
-                files[0].split("/")[1] == path.split("/")[1],
-                any(stem(path) in words_of(each) for each in files if each.endswith(".py")))
+        if path in files or job.level is Level.ALL or not path.startswith("tests/"):
+            return (path in files,)
+        programs = [each for each in files if each.endswith(".py")]
+        names_it = any(stem(path) in words_of(each) for each in programs)
+        return (False, names_it or any(stem(path) in words_near(each) for each in programs),
+                files[0].split("/")[1] == path.split("/")[1], names_it)
 
     near = {job: nearness(job) for job in jobs}
     best = max(near.values())
@@ -102,12 +112,12 @@ def choose(jobs, paths, commit):
     jobs = [job for job in jobs if files_of(job) and not job.parts]
     names, users = set(), set()
     for path in paths:
-        if not path.startswith("tests/") or path.endswith(".md") or not (ROOT / path).is_file():
+        if path.endswith(".md") or not (ROOT / path).is_file():
             continue
         if path == claims.FAULTS or claims.PYTHON_TESTS.fullmatch(path):
             names |= changed_tests(path, commit)
         else:
-            users.update(users_of(path, [job for job in jobs if job.level < Level.ALL]))
+            users.update(users_of(path, jobs))
     return [job for job in jobs if job in users or any(test.name in names for test in job.tests)]
 
 

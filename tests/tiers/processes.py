@@ -33,6 +33,10 @@ def run_python(arguments):
     try:
         runpy.run_path(program, run_name="__main__")
         return 0
+    except KeyboardInterrupt:
+        # A thread that waits for a server would outlast the scheduler's grace.
+        atexit._run_exitfuncs()
+        raise
     except SystemExit as ended:
         if isinstance(ended.code, int | None):
             return ended.code or 0

@@ -103,7 +103,12 @@ async def check(root: pathlib.Path, build: pathlib.Path, linted: list[str], want
         while due:
             findings.extend(await check_unit(root, build, *due.pop(), results))
 
-    async with asyncio.TaskGroup() as group:
-        for _ in range(max(jobs, 1)):
-            group.create_task(work())
+    try:
+        async with asyncio.TaskGroup() as group:
+            for _ in range(max(jobs, 1)):
+                group.create_task(work())
+    except asyncio.CancelledError:
+        # CI's clock must not hide what was found.
+        print(*findings, sep="\n", flush=True)
+        raise
     return findings
