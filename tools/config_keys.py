@@ -95,6 +95,7 @@ READ_OTHERWISE = {
 OWNERS = (r"(?:config|config_|config\(\)|network|quorum|metadata_log|log|topics|replication|fetch"
           r"|access|controller|groups|offsets|quotas|topic|limits_?|settings_?|timing|cleaner"
           r"|intake)")
+USED = re.compile(rf"\b{OWNERS}(?:\.|->)(?=(\w+)(?:\.(\w+))?)")
 ROW = re.compile(r'\{"([a-z0-9.]+)",\s*Type::')
 ASSIGNED = re.compile(r"(?:\w+\.)+(\w+)\s*=\s*[^;]*?\"([a-z0-9.]+)\"")
 READ_INTO = re.compile(r"values\.read(?:_of_broker)?\(\"([a-z0-9.]+)\",\s*topic\.(\w+)\)")
@@ -136,14 +137,14 @@ def unread_keys(root):
         for key, field in pattern.findall(sources):
             fields.setdefault(key, set()).add(field)
     product = product_text(root)
+    used = {field for path in USED.findall(product) for field in path}
 
     def acted_on(key):
         if key in READ_OTHERWISE:
             return re.search(READ_OTHERWISE[key], product) is not None
         if f'"{key}"' in product:
             return True
-        return any(re.search(rf"\b{OWNERS}(?:\.|->)(?:\w+\.)?{field}\b", product)
-                   for field in fields.get(key, ()))
+        return not used.isdisjoint(fields.get(key, ()))
 
     topic_keys = set(honoured_keys((config / "internal" / "keys_topic.cc").read_text()))
     stands_in = {}
