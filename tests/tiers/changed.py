@@ -95,7 +95,9 @@ def users_of(path, jobs):
     """A few of the nearest jobs: those that run the file, that name it, or that stand beside it."""
     def nearness(job):
         files = files_of(job)
-        if path in files or job.level is Level.ALL or not path.startswith("tests/"):
+        # The tests of the tools name files without running them.
+        is_far = job.level is Level.ALL or job.tier == "tidy" or not path.startswith("tests/")
+        if path in files or is_far:
             return (path in files,)
         programs = [each for each in files if each.endswith(".py")]
         names_it = any(stem(path) in words_of(each) for each in programs)
