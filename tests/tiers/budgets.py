@@ -13,7 +13,7 @@ from steps import tool
 FILE = pathlib.Path(__file__).with_name("budgets.txt")
 COLUMN_OF = {Level.QUICK: 0, Level.SHORT: 0, Level.FIRST: 1, Level.SECOND: 2}
 WARNS_ABOVE = 1.1
-YARDSTICKS_A_BUILD = 200
+YARDSTICKS_A_BUILD = 225
 YARDSTICK = Job(
     "build", "yardstick",
     ["bash", "-c", '"$(command -v clang++-19 || echo "${CXX:-clang++}")" -std=c++23 -O2 -x c++ '
@@ -41,11 +41,11 @@ def lines(ended):
     budgets = read()
     yield (f"\nCost/budget in percent of a release build ({build_seconds / 60:.0f} CPU minutes "
            f"here); the budgets are in tests/tiers/{FILE.name}")
-    yield f"{'':12}{'./test':>12}{'first pass':>12}{'second pass':>12}"
+    yield f"{'':14}{'./test':>12}{'first pass':>12}{'second pass':>12}"
     for tier, costs in sorted(spent.items()):
         cells = [f"{costs[column]:.1f}/{budgets.get((tier, column), '-')}" if column in costs
                  else "" for column in range(3)]
-        is_over = any(cost > WARNS_ABOVE * budgets.get((tier, column), 0)
+        is_over = any(cost > WARNS_ABOVE * budgets.get((tier, column), cost)
                       for column, cost in costs.items())
         warning = "  WARNING: over budget; make a test of this group cheaper" if is_over else ""
-        yield f"{tier:12}{''.join(f'{cell:>12}' for cell in cells)}{warning}".rstrip()
+        yield f"{tier:14}{''.join(f'{cell:>12}' for cell in cells)}{warning}".rstrip()

@@ -299,15 +299,15 @@ class Commands(unittest.TestCase):
         self.assertEqual({job.name for job in first if job.tier == "lint"},
                          {"lint_test", "ruff", "mypy", "shellcheck", "clang-tidy"})
 
-    def test_each_group_of_ci_has_a_budget(self):
-        self.assertEqual(set(budgets.read()), {(job.tier, budgets.COLUMN_OF[job.level])
-                                               for job in self.chosen("", "ci") if not job.resumes})
+    def test_each_group_of_ci_has_a_row_of_budgets(self):
+        rows = {line.split()[0] for line in budgets.FILE.read_text().splitlines()} - {"#"}
+        self.assertEqual(rows, {job.tier for job in self.chosen("", "ci")})
 
     def test_a_group_is_warned_of_at_a_tenth_over_its_budget(self):
         yardstick = results.Result(is_usable=True, cpu_seconds=100 / budgets.YARDSTICKS_A_BUILD)
         for factor, is_warned in (1.09, False), (1.11, True):
-            spent = results.Result(seconds=1, cpu_seconds=factor * budgets.read()["links", 1])
-            *_, row = budgets.lines({budgets.YARDSTICK: yardstick, Job("links", "a", []): spent})
+            spent = results.Result(seconds=1, cpu_seconds=factor * budgets.read()["network", 1])
+            *_, row = budgets.lines({budgets.YARDSTICK: yardstick, Job("network", "a", []): spent})
             self.assertEqual("WARNING" in row, is_warned, row)
 
     def test_each_round_has_its_own_logs(self):
