@@ -233,8 +233,8 @@ class Runs(unittest.TestCase):
         for level, said, last_line in [(Level.SECOND, "ok", "0 passed, 0 failed, 1 skipped"),
                                        (Level.SECOND, "FAIL a", "0 passed, 1 failed, 0 skipped"),
                                        (Level.FIRST, "ok", "0 passed, 1 failed, 0 skipped")]:
-            self.expect(last_line, job("a", f"echo {said}; touch late; sleep 600", level,
-                                       load=Load.IDLE))
+            script = f"trap 'echo FAIL b; exit 1' INT; echo {said}; touch late; sleep 600 & wait"
+            self.expect(last_line, job("a", script, level, load=Load.IDLE))
             (self.folder / "late").unlink()
 
     def test_a_job_that_waits_for_room_keeps_its_turn_at_what_it_holds(self):

@@ -40,6 +40,7 @@ class Running:
     began: float
     ended_at: float | None = None  # when the scheduler told it to end
     reason: str = ""
+    said: str = ""  # its log until then
 
 
 class Scheduler:
@@ -197,12 +198,15 @@ class Scheduler:
             running.reason = f"{job.title} did not end within {self.seconds_max(job):g} s"
         else:
             return
-        running.ended_at = now
+        running.ended_at, running.said = now, job.log.read_text(errors="replace")
         signal_group(running.pid, END)
 
     def judge(self, job, running, status):
         text = job.log.read_text(errors="replace")
-        if running.reason == NO_TIME and not results.FAILURE.search(text):
+        # The signal also ends a test's clients, so what fails after it is no finding. The linter
+        # prints its findings only then.
+        findings = text if job.resumes else running.said
+        if running.reason == NO_TIME and not results.FAILURE.search(findings):
             return Result(skipped=len(job.tests), reason=running.reason)
         if running.reason:
             return dataclasses.replace(results.count(text, 1), reason=running.reason)
