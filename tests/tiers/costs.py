@@ -8,8 +8,8 @@ from typing import NamedTuple
 from jobs import Load
 
 # The part of a core that a job counts for, until a run has recorded it.
-SHARE_OF = {Load.WAITS: 0.35, Load.BUSY: 0.7}
-SHARE_MIN, SHARE_MAX = 0.2, 0.85
+SHARE_OF = {Load.WAITS: 0.25, Load.BUSY: 0.5}
+SHARE_MIN, SHARE_MAX = 0.16, 0.5
 # On a busy machine a job seems to wait more than it does, so a recorded share falls only slowly.
 SHARE_KEPT = 0.9
 LONG_SECONDS = 60

@@ -18,7 +18,8 @@ from processes import signal_group
 from results import Result
 
 # Jobs that have timeouts start while their shares of a core add up to less than this for each core.
-SHARE_OF_A_CORE_MAX = 0.9
+# A share leaves out the kernel's threads and the wait for a core, so the cores are nearly full then.
+SHARE_OF_A_CORE_MAX = 0.65
 # Beyond that the disk is the limit.
 CORES_USED_MAX = 7
 # An idle job may have to wait for a core for as long as the others run, so its own limit counts
