@@ -13,7 +13,7 @@ from steps import tool
 FILE = pathlib.Path(__file__).with_name("budgets.txt")
 COLUMN_OF = {Level.QUICK: 0, Level.SHORT: 0, Level.FIRST: 1, Level.SECOND: 2}
 WARNS_ABOVE = 1.1
-YARDSTICKS_A_BUILD = 225
+YARDSTICKS_A_BUILD = 270
 YARDSTICK = Job(
     "build", "yardstick",
     ["bash", "-c", '"$(command -v clang++-19 || echo "${CXX:-clang++}")" -std=c++23 -O2 -x c++ '
