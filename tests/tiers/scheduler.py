@@ -18,7 +18,7 @@ from processes import signal_group
 from results import Result
 
 # Jobs that have timeouts start while their shares of a core add up to less than this for each core.
-# A share leaves out the kernel's threads and the wait for a core, so the cores are nearly full then.
+# A share leaves out the kernel's threads and the wait for a core, so that nearly fills the cores.
 SHARE_OF_A_CORE_MAX = 0.65
 # Beyond that the disk is the limit.
 CORES_USED_MAX = 7
