@@ -222,6 +222,29 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
 }
 
 // It does so on direct listeners too.
+class OneAddressWithThreeReplicas : public OneAddress {
+ protected:
+  OneAddressWithThreeReplicas()
+      : OneAddress(TestCluster::Settings{{"default.replication.factor", "3"}}) {}
+
+  int replicas_created_by(const std::string& release, std::int16_t wanted) {
+    Channel* channel = land_on(2);
+    EXPECT_EQ(introduce(channel, "librdkafka", release), ErrorCode::kNone);
+    wire::CreateTopicsRequest request;
+    request.timeout_ms = 20s;
+    request.topics.push_back({.name = base::TopicName(release + "-" + std::to_string(wanted)),
+                              .num_partitions = 1,
+                              .replication_factor = wanted});
+    return ask<wire::CreateTopicsResponse>(channel, request).topics.at(0).replication_factor;
+  }
+};
+
+TEST_F(OneAddressWithThreeReplicas, OnlyTheSingleViewTakesOneReplicaAsTheDefault) {
+  EXPECT_EQ(replicas_created_by("2.8.2", 1), 3);
+  EXPECT_EQ(replicas_created_by("2.8.2", 2), 2);
+  EXPECT_EQ(replicas_created_by("2.11.1", 1), 1);
+}
+
 TEST_F(OneAddress, MetadataListsADeadBrokerAWhileLongerForLibrdkafka) {
   const auto nodes_for = [&](const std::string& software, const std::string& version) {
     Channel* channel = land_on(1);
