@@ -118,7 +118,9 @@ def settings_without_effect(commands):
     commands.run("topic", "create", "limited", "-p", "1")
     for kind, name, setting in (("group", "crowd", "streams.assignor.name=sticky"),
                                 ("client-metrics", "slow", "interval.ms=60000"),
-                                ("broker", "all", "num.io.threads=9")):
+                                ("broker", "all", "num.io.threads=9"),
+                                ("broker", "all", "min.insync.racks=2"),
+                                ("broker", "all", "retention.ms=1000")):
         key = setting.split("=")[0]
         planned, = commands.document("config", "set", kind, name, setting, "--dry-run")
         expect(planned["no_effect"], f"{planned}")

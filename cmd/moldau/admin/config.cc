@@ -10,6 +10,8 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "config/describe.h"
+#include "config/stored_checks.h"
+#include "config/table.h"
 #include "server/config_keys.h"
 #include "survey/check_facts.h"
 #include "survey/units.h"
@@ -47,10 +49,27 @@ rt::Task<Settings> explained_keys(client::Cluster& cluster, ConfigResource kind,
   co_return said ? *said : described;
 }
 
-std::string reason_without_effect(const Settings& explained, const client::SettingChange& change) {
-  const Setting* setting = find_setting(explained, change.name);
-  if (setting == nullptr || !change.value) return "";
-  return std::string(config::reason_without_effect(setting->documentation.value_or("")));
+// Brokers store any key, and describe one outside their table only after it is set.
+std::string reason_of_unlisted_key(const Settings& explained, const std::string& key) {
+  const bool known = config::find_broker_key(key) != nullptr;
+  const bool by_moldau = std::ranges::any_of(explained.configs, [](const Setting& one) {
+    return one.name.starts_with("moldau.") && !one.is_sensitive;
+  });
+  if (!by_moldau) return known ? "" : "it is not a known configuration, unless a plugin reads it";
+  std::string reason(config::no_stored_effect(key).value_or(""));
+  if (known) return reason;
+  const auto for_brokers = config::broker_synonyms(key);
+  if (for_brokers.empty()) return reason + suggestion(ConfigResource::kBroker, {key});
+  return reason + " of brokers; for all topics set " + std::string(for_brokers.front().broker_key);
+}
+
+std::string reason_without_effect(ConfigResource kind, const Settings& explained,
+                                  const client::SettingChange& change) {
+  if (!change.value) return "";
+  if (const Setting* setting = find_setting(explained, change.name)) {
+    return std::string(config::reason_without_effect(setting->documentation.value_or("")));
+  }
+  return kind == ConfigResource::kBroker ? reason_of_unlisted_key(explained, change.name) : "";
 }
 
 bool is_secret(ConfigResource kind, std::string_view key) {
@@ -78,6 +97,7 @@ rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& opt
   const std::string name = options.resource_name();
   const auto before = co_await admin.describe_one(kind, name);
   if (!before) co_return failed(before.error());
+  const Settings explained = co_await explained_keys(cluster, kind, name, *before);
   const auto changed = co_await admin.change(kind, name, changes, options.dry_run);
   if (!changed) {
     std::vector<std::string> keys;
@@ -86,12 +106,11 @@ rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& opt
     error.message += suggestion(kind, keys);
     co_return failed(error);
   }
-  const Settings explained = co_await explained_keys(cluster, kind, name, *before);
   json::array documents;
   for (const client::SettingChange& change : changes) {
     const Setting* setting = find_setting(*before, change.name);
     const auto old = setting == nullptr ? std::nullopt : setting->value;
-    const std::string no_effect = reason_without_effect(explained, change);
+    const std::string no_effect = reason_without_effect(kind, explained, change);
     // Of other kinds the cluster may know more keys than this release, and none is a secret.
     const bool hidden =
         change.value && kind == ConfigResource::kBroker && is_secret(kind, change.name);

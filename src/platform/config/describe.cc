@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/stored_checks.h"
 #include "config/table.h"
 
 namespace moldau::config {
@@ -56,6 +57,11 @@ Entry set_entry(const Layers& broker, const std::string& name, const std::string
     entry.type = key->type;
     entry.documentation = documentation_of(*key);
     entry.value = shown(*key, text);
+  }
+  const bool stored = broker.dynamic_broker.contains(name) || broker.dynamic_default.contains(name);
+  const auto reason = no_stored_effect(name);
+  if (stored && reason && (key == nullptr || key->honoured())) {
+    entry.documentation += std::string(kWithoutEffect) + std::string(*reason) + ".";
   }
   return entry;
 }
