@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <string>
 #include <utility>
 
 #include "client/cluster.h"
@@ -28,5 +30,15 @@ using ClusterDisks = std::map<base::BrokerId, BrokerDisks>;
 
 // Includes internal topics, and brokers that are down but registered or named as a replica.
 [[nodiscard]] rt::Task<client::ClientResult<Placement>> read_placement(client::Cluster* cluster);
+
+// What a command would have to change in the topics that ACLs hide from its user.
+struct HiddenWork {
+  std::function<bool(const client::PartitionInfo&)> is_needed;  // null: nothing
+  std::string state;  // of such partitions, as in "without a leader"
+};
+[[nodiscard]] HiddenWork hidden_replicas_on(BrokerIds brokers);
+// Fails if there is such work, because the command cannot name those partitions.
+[[nodiscard]] rt::Task<client::ClientResult<void>> check_hidden_work(client::Cluster* cluster,
+                                                                     HiddenWork work);
 
 }  // namespace moldau::cmd

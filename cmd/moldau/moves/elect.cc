@@ -13,6 +13,7 @@
 #include "client/reassignment_admin.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/topic_lookup.h"
+#include "cmd/moldau/moves/cluster_placement.h"
 #include "cmd/moldau/usage/value_checks.h"
 #include "metadata/replica_status_tag.h"
 #include "wire/describe_log_dirs_request.h"
@@ -238,13 +239,20 @@ rt::Task<int> elect_by_logs(client::Cluster* cluster, const ElectOptions* option
   if (interrupted.stop_requested()) co_return kExitFailed;
   for (auto& [id, election] : *elections) choose_winner(*options, election);
   if (options->execute) co_await elect_winners(cluster, &*elections);
-  const bool well =
-      std::ranges::all_of(*elections, [](const auto& entry) { return entry.second.error.empty(); });
+  HiddenWork hidden{.state = "without a leader"};
+  if (options->topics.empty()) {
+    hidden.is_needed = [](const auto& partition) { return partition.leader == base::kNoBroker; };
+  }
+  const auto whole = co_await check_hidden_work(cluster, std::move(hidden));
+  const bool well = whole && std::ranges::all_of(*elections, [](const auto& entry) {
+                      return entry.second.error.empty();
+                    });
   if (options->client->json) {
     print_elections_as_json(*elections, options->execute && well);
-  } else {
+  } else if (whole || !elections->empty()) {
     print_elections(*elections, options->execute);
   }
+  if (!whole) print_error(whole.error().message);
   co_return well ? kExitDone : kExitFailed;
 }
 

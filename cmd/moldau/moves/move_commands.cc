@@ -60,6 +60,11 @@ rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* opt
     }
     return plan_rebalance(placement);
   };
+  // The other topics can be balanced all the same.
+  const HiddenWork any{.is_needed = [](const auto&) { return true; }, .state = "of the cluster"};
+  if (const auto whole = co_await check_hidden_work(cluster, any); !whole) {
+    print_error(whole.error().message);
+  }
   co_return co_await run_moves(cluster, std::move(request), interrupted);
 }
 
@@ -69,6 +74,7 @@ rt::Task<int> drain_brokers(client::Cluster* cluster, const MoveOptions* options
   request.plan = [options](const Placement& placement) -> std::expected<MovePlan, std::string> {
     return plan_drain(placement, TRY(known_brokers(placement, options->brokers)));
   };
+  request.hidden = hidden_replicas_on(BrokerIds(options->brokers.begin(), options->brokers.end()));
   const int code = co_await run_moves(cluster, std::move(request), interrupted);
   if (code == kExitDone && options->execute && !options->client->json) {
     std::cout << "A drained broker gets replicas of new topics, also while it is down. To "

@@ -112,6 +112,10 @@ rt::Task<client::ClientResult<PlannedMoves>> plan_at_rest(client::Cluster* clust
   if (request->execute && (request->throttle > 0 || !ongoing.empty())) {
     CO_TRY(co_await remove_move_throttle(cluster));
   }
+  if (!request->execute) {
+    const auto whole = co_await check_hidden_work(cluster, request->hidden);
+    if (!whole) print_error(whole.error().message);
+  }
   Placement placement = CO_TRY(co_await read_placement(cluster));
   auto plan = request->plan(placement);
   if (!plan) co_return client::fail(wire::ErrorCode::kInvalidReplicaAssignment, plan.error());
@@ -134,6 +138,7 @@ rt::Task<client::ClientResult<Placement>> move_in_rounds(client::Cluster* cluste
     planned = CO_TRY(co_await plan_at_rest(cluster, request, interrupted));
   }
   if (interrupted.stop_requested()) co_return std::unexpected(client::Cluster::stopped());
+  CO_TRY(co_await check_hidden_work(cluster, request->hidden));
   co_return std::move(planned.placement);
 }
 

@@ -126,6 +126,13 @@ rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request, rt::StopT
   if (request.execute && needed) {
     result = co_await execute_plan(cluster, &*plan, &request, interrupted);
   }
+  if (const auto whole = co_await check_hidden_work(cluster, request.hidden); !whole) {
+    if (request.execute && result) {
+      result = whole;
+    } else {
+      print_error(whole.error().message);
+    }
+  }
   if (request.json) {
     print_json(move_plan_document(*plan, request.execute && result));
   } else if (needed && !request.execute) {

@@ -8,6 +8,7 @@
 
 #include "client/cluster.h"
 #include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/moves/cluster_placement.h"
 #include "cmd/moldau/moves/move_plan.h"
 
 namespace moldau::cmd {
@@ -20,6 +21,7 @@ struct MoveRequest {
   std::int64_t throttle = 0;  // bytes a second; 0: none
   bool json = false;
   std::string how_to_execute = "Add --execute to do it.";
+  HiddenWork hidden{};  // A preview warns of it, and an execution fails after its moves.
 };
 
 // Returns the exit code. Moves go on in the cluster when `interrupted` stops.

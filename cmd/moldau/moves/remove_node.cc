@@ -182,6 +182,7 @@ rt::Task<client::ClientResult<void>> run_removal(client::Cluster* cluster,
 rt::Task<int> remove_node(client::Cluster* cluster, MoveRequest request, base::BrokerId node,
                           rt::StopToken interrupted) {
   request.plan = [node](const Placement& placement) { return plan_drain(placement, {node}); };
+  request.hidden = hidden_replicas_on({node});
   boost::json::object document;
   const auto result = co_await run_removal(cluster, &request, node, &document, interrupted);
   if (request.json && !document.empty()) print_json(document);

@@ -169,6 +169,8 @@ rt::Task<client::ClientResult<void>> run_replicate(client::Cluster* cluster,
 rt::Task<int> replicate_cluster(client::Cluster* cluster, MoveRequest request, std::size_t factor,
                                 rt::StopToken interrupted) {
   request.plan = [factor](const Placement& placement) { return plan_at_least(placement, factor); };
+  request.hidden = {.is_needed = [factor](const auto& one) { return one.replicas.size() < factor; },
+                    .state = fmt::format("with fewer than {} replicas", factor)};
   boost::json::object document;
   const auto result = co_await run_replicate(cluster, &request, factor, &document, interrupted);
   if (request.json && !document.empty()) print_json(document);

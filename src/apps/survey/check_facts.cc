@@ -82,7 +82,7 @@ rt::Task<client::ClientResult<void>> add_topic_settings(client::Cluster& cluster
                                                         CheckFacts& facts) {
   client::SettingsAdmin admin(cluster);
   std::vector<std::string> names;
-  for (const auto& topic : facts.cluster.topics) names.push_back(topic.name.value());
+  for (const auto& topic : facts.cluster.visible_topics()) names.push_back(topic.name.value());
   const auto topics = co_await admin.describe(ConfigResource::kTopic, std::move(names));
   for (const auto& [name, settings] : topics) {
     if (!settings) continue;
@@ -271,7 +271,8 @@ rt::Task<client::ClientResult<void>> add_groups(client::Cluster& cluster, CheckF
 }
 
 rt::Task<client::ClientResult<void>> add_transactions(client::Cluster& cluster, CheckFacts& facts) {
-  auto open = CO_TRY(co_await client::TxnAdmin(cluster).open_on(facts.cluster.topics));
+  const auto topics = facts.cluster.visible_topics();
+  auto open = CO_TRY(co_await client::TxnAdmin(cluster).open_on({topics.begin(), topics.end()}));
   facts.open_transactions = std::move(open.found);
   facts.now = cluster.loop().wall_now();
   // Partitions without a leader, and brokers that do not respond, are findings already.

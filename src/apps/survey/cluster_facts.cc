@@ -4,6 +4,8 @@
 
 #include "metadata/metadata_version.h"
 #include "rt/call_all.h"
+#include "wire/hidden_topics.h"
+#include "wire/metadata_request.h"
 
 namespace moldau::survey {
 namespace {
@@ -59,11 +61,33 @@ PartitionCounts ClusterFacts::partitions() const {
   return counts;
 }
 
+rt::Task<client::ClientResult<void>> add_hidden_topics(client::Cluster* cluster,
+                                                       ClusterFacts* facts) {
+  wire::MetadataRequest request;
+  request.topics.emplace();
+  request.unknown_tags.push_back({.tag = wire::kHiddenTopicsTag, .bytes = {}});
+  const auto response = CO_TRY(co_await cluster->call_any<wire::MetadataResponse>(
+      std::move(request), cluster->default_deadline()));
+  for (const auto& entry : response.topics) {
+    client::TopicInfo& topic = facts->topics.emplace_back();
+    topic.name = base::TopicName("(hidden topic " + std::to_string(facts->hidden.size() + 1) + ")");
+    topic.internal = entry.is_internal;
+    for (const auto& partition : entry.partitions) {
+      topic.partitions.push_back({.leader = partition.leader_id,
+                                  .replicas = partition.replica_nodes,
+                                  .isr = partition.isr_nodes});
+    }
+    facts->hidden[topic.name].value = wire::hidden_min_isr_in(entry.unknown_tags);
+  }
+  co_return {};
+}
+
 rt::Task<client::ClientResult<ClusterFacts>> cluster_facts(client::Cluster& cluster,
                                                            bool with_dirs) {
   client::Admin admin(cluster);
   ClusterFacts facts;
   facts.topics = CO_TRY(co_await admin.list_topics());
+  CO_TRY(co_await add_hidden_topics(&cluster, &facts));
   facts.features = CO_TRY(co_await admin.features());
   const auto said = CO_TRY(co_await admin.cluster());
   facts.id = said.cluster_id;

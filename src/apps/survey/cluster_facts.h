@@ -5,10 +5,12 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "client/admin.h"
+#include "survey/min_isr.h"
 
 namespace moldau::survey {
 
@@ -46,9 +48,18 @@ struct ClusterFacts {
   std::vector<BrokerFacts> brokers;       // by id
   std::vector<client::TopicInfo> topics;  // by name, internal ones too
   std::vector<client::FeatureLevel> features;
+  // The entries at the end of `topics` that ACLs hide. No request takes their made-up names.
+  MinIsrs hidden{};
 
   [[nodiscard]] PartitionCounts partitions() const;
+  [[nodiscard]] std::span<const client::TopicInfo> visible_topics() const {
+    return std::span(topics).first(topics.size() - hidden.size());
+  }
 };
+
+// Adds the topics that the user may not describe. Apache Kafka and releases up to 0.12.0 tell none.
+[[nodiscard]] rt::Task<client::ClientResult<void>> add_hidden_topics(client::Cluster* cluster,
+                                                                     ClusterFacts* facts);
 
 // Asks each broker that is not fenced, and has no `problem` yet.
 rt::Task<> add_dirs(client::Cluster& cluster, std::vector<BrokerFacts>& brokers);

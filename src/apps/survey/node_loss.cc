@@ -44,8 +44,9 @@ constexpr std::array<Weakness, 5> kWeaknesses{{
 void judge_topics(const ClusterFacts& cluster, const MinIsrs& min_isrs, NodeLoss& loss) {
   std::map<const Weakness*, std::vector<std::string>> weak;
   for (const client::TopicInfo& topic : cluster.topics) {
-    const auto known = min_isrs.find(topic.name);
-    const std::size_t min_isr = known == min_isrs.end() ? 0 : known->second.value;
+    const MinIsrs& told = cluster.hidden.contains(topic.name) ? cluster.hidden : min_isrs;
+    const auto known = told.find(topic.name);
+    const std::size_t min_isr = known == told.end() ? 0 : known->second.value;
     const auto first = std::ranges::find_if(kWeaknesses, [&](const Weakness& weakness) {
       return std::ranges::any_of(topic.partitions, [&](const client::PartitionInfo& partition) {
         return weakness.applies({partition.replicas.size(), partition.isr.size(), min_isr});
@@ -121,7 +122,7 @@ rt::Task<NodeLoss> read_node_loss(client::Cluster* cluster, const ClusterFacts* 
 
 rt::Task<NodeLoss> read_node_loss(client::Cluster* cluster, CheckFacts* facts) {
   std::set<base::TopicName> names;
-  for (const client::TopicInfo& topic : facts->cluster.topics) names.insert(topic.name);
+  for (const client::TopicInfo& topic : facts->cluster.visible_topics()) names.insert(topic.name);
   const auto min_isrs = co_await read_min_isrs(cluster, std::move(names));
   const auto quorum = co_await glance_at_quorum(cluster, facts);
   NodeLoss loss = judge_node_loss(facts->cluster, min_isrs.value_or(MinIsrs()), facts->voters);

@@ -14,6 +14,8 @@ namespace moldau::survey {
 namespace {
 
 constexpr double kStrayLeadersPart = 0.2;
+constexpr const char* kCheckWithAllTopics =
+    "run `moldau check` as a user who may describe every topic";
 
 std::optional<std::int64_t> number_of_topic(const CheckFacts& facts, const std::string& topic,
                                             std::string_view key) {
@@ -22,6 +24,13 @@ std::optional<std::int64_t> number_of_topic(const CheckFacts& facts, const std::
   const auto value = settings->second.find(key);
   if (value == settings->second.end()) return std::nullopt;
   return std::strtoll(value->second.c_str(), nullptr, 10);
+}
+
+std::optional<std::int64_t> min_isr_of_topic(const CheckFacts& facts,
+                                             const base::TopicName& topic) {
+  const auto hidden = facts.cluster.hidden.find(topic);
+  if (hidden != facts.cluster.hidden.end()) return static_cast<std::int64_t>(hidden->second.value);
+  return number_of_topic(facts, topic.value(), kMinIsrKey);
 }
 
 std::string text_of_topic(const CheckFacts& facts, const std::string& topic, std::string_view key) {
@@ -65,7 +74,7 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
   std::vector<std::string> lacking;
   std::set<base::BrokerId> missing;
   for (const client::TopicInfo& topic : facts.cluster.topics) {
-    const auto least = number_of_topic(facts, topic.name.value(), "min.insync.replicas");
+    const auto least = min_isr_of_topic(facts, topic.name);
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
       const client::PartitionInfo& partition = topic.partitions[i];
       if (partition.leader == base::kNoBroker) continue;
@@ -103,6 +112,7 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
 // Where three replicas are enough, adding replicas keeps the guarantee that the topic asks for.
 std::string min_isr_fix(const CheckFacts& facts, const std::string& topic, std::int64_t replicas,
                         std::int64_t min_isr) {
+  if (facts.cluster.hidden.contains(base::TopicName(topic))) return kCheckWithAllTopics;
   if (min_isr == 2 && facts.cluster.brokers.size() > 2) {
     return "moldau topic alter " + topic + " --replication-factor 3";
   }
@@ -124,7 +134,7 @@ void copies_of_topics(const CheckFacts& facts, Findings& found) {
     const auto copies = static_cast<std::int64_t>(topic.partitions[0].replicas.size());
     const std::string& name = topic.name.value();
     if (copies == 1 && facts.cluster.brokers.size() > 1) single.push_back(name);
-    const auto least = number_of_topic(facts, name, "min.insync.replicas");
+    const auto least = min_isr_of_topic(facts, topic.name);
     if (!least) continue;  // It was not told.
     if (*least > copies && capped.empty()) capped_fix = min_isr_fix(facts, name, copies, *least);
     if (*least > copies) capped.push_back(name);
@@ -247,6 +257,16 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
       deleting_fix(kLossAfterWeek, inherited_setting_fix(facts, kWeekOfRetention, unlimited)));
 }
 
+void topics_behind_acls(const CheckFacts& facts, Findings& found) {
+  if (facts.cluster.hidden.empty()) return;
+  found.push_back({.gravity = Gravity::kNote,
+                   .rule = "hidden-topics",
+                   .what = "ACLs hide topics from this user",
+                   .why = "The findings count their replicas, but not their other settings, their "
+                          "groups or their transactions.",
+                   .fix = kCheckWithAllTopics});
+}
+
 void leaders_astray(const CheckFacts& facts, Findings& found) {
   std::size_t led = 0;
   std::size_t astray = 0;
@@ -337,6 +357,7 @@ constexpr TopicRule kTopicRules[] = {partitions_without_leader,
                                      copies_of_topics,
                                      unclean_topics,
                                      endless_topics,
+                                     topics_behind_acls,
                                      leaders_astray,
                                      links_in_trouble,
                                      mirrors_without_link,

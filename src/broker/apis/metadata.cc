@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "apis/api_context.h"
 #include "apis/auto_create.h"
@@ -10,10 +11,12 @@
 #include "apis/handlers.h"
 #include "apis/security/allowed_operations.h"
 #include "controller/topic_name.h"
+#include "membership/metadata_publisher.h"
 #include "metadata/replica_status.h"
 #include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
+#include "wire/hidden_topics.h"
 
 namespace moldau::broker {
 namespace {
@@ -267,10 +270,53 @@ std::set<base::TopicName> creatable(const ApiContext& shard, const RequestContex
   return names;
 }
 
+// Runs on loop 0, which has the topics' settings.
+rt::Task<> replace_ids_by_min_isrs(BrokerServices* broker, wire::MetadataResponse* response) {
+  const ImagePtr image = broker->publisher().image();
+  for (auto& entry : response->topics) {
+    const metadata::Topic* topic = image->topic(std::exchange(entry.topic_id, {}));
+    if (topic == nullptr) continue;
+    const auto min_isr = broker->publisher().topic_config(*topic)->min_insync_replicas;
+    entry.unknown_tags.push_back(wire::hidden_min_isr_tag(static_cast<std::uint32_t>(min_isr)));
+  }
+  co_return;
+}
+
+// Describe on the cluster reveals each replica's broker through DescribeLogDirs anyway. Other
+// principals get only the partitions that keep the cluster from being healthy.
+rt::Task<wire::MetadataResponse> describe_hidden_topics(ApiContext* shard, RequestContext context) {
+  const auto describes = [&](ResourceType type, std::string_view name) {
+    return shard->authorizer().allows(context, Operation::kDescribe, type, name);
+  };
+  const bool all_partitions = describes(ResourceType::kCluster, kClusterResource);
+  const ImagePtr image = shard->image();
+  wire::MetadataResponse response;
+  for (const auto& [name, id] : image->topic_names()) {
+    if (describes(ResourceType::kTopic, name)) continue;
+    wire::MetadataResponse::MetadataResponseTopic entry;
+    entry.name.emplace();
+    entry.topic_id = id;
+    entry.is_internal = metadata::is_clusters_own(name);
+    for (const auto& [index, partition] : image->topic(id)->partitions) {
+      const bool whole =
+          partition.has_leader() && partition.isr.size() >= partition.replicas.size();
+      if (whole && !all_partitions) continue;
+      describe(*image, context.listener->name, index, partition, entry.partitions.emplace_back());
+    }
+    if (!entry.partitions.empty()) response.topics.push_back(std::move(entry));
+  }
+  co_await rt::call(shard->loop(), shard->broker().loop0(),
+                    replace_ids_by_min_isrs(&shard->broker(), &response));
+  co_return response;
+}
+
 }  // namespace
 
 rt::Task<wire::MetadataResponse> handle_metadata(ApiContext& shard, RequestContext context,
                                                  wire::MetadataRequest request) {
+  if (wire::asks_for_hidden_topics(request.unknown_tags)) {
+    co_return co_await describe_hidden_topics(&shard, std::move(context));
+  }
   MetadataAnswer now(shard, context, request, shard.image());
   if (wants_all(request, context.api_version)) {
     request.topics.reset();

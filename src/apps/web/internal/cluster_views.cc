@@ -35,7 +35,7 @@ rt::Task<> add_judged_settings(Call* call, survey::CheckFacts* facts) {
   facts->set_on_topics.clear();
   const std::vector<std::string> keys{"min.insync.replicas", "unclean.leader.election.enable",
                                       "cleanup.policy", "retention.ms", "retention.bytes"};
-  const auto& topics = facts->cluster.topics;
+  const auto topics = facts->cluster.visible_topics();
   for (std::size_t at = 0; at < topics.size();) {
     wire::DescribeConfigsRequest request;
     for (; at < topics.size() && request.resources.size() < kTopicSettingsAtATime; ++at) {
@@ -250,7 +250,8 @@ json::object cluster_document(const survey::CheckFacts& facts) {
                                     {"fix", finding.fix}});
   }
   const survey::PartitionCounts counts = facts.cluster.partitions();
-  const auto topics = std::ranges::count(facts.cluster.topics, false, &client::TopicInfo::internal);
+  const auto topics =
+      std::ranges::count(facts.cluster.visible_topics(), false, &client::TopicInfo::internal);
   return {{"id", facts.cluster.id},
           {"health", to_mend == 0 ? "good" : to_string(found.front().gravity)},
           {"summary", health_sentence(facts, joined)},

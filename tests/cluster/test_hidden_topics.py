@@ -1,0 +1,75 @@
+"""Verdicts on the cluster for users from whom ACLs hide a topic."""
+
+import json
+
+from harness import Cluster, expect, guards
+from ports import free_ports
+
+
+class HidingCluster(Cluster):
+    """The harness and the nodes are anonymous super users. Others log in at a further port."""
+
+    def __init__(self, folder):
+        super().__init__(folder, ["broker,controller", "broker", "broker"], {
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "PLAIN",
+            "inter.broker.listener.name": "PLAINTEXT",
+            "listener.security.protocol.map":
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
+            "listener.name.users.plain.sasl.jaas.config":
+                "org.apache.kafka.common.security.plain.PlainLoginModule required "
+                'user_ops="secret" user_app="secret";'})
+        self.doors = [f"127.0.0.1:{port}" for port in free_ports(3)]
+        for node, door in zip(self, self.doors, strict=True):
+            node.settings["listeners"] += f",USERS://{door}"
+        (self.folder / "password").write_text("secret")
+
+    def hide_patients(self, replicas):
+        self.run("acl", "allow", "ops", "all", "cluster", "topic:*", "group:*")
+        self.run("acl", "deny", "ops", "all", "topic:patients")
+        # A broker that shows these topics has the ACLs before them.
+        for topic in "orders", "patients":
+            self.create_topic(topic, 3, "--replication-factor", replicas)
+
+    def run_as(self, user, *arguments, status=0):
+        return self.run(*arguments, "--bootstrap", self.doors[0], "--sasl-mechanism", "PLAIN",
+                        "--sasl-user", user, "--sasl-password-file", self.folder / "password",
+                        status=status)
+
+    def overview_for(self, user):
+        text = self.run_as(user, "cluster", "--json").stdout
+        expect("patients" not in text, f"{user} sees the hidden name: {text}")
+        return json.loads(text)
+
+
+@guards("moves", "access")
+def test_no_command_overlooks_a_hidden_replica(folder):
+    with HidingCluster(folder) as cluster:
+        cluster.hide_patients(replicas=1)
+        expect("ACLs hide" in cluster.run_as("ops", "cluster", "drain", 3).stderr, "no warning")
+        for command in ["drain", 3], ["remove", 3], ["replicate"]:
+            done = cluster.run_as("ops", "cluster", *command, "--execute", status=1)
+            expect("ACLs hide" in done.stderr and "Done" not in done.stdout, f"{done}")
+            expect("patients" not in done.stdout + done.stderr, f"{done}")
+        risks = cluster.overview_for("ops")["node_loss_risks"]
+        expect(any("one replica: (hidden" in risk["what"] for risk in risks), f"{risks}")
+
+        cluster.run("topic", "delete", "orders")
+        cluster[3].stop()
+        for user in "ops", "app":
+            cluster.wait(f"a partition without a leader for {user}", lambda user=user:
+                         cluster.overview_for(user)["partitions_without_leader"] == 1)
+        done = cluster.run_as("ops", "cluster", "elect", status=1)
+        expect("1 partition without a leader" in done.stderr and not done.stdout, f"{done}")
+
+
+@guards("access")
+def test_a_healthy_hidden_topic_stops_nothing(folder):
+    with HidingCluster(folder) as cluster:
+        cluster.hide_patients(replicas=3)
+        seen, whole = cluster.overview_for("ops"), cluster.query("cluster")
+        for key in "healthy", "partitions", "can_lose_a_node", "node_loss_risks":
+            expect(seen[key] == whole[key], f"{key}: {seen[key]}, not {whole[key]}")
+        expect(cluster.overview_for("app")["topics"] == 0, "a user without rights counts topics")
+        for command in "replicate", "rebalance", "elect":
+            cluster.run_as("ops", "cluster", command, "--execute")
