@@ -54,6 +54,7 @@ bool PoolReserve::try_take(PoolOwner owner, std::size_t amount, PoolLevel level)
 
 bool PoolReserve::try_take(PoolOwner owner, std::size_t amount, std::atomic<std::size_t>& used,
                            std::size_t max) {
+  meet(owner);
   PoolLevel level{used.load(), max};
   while (is_far(amount, level)) {
     if (used.compare_exchange_weak(level.used, level.used + amount)) return true;
@@ -69,6 +70,7 @@ bool PoolReserve::try_take(PoolOwner owner, std::size_t amount, std::atomic<std:
 
 std::size_t PoolReserve::room(PoolOwner owner, PoolLevel level) {
   if (owner == PoolOwner::kNobody) return level.free();
+  meet(owner);
   if (is_far(0, level)) return level.free() - (level.max - level.reserve_from()) / 2;
   const Hold hold(busy_);
   follow(level);
@@ -88,6 +90,16 @@ void PoolReserve::gave_back(PoolOwner owner, std::size_t amount) {
   const std::size_t excess = credit_owner(beyond_, owner, amount);
   all_beyond_ -= excess;
   last_used_ -= std::min(excess + credit_owner(held_, owner, amount - excess), last_used_);
+}
+
+LimitUse PoolReserve::use(std::string_view name, PoolLevel level) const {
+  const std::size_t for_others = has_owners_ ? (level.max - level.reserve_from()) / 2 : 0;
+  return refusals_.use(name, level.used, level.max - for_others);
+}
+
+// Reads first, so that the cores do not pass the cache line around.
+void PoolReserve::meet(PoolOwner owner) {
+  if (owner != PoolOwner::kNobody && !has_owners_) has_owners_ = true;
 }
 
 bool PoolReserve::is_far(std::size_t amount, PoolLevel level) const {

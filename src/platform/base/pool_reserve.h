@@ -8,7 +8,9 @@
 #include <atomic>
 #include <cstddef>
 #include <map>
+#include <string_view>
 
+#include "base/limit_use.h"
 #include "base/pool_owner.h"
 
 namespace moldau::base {
@@ -38,14 +40,23 @@ class PoolReserve {
   // Before the level falls, wherever the owner is known. Otherwise the reserve has to guess.
   void gave_back(PoolOwner owner, std::size_t amount);
 
+  // A client is turned away. A failed take does not tell: its caller may still make room.
+  void note_refusal(Instant now) { refusals_.note(now); }
+  // `level` is what a take would pass. Once a principal has asked, the reported limit is what one
+  // principal gets of it.
+  [[nodiscard]] LimitUse use(std::string_view name, PoolLevel level) const;
+
  private:
   class Hold;
 
+  void meet(PoolOwner owner);
   [[nodiscard]] bool is_far(std::size_t amount, PoolLevel level) const;
   void follow(PoolLevel level);
   [[nodiscard]] std::size_t room_of(PoolOwner owner, PoolLevel level) const;
   void count(PoolOwner owner, std::size_t amount, PoolLevel before);
 
+  Refusals refusals_;
+  std::atomic<bool> has_owners_ = false;
   std::atomic<bool> entered_ = false;  // while false, the members below are empty
   std::atomic_flag busy_;
   std::map<PoolOwner, std::size_t> held_;    // of the reserve; never 0

@@ -1,0 +1,38 @@
+// LimitUse is what the code that enforces a limit reports of it, for the metrics and the node's
+// problems. Refusals is where that code notes each client that it turns away.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "base/time.h"
+
+namespace moldau::base {
+
+struct LimitUse {
+  std::string_view name;  // a literal: the key that sets the limit, if there is one
+  std::size_t used = 0;   // without what would make way for a new client
+  std::size_t max = 0;    // the level of `used` at which a client is first refused
+  std::uint64_t refusals = 0;
+  Instant last_refusal{};  // only with refusals
+};
+
+// Any thread.
+class Refusals {
+ public:
+  void note(Instant now) {
+    last_.store(now);
+    ++count_;
+  }
+  [[nodiscard]] LimitUse use(std::string_view name, std::size_t used, std::size_t max) const {
+    return {name, used, max, count_.load(), last_.load()};
+  }
+
+ private:
+  std::atomic<std::uint64_t> count_ = 0;
+  std::atomic<Instant> last_;
+};
+
+}  // namespace moldau::base
