@@ -34,8 +34,9 @@ rt::Task<ListedOffsets> list_here(Shard& shard, std::size_t count_max) {
   ListedOffsets listed;
   shard.groups().for_each([&](const GroupDriver& driver) {
     const std::uint64_t count = driver.offset_count();
-    auto offsets = driver.list_offsets(count_max - listed.offsets.size());
-    listed.left_out += count - std::min<std::uint64_t>(count, offsets.size());
+    const std::size_t room = count_max - listed.offsets.size();
+    auto offsets = driver.list_offsets(room);
+    if (offsets.size() == room) listed.left_out += count - std::min<std::uint64_t>(count, room);
     for (coord::ListedOffset& one : offsets) listed.offsets.push_back({std::move(one)});
   });
   const auto starts = co_await share_group_starts(&shard, count_max - listed.offsets.size());

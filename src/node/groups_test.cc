@@ -473,6 +473,27 @@ TEST_F(GroupsAtTheirLimit, ItIsOneForTheNodeAndTheLogSaysSo) {
   EXPECT_EQ(commit_in("b"), ErrorCode::kCoordinatorNotAvailable);
 }
 
+TEST_F(GroupsAtTheirLimit, FinishedOnesMakeWayFromAnyPartition) {
+  find();
+  ASSERT_EQ(commit_in("kept"), ErrorCode::kNone);
+  world_.run_for(1s);
+  for (int i = 0; i < 12; ++i) {
+    wire::JoinGroupRequest join = join_request("");
+    join.group_id = base::GroupId("console-" + std::to_string(i));
+    const auto named = ask<wire::JoinGroupResponse>(join, kJoinVersion);
+    ASSERT_EQ(named.error_code, ErrorCode::kMemberIdRequired) << i;
+    join.member_id = named.member_id;
+    ASSERT_EQ(ask<wire::JoinGroupResponse>(join, kJoinVersion).error_code, ErrorCode::kNone) << i;
+    wire::LeaveGroupRequest request;
+    request.group_id = join.group_id;
+    request.members.emplace_back().member_id = join.member_id;
+    ASSERT_EQ(ask<wire::LeaveGroupResponse>(request).error_code, ErrorCode::kNone);
+  }
+  const auto groups = ask<wire::ListGroupsResponse>(wire::ListGroupsRequest()).groups;
+  EXPECT_TRUE(
+      std::ranges::any_of(groups, [](const auto& one) { return one.group_id.view() == "kept"; }));
+}
+
 class GroupsOfThreeReplicas : public Groups {
  protected:
   GroupsOfThreeReplicas() { properties_.set("offsets.topic.replication.factor", "3"); }

@@ -15,6 +15,12 @@ std::expected<Located, wire::ErrorCode> locate_coordinator(ApiContext& asking,
   const auto place = locate(asking, topic, wire::ErrorCode::kNotCoordinator,
                             coord::partition_of_group(group, partitions));
   if (!place) return std::unexpected(wire::ErrorCode::kNotCoordinator);
+  // The partition's loop hears of an election later than the image does. The new coordinator
+  // could take a topic that is newer than its election for a deleted one, and drop its offsets.
+  const metadata::Partition& registered = *image->partition(place->id);
+  if (registered.has_leader() && registered.leader != asking.node_id()) {
+    return std::unexpected(wire::ErrorCode::kNotCoordinator);
+  }
   return *place;
 }
 

@@ -10,6 +10,7 @@
 #include "coord/internal/groups.h"
 #include "coord/internal/membership.h"
 #include "coord/internal/offsets.h"
+#include "coord/internal/present_topic.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/response_error.h"
 #include "coord/internal/returning_topics.h"
@@ -190,11 +191,11 @@ Output GroupCoordinator::step(const Caller& caller, const OffsetFetchRequestGrou
                  auto& answers = require_stable ? step.held_back : step.answers;
                  const ErrorCode error = check_fetching_member(shard, request);
                  if (require_stable && error == ErrorCode::kNone) {
-                   shard.copy_readers.fetched(shard.durable, *shard.image, request);
+                   shard.copy_readers.fetched(shard, request);
                  }
                  answers.push_back({.token = caller.token,
                                     .response = error == ErrorCode::kNone
-                                                    ? fetch_offsets(shard.durable, request, view)
+                                                    ? fetch_offsets(shard, request, view)
                                                     : refusal(request, caller.version, error)});
                });
 }
@@ -249,6 +250,8 @@ base::Instant GroupCoordinator::wake_at() const {
 
 void GroupCoordinator::set_image(std::shared_ptr<const metadata::Image> image) {
   Shard& shard = *shard_;
+  if (image == shard.image) return;
+  if (!shard.topics_at_load) shard.topics_at_load = image->topic_names();
   const metadata::Image& before = *shard.image;
   if (!image->topics().same_as(before.topics())) ++shard.topics_version;
   if (!image->topic_names().same_as(before.topic_names()) ||
@@ -259,19 +262,15 @@ void GroupCoordinator::set_image(std::shared_ptr<const metadata::Image> image) {
   shard.image = std::move(image);
 }
 
-void GroupCoordinator::topics_deleted(std::span<const DeletedTopic> topics) {
-  DeletedTopics deleted;
-  for (const DeletedTopic& topic : topics) deleted[topic.name].push_back(topic.id);
-  forget_topics(shard_->upkeep, deleted);
-}
+void GroupCoordinator::sweep(Sweep what) { shard_->upkeep.ask_for(what); }
 
 OffsetFetchResponseGroup GroupCoordinator::committed_offsets(
     const OffsetFetchRequestGroup& request) const {
-  return fetch_offsets(shard_->durable, request, View::kCommitted);
+  return fetch_offsets(*shard_, request, View::kCommitted);
 }
 
 std::vector<ListedOffset> GroupCoordinator::list_offsets(std::size_t count_max) const {
-  return coord::list_offsets(shard_->durable, count_max);
+  return coord::list_offsets(*shard_, count_max);
 }
 
 std::vector<GroupSize> GroupCoordinator::list_sizes(std::size_t count_max) const {
@@ -287,12 +286,12 @@ std::vector<GroupSize> GroupCoordinator::list_sizes(std::size_t count_max) const
 void GroupCoordinator::visit_offsets(const OffsetVisitor& visit) const {
   for (const auto& [group, entry] : shard_->durable.groups()) {
     for (const auto& [topic, partitions] : entry.topics) {
+      const PresentTopic present(*shard_, topic);
       for (const auto& [partition, timeline] : partitions) {
-        const PartitionOffsets* offsets = timeline.committed();
-        if (offsets == nullptr || !offsets->committed) continue;
-        const CommittedOffset& one = *offsets->committed;
-        visit({&group, &topic, one.topic_id, partition, one.offset, one.metadata, one.producer_id,
-               one.producer_epoch});
+        const CommittedOffset* one = present.committed(timeline.committed());
+        if (one == nullptr) continue;
+        visit({&group, &topic, one->topic_id, partition, one->offset, one->metadata,
+               one->producer_id, one->producer_epoch});
       }
     }
   }

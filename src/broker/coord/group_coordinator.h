@@ -22,7 +22,8 @@
 //             not yet written, they are undone too. Appends that follow each other may share a
 //             batch of the log. How long a commit may take is watched here.
 //   timer     at wake_at(), at once if that has passed: step(Tick).
-//   metadata  set_image() for each image; a topic was deleted: topics_deleted().
+//   metadata  set_image() before the load, for each image, and before each request: an offset of a
+//             topic that the image lacks is void. A topic was deleted: sweep(kDeletedTopics).
 //   resigned  resign(), give its answers, drop the object.
 //
 // Sources, in group-coordinator (4.4): GroupMetadataManager.java,
@@ -222,9 +223,11 @@ struct Output {
   bool group_refused = false;      // because of Caller::groups_full or bytes_left
 };
 
-struct DeletedTopic {
-  base::TopicId id;
-  base::TopicName name;
+// What a pass over the groups removes.
+enum class Sweep : std::uint8_t {
+  kExpired,         // the regular check; it also removes the offsets of deleted topics
+  kDeletedTopics,   // their offsets
+  kFinishedGroups,  // those with neither members nor offsets nor the state of a share partition
 };
 
 struct ListedOffset {
@@ -363,10 +366,10 @@ class GroupCoordinator {
   [[nodiscard]] base::Instant wake_at() const;  // kNever: nothing waits for time
   // Also before activate(). A group looks at it on its next heartbeat.
   void set_image(std::shared_ptr<const metadata::Image> image);
-  // Their offsets are removed by the next Ticks.
-  void topics_deleted(std::span<const DeletedTopic> topics);
+  // The next Ticks do it, without waiting for the regular check.
+  void sweep(Sweep what);
 
-  // --- queries: committed state ---
+  // --- queries: committed state, without the offsets of deleted topics ---
   [[nodiscard]] OffsetFetchResponseGroup committed_offsets(
       const OffsetFetchRequestGroup& request) const;
   // Of all groups, `count_max` at most. Costs what it lists.
@@ -397,7 +400,7 @@ class GroupCoordinator {
   [[nodiscard]] std::size_t memory_bytes() const;
   // The part of that which members and their assignments take. Costs nothing.
   [[nodiscard]] std::size_t member_bytes() const;
-  // How many list_offsets() would give without a limit. Costs nothing.
+  // Those of deleted topics count until they are removed. Costs nothing.
   [[nodiscard]] std::uint64_t offset_count() const;
   // Of all that records have said, uncommitted ones too: equal for coordinators that have replayed
   // the same log. Looks at everything; for checkers.

@@ -7,7 +7,9 @@
 #include <variant>
 #include <vector>
 
+#include "base/assert.h"
 #include "coord/group_coordinator.h"
+#include "metadata/delta.h"
 
 namespace moldau::coord {
 namespace {
@@ -26,7 +28,17 @@ void measure(const char* what, Work work) {
 
 class Bench {
  public:
-  Bench() { coordinator_.activate(moment_); }
+  Bench() {
+    wire::TopicRecord topic;
+    topic.name = base::TopicName("topic");
+    topic.topic_id = base::TopicId(base::Uuid{.msb = 1, .lsb = 1});
+    const metadata::Image empty;
+    metadata::Delta delta(empty);
+    const bool applied = delta.apply({.record = topic, .version = 0}).has_value();
+    ASSERT(applied);
+    coordinator_.set_image(std::make_shared<const metadata::Image>(delta.take_image()));
+    coordinator_.activate(moment_);
+  }
 
   void run() {
     measure("1,000 members join", [&] {

@@ -6,15 +6,26 @@
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
+#include <vector>
 
 #include "base/pool_reserve.h"
 
 namespace moldau::broker {
 
+class GroupHost;
+
 class GroupCount {
  public:
   GroupCount(std::size_t count_max, std::size_t bytes_max)
       : count_max_(count_max), bytes_max_(bytes_max) {}
+
+  // One for each loop. They are added before any loop serves.
+  void add_host(GroupHost& host) { hosts_.push_back(&host); }
+  [[nodiscard]] const std::vector<GroupHost*>& hosts() const { return hosts_; }
+  // Finished groups make way from here on, so that they cause neither a refusal nor an alert.
+  [[nodiscard]] bool crowded() const {
+    return count() > count_max_ / 2 || bytes() > bytes_max_ / 2;
+  }
 
   [[nodiscard]] std::size_t count() const { return count_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t count_max() const { return count_max_; }
@@ -75,6 +86,7 @@ class GroupCount {
   std::atomic<std::size_t> count_ = 0;
   std::atomic<std::size_t> bytes_ = 0;
   std::atomic<std::size_t> member_bytes_ = 0;  // of bytes_
+  std::vector<GroupHost*> hosts_;
   base::PoolReserve group_reserve_;
   base::PoolReserve byte_reserve_;
 };

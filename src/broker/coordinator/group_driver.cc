@@ -32,7 +32,7 @@ wire::ConsumerGroupDescribeResponse GroupDriver::describe(
 std::expected<const coord::GroupCoordinator*, wire::ErrorCode> GroupDriver::reader() const {
   const wire::ErrorCode error = refusal_error();
   if (error != wire::ErrorCode::kNone) return std::unexpected(error);
-  return core_.get();
+  return &current_core();
 }
 
 wire::StreamsGroupDescribeResponse GroupDriver::describe(
@@ -57,7 +57,7 @@ rt::Task<wire::ErrorCode> GroupDriver::write_marker(coord::TxnMarker marker) {
 
 std::vector<coord::ListedOffset> GroupDriver::list_offsets(std::size_t count_max) const {
   if (core_ == nullptr) return {};
-  return core_->list_offsets(count_max);
+  return current_core().list_offsets(count_max);
 }
 
 std::vector<coord::GroupSize> GroupDriver::list_sizes(std::size_t count_max) const {
@@ -82,7 +82,7 @@ std::optional<std::vector<coord::MovedOffsets>> GroupDriver::misplaced(
 rt::Task<bool> GroupDriver::move(coord::MovedOffsets moved, coord::MoveStep step) {
   if (refusal_error() != wire::ErrorCode::kNone) co_return false;
   Waiting waiting(loop());
-  take(core_->move(reinterpret_cast<coord::Token>(&waiting), moved, step, moment()));
+  take(current_core().move(reinterpret_cast<coord::Token>(&waiting), moved, step, moment()));
   co_await waiting.done.wait();
   const auto& response = std::get<wire::DeleteGroupsResponse>(*waiting.response);
   co_return response.results.front().error_code == wire::ErrorCode::kNone;
@@ -93,13 +93,16 @@ std::optional<coord::GroupMetrics> GroupDriver::metrics() const {
   return core_->metrics();
 }
 
-void GroupDriver::topics_deleted(std::span<const coord::DeletedTopic> topics) {
-  if (loading()) {
-    deleted_while_loading_.insert(deleted_while_loading_.end(), topics.begin(), topics.end());
-  }
+void GroupDriver::sweep(coord::Sweep what) {
+  if (loading_core_ != nullptr) loading_core_->sweep(what);
   if (core_ == nullptr) return;
-  core_->topics_deleted(topics);
+  current_core().sweep(what);
   submit(std::nullopt);
+}
+
+coord::GroupCoordinator& GroupDriver::current_core() const {
+  core_->set_image(replicas().image());
+  return *core_;
 }
 
 coord::Caller GroupDriver::caller_for(const GroupCaller& caller, base::PoolOwner owner,
@@ -138,7 +141,9 @@ void GroupDriver::take(coord::Output output, base::PoolOwner owner) {
         owner, {.groups = counted_ - std::min(core_->group_count(), counted_),
                 .bytes = counted_bytes_ - std::min(core_->memory_bytes(), counted_bytes_)});
   }
+  const bool grew = core_->memory_bytes() > counted_bytes_;
   count_groups();
+  if (grew && host_->count().crowded()) host_->make_way();
   if (output.group_refused) host_->tell_full();
   for (coord::Answer& answer : output.answers) {
     auto& waiting = *reinterpret_cast<Waiting*>(answer.token);
@@ -154,6 +159,7 @@ void GroupDriver::take(coord::Output output, base::PoolOwner owner) {
 void GroupDriver::begin_load() {
   loading_core_ =
       std::make_unique<coord::GroupCoordinator>(host_->settings(), base::Rng(loop().rng().next()));
+  loading_core_->set_image(replicas().image());
 }
 
 std::expected<void, std::string> GroupDriver::replay(const coord::LoadedRecord& loaded) {
@@ -164,17 +170,13 @@ void GroupDriver::replay_marker(base::ProducerId producer_id, bool commit) {
   loading_core_->replay_marker(producer_id, commit);
 }
 
-void GroupDriver::abandon_load() {
-  loading_core_.reset();
-  deleted_while_loading_.clear();
-}
+void GroupDriver::abandon_load() { loading_core_.reset(); }
 
 void GroupDriver::activate() {
   core_ = std::move(loading_core_);
   core_->set_image(replicas().image());  // The sessions of loaded members follow group settings.
   core_->activate(moment());
   count_groups();
-  core_->topics_deleted(std::exchange(deleted_while_loading_, {}));
 }
 
 void GroupDriver::image_changed(const ImagePtr& image) { core_->set_image(image); }

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -60,7 +59,7 @@ class GroupDriver final : public CoordinatorRuntime {
   [[nodiscard]] std::vector<coord::ListedOffset> list_offsets(std::size_t count_max) const;
   [[nodiscard]] std::uint64_t offset_count() const;
   [[nodiscard]] std::vector<coord::GroupSize> list_sizes(std::size_t count_max) const;
-  void topics_deleted(std::span<const coord::DeletedTopic> topics);
+  void sweep(coord::Sweep what);
   // Nothing until the groups are loaded, or have failed to load.
   [[nodiscard]] std::optional<std::vector<coord::MovedOffsets>> misplaced(
       std::int32_t partitions) const;
@@ -89,6 +88,8 @@ class GroupDriver final : public CoordinatorRuntime {
   void tick() override;
   void resign() override;
 
+  // With the node's newest image. A handler may have seen it before this loop is told of it.
+  [[nodiscard]] coord::GroupCoordinator& current_core() const;
   [[nodiscard]] coord::Caller caller_for(const GroupCaller& caller, base::PoolOwner owner,
                                          Waiting& waiting) const;
   // What the groups have grown by counts for `owner`.
@@ -101,7 +102,6 @@ class GroupDriver final : public CoordinatorRuntime {
   std::size_t counted_ = 0;                        // of its groups, in GroupHost::count()
   std::size_t counted_bytes_ = 0;
   std::size_t counted_member_bytes_ = 0;
-  std::vector<coord::DeletedTopic> deleted_while_loading_;
 };
 
 template <class Request, class... Terms>
@@ -112,7 +112,7 @@ rt::Task<GroupResponse<Request>> GroupDriver::serve(GroupCaller caller, Request 
   }
   Waiting waiting(loop());
   const base::PoolOwner owner = rt::owner_of(co_await rt::CurrentBill());
-  take(core_->step(caller_for(caller, owner, waiting), request, terms..., moment()), owner);
+  take(current_core().step(caller_for(caller, owner, waiting), request, terms..., moment()), owner);
   co_await waiting.done.wait();
   co_return std::get<GroupResponse<Request>>(std::move(*waiting.response));
 }

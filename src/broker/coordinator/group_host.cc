@@ -1,11 +1,15 @@
 #include "coordinator/group_host.h"
 
 #include <algorithm>
+#include <chrono>
+#include <utility>
 
 #include "config/share_settings.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
+#include "rt/call.h"
+#include "rt/sleep.h"
 
 namespace moldau::broker {
 namespace {
@@ -86,6 +90,11 @@ coord::GroupSettings settings_of(const config::BrokerConfig& config) {
           .streams = streams_settings_of(config.streams_groups)};
 }
 
+rt::Task<> sweep_finished_groups(GroupHost* host) {
+  host->sweep(coord::Sweep::kFinishedGroups);
+  co_return;
+}
+
 }  // namespace
 
 GroupHost::GroupHost(ReplicaManager& replicas, const config::BrokerConfig& config,
@@ -96,11 +105,34 @@ GroupHost::GroupHost(ReplicaManager& replicas, const config::BrokerConfig& confi
       kind_(replicas.loop(), "groups",
             {.codec = static_cast<record::Codec>(config.offsets.topic_codec), .level = {}},
             static_cast<std::size_t>(config.offsets.load_bytes)),
-      full_log_(replicas.loop(), "groups", 1) {
+      full_log_(replicas.loop(), "groups", 1),
+      scope_(replicas.loop()) {
+  count.add_host(*this);
   replicas.partitions().set_coordinators(kOffsetsTopic, *this);
 }
 
+void GroupHost::make_way() {
+  needs_way_ = true;
+  if (!scope_.stop_requested() && !std::exchange(sweeping_, true)) scope_.spawn(sweep_all_loops());
+}
+
+rt::Task<> GroupHost::sweep_all_loops() {
+  // A sweep looks at every group, and may find none. The pause keeps it at about 1 % of a core.
+  constexpr base::Duration kPauseOfGroup = std::chrono::microseconds(10);
+  constexpr base::Duration kPauseMin = std::chrono::milliseconds(100);
+  rt::Loop& loop = replicas_->loop();
+  while (std::exchange(needs_way_, false) && !scope_.stop_requested()) {
+    for (GroupHost* host : count().hosts()) {
+      co_await rt::call(loop, host->replicas_->loop(), sweep_finished_groups(host));
+    }
+    const auto groups = static_cast<std::int64_t>(count().count());
+    co_await rt::sleep_for(loop, std::max(kPauseMin, kPauseOfGroup * groups), scope_.token());
+  }
+  sweeping_ = false;
+}
+
 void GroupHost::tell_full() {
+  make_way();
   if (!count().full()) {
     return full_log_.write(base::LogLevel::kWarn,
                            "a member, an assignment or an offset is refused: the groups of this "
@@ -141,11 +173,12 @@ void GroupHost::for_each(const std::function<void(GroupDriver&)>& visit) const {
   for (const auto& driver : drivers_) visit(*driver);
 }
 
-void GroupHost::topics_deleted(std::span<const coord::DeletedTopic> topics) {
-  for (const auto& driver : drivers_) driver->topics_deleted(topics);
+void GroupHost::sweep(coord::Sweep what) {
+  for (const auto& driver : drivers_) driver->sweep(what);
 }
 
 rt::Task<> GroupHost::stop() {
+  co_await scope_.stop_and_join();
   for (const auto& driver : drivers_) co_await driver->stop();
 }
 

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <span>
 #include <vector>
 
 #include "base/ids.h"
@@ -14,6 +13,7 @@
 #include "coordinator/group_count.h"
 #include "coordinator/group_driver.h"
 #include "replication/partition_host.h"
+#include "rt/scope.h"
 #include "rt/task.h"
 #include "server/paced_log.h"
 
@@ -32,7 +32,7 @@ class GroupHost final : public CoordinatorHost {
   [[nodiscard]] GroupDriver* find(const base::TopicIdPartition& id) const;
   // In the order in which their partitions came.
   void for_each(const std::function<void(GroupDriver&)>& visit) const;
-  void topics_deleted(std::span<const coord::DeletedTopic> topics);
+  void sweep(coord::Sweep what);
   rt::Task<> stop();
 
   // For the drivers.
@@ -40,16 +40,23 @@ class GroupHost final : public CoordinatorHost {
   [[nodiscard]] CoordinatorKind& kind() { return kind_; }
   // Of all loops.
   [[nodiscard]] GroupCount& count() const { return *count_; }
-  // For the log, when a group was refused because of count().
+  // Has the coordinators of all loops remove their finished groups.
+  void make_way();
+  // Something was refused because of count(). Makes way for its retry, too.
   void tell_full();
 
  private:
+  rt::Task<> sweep_all_loops();
+
   ReplicaManager* replicas_;
   GroupCount* count_;
   coord::GroupSettings settings_;
   CoordinatorKind kind_;
   PacedLog full_log_;  // its own, so that the notes do not hide it
   std::vector<std::unique_ptr<GroupDriver>> drivers_;
+  bool needs_way_ = false;  // since the last sweep began
+  bool sweeping_ = false;
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::broker

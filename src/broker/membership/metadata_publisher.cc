@@ -76,15 +76,15 @@ struct MetadataPublisher::ShardWork {
   std::vector<Update> updates;
   bool at_start = false;  // the updates are of the first image
   std::vector<base::TopicIdPartition> removals;
-  std::vector<coord::DeletedTopic> deleted_topics;  // whoever held them
+  bool deleted_topics = false;  // whoever held them
   PartitionHost::Configs configs;
   std::optional<Quotas::LimitsPtr> quotas;
   bool brokers_changed = false;
   bool tells_coordinators = false;
 
   [[nodiscard]] bool empty() const {
-    return updates.empty() && removals.empty() && deleted_topics.empty() && configs.empty() &&
-           !quotas && !brokers_changed && !tells_coordinators;
+    return updates.empty() && removals.empty() && !deleted_topics && configs.empty() && !quotas &&
+           !brokers_changed && !tells_coordinators;
   }
 
   // Clients were writing to these when the node went down: they are waiting for them.
@@ -118,7 +118,7 @@ struct MetadataPublisher::ShardWork {
       if (++updated % kUpdatesInTurn == 0) co_await let_others_run(shard.replicas->loop());
     }
     if (work.brokers_changed) host.brokers_changed();
-    if (!work.deleted_topics.empty()) shard.groups->topics_deleted(work.deleted_topics);
+    if (work.deleted_topics) shard.groups->sweep(coord::Sweep::kDeletedTopics);
     if (work.tells_coordinators) host.image_published();
   }
 };
@@ -480,7 +480,7 @@ void MetadataPublisher::collect_changes(const Step& step, std::vector<ShardWork>
   for (const auto& [id, name] : step.changes.deleted_topics) {
     const metadata::Topic* topic = step.before->topic(id);
     if (topic != nullptr) collect_removed(*topic, work);
-    for (ShardWork& shard : work) shard.deleted_topics.push_back({.id = id, .name = name});
+    for (ShardWork& shard : work) shard.deleted_topics = true;
   }
   const auto give_config = [&](const metadata::Topic& topic) {
     const auto config = topic_config(topic);

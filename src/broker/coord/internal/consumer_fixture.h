@@ -11,7 +11,6 @@
 
 #include "coord/internal/consumer_record.h"
 #include "coord/internal/coordinator_fixture.h"
-#include "metadata/delta.h"
 #include "pattern/pattern.h"
 #include "wire/last_rebalance.h"
 
@@ -32,33 +31,11 @@ class ConsumersTest : public CoordinatorTest {
   // The topic t has the id 1 and six partitions.
   ConsumersTest() {
     settings_.consumers.assignment_interval.value = base::Milliseconds32(0);
-    add_topic("t", 1, 6);
+    for (int i = 0; i < 6; ++i) add_partition(1, i);
     start();
   }
 
   // --- metadata ---
-  template <class Change>
-  void change_image(const Change& change) {
-    metadata::Delta delta(*image_);
-    const auto applied = delta.apply({.record = change, .version = 0});
-    ASSERT_TRUE(applied.has_value()) << applied.error().message;
-    image_ = std::make_shared<const metadata::Image>(delta.take_image());
-    coordinator_->set_image(image_);
-  }
-  void add_partition(std::uint64_t topic, int index) {
-    wire::PartitionRecord record;
-    record.topic_id = topic_id(topic);
-    record.partition_id = PartitionIndex(index);
-    record.replicas = record.isr = {base::BrokerId(1)};
-    change_image(record);
-  }
-  void add_topic(const std::string& name, std::uint64_t id, int partitions) {
-    wire::TopicRecord record;
-    record.name = TopicName(name);
-    record.topic_id = topic_id(id);
-    change_image(record);
-    for (int i = 0; i < partitions; ++i) add_partition(id, i);
-  }
   void set_for_group(const std::string& key, const std::string& value) {
     wire::ConfigRecord record;
     record.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kGroup);

@@ -17,6 +17,7 @@
 #include <gtest/gtest.h>
 
 #include "coord/group_coordinator.h"
+#include "metadata/delta.h"
 #include "metadata/image.h"
 #include "wire/consumer_protocol_subscription.h"
 #include "wire/writer.h"
@@ -66,7 +67,10 @@ struct JoinOptions {
 
 class CoordinatorTest : public testing::Test {
  protected:
-  CoordinatorTest() { start(); }
+  CoordinatorTest() {
+    add_topic("t", 1, 0);
+    start();
+  }
   ~CoordinatorTest() override { EXPECT_EQ(open_.size(), expected_open_) << "requests unanswered"; }
 
   // --- the driver ---
@@ -137,6 +141,41 @@ class CoordinatorTest : public testing::Test {
       take(coordinator_->step(Tick{}, moment()));
     }
     now_ = until;
+  }
+
+  // --- metadata ---
+  template <class Change>
+  void change_image(const Change& change) {
+    metadata::Delta delta(*image_);
+    const auto applied = delta.apply({.record = change, .version = 0});
+    ASSERT_TRUE(applied.has_value()) << applied.error().message;
+    image_ = std::make_shared<const metadata::Image>(delta.take_image());
+    if (coordinator_ != nullptr) coordinator_->set_image(image_);
+  }
+  void add_partition(std::uint64_t topic, int index) {
+    wire::PartitionRecord record;
+    record.topic_id = topic_id(topic);
+    record.partition_id = PartitionIndex(index);
+    record.replicas = record.isr = {base::BrokerId(1)};
+    change_image(record);
+  }
+  void add_topic(const std::string& name, std::uint64_t id, int partitions) {
+    wire::TopicRecord record;
+    record.name = TopicName(name);
+    record.topic_id = topic_id(id);
+    change_image(record);
+    for (int i = 0; i < partitions; ++i) add_partition(id, i);
+  }
+  // Changes only the image, like a deletion of which a coordinator is never told.
+  void remove_topic(std::uint64_t id) {
+    wire::RemoveTopicRecord removal;
+    removal.topic_id = topic_id(id);
+    change_image(removal);
+  }
+  // Creates the topic if need be.
+  base::TopicId id_of_topic(const std::string& name) {
+    if (image_->topic(name) == nullptr) add_topic(name, next_topic_++, 1);
+    return image_->topic(name)->id;
   }
 
   // --- requests ---
@@ -269,7 +308,7 @@ class CoordinatorTest : public testing::Test {
     request.generation_id_or_member_epoch = generation;
     auto& of = request.topics.emplace_back();
     of.name = TopicName(topic);
-    of.topic_id = topic_id(1);
+    of.topic_id = id_of_topic(topic);
     of.partitions.emplace_back().committed_offset = Offset(offset);
     return send(request);
   }
@@ -318,6 +357,7 @@ class CoordinatorTest : public testing::Test {
 
  private:
   Token next_token_ = 1;
+  std::uint64_t next_topic_ = 100;
   std::uint64_t seed_ = 7;
 };
 

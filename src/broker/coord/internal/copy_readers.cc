@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "config/link_settings.h"
 #include "coord/group_partition.h"
+#include "coord/internal/present_topic.h"
 
 namespace moldau::coord {
 namespace {
@@ -37,12 +38,12 @@ bool may_get_copies(const metadata::Image& image, const base::TopicName& topic) 
          config::topic_link_of(settings).state != config::LinkState::kOpen;
 }
 
-std::optional<base::Offset> copied_offset(const DurableState& durable, const base::GroupId& group,
+std::optional<base::Offset> copied_offset(const Shard& shard, const base::GroupId& group,
                                           const base::TopicName& topic,
                                           base::PartitionIndex partition) {
-  const PartitionOffsets* offsets = durable.offsets(group, topic, partition);
-  if (offsets == nullptr || !offsets->committed || !offsets->committed->copied) return std::nullopt;
-  return offsets->committed->offset;
+  const CommittedOffset* offset = present_offset(shard, group, topic, partition);
+  if (offset == nullptr || !offset->copied) return std::nullopt;
+  return offset->offset;
 }
 
 // A job that commits there works beside the source's job, and does not take over from it.
@@ -70,12 +71,12 @@ bool CopyReaders::knows_all_readers(const metadata::Image& image, const base::Gr
          (!loaded_groups_ && is_first_coordinator(image, group));
 }
 
-CopyReaders::Reading& CopyReaders::reading(const DurableState& durable, const base::GroupId& group,
+CopyReaders::Reading& CopyReaders::reading(const Shard& shard, const base::GroupId& group,
                                            const base::TopicPartition& partition) {
   if (room_ == 0) {
     for (auto at = readings_.begin(); at != readings_.end();) {
       std::erase_if(at->second, [&](const auto& one) {
-        return !copied_offset(durable, at->first, one.first.topic, one.first.partition);
+        return !copied_offset(shard, at->first, one.first.topic, one.first.partition);
       });
       room_ += at->second.size();
       at = at->second.empty() ? readings_.erase(at) : std::next(at);
@@ -86,39 +87,37 @@ CopyReaders::Reading& CopyReaders::reading(const DurableState& durable, const ba
   return readings_[group][partition];
 }
 
-void CopyReaders::fetched(const DurableState& durable, const metadata::Image& image,
-                          const OffsetFetchRequestGroup& request) {
+void CopyReaders::fetched(const Shard& shard, const OffsetFetchRequestGroup& request) {
   if (!request.topics) return;
   for (const auto& topic : *request.topics) {
-    const bool replaceable = may_get_copies(image, topic.name);
+    const bool replaceable = may_get_copies(*shard.image, topic.name);
     for (const base::PartitionIndex index : topic.partition_indexes) {
-      const auto copy = copied_offset(durable, request.group_id, topic.name, index);
+      const auto copy = copied_offset(shard, request.group_id, topic.name, index);
       if (!copy && replaceable) doubt(request.group_id, {topic.name, index});
       if (!copy) continue;
-      Reading& one = reading(durable, request.group_id, {topic.name, index});
+      Reading& one = reading(shard, request.group_id, {topic.name, index});
       if (one.served && one.served != copy && one.aborted_at != copy) one.differed = true;
       one.served = copy;
     }
   }
 }
 
-bool CopyReaders::admit(const DurableState& durable, const metadata::Image& image,
-                        const wire::TxnOffsetCommitRequest& request) {
+bool CopyReaders::admit(const Shard& shard, const wire::TxnOffsetCommitRequest& request) {
   bool admitted = true;
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) {
       const base::PartitionIndex index = partition.partition_index;
-      const auto copy = copied_offset(durable, request.group_id, topic.name, index);
-      if (!copy || is_mirror_at_rest(image, topic.name)) continue;
-      Reading& one = reading(durable, request.group_id, {topic.name, index});
+      const auto copy = copied_offset(shard, request.group_id, topic.name, index);
+      if (!copy || is_mirror_at_rest(*shard.image, topic.name)) continue;
+      Reading& one = reading(shard, request.group_id, {topic.name, index});
       // A job that restarts under a new transactional id leaves its transaction to the timeout.
       if (one.refusal && one.refusal->producer != request.producer_id) {
         one = {.served = one.served, .aborted_at = one.refusal->copy};
       }
       // A job that has read an older offset must read again. One that reads none only aborts.
       const bool current = (one.served ? one.served : one.aborted_at) == copy;
-      const bool trusted =
-          one.aborted_at == copy || knows_all_readers(image, request.group_id, {topic.name, index});
+      const bool trusted = one.aborted_at == copy ||
+                           knows_all_readers(*shard.image, request.group_id, {topic.name, index});
       if (current && trusted && !one.differed && !one.refusal) continue;
       one.refusal = Refusal{.producer = request.producer_id, .copy = *copy};
       has_refusals_ = true;

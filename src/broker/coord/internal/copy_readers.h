@@ -16,6 +16,8 @@
 
 namespace moldau::coord {
 
+struct Shard;
+
 class CopyReaders {
  public:
   // When the coordinator has loaded its log.
@@ -23,11 +25,9 @@ class CopyReaders {
   // Somebody may have read an offset of it that has no reading here.
   void doubt(const base::GroupId& group, const base::TopicPartition& partition);
   // For a fetch of stable offsets. Only one that names its partitions can be a consumer's.
-  void fetched(const DurableState& durable, const metadata::Image& image,
-               const OffsetFetchRequestGroup& request);
+  void fetched(const Shard& shard, const OffsetFetchRequestGroup& request);
   // False when the job may have begun at other offsets than the copies that it would replace.
-  [[nodiscard]] bool admit(const DurableState& durable, const metadata::Image& image,
-                           const wire::TxnOffsetCommitRequest& request);
+  [[nodiscard]] bool admit(const Shard& shard, const wire::TxnOffsetCommitRequest& request);
   // A refusal holds for its producer until this, since its response may get lost.
   void aborted(base::ProducerId producer);
 
@@ -43,7 +43,7 @@ class CopyReaders {
     std::optional<base::Offset> aborted_at;  // the copy of the last refusal that has ended
   };
 
-  Reading& reading(const DurableState& durable, const base::GroupId& group,
+  Reading& reading(const Shard& shard, const base::GroupId& group,
                    const base::TopicPartition& partition);
 
   [[nodiscard]] bool knows_all_readers(const metadata::Image& image, const base::GroupId& group,

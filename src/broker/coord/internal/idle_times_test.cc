@@ -194,6 +194,17 @@ TEST_P(IdleGroups, WriteAMissingTimeOnceAndWithoutARebalance) {
   EXPECT_EQ(offset("old"), -1);
 }
 
+TEST_P(IdleGroups, MakeWayOnceTheyHaveNeitherMembersNorOffsets) {
+  advance(minutes(11));
+  for (const bool has_member : {true, false}) {
+    has_member ? arrive() : depart();
+    coordinator_->sweep(Sweep::kFinishedGroups);
+    advance(seconds(0));
+    EXPECT_EQ(coordinator_->group_count(), has_member ? 1U : 0U);
+  }
+  EXPECT_EQ(coordinator_->memory_bytes(), 0U);
+}
+
 INSTANTIATE_TEST_SUITE_P(Kinds, IdleGroups,
                          ::testing::Values(GroupType::kClassic, GroupType::kConsumer,
                                            GroupType::kStreams),

@@ -18,7 +18,9 @@ class Load : public CoordinatorTest {
     return {.record = encode({&record, 1}).at(0), .producer_id = base::ProducerId(producer_id)};
   }
   std::unique_ptr<GroupCoordinator> fresh() {
-    return std::make_unique<GroupCoordinator>(settings_, base::Rng(1));
+    auto made = std::make_unique<GroupCoordinator>(settings_, base::Rng(1));
+    made->set_image(image_);
+    return made;
   }
   void replay(const LoadedRecord& record) {
     const auto replayed = coordinator_->replay(record);

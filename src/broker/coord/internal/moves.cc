@@ -8,6 +8,7 @@
 #include "coord/internal/groups.h"
 #include "coord/internal/idle_times.h"
 #include "coord/internal/offsets.h"
+#include "coord/internal/present_topic.h"
 #include "coord/internal/shard.h"
 
 namespace moldau::coord {
@@ -28,10 +29,8 @@ void adopt_moved(Shard& shard, Step& step, const MovedOffsets& moved) {
   }
   for (const auto& [at, value] : moved.offsets) {
     shard.copy_readers.doubt(moved.group, at);
-    const PartitionOffsets* own = shard.durable.offsets(moved.group, at.topic, at.partition);
-    const bool superseded = own != nullptr && own->committed &&
-                            own->committed->commit_timestamp >= value.commit_timestamp;
-    if (superseded) continue;
+    const CommittedOffset* own = present_offset(shard, moved.group, at.topic, at.partition);
+    if (own != nullptr && own->commit_timestamp >= value.commit_timestamp) continue;
     step.records.emplace_back(
         OffsetRecord{.key = {.group = moved.group, .topic = at.topic, .partition = at.partition},
                      .value = value});

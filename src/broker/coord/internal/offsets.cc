@@ -11,6 +11,7 @@
 #include "coord/internal/groups.h"
 #include "coord/internal/idle_times.h"
 #include "coord/internal/memory.h"
+#include "coord/internal/present_topic.h"
 #include "coord/internal/rebalance.h"
 #include "coord/internal/returning_topics.h"
 #include "coord/internal/shard.h"
@@ -156,8 +157,7 @@ ErrorCode check_commit(Shard& shard, const Caller& caller, const Request& reques
     if (request.producer_id.value() < 0 || request.producer_epoch.value() < 0)
       return ErrorCode::kInvalidProducerIdMapping;
     // A consumer that has never joined may still name its group.instance.id.
-    if (request.generation_id_or_member_epoch < 0 &&
-        !shard.copy_readers.admit(shard.durable, *shard.image, request)) {
+    if (request.generation_id_or_member_epoch < 0 && !shard.copy_readers.admit(shard, request)) {
       return ErrorCode::kUnknownMemberId;
     }
   }
@@ -257,11 +257,17 @@ bool take_commit(Shard& shard, Step& step, const Caller& caller, const Request& 
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
     answers.topic_id = topic.topic_id;
+    // A commit that was slow must not replace the offset of a new topic with the same name.
+    const bool deleted = !PresentTopic(shard, topic.name).is(topic.topic_id);
     const bool late = copied && is_late_copy(shard, request, topic.name);
     const bool read_here = copied && may_read(status_of(shard, request.group_id), topic.name);
     for (const auto& partition : topic.partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition_index = partition.partition_index;
+      if (deleted) {
+        answer.error_code = ErrorCode::kUnknownTopicOrPartition;
+        continue;
+      }
       if (late || (read_here && !passes_members(shard, request.group_id, topic.name, partition))) {
         answer.error_code =
             late ? ErrorCode::kUnstableOffsetCommit : ErrorCode::kGroupSubscribedToTopic;
@@ -305,16 +311,13 @@ struct AskedTags {
 };
 
 ResponsePartition answer_of(base::PartitionIndex partition, const PartitionOffsets* offsets,
-                            const base::TopicId& topic_id, View view, AskedTags asked) {
+                            const PresentTopic& present, View view, AskedTags asked) {
   if (offsets == nullptr) return no_offset(partition);
-  if (view == View::kLatest && !offsets->transactional.empty()) {
+  if (view == View::kLatest && present.in_transaction(*offsets)) {
     return no_offset(partition, ErrorCode::kUnstableOffsetCommit);
   }
-  if (!offsets->committed) return no_offset(partition);
+  if (present.committed(offsets) == nullptr) return no_offset(partition);
   const CommittedOffset& committed = *offsets->committed;
-  // The topic was deleted, and one of its name created, since.
-  const bool both_known = !committed.topic_id.is_zero() && !topic_id.is_zero();
-  if (both_known && committed.topic_id != topic_id) return no_offset(partition);
   ResponsePartition response;
   response.partition_index = partition;
   response.committed_offset = committed.offset;
@@ -334,15 +337,16 @@ const PartitionOffsets* at(const Timeline<PartitionOffsets>& timeline, View view
   return view == View::kCommitted ? timeline.committed() : timeline.latest();
 }
 
-void fetch_all(const GroupEntry& entry, View view, AskedTags asked,
+void fetch_all(const Shard& shard, const GroupEntry& entry, View view, AskedTags asked,
                OffsetFetchResponseGroup& response) {
   for (const auto& [name, partitions] : entry.topics) {
     ResponseTopic topic;
     topic.name = name;
+    const PresentTopic present(shard, name);
     for (const auto& [partition, timeline] : partitions) {
       const PartitionOffsets* offsets = at(timeline, view);
-      if (offsets == nullptr || !offsets->committed) continue;
-      topic.partitions.push_back(answer_of(partition, offsets, {}, view, asked));
+      if (present.committed(offsets) == nullptr) continue;
+      topic.partitions.push_back(answer_of(partition, offsets, present, view, asked));
     }
     if (!topic.partitions.empty()) response.topics.push_back(std::move(topic));
   }
@@ -415,11 +419,11 @@ void delete_offsets(Shard& shard, Step& step, const Caller& caller,
   step.held_back.push_back({.token = caller.token, .response = std::move(response)});
 }
 
-OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
-                                       const OffsetFetchRequestGroup& request, View view) {
+OffsetFetchResponseGroup fetch_offsets(const Shard& shard, const OffsetFetchRequestGroup& request,
+                                       View view) {
   OffsetFetchResponseGroup response;
   response.group_id = request.group_id;
-  const GroupEntry* entry = durable.entry(request.group_id);
+  const GroupEntry* entry = shard.durable.entry(request.group_id);
   if (entry != nullptr) {
     const auto* group = view == View::kCommitted ? entry->group.committed() : entry->group.latest();
     if (group == nullptr) entry = nullptr;
@@ -427,7 +431,7 @@ OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
   const AskedTags asked{wire::asks_offset_origins(request.unknown_tags),
                         wire::has_tag(request.unknown_tags, wire::kTransactionalOffsetTag)};
   if (!request.topics) {
-    if (entry != nullptr) fetch_all(*entry, view, asked, response);
+    if (entry != nullptr) fetch_all(shard, *entry, view, asked, response);
     return response;
   }
   for (const auto& topic : *request.topics) {
@@ -436,7 +440,8 @@ OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
     answers.topic_id = topic.topic_id;
     answers.partitions.reserve(topic.partition_indexes.size());
     const GroupEntry::Partitions* partitions = nullptr;
-    if (entry != nullptr) {
+    const PresentTopic present(shard, topic.name);
+    if (entry != nullptr && (topic.topic_id.is_zero() || present.is(topic.topic_id))) {
       const auto found = entry->topics.find(topic.name);
       if (found != entry->topics.end()) partitions = &found->second;
     }
@@ -446,19 +451,20 @@ OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
         const auto found = partitions->find(partition);
         if (found != partitions->end()) offsets = at(found->second, view);
       }
-      answers.partitions.push_back(answer_of(partition, offsets, topic.topic_id, view, asked));
+      answers.partitions.push_back(answer_of(partition, offsets, present, view, asked));
     }
   }
   return response;
 }
 
-std::vector<ListedOffset> list_offsets(const DurableState& durable, std::size_t count_max) {
+std::vector<ListedOffset> list_offsets(const Shard& shard, std::size_t count_max) {
   std::vector<ListedOffset> listed;
-  for (const auto& [group, entry] : durable.groups()) {
+  for (const auto& [group, entry] : shard.durable.groups()) {
     for (const auto& [topic, partitions] : entry.topics) {
+      const PresentTopic present(shard, topic);
       for (const auto& [partition, timeline] : partitions) {
         const PartitionOffsets* offsets = timeline.committed();
-        if (offsets == nullptr || !offsets->committed) continue;
+        if (present.committed(offsets) == nullptr) continue;
         if (listed.size() == count_max) return listed;
         listed.push_back({.group = group,
                           .partition = {.topic = topic, .partition = partition},

@@ -26,12 +26,11 @@ void delete_offsets(Shard& shard, Step& step, const Caller& caller,
 
 // kLatest also tells offsets that an open transaction may change (kUnstableOffsetCommit).
 enum class View : std::uint8_t { kCommitted, kLatest };
-[[nodiscard]] OffsetFetchResponseGroup fetch_offsets(const DurableState& durable,
+[[nodiscard]] OffsetFetchResponseGroup fetch_offsets(const Shard& shard,
                                                      const OffsetFetchRequestGroup& request,
                                                      View view);
 
-[[nodiscard]] std::vector<ListedOffset> list_offsets(const DurableState& durable,
-                                                     std::size_t count_max);
+[[nodiscard]] std::vector<ListedOffset> list_offsets(const Shard& shard, std::size_t count_max);
 
 [[nodiscard]] OffsetRecord offset_tombstone(const base::GroupId& group,
                                             const base::TopicName& topic,

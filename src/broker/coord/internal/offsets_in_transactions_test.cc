@@ -16,7 +16,7 @@ class StagedOffsets : public ConsumersTest {
     request.generation_id_or_member_epoch = epoch;
     auto& topic = request.topics.emplace_back();
     topic.name = TopicName("t");
-    topic.topic_id = topic_id(1);
+    topic.topic_id = staged_topic_;
     topic.partitions.emplace_back().committed_offset = Offset(offset);
     const Caller from = caller(version);
     take(coordinator_->step(from, request, kGuard, moment()));
@@ -43,6 +43,7 @@ class StagedOffsets : public ConsumersTest {
   }
 
   static constexpr std::uint64_t kGuard = 99;
+  base::TopicId staged_topic_ = topic_id(1);
 };
 
 TEST_F(StagedOffsets, CountOnlyWhenTheirTransactionCommits) {
@@ -106,6 +107,24 @@ TEST_F(StagedOffsets, OfAnOldGenerationAreRefused) {
   const auto ids = stable_group(1);
   EXPECT_EQ(staged(stage(7, 1, ids[0], generation_ - 1)), ErrorCode::kIllegalGeneration);
   EXPECT_EQ(staged(stage(7, 1, ids[0], generation_)), ErrorCode::kNone);
+}
+
+// Guards: crash
+TEST_F(StagedOffsets, OfADeletedTopicNeitherHoldUpNorReplaceThoseOfTheNextOne) {
+  stage(7, 50);
+  remove_topic(1);
+  add_topic("t", 2, 1);
+  EXPECT_EQ(fetched(fetch_stable()).error_code, ErrorCode::kNone);
+  end(7, true);
+  EXPECT_EQ(offset(), -1);
+  EXPECT_EQ(staged(stage(7, 60)), ErrorCode::kUnknownTopicOrPartition);
+  staged_topic_ = topic_id(2);
+  stage(8, 3);
+  coordinator_->sweep(Sweep::kDeletedTopics);
+  coordinator_->sweep(Sweep::kFinishedGroups);
+  advance(seconds(600));
+  end(8, true);
+  EXPECT_EQ(offset(), 3);
 }
 
 }  // namespace

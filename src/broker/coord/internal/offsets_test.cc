@@ -178,6 +178,7 @@ TEST_F(Offsets, AFetchOfAllListsThemByTopic) {
   for (const char* topic : {"b", "a"}) {
     auto commit = request(5);
     commit.topics[0].name = TopicName(topic);
+    commit.topics[0].topic_id = id_of_topic(topic);
     commit.topics[0].partitions.emplace_back().partition_index = PartitionIndex(3);
     send(commit);
   }
@@ -248,6 +249,7 @@ class CopiedOffsets : public Offsets {
     wire::OffsetCommitRequest request;
     request.group_id = GroupId("g");
     request.topics.emplace_back().name = base::TopicName(topic);
+    request.topics.back().topic_id = id_of_topic(topic);
     request.topics.back().partitions.emplace_back().committed_offset = Offset(offset);
     request.unknown_tags = wire::copied_offset_tags(true);
     return committed(send(request, 9));

@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "config/link_settings.h"
+#include "coord/internal/present_topic.h"
 
 namespace moldau::coord {
 namespace {
@@ -22,8 +23,8 @@ bool returns_with_topic(const Shard& shard, const base::GroupId& group,
   const config::LinkState state = config::topic_link_of(settings).state;
   const bool promoting = state == kDraining || state == kSealing || state == kClosing;
   if (!promoting || !settings.contains(config::kLinkSinceKey)) return false;
-  const auto* here = shard.durable.offsets(group, partition.topic, partition.partition);
-  return here == nullptr || !here->committed || here->committed->offset <= copied;
+  const auto* here = present_offset(shard, group, partition.topic, partition.partition);
+  return here == nullptr || here->offset <= copied;
 }
 
 void doubt_members(Shard& shard, const base::GroupId& group, base::Instant now) {

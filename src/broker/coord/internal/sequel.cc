@@ -118,9 +118,9 @@ void follow_one(Shard& shard, Step& step, const OffsetsRemoved& removed,
   if (outcome.fate == Fate::kTimedOut) return;
   shard.upkeep.waiting = false;
   if (outcome.fate == Fate::kCommitted) return;
-  // What has expired is found again by the next check; deleted topics are not.
   shard.upkeep.resume_at = step.moment.now + kUpkeepPause;
-  forget_topics(shard.upkeep, removed.topics);
+  // Kafka and older releases would serve these offsets, so they do not wait for the next check.
+  if (removed.sweep == Sweep::kDeletedTopics) shard.upkeep.ask_for(removed.sweep);
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "base/rng.h"
 #include "coord/group_coordinator.h"
@@ -36,6 +38,8 @@ struct Shard {
   LiveStreamsGroups streams;
   LiveConsumers shares;
   std::shared_ptr<const metadata::Image> image = std::make_shared<const metadata::Image>();
+  // The ids of the first image. They stand in for those that loaded offsets lack.
+  std::optional<metadata::PersistentMap<std::string, base::TopicId>> topics_at_load;
   std::uint64_t topics_version = 1;  // rises when any topic of the image changes
   std::uint64_t names_version = 1;   // rises when topics or ACLs come or go
   Appends appends;

@@ -165,6 +165,22 @@ TEST_F(ShareGroups, ARecreatedTopicIsANewOne) {
   EXPECT_EQ(partitions_with_state(), 1U);
 }
 
+TEST_F(ShareGroups, AnEmptyOneMakesWayOnlyWithoutState) {
+  const auto groups_after_sweep = [&] {
+    coordinator_->sweep(Sweep::kDeletedTopics);
+    coordinator_->sweep(Sweep::kFinishedGroups);
+    advance(seconds(0));
+    return coordinator_->group_count();
+  };
+  settle_shares({"a"});
+  leave_shares("a");
+  EXPECT_EQ(groups_after_sweep(), 1U);
+  EXPECT_EQ(partitions_with_state(), 6U);
+  remove_topic(1);
+  EXPECT_EQ(groups_after_sweep(), 0U);
+  EXPECT_EQ(coordinator_->memory_bytes(), 0U);
+}
+
 TEST_F(ShareGroups, ASilentMemberIsRemovedAndTheEmptyGroupNeverExpires) {
   settle_shares({"a", "b"});
   advance(seconds(30));

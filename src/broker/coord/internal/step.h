@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -60,12 +59,10 @@ struct SharesChanged {
 struct StreamsChanged {
   base::GroupId group;
 };
-// Topics that were deleted; several may have had one name.
-using DeletedTopics = std::map<base::TopicName, std::vector<base::TopicId>>;
-// Tombstones of a slice of upkeep, and the topics whose offsets they remove.
+// Tombstones of a slice of upkeep.
 struct OffsetsRemoved {
   base::GroupId group;  // none: of many
-  DeletedTopics topics;
+  Sweep sweep = Sweep::kExpired;
 };
 using Sequel =
     std::variant<GroupCreated, GroupEmptied, GroupDeleted, AssignmentStored, StaticMemberReplaced,

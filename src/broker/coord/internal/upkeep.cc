@@ -6,6 +6,7 @@
 #include "coord/internal/groups.h"
 #include "coord/internal/idle_times.h"
 #include "coord/internal/offsets.h"
+#include "coord/internal/present_topic.h"
 #include "coord/internal/shard.h"
 #include "coord/internal/share_groups.h"
 
@@ -48,21 +49,25 @@ bool has_expired(const CommittedOffset& offset, base::Timestamp unread, base::Ti
 
 enum class Progress : std::uint8_t { kDone, kMoreOffsets };
 
-// Calls `wants` for each offset of the group, and removes those it wants gone. `kept` is set when
-// one stays.
+// Removes the group's offsets of deleted topics, and those that `wants` wants gone. `kept` is set
+// when one stays.
 template <class Wants>
-Progress remove_offsets(Step& step, const base::GroupId& id, const GroupEntry& entry,
+Progress remove_offsets(Shard& shard, Step& step, const base::GroupId& id, const GroupEntry& entry,
                         Budget& budget, bool& kept, Wants wants) {
   for (const auto& [topic, partitions] : entry.topics) {
+    const PresentTopic present(shard, topic);
     for (const auto& [partition, timeline] : partitions) {
       const PartitionOffsets* offsets = timeline.latest();
       if (offsets == nullptr) continue;
-      if (!wants(topic, *offsets)) {
+      // A tombstone also takes what an open transaction has written for a new topic of the name.
+      const bool counts = present.committed(offsets) != nullptr || present.in_transaction(*offsets);
+      if (counts && !wants(topic, *offsets)) {
         kept = true;
         continue;
       }
       if (budget.tombstones == 0) return Progress::kMoreOffsets;
       --budget.tombstones;
+      if (counts) ++shard.totals.offset_expirations;
       step.records.push_back(offset_tombstone(id, topic, partition));
     }
     budget.offsets -= std::min(budget.offsets, partitions.size());
@@ -77,6 +82,12 @@ Progress clean_share_group(const Shard& shard, Step& step, const base::GroupId& 
   // Such a record may be large, so it ends the slice.
   if (step.records.size() > before) budget.tombstones = 0;
   return Progress::kDone;
+}
+
+void remove_group(Shard& shard, Step& step, const base::GroupId& id, Budget& budget) {
+  const std::size_t before = step.records.size();
+  delete_group(shard, step, id);
+  budget.tombstones -= std::min(budget.tombstones, step.records.size() - before);
 }
 
 Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const GroupEntry& entry,
@@ -98,11 +109,10 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
     return unread && has_expired(*offsets.committed, *unread, step.moment.wall,
                                  shard.settings.offsets_retention);
   };
-  const Progress progress = remove_offsets(step, id, entry, budget, kept, wants);
-  shard.totals.offset_expirations += step.records.size() - before;
+  const Progress progress = remove_offsets(shard, step, id, entry, budget, kept, wants);
   if (progress != Progress::kDone) return progress;
   if (!kept && status.is_empty()) {
-    delete_group(shard, step, id);
+    remove_group(shard, step, id, budget);
   } else if (kept && expires && step.records.size() == before) {
     // Such a record may be large, so it ends the slice.
     if (complete_idle_times(shard, step, id)) budget.tombstones = 0;
@@ -114,59 +124,36 @@ Progress clean_group(Shard& shard, Step& step, const base::GroupId& id, const Gr
                      Budget& budget) {
   if (share_group(shard, id) != nullptr) return clean_share_group(shard, step, id, budget);
   bool kept = false;
-  const auto& deleted = shard.upkeep.deleted;
-  return remove_offsets(
-      step, id, entry, budget, kept,
-      [&](const base::TopicName& topic, const PartitionOffsets& offsets) {
-        const auto found = deleted.find(topic);
-        if (found == deleted.end()) return false;
-        // Older records do not say of which topic of the name they are.
-        const auto is_of = [&](const CommittedOffset& offset) {
-          return offset.topic_id.is_zero() ||
-                 std::ranges::find(found->second, offset.topic_id) != found->second.end();
-        };
-        return (offsets.committed && is_of(*offsets.committed)) ||
-               std::ranges::any_of(offsets.transactional,
-                                   [&](const auto& open) { return is_of(open.offset); });
-      });
+  return remove_offsets(shard, step, id, entry, budget, kept, [](const auto&...) { return false; });
 }
 
-using Visit = Progress (*)(Shard&, Step&, const base::GroupId&, const GroupEntry&, Budget&);
+Progress remove_if_finished(Shard& shard, Step& step, const base::GroupId& id,
+                            const GroupEntry& entry, Budget& budget) {
+  if (!entry.topics.empty() || !entry.consumer_state().share_topics().empty())
+    return Progress::kDone;
+  const GroupStatus status = status_of(shard, id);
+  // A pending member has got its id, and is about to join with it.
+  const bool awaits_member = status.live != nullptr && status.live->pending() > 0;
+  if (status.exists && status.is_empty() && !awaits_member) remove_group(shard, step, id, budget);
+  return Progress::kDone;
+}
 
 // Goes on from the cursor until the budget is used up; without a cursor the pass is over.
-void run_slice(Shard& shard, Step& step, std::optional<base::GroupId>& cursor, Visit visit) {
+void run_slice(Shard& shard, Step& step) {
+  Upkeep& upkeep = shard.upkeep;
+  auto* visit = expire_group;
+  if (upkeep.sweep == Sweep::kDeletedTopics) visit = clean_group;
+  if (upkeep.sweep == Sweep::kFinishedGroups) visit = remove_if_finished;
   Budget budget;
   const auto& groups = shard.durable.groups();
-  auto at = groups.lower_bound(*cursor);
+  auto at = groups.lower_bound(*upkeep.cursor);
   while (at != groups.end() && !budget.used_up()) {
     if (visit(shard, step, at->first, at->second, budget) == Progress::kMoreOffsets) break;
     // A group costs something, also without offsets.
     budget.offsets -= std::min<std::size_t>(budget.offsets, 1);
     ++at;
   }
-  if (at == groups.end()) {
-    cursor.reset();
-  } else {
-    cursor = at->first;
-  }
-}
-
-void run_pass(Shard& shard, Step& step) {
-  Upkeep& upkeep = shard.upkeep;
-  if (upkeep.deleting) {
-    run_slice(shard, step, upkeep.deleting, clean_group);
-  } else {
-    if (!upkeep.expiring) {
-      upkeep.next_check = step.moment.now + upkeep_interval(shard.settings);
-      upkeep.expiring.emplace();
-    }
-    if (step.moment.may_expire) {
-      if (!upkeep.confirmed_since) upkeep.confirmed_since = step.moment.wall;
-      run_slice(shard, step, upkeep.expiring, expire_group);
-    } else {
-      upkeep.expiring.reset();
-    }
-  }
+  upkeep.cursor = at == groups.end() ? std::nullopt : std::optional(at->first);
 }
 
 }  // namespace
@@ -179,25 +166,21 @@ base::Duration upkeep_interval(const GroupSettings& settings) {
 void run_upkeep(Shard& shard, Step& step) {
   Upkeep& upkeep = shard.upkeep;
   if (step.moment.now < upkeep.wake_at()) return;
+  if (step.moment.now >= upkeep.next_check) {
+    upkeep.next_check = step.moment.now + upkeep_interval(shard.settings);
+    upkeep.ask_for(Sweep::kExpired);
+  }
+  if (!upkeep.cursor) {
+    upkeep.sweep = upkeep.asked.front();
+    upkeep.asked.erase(upkeep.asked.begin());
+    upkeep.cursor.emplace();
+  }
   const std::size_t before = step.records.size();
-  run_pass(shard, step);
+  run_slice(shard, step);
   if (step.records.size() > before) {
     upkeep.waiting = true;
-    step.sequels.push_back(OffsetsRemoved{.group = {}, .topics = upkeep.deleted});
+    step.sequels.push_back(OffsetsRemoved{.group = {}, .sweep = upkeep.sweep});
   }
-  if (!upkeep.deleting) {
-    upkeep.deleted = std::exchange(upkeep.deleted_next, {});
-    if (!upkeep.deleted.empty()) upkeep.deleting.emplace();
-  }
-}
-
-void forget_topics(Upkeep& upkeep, const DeletedTopics& topics) {
-  DeletedTopics& into = upkeep.deleting ? upkeep.deleted_next : upkeep.deleted;
-  for (const auto& [name, ids] : topics) {
-    auto& known = into[name];
-    known.insert(known.end(), ids.begin(), ids.end());
-  }
-  if (!upkeep.deleted.empty() && !upkeep.deleting) upkeep.deleting.emplace();
 }
 
 }  // namespace moldau::coord

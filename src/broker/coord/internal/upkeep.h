@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
@@ -24,11 +25,9 @@ inline constexpr base::Duration kUpkeepPause = std::chrono::seconds(10);
 struct Upkeep {
   base::Instant next_check = base::kNever;
   // How far a pass has come: the group it goes on with; nothing while there is no pass.
-  std::optional<base::GroupId> expiring;
-  std::optional<base::GroupId> deleting;
-  // What the second kind of pass removes, and what the one after it will.
-  DeletedTopics deleted;
-  DeletedTopics deleted_next;
+  std::optional<base::GroupId> cursor;
+  Sweep sweep = Sweep::kExpired;  // of that pass
+  std::vector<Sweep> asked;       // passes that have not begun, each kind once
   // The tombstones of the last slice are not committed: the next one waits for them, so that they
   // do not pile up while the log stands still.
   bool waiting = false;
@@ -36,9 +35,12 @@ struct Upkeep {
   // The first check after the last commit by an unconfirmed clock. Such commits count from it.
   std::optional<base::Timestamp> confirmed_since;
 
+  void ask_for(Sweep what) {
+    if (std::ranges::find(asked, what) == asked.end()) asked.push_back(what);
+  }
   [[nodiscard]] base::Instant wake_at() const {
     if (waiting) return base::kNever;
-    return std::max(resume_at, expiring || deleting ? base::Instant{} : next_check);
+    return std::max(resume_at, cursor || !asked.empty() ? base::Instant{} : next_check);
   }
 };
 
@@ -46,6 +48,5 @@ struct Upkeep {
 [[nodiscard]] base::Duration upkeep_interval(const GroupSettings& settings);
 // One slice of a pass that is due or under way.
 void run_upkeep(Shard& shard, Step& step);
-void forget_topics(Upkeep& upkeep, const DeletedTopics& topics);
 
 }  // namespace moldau::coord

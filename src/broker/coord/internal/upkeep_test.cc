@@ -110,17 +110,13 @@ TEST_F(TopicDeletion, TakeTheirOffsetsWithThem) {
   commit_offset(ids[0], 1, 5, "t");
   commit_offset("", -1, 6, "t", "h");
   commit_offset("", -1, 7, "other", "h");
-  // One of the same name that is not the one.
-  const DeletedTopic another{.id = topic_id(2), .name = TopicName("t")};
-  coordinator_->topics_deleted({&another, 1});
+  coordinator_->sweep(Sweep::kDeletedTopics);
   advance(seconds(0));
-  EXPECT_EQ(offset("t", "h"), 6);
-  const DeletedTopic topic{.id = topic_id(1), .name = TopicName("t")};
-  coordinator_->topics_deleted({&another, 1});
-  coordinator_->topics_deleted({&topic, 1});
+  EXPECT_EQ(coordinator_->offset_count(), 3U);
+  remove_topic(1);
+  coordinator_->sweep(Sweep::kDeletedTopics);
   advance(seconds(0));
-  EXPECT_EQ(offset("t"), -1);
-  EXPECT_EQ(offset("t", "h"), -1);
+  EXPECT_EQ(coordinator_->offset_count(), 1U);
   EXPECT_EQ(offset("other", "h"), 7);
   EXPECT_EQ(state(), "Stable");
 }
@@ -128,31 +124,81 @@ TEST_F(TopicDeletion, TakeTheirOffsetsWithThem) {
 TEST_F(TopicDeletion, AreTriedAgainWhenTheLogRefuses) {
   commit_offset("", -1, 5);
   commits_ = false;
-  const DeletedTopic topic{.id = topic_id(1), .name = TopicName("t")};
-  coordinator_->topics_deleted({&topic, 1});
+  remove_topic(1);
+  coordinator_->sweep(Sweep::kDeletedTopics);
   for (int i = 0; i < 3; ++i) {
     advance(seconds(10));
     ASSERT_EQ(waiting_.size(), 1u) << "one at a time";
     refuse(ErrorCode::kNotEnoughReplicas);
-    EXPECT_EQ(offset(), 5);
+    EXPECT_EQ(coordinator_->offset_count(), 1U);
     advance(seconds(9));
     EXPECT_EQ(waiting_.size(), 0u);
   }
   commits_ = true;
   advance(seconds(1));
+  EXPECT_EQ(coordinator_->offset_count(), 0U);
+  EXPECT_EQ(state(), "Empty") << "a script may delete the group after its topic";
+}
+
+// Guards: crash
+TEST_F(TopicDeletion, ThatNoCoordinatorSawLeavesNothingToTheNextTopic) {
+  commit_offset("", -1, 5);
+  commit_offset("", -1, 6, "other");
+  remove_topic(1);
+  fail_over();
+  EXPECT_EQ(offset(), -1);
+  add_topic("t", 2, 1);
+  fail_over();
+  EXPECT_EQ(offset(), -1);
+  OffsetFetchRequestGroup all;
+  all.group_id = GroupId("g");
+  all.topics.reset();
+  EXPECT_EQ(coordinator_->committed_offsets(all).topics.size(), 1U);
+  EXPECT_EQ(coordinator_->list_offsets(9).size(), 1U);
+  std::vector<Offset> visited;
+  coordinator_->visit_offsets([&](const VisitedOffset& one) { visited.push_back(one.offset); });
+  EXPECT_EQ(visited, std::vector{Offset(6)});
+  advance(seconds(600));
+  EXPECT_EQ(coordinator_->offset_count(), 1U);
+  EXPECT_EQ(offset("other"), 6);
+}
+
+// Guards: crash
+TEST_F(TopicDeletion, OffsetsWithoutATopicIdBelongToTheTopicThatTheLoadFound) {
+  wire::OffsetCommitRequest request;
+  request.group_id = GroupId("g");
+  request.retention_time_ms = hours(1);  // The record of such a commit has no id.
+  request.topics.emplace_back().name = TopicName("t");
+  request.topics[0].topic_id = topic_id(1);
+  request.topics[0].partitions.emplace_back().committed_offset = Offset(3);
+  send(request, 4);
+  fail_over();
+  advance(seconds(600));
+  EXPECT_EQ(offset(), 3);
+  remove_topic(1);
+  add_topic("t", 2, 1);
+  EXPECT_EQ(offset(), -1);
+  coordinator_->sweep(Sweep::kDeletedTopics);
+  advance(seconds(0));
+  fail_over();
   EXPECT_EQ(offset(), -1);
 }
 
-TEST_F(TopicDeletion, OffsetsWithoutATopicIdGoByTheName) {
-  wire::OffsetCommitRequest request;
-  request.group_id = GroupId("g");
-  request.topics.emplace_back().name = TopicName("t");
-  request.topics[0].partitions.emplace_back().committed_offset = Offset(3);
-  send(request, 9);
-  const DeletedTopic topic{.id = topic_id(8), .name = TopicName("t")};
-  coordinator_->topics_deleted({&topic, 1});
+using MakingWay = Expiration;
+
+TEST_F(MakingWay, TakesOnlyGroupsThatHoldNothing) {
+  leave({{stable_group(1)[0], {}}});
+  stable_group(1, {.group = "busy"});
+  commit_offset("", -1, 5, "t", "resting");
+  const std::string id = new_id({.group = "coming"});
+  coordinator_->sweep(Sweep::kFinishedGroups);
   advance(seconds(0));
-  EXPECT_EQ(offset(), -1);
+  EXPECT_EQ(state(), "Dead");
+  EXPECT_EQ(state("busy"), "Stable");
+  EXPECT_EQ(offset("t", "resting"), 5);
+  const Token token = join({.group = "coming", .member_id = id});
+  advance(seconds(3));
+  EXPECT_EQ(joined(token).error_code, ErrorCode::kNone);
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ namespace {
 
 constexpr std::size_t kSettingsKeptMax = 1000;
 constexpr std::uint32_t kShareLogLines = 10;
+constexpr base::Duration kSweepPause = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -90,6 +91,10 @@ std::expected<std::shared_ptr<SharePartition>, Problem> LoopShares::find_or_make
         config::limit_for(shard_->broker().config().layers, config::MemoryUse::kGroups,
                           kSharePartitionsMax * bytes_each);
     partitions_max_ = static_cast<std::size_t>(std::max<std::int64_t>(bytes / bytes_each, 1));
+  }
+  if (partitions_.size() > partitions_max_ / 2 && loop().now() >= next_sweep_) {
+    next_sweep_ = loop().now() + kSweepPause;
+    for (const auto& [other, partition] : partitions_) partition->make_way();
   }
   if (!reserve_.try_take(owner, 1, {partitions_.size(), partitions_max_})) {
     const std::string why =

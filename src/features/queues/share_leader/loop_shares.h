@@ -105,6 +105,7 @@ class LoopShares {
   NodeShares* node_;
   ApiContext* shard_;
   std::size_t partitions_max_ = 0;  // from the first use on
+  base::Instant next_sweep_;        // for share partitions that can make way
   base::PoolReserve reserve_;
   std::weak_ptr<const metadata::Image> settings_of_;
   std::map<base::GroupId, std::shared_ptr<const GroupSettings>> settings_;

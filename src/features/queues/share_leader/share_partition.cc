@@ -9,6 +9,8 @@ namespace {
 
 // How long a share partition without a state stays, to tell fetches why.
 constexpr base::Duration kUnloadedStay = std::chrono::seconds(1);
+// In place of kShareIdleTime when others need the room. Consumers fetch twice a second.
+constexpr base::Duration kCrowdedStay = std::chrono::seconds(3);
 
 }  // namespace
 
@@ -45,6 +47,12 @@ rt::Task<> SharePartition::run() {
   }
   unload({wire::ErrorCode::kNotLeaderOrFollower});
   leave();
+}
+
+void SharePartition::make_way() {
+  if (!waiters_.empty() || now() - used_at_ < kCrowdedStay) return;
+  used_at_ = now() - kShareIdleTime;
+  work_.notify_all();
 }
 
 bool SharePartition::is_idle() const {

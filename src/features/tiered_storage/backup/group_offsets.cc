@@ -261,9 +261,9 @@ rt::Task<Filled> fill_group_here(broker::Located at, KeptGroup group) {
 }
 
 rt::Task<Filled> fill_group(broker::ApiContext* shard, KeptGroup group) {
+  const broker::ImagePtr image = shard->image();
   const auto at = broker::locate_coordinator(*shard, group.group_id);
   if (!at) co_return Filled{.error = at.error()};
-  const broker::ImagePtr image = shard->image();
   for (const auto& topic : group.topics) {
     if (image->topic(topic.topic_id) == nullptr) {
       co_return Filled{.error = ErrorCode::kUnknownTopicId};
