@@ -21,6 +21,7 @@
 #include "apis/health.h"
 #include "apis/metric_family.h"
 #include "apis/served_apis.h"
+#include "base/limit_use.h"
 #include "replication/replica_manager.h"
 #include "rt/task.h"
 
@@ -64,6 +65,9 @@ class Feature {
 
   // For /readyz and `moldau check`, while the node serves.
   virtual void check_health(Health& /*health*/) const {}
+  // On each loop, at any time. Only loop 0 adds what the loops share.
+  virtual void add_limits(std::size_t /*loop*/, std::vector<base::LimitUse>& /*of_loop*/,
+                          std::vector<base::LimitUse>& /*of_node*/) const {}
   // At any time, also before start(). Must not wait for another node.
   virtual rt::Task<MetricFamilies> metrics();
 };

@@ -23,6 +23,7 @@ enum class HealthKind : std::uint8_t {
   kUnderMinIsr,
   kUnreachable,
   kCoordinatorFailed,
+  kLimitReached,
   kGroupMisplaced,
   kRegistryFailed,
   kDeadLettersWaiting,
@@ -50,7 +51,7 @@ struct HealthKindInfo {
   bool is_problem = true;  // otherwise only `moldau check` tells of it
 };
 
-inline constexpr std::array<HealthKindInfo, 27> kHealthKinds = {{
+inline constexpr std::array<HealthKindInfo, 28> kHealthKinds = {{
     {HealthKind::kNoQuorumLeader, "no-quorum-leader", "metadata quorum has no leader",
      "metadata quorums have no leader"},
     {HealthKind::kDirectoryOffline, "directory-offline", "data directory is offline",
@@ -71,6 +72,8 @@ inline constexpr std::array<HealthKindInfo, 27> kHealthKinds = {{
      "partitions were handed over because other brokers cannot reach this one"},
     {HealthKind::kCoordinatorFailed, "coordinator-failed", "group coordinator cannot load",
      "group coordinators cannot load"},
+    {HealthKind::kLimitReached, "limit-reached", "limit has refused a client",
+     "limits have refused clients"},
     {HealthKind::kGroupMisplaced, "group-misplaced",
      "group has offsets that its coordinator does not see",
      "groups have offsets that their coordinators do not see"},
