@@ -19,6 +19,7 @@
 #   lint      clang-tidy, ruff, mypy and shellcheck
 #   duckdb    DuckDB for Python, to compare `moldau sql` with
 #   serde     json-schema-test-suite, and the Avro, Protobuf and JSON Schema libraries of Python
+#   postgres  PostgreSQL's server and psql, and the curl command
 #   ceph      Ceph's monitor, OSD and gateway
 #   schemas   the schemas of compose and Kubernetes files
 #   minio, seaweedfs, helm                   these programs, if micromamba is there
@@ -53,17 +54,23 @@ MOLDAU_SYSTEM=${MOLDAU_SYSTEM:-$(
 CAN_INSTALL=true
 BOOST_RELEASE=1.83 GCC_RELEASE=14 JAVA_PACKAGE=openjdk-21-jdk-headless
 CARGO_PACKAGE=cargo CARGO_FOLDER=/usr/bin
+POSTGRES_RELEASE=17
 case $MOLDAU_SYSTEM in
   bookworm)
     BOOST_RELEASE=1.81 GCC_RELEASE=12 JAVA_PACKAGE=openjdk-17-jdk-headless
     # Debian 12 keeps a second, newer Rust for its browsers; it takes the place of the older one.
     CARGO_PACKAGE=cargo-web
+    POSTGRES_RELEASE=15
     ;;
   trixie) ;;
-  noble) CARGO_PACKAGE=cargo-$RUST_OLDEST CARGO_FOLDER=/usr/lib/rust-$RUST_OLDEST/bin ;;
+  noble)
+    CARGO_PACKAGE=cargo-$RUST_OLDEST CARGO_FOLDER=/usr/lib/rust-$RUST_OLDEST/bin
+    POSTGRES_RELEASE=16
+    ;;
   *) CAN_INSTALL=false ;;
 esac
 [ "$(id -u)" -eq 0 ] || command -v sudo >/dev/null || CAN_INSTALL=false
+POSTGRES_FOLDER=/usr/lib/postgresql/$POSTGRES_RELEASE/bin
 
 # Each package after the command or header by which another system shows that it has the same.
 BUILD_TOOLS=(
@@ -358,6 +365,9 @@ missing_of() {
     duckdb) missing_packages python3-venv ca-certificates ;;
     serde) missing_packages python3-venv ca-certificates json-schema-test-suite ;;
     schemas) missing_packages python3-venv ca-certificates ;;
+    postgres)
+      PATH=$POSTGRES_FOLDER:$PATH missing_commands "initdb=postgresql-$POSTGRES_RELEASE" curl=curl
+      ;;
     ceph) missing_commands ceph-mon=ceph-mon ceph-osd=ceph-osd radosgw=radosgw openssl=openssl ;;
     minio | seaweedfs) missing_commands openssl=openssl ;;
     lint) missing_packages clang-tidy-19 python3-venv ca-certificates git ;;
@@ -398,6 +408,7 @@ need() {
       kubernetes) pinned_program MOLDAU_KUBE_APISERVER "$KUBERNETES_PACKAGE" kube-apiserver ;;
       minio) pinned_program MOLDAU_MINIO "$MINIO_PACKAGE" minio ;;
       seaweedfs) pinned_program MOLDAU_SEAWEEDFS "$SEAWEEDFS_PACKAGE" weed ;;
+      postgres) export PATH="$POSTGRES_FOLDER:$PATH" ;;
       rust) cargo_is_new_enough || export PATH="$CARGO_FOLDER:$PATH" ;;
     esac || return
   done

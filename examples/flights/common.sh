@@ -73,6 +73,17 @@ maven_jars() {
   echo "$jars"
 }
 
+# class_path POM SOURCE: prints a class path with those jars and with the compiled Java file.
+class_path() {
+  local jars classes
+  jars=$(maven_jars "$1") || return
+  classes=$jars/classes-$(cksum <"$2" | cut -d' ' -f1)
+  [ -f "$classes/$(basename "$2" .java).class" ] ||
+    javac -J-XX:+UseSerialGC -J-XX:TieredStopAtLevel=1 -Xlint:all,-path -Werror -cp "$jars/*" \
+      -d "$classes" "$2" >&2 || return
+  echo "$classes:$jars/*"
+}
+
 # launch NAME COMMAND...: in the background until the example ends, with its output in NAME.log.
 launch() {
   "${@:2}" >"$1.log" 2>&1 </dev/null &
