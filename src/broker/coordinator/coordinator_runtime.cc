@@ -74,11 +74,10 @@ wire::ErrorCode CoordinatorRuntime::refusal_error() const {
 }
 
 coord::Moment CoordinatorRuntime::moment() const {
-  // Another loop publishes the time, and a stamp from just before a verdict must expire nothing.
-  const bool may_expire = loop().may_expire();
+  const rt::TimeBounds time = loop().time_bounds();
   return {.now = loop().now(),
-          .wall = may_expire ? loop().wall_now() : replicas_->node().stamp_time(loop()),
-          .may_expire = may_expire};
+          .wall = time.stamp,
+          .doubt = base::Milliseconds64(time.stamp - time.earliest)};
 }
 
 void CoordinatorRuntime::partition_changed() {

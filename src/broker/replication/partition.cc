@@ -390,13 +390,18 @@ record::ValidateOptions Partition::validate_options(const ProduceTerms& terms) c
   options.timestamp_type = config_->timestamp_type == config::TimestampType::kLogAppendTime
                                ? record::TimestampType::kLogAppendTime
                                : record::TimestampType::kCreateTime;
-  options.timestamp_before_max_ms = config_->timestamp_before_max.count();
-  if (options.timestamp_before_max_ms < INT64_MAX / 2) {
-    // The arrival may be stamped by another node's clock, and this one's may be the right one.
-    options.timestamp_before_max_ms +=
-        std::max<std::int64_t>(terms.arrived - replicas_->loop().wall_now(), 0);
-  }
-  options.timestamp_after_max_ms = config_->timestamp_after_max.count();
+  // Either bound may be the right time, so a timestamp has to fit only one.
+  const rt::TimeBounds time = replicas_->loop().time_bounds();
+  const auto widened = [](base::Milliseconds64 limit, std::int64_t by_ms) {
+    return std::min(limit.count(), INT64_MAX - by_ms) + by_ms;
+  };
+  // The arrival was stamped by bounds that a verdict may have moved since.
+  const auto gap = [](std::int64_t ms) { return ms > rt::kClockErrorMax.count() ? ms : 0; };
+  const base::Timestamp earliest = time.is_known() ? time.earliest : time.likely;
+  options.timestamp_before_max_ms =
+      widened(config_->timestamp_before_max, gap(terms.arrived - earliest));
+  options.timestamp_after_max_ms =
+      widened(config_->timestamp_after_max, gap(time.latest - terms.arrived));
   options.message_bytes_max = config_->message_bytes_max;
   options.decompressed_bytes_max =
       std::min(record::kDecompressedBytesMax,
@@ -607,9 +612,8 @@ void Partition::append(Validation validation, SequenceVerdict verdict, const Pro
     // Kafka tells it only with errors of single records.
     if (!outcome.record_errors.empty()) outcome.log_start_offset = log_->log_start_offset();
     // Nobody has checked this node's clock yet, so the producer's may be the right one.
-    const rt::Loop& loop = replicas_->loop();
-    if (outcome.error == wire::ErrorCode::kInvalidTimestamp && !loop.may_expire() &&
-        !loop.cluster_time().is_agreed()) {
+    if (outcome.error == wire::ErrorCode::kInvalidTimestamp &&
+        !replicas_->loop().time_bounds().is_known()) {
       outcome.error = wire::ErrorCode::kNotEnoughReplicas;
       outcome.message += "; this broker's clock may be wrong: most nodes have not agreed on a time";
       outcome.record_errors.clear();

@@ -82,10 +82,10 @@ bool has_timed_out(const Transaction& transaction, std::optional<base::Instant>&
   if (!is_ongoing(&transaction) || transaction.timeout == kNoTimeout) return false;
   if (!began) {
     began = moment.now;
-    if (moment.may_expire && transaction.started < moment.wall) {
-      const bool overdue = older_than(transaction.started, transaction.timeout, moment.wall);
+    if (transaction.started < moment.earliest()) {
+      const bool overdue = older_than(transaction.started, transaction.timeout, moment.earliest());
       *began = *began - (overdue ? transaction.timeout + base::Milliseconds64(1)
-                                 : base::Milliseconds64(moment.wall - transaction.started));
+                                 : base::Milliseconds64(moment.earliest() - transaction.started));
     }
   }
   return moment.now - *began > transaction.timeout;
@@ -410,7 +410,7 @@ void TransactionCoordinator::check_open(Step& step) {
 void TransactionCoordinator::expire_ids(Step& step) {
   const coord::Moment& moment = step.moment;
   const base::Milliseconds64 age = settings_.id_expiration - base::Milliseconds64(1);
-  Place place = moment.may_expire ? entries_.lower_bound(expire_from_) : entries_.end();
+  Place place = entries_.lower_bound(expire_from_);
   std::size_t bytes = 0;
   for (std::size_t seen = 0; place != entries_.end(); ++place, ++seen) {
     if (seen == kIdsInTickMax || bytes >= kTickBytesMax) {
@@ -419,7 +419,7 @@ void TransactionCoordinator::expire_ids(Step& step) {
     }
     if (!place->second.timeline.settled()) continue;
     const Transaction& last = *place->second.timeline.latest();
-    if (last.open() || !older_than(last.updated, age, moment.wall)) continue;
+    if (last.open() || !older_than(last.updated, age, moment.earliest())) continue;
     bytes += record_bytes(place->first, last);
     write(step, place, std::nullopt);
   }

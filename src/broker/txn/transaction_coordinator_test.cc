@@ -262,7 +262,7 @@ TEST_F(Coordinator, ALoadedTransactionIsAsOldAsATrustedClockSays) {
   begin();
   pass(25s);
   for (const bool trusted : {false, true}) {
-    now_.may_expire = trusted;
+    now_.doubt = trusted ? 0s : 40s;
     elect();
     pass(10s);
     commit();

@@ -14,8 +14,9 @@ namespace moldau::storage {
 // time in the future, which the first check replaces.
 [[nodiscard]] inline base::SharedBytes encode_producers(const logstate::ProducerState& producers,
                                                         const rt::Loop& loop) {
+  const rt::TimeBounds time = loop.time_bounds();
   return logstate::encode_producer_snapshot(
-      producers, loop.may_expire() ? loop.wall_now() : base::Timestamp(INT64_MAX));
+      producers, time.is_known() ? time.stamp : base::Timestamp(INT64_MAX));
 }
 
 }  // namespace moldau::storage

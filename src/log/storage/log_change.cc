@@ -143,8 +143,8 @@ bool copies_log_start(const internal::LogState& log) {
 rt::Task<Result<base::Offset>> Log::find_expired() {
   internal::LogState& log = *state_;
   const rt::Loop& loop = *log.store->loop;
-  const bool by_age = loop.may_expire() || expires_as_follower(log);
-  const base::Timestamp now = expires_as_follower(log) ? loop.read_clocks().wall : loop.wall_now();
+  const base::Timestamp now =
+      expires_as_follower(log) ? loop.read_clocks().wall : loop.time_bounds().earliest;
   const std::shared_ptr<const LogOptions> options = log.options;
   const KeptOnDisk kept(log);
   const RetentionPause pause =
@@ -164,8 +164,7 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     const auto size = static_cast<std::int64_t>(segment->size);
     // Readers of committed records have had no chance yet. The size limit still guards the disk.
     const bool held = upper > held_for_cut().value_or(upper);
-    const bool too_old =
-        by_age && !held && kept_ms >= 0 && now - newest_of(log, *segment) > kept_ms;
+    const bool too_old = !held && kept_ms >= 0 && now - newest_of(log, *segment) > kept_ms;
     const bool too_much = excess >= 0 && excess - size >= 0;
     if (!too_old && !too_much && upper > log.log_start) break;
     if (too_much) excess -= size;
@@ -183,15 +182,17 @@ bool Log::may_have_expired() const {
   const internal::LogState& log = *state_;
   const KeptOnDisk kept(log);
   return log.directory_exists && log.log_start < log.end && (kept.ms >= 0 || kept.bytes >= 0) &&
-         log.store->loop->wall_now() >= log.retention_due;
+         log.store->loop->time_bounds().earliest >= log.retention_due;
 }
 
 rt::Task<Result<std::size_t>> Log::apply_retention() {
   internal::LogState& log = *state_;
+  const rt::TimeBounds time = log.store->loop->time_bounds();
   // After a restart only its producers show that a log has commits beyond its cut.
-  if (log.producers != nullptr && log.store->loop->may_expire() && !held_for_cut()) {
-    log.producers->remove_expired(log.store->loop->wall_now(),
-                                  log.options->producer_id_expiration.count());
+  if (log.producers != nullptr && time.is_known() && !held_for_cut()) {
+    // Producers fall idle at the stamp, and have to be old by the earliest time.
+    log.producers->remove_expired(
+        time.stamp, log.options->producer_id_expiration.count() + (time.stamp - time.earliest));
     internal::checkpoint_replayed_producers(log);
   }
   if (!log.options->cleanup_delete || log.is_metadata) co_return std::size_t{0};

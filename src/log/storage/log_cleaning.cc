@@ -60,7 +60,8 @@ rt::Task<Result<internal::DirtyRange>> Log::find_dirty() {
   if (log.move != nullptr || is_being_copied(log)) co_return none;
   const base::Timestamp now = log.store->loop->wall_now();
   const bool loads = !log.prepared;
-  if (loads && (!log.directory_exists || !log.store->loop->may_expire())) co_return none;
+  if (loads && (!log.directory_exists || !log.store->loop->time_bounds().is_known()))
+    co_return none;
   if (loads && now < log.cleaning_due) co_return log.last_look == nullptr ? none : *log.last_look;
   const internal::UseOfLog use(log);
   CO_TRY(co_await load_unless_prepared());

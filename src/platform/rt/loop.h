@@ -62,15 +62,16 @@ class Loop {
   [[nodiscard]] virtual base::Instant now() = 0;
   // Milliseconds since 1970; may jump in both directions. It is the machine's wall clock, or the
   // cluster's time while that clock is known to be wrong.
-  [[nodiscard]] base::Timestamp wall_now() const { return cluster_time().time_at(read_clocks()); }
-  // Whoever deletes or forgets something for its age by wall_now() asks this first.
-  [[nodiscard]] bool may_expire() const { return cluster_time().trusts(read_clocks()); }
-  // These three from any thread.
+  [[nodiscard]] base::Timestamp wall_now() const { return time_bounds().likely; }
+  // Whoever deletes or forgets something for its age goes by these.
+  [[nodiscard]] TimeBounds time_bounds() const { return cluster_time().at(read_clocks()); }
+  // These three from any thread. A reader never gets a new `low` with an old `high`.
   [[nodiscard]] virtual Clocks read_clocks() const = 0;
-  [[nodiscard]] ClusterTime cluster_time() const {
-    return cluster_time_.load(std::memory_order_relaxed);
+  [[nodiscard]] ClusterTime cluster_time() const { return {.low = low_time_, .high = high_time_}; }
+  void set_cluster_time(ClusterTime time) {
+    high_time_ = time.high;
+    low_time_ = time.low;
   }
-  void set_cluster_time(ClusterTime time) { cluster_time_.store(time, std::memory_order_relaxed); }
   // The timer is not armed; disarm() takes one that is not, too.
   virtual void arm(Timer& timer, base::Instant at) = 0;
   virtual void disarm(Timer& timer) = 0;
@@ -98,7 +99,8 @@ class Loop {
   [[nodiscard]] virtual LoopStats stats() const { return {}; }
 
  private:
-  std::atomic<ClusterTime> cluster_time_{ClusterTime::own()};
+  std::atomic<CarriedTime> low_time_{CarriedTime::own()};
+  std::atomic<CarriedTime> high_time_{CarriedTime::own()};
 };
 
 // All loops of a node, in order of index(). Outlives everything that runs on them.

@@ -60,8 +60,7 @@ base::Timestamp kept_for_cut_until(const LogState& log, const Segment& next, bas
 bool is_due(const LogState& log, const DirtyRange& range) {
   if (range.dirty_bytes == 0) return false;
   // A run stamps tombstones with the time at which they may go.
-  const rt::Loop& loop = *log.store->loop;
-  if (!loop.may_expire() && !loop.cluster_time().is_agreed()) return false;
+  if (!log.store->loop->time_bounds().is_known()) return false;
   const base::Timestamp now = log.store->loop->wall_now();
   const bool overdue = range.oldest > base::Timestamp(0) &&
                        now - range.oldest > log.options->max_compaction_lag.count();
@@ -76,7 +75,7 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
   const auto segments = log.segments;
   base::Offset stable = std::min(log.log->last_stable_offset(), log.recovery_point);
   if (log.options->follows) stable = std::min(stable, log.compaction_limits.compacted_upto);
-  const bool may_expire = log.store->loop->may_expire();
+  const base::Timestamp earliest = log.store->loop->time_bounds().earliest;
   const base::Timestamp now = log.store->loop->wall_now();
   const std::int64_t lag = log.options->min_compaction_lag.count();
   // The active one is never cleaned.
@@ -92,7 +91,7 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
       }
       CO_TRY(co_await learn_largest(log, segment));
       const base::Timestamp newest = time_or_files(log, segment->largest_timestamp, *segment);
-      if (lag > 0 && (!may_expire || newest > now - lag)) {
+      if (lag > 0 && newest > earliest - lag) {
         range.changes_at = later_by(newest, lag);
         break;
       }

@@ -59,7 +59,6 @@ std::vector<LastOfProducer> last_of_producers(const logstate::ProducerState& sta
 }
 
 base::Offset purge_limit(const LogState& log, base::Offset first_dirty) {
-  if (!log.store->loop->may_expire()) return base::Offset(0);
   // Lost records may still come back. They need their placeholders, and their keys' tombstones.
   if (!log.wanted_notes.empty()) return base::Offset(0);
   const base::Offset allowed =
@@ -77,16 +76,17 @@ LogCleaner::LogCleaner(LogState& log, CleanerShare share, DirtyRange range)
       compaction_(std::make_shared<Compaction>(rules())) {}
 
 CompactionRules LogCleaner::rules() const {
-  const base::Timestamp now = log_->store->loop->wall_now();
+  const rt::TimeBounds time = log_->store->loop->time_bounds();
   const base::Milliseconds64 kept = log_->options->delete_retention;
-  const std::int64_t paused = log_->options->retention_pause.extend(kept, now) - kept.count();
+  const std::int64_t paused =
+      log_->options->retention_pause.extend(kept, time.earliest) - kept.count();
   return {.first_dirty = range_.from,
           // No more keys than offsets.
           .keys_max = std::clamp(static_cast<std::size_t>(range_.upto - range_.from),
                                  std::size_t{1}, share_.keys_max),
           .secret = fresh_secret(*log_->store->loop),
-          .now = now - paused,
-          .delete_horizon = now + kept.count(),
+          .now = time.earliest - paused,
+          .delete_horizon = time.stamp + kept.count(),
           .tombstones_kept_from = log_->options->tombstones_kept_from,
           .high_watermark = log_->high_watermark,
           .producers = last_of_producers(log_->producer_state(), range_.upto)};
