@@ -47,6 +47,13 @@ class GroupCount {
     const std::size_t quarter = bytes_max_ / 4;
     return quarter - std::min(member_bytes_.load(std::memory_order_relaxed), quarter);
   }
+  void note_refusal(base::Instant now) {
+    (full() ? group_reserve_ : byte_reserve_).note_refusal(now);
+  }
+  [[nodiscard]] std::vector<base::LimitUse> limit_uses() const {
+    return {group_reserve_.use("moldau.groups.max", {count(), count_max_}),
+            byte_reserve_.use("moldau.groups.bytes", {bytes(), bytes_max_ / 8 * 7})};
+  }
   // What an owner may add, and what it has added.
   struct Amount {
     std::size_t groups = 0;

@@ -121,8 +121,8 @@ coord::Caller GroupDriver::caller_for(const GroupCaller& caller, base::PoolOwner
 
 void GroupDriver::count_groups() {
   const std::size_t bytes = core_ == nullptr ? 0 : core_->memory_bytes();
-  if (bytes != counted_bytes_)
-    host_->count().change_bytes(std::exchange(counted_bytes_, bytes), bytes);
+  const bool changed = bytes != counted_bytes_;
+  if (changed) host_->count().change_bytes(std::exchange(counted_bytes_, bytes), bytes);
   const std::size_t of_members = core_ == nullptr ? 0 : core_->member_bytes();
   if (of_members != counted_member_bytes_) {
     host_->count().change_member_bytes(std::exchange(counted_member_bytes_, of_members),
@@ -130,6 +130,8 @@ void GroupDriver::count_groups() {
   }
   const std::size_t now = core_ == nullptr ? 0 : core_->group_count();
   if (now != counted_) host_->count().change(std::exchange(counted_, now), now);
+  // Also when the groups shrink: a member that leaves may have been the last.
+  if (changed && host_->count().crowded()) host_->make_way();
 }
 
 void GroupDriver::take(coord::Output output, base::PoolOwner owner) {
@@ -141,9 +143,7 @@ void GroupDriver::take(coord::Output output, base::PoolOwner owner) {
         owner, {.groups = counted_ - std::min(core_->group_count(), counted_),
                 .bytes = counted_bytes_ - std::min(core_->memory_bytes(), counted_bytes_)});
   }
-  const bool grew = core_->memory_bytes() > counted_bytes_;
   count_groups();
-  if (grew && host_->count().crowded()) host_->make_way();
   if (output.group_refused) host_->tell_full();
   for (coord::Answer& answer : output.answers) {
     auto& waiting = *reinterpret_cast<Waiting*>(answer.token);

@@ -133,6 +133,7 @@ rt::Task<> GroupHost::sweep_all_loops() {
 
 void GroupHost::tell_full() {
   make_way();
+  count().note_refusal(replicas_->loop().now());
   if (!count().full()) {
     return full_log_.write(base::LogLevel::kWarn,
                            "a member, an assignment or an offset is refused: the groups of this "

@@ -17,11 +17,19 @@ namespace {
 
 constexpr std::size_t kSettingsKeptMax = 1000;
 constexpr std::uint32_t kShareLogLines = 10;
-constexpr base::Duration kSweepPause = std::chrono::seconds(1);
+
+std::size_t share_partitions_max(const BrokerServices& broker) {
+  const auto bytes_each = kSharePartitionBytes * static_cast<std::int64_t>(broker.shard_count());
+  const std::int64_t bytes = config::limit_for(broker.config().layers, config::MemoryUse::kGroups,
+                                               kSharePartitionsMax * bytes_each);
+  return static_cast<std::size_t>(std::max<std::int64_t>(bytes / bytes_each, 1));
+}
 
 }  // namespace
 
-NodeShares::NodeShares(BrokerServices& broker) {
+NodeShares::NodeShares(BrokerServices& broker)
+    : sessions_max(
+          static_cast<std::size_t>(config::resolve_share_sessions_max(broker.config().layers))) {
   for (std::size_t i = 0; i < broker.shard_count(); ++i) {
     loops.push_back(std::make_unique<LoopShares>(*this, broker.shard(i)));
   }
@@ -32,6 +40,7 @@ NodeShares::~NodeShares() = default;
 LoopShares::LoopShares(NodeShares& node, ApiContext& shard)
     : node_(&node),
       shard_(&shard),
+      partitions_max_(share_partitions_max(shard.broker())),
       log_(shard.loop(), "share", kShareLogLines),
       letter_writes_(shard.loop(), kLetterWritesMax),
       health_(std::make_shared<const Health>()),
@@ -85,18 +94,8 @@ std::expected<std::shared_ptr<SharePartition>, Problem> LoopShares::find_or_make
     return std::unexpected(std::move(problem));
   }
   if (auto found = find(key)) return found;
-  if (partitions_max_ == 0) {
-    const auto bytes_each = kSharePartitionBytes * std::ssize(node_->loops);
-    const std::int64_t bytes =
-        config::limit_for(shard_->broker().config().layers, config::MemoryUse::kGroups,
-                          kSharePartitionsMax * bytes_each);
-    partitions_max_ = static_cast<std::size_t>(std::max<std::int64_t>(bytes / bytes_each, 1));
-  }
-  if (partitions_.size() > partitions_max_ / 2 && loop().now() >= next_sweep_) {
-    next_sweep_ = loop().now() + kSweepPause;
-    for (const auto& [other, partition] : partitions_) partition->make_way();
-  }
   if (!reserve_.try_take(owner, 1, {partitions_.size(), partitions_max_})) {
+    reserve_.note_refusal(loop().now());
     const std::string why =
         "A core of this broker has loaded " + std::to_string(partitions_.size()) +
         " partitions of share groups, which is its limit for this user; add brokers, cores "

@@ -93,6 +93,12 @@ class LoopShares {
   // An empty cause: they go out again.
   void report_letters(const std::string& share_partition, const std::string& cause);
 
+  // Share partitions that nobody uses make way.
+  [[nodiscard]] bool crowded() const { return partitions_.size() > partitions_max_ / 2; }
+
+  [[nodiscard]] base::LimitUse limit_use() const {
+    return reserve_.use("share.partitions", {partitions_.size(), partitions_max_});
+  }
   void add_counts(ShareCounts& sum) const;
   void stop();
   rt::Task<> join();
@@ -104,8 +110,7 @@ class LoopShares {
 
   NodeShares* node_;
   ApiContext* shard_;
-  std::size_t partitions_max_ = 0;  // from the first use on
-  base::Instant next_sweep_;        // for share partitions that can make way
+  std::size_t partitions_max_;
   base::PoolReserve reserve_;
   std::weak_ptr<const metadata::Image> settings_of_;
   std::map<base::GroupId, std::shared_ptr<const GroupSettings>> settings_;
@@ -128,6 +133,7 @@ struct NodeShares {
     return *loops[shard.loop().index()];
   }
 
+  std::size_t sessions_max;
   std::atomic<std::size_t> sessions = 0;
   std::atomic<std::size_t> session_partitions = 0;
   std::atomic<std::size_t> session_strays = 0;

@@ -81,17 +81,14 @@ rt::Task<std::optional<Sessions::Result>> Sessions::step_here(const Key* key,
 Sessions::Result Sessions::open(Key key, const SessionStep& step, std::optional<std::uint64_t> id) {
   if (step.closed.stop_requested()) return std::unexpected(wire::ErrorCode::kShareSessionNotFound);
   NodeShares& node = shares_->node();
-  if (sessions_max_ == 0) {
-    sessions_max_ = static_cast<std::size_t>(
-        config::resolve_share_sessions_max(shares_->shard().broker().config().layers));
-  }
   // Another connection of the member may have opened one while the other loops were asked.
   if (const auto twin = entries_.find(key); twin != entries_.end()) id = remove(twin).id;
-  if (!node.session_reserve.try_take(step.owner, 1, node.sessions, sessions_max_)) {
+  if (!node.session_reserve.try_take(step.owner, 1, node.sessions, node.sessions_max)) {
+    node.session_reserve.note_refusal(shares_->loop().now());
     shares_->log().write(base::LogLevel::kWarn,
                          "refusing a share session: {} are open, and its user gets no more of "
                          "group.share.max.share.sessions ({})",
-                         {node.sessions.load(), sessions_max_});
+                         {node.sessions.load(), node.sessions_max});
     return std::unexpected(wire::ErrorCode::kShareSessionLimitReached);
   }
   const std::uint64_t new_id = ++opened_ * node.loops.size() + shares_->loop().index();
@@ -126,13 +123,16 @@ Sessions::Result Sessions::update(Entries::iterator place, const SessionStep& st
   NodeShares& node = shares_->node();
   const std::size_t more = after - std::min(after, before);
   const std::size_t more_strays = strays.size() - std::min(strays.size(), entry.strays.size());
-  bool fits =
-      next.partitions().size() <= share::kSessionPartitionsMax &&
-      (more == 0 || node.partition_reserve.try_take(entry.user, more, node.session_partitions,
-                                                    kPartitionsInSessionsMax));
+  bool fits = next.partitions().size() <= share::kSessionPartitionsMax;
+  if (fits && more > 0) {
+    fits = node.partition_reserve.try_take(entry.user, more, node.session_partitions,
+                                           kPartitionsInSessionsMax);
+    if (!fits) node.partition_reserve.note_refusal(shares_->loop().now());
+  }
   if (fits && more_strays > 0) {
     fits = node.stray_reserve.try_take(entry.user, more_strays, node.session_strays,
                                        kStraysInSessionsMax);
+    if (!fits) node.stray_reserve.note_refusal(shares_->loop().now());
     if (!fits) entry.give_back(node, more, 0);
   }
   if (!fits) {

@@ -79,7 +79,6 @@ class Sessions {
   LoopShares* shares_;
   Entries entries_;
   std::uint64_t opened_ = 0;
-  std::size_t sessions_max_ = 0;  // from the first use on
 };
 
 }  // namespace moldau::broker::share_leader

@@ -77,6 +77,19 @@ class ShareLeader final : public Feature {
   void check_health(Health& health) const override {
     for (const auto& shares : shares_.loops) health.merge(*shares->health());
   }
+  void add_limits(std::size_t loop, std::vector<base::LimitUse>& of_loop,
+                  std::vector<base::LimitUse>& of_node) const override {
+    of_loop.push_back(shares_.loops[loop]->limit_use());
+    if (loop != 0) return;
+    of_node.push_back(shares_.session_reserve.use("group.share.max.share.sessions",
+                                                  {shares_.sessions, shares_.sessions_max}));
+    of_node.push_back(shares_.partition_reserve.use(
+        "share.session.partitions",
+        {shares_.session_partitions, share_leader::kPartitionsInSessionsMax}));
+    of_node.push_back(
+        shares_.stray_reserve.use("share.session.unknown.partitions",
+                                  {shares_.session_strays, share_leader::kStraysInSessionsMax}));
+  }
   rt::Task<MetricFamilies> metrics() override {
     ShareCounts sum;
     for (const auto& shares : shares_.loops) {

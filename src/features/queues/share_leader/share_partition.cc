@@ -49,23 +49,18 @@ rt::Task<> SharePartition::run() {
   leave();
 }
 
-void SharePartition::make_way() {
-  if (!waiters_.empty() || now() - used_at_ < kCrowdedStay) return;
-  used_at_ = now() - kShareIdleTime;
-  work_.notify_all();
-}
-
 bool SharePartition::is_idle() const {
   if (!waiters_.empty()) return false;
-  if (now() - used_at_ < (phase_ == Phase::kUnloaded ? kUnloadedStay : kShareIdleTime))
-    return false;
+  const base::Duration stay = shares_->crowded() ? kCrowdedStay : kShareIdleTime;
+  if (now() - used_at_ < (phase_ == Phase::kUnloaded ? kUnloadedStay : stay)) return false;
   return deliveries_ == nullptr || (deliveries_->locked() == 0 && deliveries_->archiving() == 0 &&
                                     deliveries_->stored_version() == deliveries_->version());
 }
 
 base::Instant SharePartition::next_look() const {
   if (deliveries_ == nullptr) return now() + kUnloadedStay;
-  const base::Instant at = std::min(next_summary_, deliveries_->wake_at());
+  base::Instant at = std::min(next_summary_, deliveries_->wake_at());
+  if (shares_->crowded()) at = std::min(at, now() + kCrowdedStay);
   return ahead_.size() > 0 ? std::min(at, ahead_used_at_ + kReadAheadTime) : at;
 }
 

@@ -51,8 +51,6 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
 
   // Ends when the share partition is idle, or the loop stops.
   rt::Task<> run();
-  // Lets run() end early if nobody has used the share partition for a few seconds.
-  void make_way();
   // Forgets the state with its locks. What waits for a confirmation gets the problem.
   void unload(Problem why);
 
