@@ -22,7 +22,7 @@ struct Budget {
 };
 
 // Of a classic group with members only a stable one of consumers tells what they read.
-bool may_expire(const GroupStatus& status) {
+bool tells_its_topics(const GroupStatus& status) {
   if (status.type != GroupType::kClassic || status.is_empty()) return true;
   return status.knows_topics() && status.state == GroupState::kStable && status.live != nullptr &&
          status.live->knows_subscriptions();
@@ -96,7 +96,7 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
   if (!status.exists) return Progress::kDone;
   // A share group never expires: the next member would skip what has come meanwhile.
   if (status.shares != nullptr) return clean_share_group(shard, step, id, budget);
-  const bool expires = may_expire(status);
+  const bool expires = step.moment.knows_time() && tells_its_topics(status);
   const IdleTimes times = stored_idle_times(shard, id);
   bool kept = false;
   const std::size_t before = step.records.size();
@@ -106,7 +106,7 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
     if (unread && offsets.committed->unconfirmed) {
       unread = std::max(*unread, *shard.upkeep.confirmed_since);
     }
-    return unread && has_expired(*offsets.committed, *unread, step.moment.wall,
+    return unread && has_expired(*offsets.committed, *unread, step.moment.earliest(),
                                  shard.settings.offsets_retention);
   };
   const Progress progress = remove_offsets(shard, step, id, entry, budget, kept, wants);
@@ -175,6 +175,8 @@ void run_upkeep(Shard& shard, Step& step) {
     upkeep.asked.erase(upkeep.asked.begin());
     upkeep.cursor.emplace();
   }
+  if (!upkeep.confirmed_since && step.moment.knows_time())
+    upkeep.confirmed_since = step.moment.wall;
   const std::size_t before = step.records.size();
   run_slice(shard, step);
   if (step.records.size() > before) {

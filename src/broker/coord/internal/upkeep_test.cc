@@ -84,6 +84,17 @@ TEST_F(Expiration, AnEmptyGroupWithoutOffsetsGoesAtTheNextCheck) {
   EXPECT_EQ(state(), "Dead");
 }
 
+// Guards: wrong-clock
+TEST_F(Expiration, TakesWhatIsOldByBothClocks) {
+  commit_offset("", -1, 5);
+  advance(hours(12));
+  doubt_ = hours(2);
+  advance(hours(13));
+  EXPECT_EQ(offset(), 5);
+  advance(hours(2));
+  EXPECT_EQ(offset(), -1);
+}
+
 TEST_F(Expiration, GoesInSlices) {
   wire::OffsetCommitRequest request;
   request.group_id = GroupId("g");
