@@ -78,7 +78,7 @@ std::shared_ptr<const metadata::Image> image_with_a_topic() {
 }
 
 void run(coord::GroupCoordinator& coordinator) {
-  coord::Moment moment{.now = base::Instant{std::chrono::hours(1)}, .wall = base::Timestamp(0)};
+  coord::Moment moment{.now = base::Instant{std::chrono::hours(1)}, .wall = base::Timestamp(1)};
   coordinator.set_image(image_with_a_topic());
   coordinator.activate(moment);
   coord::Token token = 1;
