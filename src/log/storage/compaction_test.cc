@@ -304,6 +304,72 @@ TEST(CompactionRun, ALogThatNobodyUsesKeepsItsDeadline) {
   EXPECT_GT(store.stats().cleaner_runs, 0U);
 }
 
+// Its log has one segment, in which a value has replaced "secret".
+class IdleCompaction : public ::testing::Test {
+ protected:
+  IdleCompaction() {
+    options_.max_compaction_lag = base::Milliseconds64(10'000);
+    world_.start();
+    log_ = world_.open("t", 0, options_);
+    put(world_, *log_, "key0", "secret");
+    put_rounds(world_, *log_, 1);
+  }
+  void restart_without_use() {
+    ASSERT_TRUE(world_.stop().has_value());
+    world_.start();
+    const LogSpec spec{.partition = {base::TopicName("t"), base::PartitionIndex(0)},
+                       .topic_id = base::TopicId(uuid(100)),
+                       .options = options_};
+    DataDirectory& directory = *world_.storage->directories()[0];
+    log_ = world_.run(0, world_.storage->store(0).open(directory, spec, nullptr)).value();
+  }
+  bool has_secret_after(base::Duration time) {
+    world_.simulation.run_for(time);
+    return world_.file("t-0/00000000000000000000.log").contains("secret");
+  }
+
+  World world_{1, quick_cleaner()};
+  LogOptions options_ = compacted();
+  Log* log_ = nullptr;
+};
+
+// Guards: crash
+TEST_F(IdleCompaction, KeepsTheMaximumLagWithOneRun) {
+  EXPECT_TRUE(has_secret_after(9s));
+  EXPECT_FALSE(has_secret_after(2s));
+  world_.simulation.run_for(30s);
+  EXPECT_EQ(world_.storage->store(0).stats().cleaner_runs, 1U);
+  world_.crash(sim::CrashKind::kPower);
+  world_.start();
+  log_ = world_.open("t", 0, options_);
+  EXPECT_EQ(log_->end_offset(), Offset(11));
+  EXPECT_EQ(log_->describe().segment_count, 2U);
+  EXPECT_EQ(records_of(world_, *log_).size(), 10U);
+}
+
+TEST_F(IdleCompaction, LoadsALogThatNobodyUses) {
+  restart_without_use();
+  EXPECT_TRUE(has_secret_after(8s));
+  EXPECT_FALSE(log_->prepared());
+  EXPECT_FALSE(has_secret_after(3s));
+}
+
+TEST_F(IdleCompaction, AFollowerWaitsOnlyForItsLeader) {
+  options_.follows = true;
+  restart_without_use();
+  EXPECT_TRUE(has_secret_after(12s));
+  restart_without_use();
+  EXPECT_TRUE(has_secret_after(1s));
+  log_->set_compaction_limits({.compacted_upto = Offset(11)});
+  EXPECT_FALSE(has_secret_after(1s));
+}
+
+TEST_F(IdleCompaction, RollsNothingWithoutAMaximumLag) {
+  log_->set_options(compacted());
+  EXPECT_TRUE(has_secret_after(30s));
+  EXPECT_EQ(world_.marks("segment rolled"), 0U);
+}
+
 TEST(CompactionRun, TakesDamageOutAndGoesOn) {
   World world(1, quick_cleaner());
   world.start();

@@ -65,10 +65,15 @@ rt::Task<Result<internal::DirtyRange>> Log::find_dirty() {
   if (loads && now < log.cleaning_due) co_return log.last_look == nullptr ? none : *log.last_look;
   const internal::UseOfLog use(log);
   CO_TRY(co_await load_unless_prepared());
+  const base::Timestamp roll_at = internal::roll_deadline(log);
+  // The new segment is in memory only, so the log stays there. One that takes no appends now is
+  // rolled at the next look.
+  if (now > roll_at && !log.committer->space().full() && roll()) log.wanted = true;
   auto range = co_await internal::find_dirty(log);
   if (!loads) co_return range;
   if (range) range->segments.clear();
-  log.cleaning_due = std::min(now + kIdleLookMs, range ? range->changes_at : none.changes_at);
+  log.cleaning_due =
+      std::min({now + kIdleLookMs, roll_at, range ? range->changes_at : none.changes_at});
   log.last_look = std::make_shared<const internal::DirtyRange>(range.value_or(none));
   let_go();
   co_return range;

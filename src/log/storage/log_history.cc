@@ -60,6 +60,7 @@ bool Log::follow_compaction(const CompactionMarks& leader, base::LeaderEpoch epo
 }
 
 void Log::set_compaction_limits(const CompactionMarks& limits) {
+  if (state_->compaction_limits != limits) state_->cleaning_due = base::Timestamp(0);
   state_->compaction_limits = limits;
 }
 

@@ -69,6 +69,18 @@ bool is_due(const LogState& log, const DirtyRange& range) {
 
 }  // namespace
 
+base::Timestamp roll_deadline(const LogState& log) {
+  const base::Timestamp never(INT64_MAX);
+  if (log.segments.empty() || first_dirty(log) >= log.end) return never;
+  const Segment& active = *log.segments.back();
+  if (active.size == 0) return never;
+  base::Timestamp since =
+      time_or_files(log, active.first_timestamp.value_or(base::kNoTimestamp), active);
+  // Otherwise records with old timestamps would have the whole log compacted at each look.
+  if (active.base_offset >= log.recovered_end) since = std::max(since, active.created);
+  return later_by(since, log.options->max_compaction_lag.count());
+}
+
 rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
   DirtyRange range{.from = first_dirty(log), .truncations = log.truncations};
   range.upto = range.from;

@@ -35,6 +35,8 @@ struct DirtyRange {
   }
 };
 
+// When the active segment is to be rolled for max.compaction.lag.ms, unless an append does that.
+[[nodiscard]] base::Timestamp roll_deadline(const LogState& log);
 // The log is prepared.
 [[nodiscard]] rt::Task<Result<DirtyRange>> find_dirty(LogState& log);
 

@@ -66,6 +66,15 @@ base::Offset purge_limit(const LogState& log, base::Offset first_dirty) {
   return log.purge.limit(allowed, log.store->loop->now());
 }
 
+// A segment that has had no append has no file. After a crash the compacted one before it would
+// be the active one.
+rt::Task<Result<void>> sync_with_segment_at(LogState* log, base::Offset base) {
+  if (const SegmentRef next = log->segment_for(base); next != nullptr && !next->exists) {
+    CO_TRY(co_await open_segment(*log, next));
+  }
+  co_return co_await sync_log(*log);
+}
+
 }  // namespace
 
 LogCleaner::LogCleaner(LogState& log, CleanerShare share, DirtyRange range)
@@ -175,7 +184,7 @@ Result<void> LogCleaner::check_space(std::uint64_t bytes) const {
 rt::Task<Result<void>> LogCleaner::settle_old_segments() {
   if (gives_up()) co_return Result<void>();
   co_await log_->gate.enter();
-  const auto synced = co_await sync_log(*log_);
+  const auto synced = co_await sync_with_segment_at(log_, range_.upto);
   log_->gate.leave();
   if (!synced) log_->fail_write(synced.error());
   CO_TRY(synced);
@@ -274,6 +283,8 @@ rt::Task<Result<bool>> LogCleaner::clean_group(std::vector<SegmentRef> group) {
   if (!file) co_return io_error("create", path, file.error());
   Output output{.segment = std::make_shared<Segment>(base), .file = *file};
   compaction_->purge_below(purge_limit(*log_, range_.from));
+  const Segment* above = log_->segment_after(group.back());
+  compaction_->end_segment_at(above == nullptr ? range_.upto : above->base_offset);
   Result<void> written;
   for (std::size_t i = 0; i < group.size() && written && !gives_up(); ++i) {
     written = co_await clean_segment(group[i], output);
@@ -341,11 +352,13 @@ rt::Task<Result<void>> LogCleaner::write(CleanedBatches cleaned, Output& output)
   if (!written) co_return io_error("write", output.file->path(), written.error());
   for (const record::BatchHeader& header : cleaned.headers) {
     if (segment.size == 0) segment.first_timestamp = header.max_timestamp;
+    // No checksum covers the offsets of the last batch, so the index confirms them.
+    const bool last = header.next_offset() == compaction_->segment_end();
     segment.index.add({.last_offset = header.last_offset(),
                        .max_timestamp = header.max_timestamp,
                        .position = segment.size,
                        .size = header.size()},
-                      static_cast<std::uint64_t>(log_->options->index_interval_bytes));
+                      last ? 0 : static_cast<std::uint64_t>(log_->options->index_interval_bytes));
     segment.size += header.size();
   }
   log_->store->stats.cleaner_written_bytes += cleaned.bytes.size();
@@ -360,6 +373,9 @@ rt::Task<Result<void>> LogCleaner::write(CleanedBatches cleaned, Output& output)
 rt::Task<Result<void>> LogCleaner::finish(const std::vector<SegmentRef>& group, Output& output) {
   output.segment->created = group.back()->created;
   output.segment->modified = group.back()->modified;
+  // An empty file overwrites the old one in a copy of the directory. Readers would take later
+  // transactions for aborted by an entry whose marker is gone.
+  output.segment->has_txn_index = group.front()->has_txn_index;
   co_return co_await finish_replacement(log_, output.segment, output.file, std::move(output.txns));
 }
 

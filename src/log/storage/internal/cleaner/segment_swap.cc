@@ -97,7 +97,8 @@ rt::Task<Result<void>> finish_replacement(LogState* log, SegmentRef fresh, rt::F
                                encode_offset_entries(segment.index.offsets())));
   CO_TRY(co_await write_synced(log, name(kTimeIndexSuffix),
                                encode_time_entries(segment.index.times())));
-  if (!txns.empty()) {
+  segment.has_txn_index = segment.has_txn_index || !txns.empty();
+  if (segment.has_txn_index) {
     CO_TRY(co_await write_synced(log, name(kTxnIndexSuffix), encode_txn_index(txns)));
   }
   if (!base::planted(base::PlantedBug::kCleanedNotSynced)) {
@@ -107,7 +108,6 @@ rt::Task<Result<void>> finish_replacement(LogState* log, SegmentRef fresh, rt::F
   segment.written = segment.size;
   segment.synced = segment.size;
   segment.exists = true;
-  segment.has_txn_index = !txns.empty();
   segment.index_loaded = true;
   segment.offsets_saved = segment.index.offset_count();
   segment.times_saved = segment.index.time_count();
