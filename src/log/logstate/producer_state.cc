@@ -43,12 +43,20 @@ bool binds(const ProducerEntry& entry) {
   return !entry.inherited() || (entry.batch_count() > 0 && !record::is_counted(entry.producer_id));
 }
 
-// The entry of a merged topic's origin says how far that has been imported.
-bool may_forget(const ProducerEntry& entry) {
-  return !entry.current_txn_first_offset && !record::is_reserved(entry.producer_id);
+}  // namespace
+
+bool ProducerEntry::may_be_forgotten() const {
+  return !current_txn_first_offset && !record::is_reserved(producer_id);
 }
 
-}  // namespace
+bool ProducerEntry::has_ended() const {
+  if (current_txn_first_offset) return false;
+  // Without the abort of a promotion, an earlier commit in another partition would pass for the
+  // outcome of the producer's last transaction.
+  if (inherited()) return count_ == 0 && ending != TxnEnding::kAborted;
+  // Kafka's snapshots have no endings.
+  return ending != TxnEnding::kUnknown || coordinator_epoch >= 0;
+}
 
 base::Sequence BatchMetadata::first_sequence() const {
   return base::Sequence(
@@ -233,19 +241,26 @@ std::expected<void, ProducerRefusal> ProducerState::check_marker(
 
 void ProducerState::evict_idle() {
   // The offset tells apart those that one check has found, or none yet.
-  std::vector<std::tuple<base::Timestamp, base::Offset, base::ProducerId>> idle;
+  std::vector<std::tuple<bool, base::Timestamp, base::Offset, base::ProducerId>> idle;
   idle.reserve(producers_.size());
   for (const auto& [id, entry] : producers_) {
-    if (!may_forget(entry)) continue;
+    if (!entry.may_be_forgotten()) continue;
     const bool checked = entry.idle_since != base::kNoTimestamp;
     const BatchMetadata* last = entry.last_batch();
-    idle.emplace_back(checked ? entry.idle_since : base::Timestamp(INT64_MAX),
+    idle.emplace_back(!entry.has_ended(), checked ? entry.idle_since : base::Timestamp(INT64_MAX),
                       last == nullptr ? end_offset_ : last->last_offset, id);
   }
   const std::size_t count = std::min(idle.size(), kProducersMax / kEvictedShare);
   const auto end = idle.begin() + static_cast<std::ptrdiff_t>(count);
   std::ranges::nth_element(idle, end);
-  for (auto it = idle.begin(); it != end; ++it) producers_.erase(std::get<base::ProducerId>(*it));
+  for (auto it = idle.begin(); it != end; ++it) forget(std::get<base::ProducerId>(*it));
+}
+
+void ProducerState::forget(base::ProducerId id) {
+  const auto found = producers_.find(id);
+  ASSERT(found != producers_.end() && found->second.may_be_forgotten());
+  producers_.erase(found);
+  has_forgotten_ = true;
 }
 
 ProducerEntry& ProducerState::entry_for(base::ProducerId id) {
@@ -283,7 +298,7 @@ void ProducerState::replay(const record::BatchHeader& header) {
 void ProducerState::reset(base::ProducerEpoch kind) {
   ongoing_.clear();
   std::erase_if(producers_, [kind](const auto& one) {
-    if (kind == record::kResetByPromotion) return !may_forget(one.second);
+    if (kind == record::kResetByPromotion) return !one.second.may_be_forgotten();
     return kind != record::kResetOfTransactions || one.second.coordinator_epoch >= 0 ||
            one.second.current_txn_first_offset.has_value();
   });
@@ -304,6 +319,8 @@ std::optional<CompletedTxn> ProducerState::replay_control(
     return std::nullopt;
   }
   if (!marker || !header.has_producer_id()) return std::nullopt;
+  // A new entry would demand sequence 0 of a forgotten producer that keeps its epoch.
+  if (has_forgotten_ && find(header.producer_id) == nullptr) return std::nullopt;
   ProducerEntry& entry = entry_for(header.producer_id);
   const std::optional<base::Offset> first = entry.current_txn_first_offset;
   if (entry.inherited()) entry.set_epoch(base::kNoProducerEpoch);
@@ -342,7 +359,7 @@ void ProducerState::remove_expired(base::Timestamp now, std::int64_t expiration_
     ProducerEntry& entry = at->second;
     // A time in the future comes from a clock that has been set back since.
     if (entry.idle_since < base::Timestamp(0) || entry.idle_since > now) entry.idle_since = now;
-    const bool expired = may_forget(entry) && now - entry.idle_since >= expiration_ms;
+    const bool expired = entry.may_be_forgotten() && now - entry.idle_since >= expiration_ms;
     at = expired ? producers_.erase(at) : std::next(at);
   }
 }
@@ -351,7 +368,7 @@ void ProducerState::follow_expiry_of(const ProducerState& log) {
   for (auto at = producers_.begin(); at != producers_.end();) {
     const ProducerEntry* known = log.find(at->first);
     if (known != nullptr) at->second.idle_since = known->idle_since;
-    at = known == nullptr && may_forget(at->second) ? producers_.erase(at) : std::next(at);
+    at = known == nullptr && at->second.may_be_forgotten() ? producers_.erase(at) : std::next(at);
   }
 }
 

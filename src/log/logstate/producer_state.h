@@ -4,7 +4,7 @@
 // copied from a leader; both take the same header with its final offsets. A batch that is sent
 // again is recognised by producer, epoch and exact sequence range, and answered with its first
 // offset. Invariants: an entry holds at most five batches, all of its epoch; sequences wrap after
-// 2^31 - 1. Limits: kProducersMax entries; then the longest idle ones go first, as if they had
+// 2^31 - 1. Limits: kProducersMax entries; then ended and long idle ones go, as if they had
 // expired. Errors are Kafka's (wire::ErrorCode). Owned by the loop of its partition. Source:
 // storage/.../log/{ProducerStateManager,ProducerAppendInfo,ProducerStateEntry}.java, KIP-98,
 // KIP-360, KIP-890.
@@ -64,6 +64,10 @@ class ProducerEntry {
 
   // The producer wrote the topic before a promotion or a restore, and has not since.
   [[nodiscard]] bool inherited() const { return coordinator_epoch == kInheritedProducer; }
+  // Not with an open transaction, nor when it says how far a merged topic's origin is imported.
+  [[nodiscard]] bool may_be_forgotten() const;
+  // Its last batch is a marker, so it sends none of its batches again.
+  [[nodiscard]] bool has_ended() const;
 
   // Oldest first.
   [[nodiscard]] std::size_t batch_count() const { return count_; }
@@ -139,6 +143,10 @@ class ProducerState {
   // Forgets producers that have been idle for `expiration_ms` and have no open transaction. Those
   // that have written since the last call are idle from `now` on.
   void remove_expired(base::Timestamp now, std::int64_t expiration_ms);
+  // Before it expires, for want of memory.
+  void forget(base::ProducerId id);
+  // Whether that has happened, so that an unknown producer may be one that was fenced.
+  [[nodiscard]] bool has_forgotten() const { return has_forgotten_; }
   // For a state that is behind that of its log: forgets the producers that `log` has forgotten,
   // unless they have an open transaction here, and takes over since when the others are idle.
   void follow_expiry_of(const ProducerState& log);
@@ -198,6 +206,7 @@ class ProducerState {
   std::map<base::Offset, base::Offset> unreplicated_;
   base::Offset end_offset_{0};
   base::Offset commits_end_{0};
+  bool has_forgotten_ = false;
 };
 
 }  // namespace moldau::logstate

@@ -8,6 +8,7 @@
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/producer_room.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/recovery/log_loader.h"
 #include "storage/internal/recovery/log_mending.h"

@@ -47,6 +47,7 @@ class TierAccess;
 namespace internal {
 struct DirtyRange;
 struct LogState;
+struct StoreState;
 }  // namespace internal
 
 // Told on the log's loop, from the round that made the difference: do little, do not wait.
@@ -326,6 +327,7 @@ class Log {
  private:
   friend class LogStore;
   friend class TierAccess;
+  friend struct internal::StoreState;
   friend struct LogTestPeer;
   friend rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkTerms terms,
                                                  ForkProgress* progress, rt::StopToken token);

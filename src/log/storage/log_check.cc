@@ -19,6 +19,7 @@
 #include "storage/internal/recovery/index_check.h"
 #include "storage/internal/recovery/log_loss.h"
 #include "storage/internal/recovery/quarantine.h"
+#include "storage/internal/recovery/stale_segments.h"
 #include "storage/snapshot_files.h"
 
 namespace moldau::storage {
@@ -29,11 +30,6 @@ using internal::DamagedRange;
 using internal::SegmentBounds;
 
 constexpr std::string_view kMadeAnew = "the next use of the log writes it anew";
-
-struct SegmentFile {
-  base::Offset base{0};
-  std::uint64_t bytes = 0;
-};
 
 // Walks a segment for its indexes, and for whoever watches.
 class SegmentWalk final : public internal::BatchVisitor {
@@ -81,8 +77,9 @@ class LogCheck {
     for (const auto& entry : *entries) {
       if (!entry.is_directory) CO_TRY(co_await take_file(entry.name));
     }
-    std::ranges::sort(segments_, {}, &SegmentFile::base);
+    std::ranges::sort(segments_, {}, &internal::Segment::base_offset);
     if (!is_metadata_) noted_end_ = noted_end();
+    CO_TRY(co_await skip_stale_segments());
     check_start();
     for (std::size_t i = 0; i < segments_.size(); ++i) CO_TRY(co_await check_segment(i));
     co_return std::move(log_);
@@ -99,7 +96,9 @@ class LogCheck {
     if (const auto base = internal::offset_of_file(name, internal::kLogSuffix)) {
       const auto info = co_await disk().info(path);
       if (!info) co_return io_error("look at", path, info.error());
-      segments_.push_back({.base = *base, .bytes = info->size});
+      segments_.push_back(std::make_shared<internal::Segment>(*base));
+      segments_.back()->size = info->size;
+      segments_.back()->modified = info->modified;
       log_.bytes += info->size;
     } else if (const auto snapshot = parse_snapshot_name(name)) {
       if (is_metadata_) noted_end_ = std::max(noted_end_, snapshot->end_offset);
@@ -179,10 +178,34 @@ class LogCheck {
     return notes_->ours && !is_metadata_ && !noted_.cleaned_upto.has_value();
   }
 
+  // A repair would cut the log's own segments to fit them.
+  [[nodiscard]] rt::Task<Result<void>> skip_stale_segments() {
+    const internal::ListedLog listed{
+        .path = log_.directory,
+        .segments = segments_,
+        .start = noted_.log_start_offset.value_or(base::Offset(0)),
+        .end = noted_end_,
+        .ends_there = exact() && !is_metadata_,
+        .compacted_upto = noted_.cleaned_upto.value_or(base::kNoOffset)};
+    const auto stale = CO_TRY(co_await internal::find_stale_segments(loop_, listed));
+    for (const internal::SegmentRef& segment : stale) {
+      std::erase(segments_, segment);
+      log_.findings.push_back(
+          {.kind = FindingKind::kLeftover,
+           .file = path_of(internal::file_name(segment->base_offset, internal::kLogSuffix)),
+           .what = "a segment that is no part of the log",
+           .remedy = "the next use of the log takes it out"});
+    }
+    while (segments_.size() > 1 && segments_[1]->base_offset <= listed.start) {
+      segments_.erase(segments_.begin());
+    }
+    co_return Result<void>();
+  }
+
   // Segment files that are missing before the first one that is there.
   void check_start() {
     const base::Offset from = noted_.log_start_offset.value_or(base::Offset(0));
-    const base::Offset first = segments_.empty() ? noted_end_ : segments_.front().base;
+    const base::Offset first = segments_.empty() ? noted_end_ : segments_.front()->base_offset;
     log_.end = std::max(from, first);
     if (is_metadata_ || from >= first || (!exact() && !segments_.empty())) return;
     log_.findings.push_back(
@@ -196,13 +219,13 @@ class LogCheck {
   }
 
   [[nodiscard]] SegmentBounds bounds_of(std::size_t index) const {
-    const SegmentFile& segment = segments_[index];
+    const internal::Segment& segment = *segments_[index];
     const bool last = index + 1 == segments_.size();
-    const base::Offset most = segment.base + std::numeric_limits<std::int32_t>::max();
+    const base::Offset most = segment.base_offset + std::numeric_limits<std::int32_t>::max();
     const base::Offset last_limit = exact() && !is_metadata_ ? noted_end_ : most;
-    const base::Offset limit = last ? last_limit : segments_[index + 1].base;
-    return {.bytes = segment.bytes,
-            .base = segment.base,
+    const base::Offset limit = last ? last_limit : segments_[index + 1]->base_offset;
+    return {.bytes = segment.size,
+            .base = segment.base_offset,
             .limit = limit,
             .durable = notes_->stopped_cleanly && !last ? limit : noted_end_,
             .dense = dense(),
@@ -327,7 +350,7 @@ class LogCheck {
   CheckedLog log_;
   FoundPartition noted_;
   bool is_metadata_ = false;
-  std::vector<SegmentFile> segments_;
+  std::vector<internal::SegmentRef> segments_;
   logstate::LeaderEpochCache epochs_;
   base::Offset newest_snapshot_{0};  // of the producers
   base::Offset noted_end_{0};        // all below was on the disk

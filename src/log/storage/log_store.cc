@@ -14,6 +14,7 @@
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/producer_room.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/random_id.h"
 #include "storage/internal/recovery/log_mending.h"
@@ -128,6 +129,13 @@ void StoreState::note_left(const DataDirectory& directory, const base::TopicPart
   opened_before.insert(key_of(directory, partition));
   const auto found = directory.partitions().find(partition);
   if (found != directory.partitions().end()) found->second.stale.set();
+}
+
+std::vector<LogState*> StoreState::logs_with_producers() const {
+  std::vector<LogState*> all = being_opened;
+  for (const auto& [key, log] : logs) all.push_back(log->state_.get());
+  std::erase_if(all, [](const LogState* log) { return log->producers == nullptr; });
+  return all;
 }
 
 std::vector<LogOffsets> StoreState::closed_offsets(const DataDirectory* directory) const {
@@ -427,6 +435,7 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
   Outage& outage = directory.outage();
   Result<void> loaded;
   co_await state_->opening.acquire(1);
+  state_->being_opened.push_back(log.get());
   if (outage.cause() == nullptr && log->options->tiered) {
     loaded = outage.checked(co_await internal::read_tier_note(log.get()));
   }
@@ -434,6 +443,7 @@ rt::Task<Result<Log*>> LogStore::open(DataDirectory& directory, LogSpec spec,
     loaded =
         outage.checked(co_await load_log(*log, found, clean, clean && directory.stopped_by_us()));
   }
+  std::erase(state_->being_opened, log.get());
   state_->opening.release(1);
   if (outage.cause() != nullptr) loaded = std::unexpected(*outage.cause());
   if (!loaded) {
@@ -587,6 +597,10 @@ LogStoreStats LogStore::stats() const {
   return stats;
 }
 
+base::LimitUse LogStore::producer_limit_use() const {
+  return state_->producer_reserve.use("moldau.producer.state.bytes", state_->producer_level());
+}
+
 rt::Task<std::vector<LogSize>> LogStore::sizes() {
   std::vector<LogSize> sizes;
   // Logs may come and go while one is looked at: walk by key.
@@ -641,13 +655,10 @@ rt::Task<std::vector<base::TopicPartition>> LogStore::left(const DataDirectory* 
 
 rt::Task<> LogStore::apply_retention() {
   // Logs may come and go while one is looked at: walk by key.
-  std::size_t producer_bytes = 0;
   auto at = state_->logs.begin();
   while (at != state_->logs.end() && !state_->scope.stop_requested()) {
     const auto key = at->first;
     Log& log = *at->second;
-    const auto& producers = log.state_->producers;
-    if (producers != nullptr) producer_bytes += producers->memory_bytes();
     auto removed = log.state_->outage().checked(co_await log.apply_retention());
     if (!removed && !removed.error().offline) {
       internal::Mending mending(*log.state_);
@@ -659,7 +670,7 @@ rt::Task<> LogStore::apply_retention() {
     }
     at = state_->logs.upper_bound(key);
   }
-  state_->stats.producer_bytes = producer_bytes;
+  internal::make_room_for_producers(*state_);
   state_->told_producers_full = false;
 }
 

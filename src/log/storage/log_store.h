@@ -12,6 +12,7 @@
 
 #include "base/histogram.h"
 #include "base/ids.h"
+#include "base/limit_use.h"
 #include "rt/disk.h"
 #include "rt/loop.h"
 #include "rt/stop.h"
@@ -32,7 +33,7 @@ struct LogStoreOptions {
   // others are given back to the kernel. Nothing: the kernel decides by itself.
   std::optional<std::size_t> page_cache_bytes_max;
   std::size_t open_files_max = 4096;
-  // What the logs know of idempotent producers. Beyond it a log refuses those that are new to it.
+  // What the logs know of idempotent producers. See internal/log/producer_room.h.
   std::size_t producer_bytes_max = std::size_t{512} << 20;
   // Bytes of one partition in one round from which on its own file is synced instead of the
   // journal.
@@ -196,6 +197,7 @@ class LogStore {
   void reader_left();
 
   [[nodiscard]] LogStoreStats stats() const;
+  [[nodiscard]] base::LimitUse producer_limit_use() const;
   // Of all logs but the metadata log, and of copies of them that are being made. Those that were
   // not used since the start are looked at on disk, once.
   [[nodiscard]] rt::Task<std::vector<LogSize>> sizes();

@@ -101,7 +101,11 @@ rt::Task<TxnAdmission> admit_to_transaction(ApiContext* shard, TxnClaim claim) {
   Partition& partition = **prepared;
   // After a promotion the transaction may be another cluster's, which nobody would end here.
   const bool may_be_promoted = partition.config().link.step > 0;
-  if (!claim.add && !shard->txn_verifier().enabled() && !may_be_promoted) {
+  // Only the coordinator can fence a producer that has made way.
+  const logstate::ProducerState& producers = partition.log()->producers();
+  const bool may_be_fenced =
+      producers.has_forgotten() && producers.find(claim.producer_id) == nullptr;
+  if (!claim.add && !shard->txn_verifier().enabled() && !may_be_promoted && !may_be_fenced) {
     co_return TxnAdmission{.guard = logstate::kUnverifiedGuard};
   }
   if (partition.transactions().is_open(claim.producer_id, claim.producer_epoch))

@@ -116,6 +116,8 @@ struct StoreState {
   void hurry_deletions() {
     std::exchange(deletions_due, std::make_shared<rt::StopSource>())->request_stop();
   }
+  // Also those that are being opened.
+  [[nodiscard]] std::vector<LogState*> logs_with_producers() const;
   // Of the logs that close_all() has closed.
   [[nodiscard]] std::vector<LogOffsets> closed_offsets(const DataDirectory* directory) const;
   // Writes the directory's checkpoints now.
@@ -143,6 +145,12 @@ struct StoreState {
     return {stats.producer_bytes, options.producer_bytes_max};
   }
   base::PoolReserve producer_reserve;
+  // The next search for finished producers comes above so many bytes, or then for a refused one.
+  std::size_t producer_search_above = 0;
+  base::Instant producer_search_at{};
+  base::Instant producers_flooded_until{};  // they have exceeded the limit lately
+  // A snapshot may have more producers than all logs together may keep.
+  rt::Mutex large_snapshot{*loop};
   bool told_producers_full = false;  // since the last look for expired records
   LogStoreStats stats;
   rt::StopSource cleaning;                      // ends compaction
@@ -166,6 +174,7 @@ struct StoreState {
   // In order of directory and name, so that whatever walks them does so in the same order each
   // time.
   std::map<LogKey, std::unique_ptr<Log>> logs;
+  std::vector<LogState*> being_opened;
   std::vector<std::pair<const DataDirectory*, LogOffsets>> closed;
   // Closed, removed or set aside by this process.
   std::set<LogKey> opened_before;

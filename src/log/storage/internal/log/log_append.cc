@@ -8,6 +8,7 @@
 #include "storage/encode_producers.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/forked_log.h"
+#include "storage/internal/log/producer_room.h"
 #include "storage/internal/log/segment_scan.h"
 #include "storage/internal/store_state.h"
 
@@ -110,8 +111,7 @@ void append_one(LogState& log, record::StoredBatch batch) {
   } else {
     producers.replay(fields);
   }
-  log.store->stats.producer_bytes +=
-      std::max(producers.memory_bytes(), producer_bytes) - producer_bytes;
+  count_producers(log, producer_bytes);
   notice_removed_records(log, fields);
   // What is missing compaction took, on the node that this one follows.
   if (fields.base_offset > log.end && log.cleaned_upto < base::Offset(0) && !log.is_metadata) {
@@ -154,26 +154,6 @@ Result<void> check_appendable(const LogState& log) {
     return error(ErrorCode::kThrottlingQuotaExceeded, "too many bytes wait to be written");
   }
   return {};
-}
-
-// To forget an old one instead would let its next retry in twice.
-Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& header,
-                                     base::PoolOwner owner) {
-  StoreState& store = *log.store;
-  const base::PoolLevel level = store.producer_level();
-  const std::size_t bytes = logstate::ProducerState::entry_bytes();
-  const bool fits = bytes <= store.producer_reserve.room(owner, level);
-  if (fits || !header.has_producer_id() || log.producer_state().find(header.producer_id) != nullptr)
-    return {};
-  auto refusal =
-      error(ErrorCode::kThrottlingQuotaExceeded,
-            "producer " + std::to_string(header.producer_id.value()) + " is new to " +
-                log.partition.to_string() +
-                ", and the node has no room for more producers until others expire. Reuse "
-                "producers, lower producer.id.expiration.ms, or raise moldau.producer.state.bytes");
-  if (!std::exchange(store.told_producers_full, true))
-    LOG_WARN(store.loop->log(), "storage", "{}", refusal.error().message);
-  return refusal;
 }
 
 void roll_to(LogState& log, base::Offset base) {

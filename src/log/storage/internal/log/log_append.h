@@ -19,8 +19,4 @@ namespace moldau::storage::internal {
 // A new segment at `base`, unless one begins there; the active one is finished in the background.
 void roll_to(LogState& log, base::Offset base);
 
-// Refuses a producer that is new to the log while its owner has no room in producer_bytes_max.
-[[nodiscard]] Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& header,
-                                                   base::PoolOwner owner);
-
 }  // namespace moldau::storage::internal

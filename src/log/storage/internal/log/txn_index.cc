@@ -24,15 +24,22 @@ std::string txn_index_path(const LogState& log, const SegmentRef& segment) {
   return log.file_path(segment->base_offset, kTxnIndexSuffix);
 }
 
+// A segment may have far more producers than the node has memory for.
+enum class WalkKeeps : std::uint8_t { kOpenTransactions, kAllProducers };
+
 // Collects the aborted transactions whose markers lie at and above `from`.
 class FindAborted final : public BatchVisitor {
  public:
-  FindAborted(logstate::ProducerState producers, base::Offset from)
-      : producers_(std::move(producers)), from_(from) {}
+  FindAborted(logstate::ProducerState producers, base::Offset from, WalkKeeps keeps)
+      : producers_(std::move(producers)), from_(from), keeps_(keeps) {}
 
   bool visit(const ScannedBatch& batch) override {
     const record::BatchHeader& header = batch.header;
     if (header.base_offset < producers_.end_offset()) return true;
+    if (keeps_ == WalkKeeps::kOpenTransactions &&
+        producers_.producers().size() > 2 * producers_.open_transactions().size()) {
+      producers_.follow_expiry_of({});
+    }
     if (!header.attributes.control() || header.magic != record::kMagic2) {
       producers_.replay(header);
       return true;
@@ -56,6 +63,7 @@ class FindAborted final : public BatchVisitor {
  private:
   logstate::ProducerState producers_;
   base::Offset from_;
+  WalkKeeps keeps_;
   std::vector<AbortedTxn> txns_;
 };
 
@@ -134,10 +142,11 @@ rt::Task<Result<void>> append_to_index(LogState* log, SegmentRef segment,
 
 // `producers`: of an earlier place in the log; afterwards those at the segment's end.
 rt::Task<Result<std::vector<AbortedTxn>>> rebuild(LogState& log, SegmentRef segment,
-                                                  logstate::ProducerState& producers) {
+                                                  logstate::ProducerState& producers,
+                                                  WalkKeeps keeps = WalkKeeps::kOpenTransactions) {
   const auto segments = log.segments;
   FindAborted find(co_await take_on(log, std::move(producers), segment->base_offset),
-                   segment->base_offset);
+                   segment->base_offset, keeps);
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const SegmentRef walked = segments[i];
     const bool last = i + 1 == segments.size();
@@ -228,7 +237,7 @@ rt::Task<Result<std::vector<AbortedTxn>>> rebuild_txn_index(LogState& log, Segme
 rt::Task<Result<void>> rebuild_txn_index(LogState* log, SegmentRef segment,
                                          std::optional<logstate::ProducerState>* producers) {
   if (!*producers) *producers = no_producers(*log);
-  CO_TRY(co_await rebuild(*log, std::move(segment), **producers));
+  CO_TRY(co_await rebuild(*log, std::move(segment), **producers, WalkKeeps::kAllProducers));
   co_return Result<void>();
 }
 

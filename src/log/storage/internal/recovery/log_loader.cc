@@ -6,7 +6,6 @@
 
 #include "base/planted.h"
 #include "base/result.h"
-#include "logstate/producer_snapshot.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
@@ -92,10 +91,7 @@ rt::Task<Result<void>> LogLoader::load() {
   CO_TRY(co_await load_epochs());
   LogState& log = *log_;
   log.log_start = found_.log_start_offset.value_or(base::Offset(0));
-  // Segments below the start were given up; the journal may have stopped caring for them.
-  while (log.segments.size() > 1 && log.segments[1]->base_offset <= log.log_start) {
-    CO_TRY(co_await remove_segment(0));
-  }
+  CO_TRY(co_await remove_stale_segments());
   if (log.segments.empty()) {
     CO_TRY(check_not_lost());
   } else {
@@ -127,7 +123,8 @@ rt::Task<Result<void>> LogLoader::load() {
 rt::Task<Result<void>> LogLoader::list_files() {
   auto entries = co_await disk_of(*log_).list_files(log_->path);
   const auto interrupted = [](const auto& entry) { return is_of_replacement(entry.name); };
-  if (entries && std::ranges::any_of(*entries, interrupted)) {
+  // Our clean stop interrupts none: the files are from an earlier copy of the directory.
+  if (entries && !found_.end.has_value() && std::ranges::any_of(*entries, interrupted)) {
     CO_TRY(co_await settle_replacements(*log_));
     entries = co_await disk_of(*log_).list_files(log_->path);
   }
@@ -155,7 +152,8 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     co_return Result<void>();
   }
   const bool unused_keys = name.ends_with(kKeyRunSuffix) && !log.options->pins_indexes;
-  if (name.ends_with(kDeletedSuffix) || name.ends_with(".tmp") || unused_keys) {
+  if (name.ends_with(kDeletedSuffix) || name.ends_with(".tmp") || unused_keys ||
+      (found_.end.has_value() && is_of_replacement(name))) {
     co_return co_await remove_file(std::move(name));
   }
   if (const auto refused = offset_of_file(name, kRefusedSuffix); refused.has_value()) {
@@ -208,6 +206,7 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     time_indexes_.push_back(*times);
   } else if (const auto at = offset_of_file(name, kProducerSnapshotSuffix); at.has_value()) {
     log.producer_snapshots.push_back(*at);
+    snapshot_bytes_ = std::max(snapshot_bytes_, file.info.size);
   } else if (const auto txns = offset_of_file(name, kTxnIndexSuffix); txns.has_value()) {
     txn_indexes_.push_back(*txns);
   }
@@ -241,49 +240,6 @@ rt::Task<Result<void>> LogLoader::load_epochs() {
   co_return Result<void>();
 }
 
-// Loads the newest whole snapshot that is not above `upto` nor below the log's first segment.
-rt::Task<Result<void>> LogLoader::load_producers(base::Offset upto) {
-  LogState& log = *log_;
-  const base::Offset first = log.segments.front()->base_offset;
-  log.producer_state().clear(first);
-  const auto snapshots = log.producer_snapshots;
-  for (auto at = snapshots.rbegin(); at != snapshots.rend() && *at >= first; ++at) {
-    if (*at <= upto && CO_TRY(co_await load_snapshot(*at))) break;
-    // The start may yet be refused, and then changes nothing. A torn one goes as older ones do.
-    if (*at <= upto && log.is_metadata) continue;
-    co_await remove_producer_snapshots(log, *at, *at + 1);
-    ++log.names_version;
-  }
-  co_return Result<void>();
-}
-
-// False when the file is not a whole snapshot.
-rt::Task<Result<bool>> LogLoader::load_snapshot(base::Offset offset) {
-  LogState& log = *log_;
-  const std::string path = log.file_path(offset, kProducerSnapshotSuffix);
-  const auto content = co_await read_own_file(disk_of(log), path);
-  if (!content) co_return io_error("read", path, content.error());
-  auto entries = logstate::decode_producer_snapshot(content->span());
-  if (!entries) {
-    LOG_WARN(logger_of(log), "storage", "dropping {path}: {error}", path, entries.error());
-    co_return false;
-  }
-  // Kafka and older releases store no idle times. No producer has written later than the file,
-  // unless this machine's clock was behind. They went by the records' timestamps.
-  const auto lacks_time = [](const logstate::ProducerEntry& entry) {
-    return entry.idle_since == base::kNoTimestamp;
-  };
-  if (std::ranges::any_of(*entries, lacks_time)) {
-    const auto info = co_await disk_of(log).info(path);
-    if (!info) co_return io_error("read", path, info.error());
-    for (logstate::ProducerEntry& entry : *entries) {
-      if (lacks_time(entry)) entry.idle_since = std::max(info->modified, entry.last_timestamp);
-    }
-  }
-  log.producers->load(*entries, offset);
-  co_return true;
-}
-
 rt::Task<Result<void>> LogLoader::load_first_timestamp() {
   Segment& active = log_->active();
   if (active.size == 0 || active.first_timestamp.has_value()) co_return Result<void>();
@@ -310,44 +266,6 @@ rt::Task<Result<void>> LogLoader::load_txn_indexes() {
   co_return std::move(loaded);
 }
 
-// Rebuilds the producers of a log that was cut back to `upto`.
-rt::Task<Result<void>> LogLoader::reload_producers(base::Offset upto) {
-  LogState& log = *log_;
-  const bool had_none = log.producer_state().producers().empty();
-  CO_TRY(co_await load_producers(upto));
-  walking_ = nullptr;
-  for (std::size_t index = 0; index < log.segments.size() && !had_none; ++index) {
-    const bool last = index + 1 == log.segments.size();
-    if (!last && log.segments[index + 1]->base_offset <= log.producers->end_offset()) continue;
-    CO_TRY(co_await replay_producers(index));
-  }
-  log.producers->set_end_offset(upto);
-  log.producers->advance_high_watermark(log.high_watermark);
-  co_return Result<void>();
-}
-
-// What a segment has of them above their end. It may be damaged where nobody has read it yet.
-rt::Task<Result<void>> LogLoader::replay_producers(std::size_t index) {
-  LogState& log = *log_;
-  const SegmentRef segment = log.segments[index];
-  SegmentBounds bounds = bounds_of(index);
-  bounds.bytes = segment->written;
-  std::uint64_t from = CO_TRY(co_await position_for(log, segment, log.producers->end_offset()));
-  const auto file = CO_TRY(co_await open_segment(log, segment));
-  next_offset_ = segment->base_offset;
-  for (;;) {
-    const ScanEnd end = CO_TRY(co_await scan_segment(
-        *log.store->loop, file,
-        {.from = from, .upto = bounds.bytes, .crc_from = kNoCrc, .offset_min = next_offset_},
-        *this));
-    if (end.fault.empty()) co_return Result<void>();
-    const auto next = CO_TRY(
-        co_await find_batch_behind(*log.store->loop, file, bounds, end.position, next_offset_));
-    if (!next.has_value()) co_return Result<void>();
-    from = next->position;
-  }
-}
-
 // --- After a clean stop -------------------------------------------------------------------------
 
 rt::Task<Result<void>> LogLoader::load_clean() {
@@ -355,7 +273,8 @@ rt::Task<Result<void>> LogLoader::load_clean() {
   for (const SegmentRef& segment : log.segments) segment->synced = segment->written;
   const SegmentRef active = log.segments.back();
   next_offset_ = active->base_offset;
-  CO_TRY(co_await load_producers(base::Offset(std::numeric_limits<std::int64_t>::max())));
+  // A snapshot above the end is of records that a truncation has removed.
+  CO_TRY(co_await load_producers(found_.end.value_or(base::Offset(INT64_MAX))));
   const auto indexed = co_await load_index(log, active);
   if (!indexed && indexed.error().code == ErrorCode::kCorruptMessage) {
     damage_ = bounds_of(log.segments.size() - 1);
@@ -638,14 +557,7 @@ bool LogLoader::visit(const ScannedBatch& batch) {
   }
   take_epoch(header);
   if (batch.marker && !batch.marker->committed) newest_abort_ = header.base_offset;
-  if (header.base_offset >= log.producers->end_offset()) {
-    forget_inherited_producers(log, header);
-    if (header.attributes.control() && header.magic == record::kMagic2) {
-      log.producers->replay_control(header, batch.marker);
-    } else {
-      log.producers->replay(header);
-    }
-  }
+  take_producer(batch);
   return true;
 }
 

@@ -52,6 +52,7 @@ class LogLoader final : private BatchVisitor {
   [[nodiscard]] rt::Task<Result<void>> take_file(rt::FileEntry file);
   [[nodiscard]] rt::Task<Result<void>> remove_file(std::string name);
   [[nodiscard]] rt::Task<Result<void>> remove_orphans();
+  [[nodiscard]] rt::Task<Result<void>> remove_stale_segments();
   [[nodiscard]] rt::Task<Result<void>> load_epochs();
   [[nodiscard]] rt::Task<Result<void>> load_producers(base::Offset upto);
   [[nodiscard]] rt::Task<Result<bool>> load_snapshot(base::Offset offset);
@@ -103,6 +104,7 @@ class LogLoader final : private BatchVisitor {
   void note_interrupted_roll(std::size_t first_walked);
 
   void take_epoch(const record::BatchHeader& header);
+  void take_producer(const ScannedBatch& batch);
   bool visit(const ScannedBatch& batch) override;
 
   LogState* log_;
@@ -122,6 +124,7 @@ class LogLoader final : private BatchVisitor {
   std::vector<base::Offset> offset_indexes_;
   std::vector<base::Offset> time_indexes_;
   std::vector<base::Offset> txn_indexes_;
+  std::uint64_t snapshot_bytes_ = 0;  // of the largest producer snapshot
   // The walk.
   SegmentRef walking_;
   std::uint64_t indexed_upto_ = 0;  // batches before this position are in the index already

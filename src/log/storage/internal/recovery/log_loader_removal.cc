@@ -6,6 +6,7 @@
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/recovery/log_loader.h"
+#include "storage/internal/recovery/stale_segments.h"
 #include "storage/internal/store_state.h"
 
 namespace moldau::storage::internal {
@@ -34,6 +35,43 @@ rt::Task<Result<void>> LogLoader::remove_orphans() {
   }
   for (const base::Offset base : time_indexes_) {
     if (!has_log(base)) CO_TRY(co_await remove_file(file_name(base, kTimeIndexSuffix)));
+  }
+  co_return Result<void>();
+}
+
+rt::Task<Result<void>> LogLoader::remove_stale_segments() {
+  LogState& log = *log_;
+  base::Offset start = log.log_start;
+  // No checkpoint has the start of the metadata log.
+  if (const auto first = log.epochs.earliest(); first.has_value() && log.is_metadata) {
+    start = std::max(start, std::min(first->start_offset, snapshot_end_));
+  }
+  const ListedLog listed{
+      .path = log.path,
+      .segments = log.segments,
+      .start = start,
+      .end = noted_end_,
+      .ends_there = found_.end.has_value(),
+      .compacted_upto = std::max(found_.cleaned_upto.value_or(base::kNoOffset), log.cleaning_upto)};
+  const auto stale = CO_TRY(co_await find_stale_segments(log.store->loop, listed));
+  for (const SegmentRef& segment : stale) {
+    const base::Offset base = segment->base_offset;
+    // What compaction has erased must not stay. What a truncation took may be nowhere else.
+    std::string kept;
+    if (base >= listed.compacted_upto) kept = CO_TRY(co_await keep_segment(segment));
+    LOG_WARN(log.store->loop->log(), "storage",
+             "{path} is no part of its log, which is whole without it, and is {fate}. A copy by "
+             "rsync without --delete leaves such files",
+             log.file_path(base, kLogSuffix), kept.empty() ? "removed" : "renamed to " + kept);
+    co_await remove_producer_snapshots(log, base, base + 1);
+    const auto index = std::ranges::find(log.segments, segment) - log.segments.begin();
+    CO_TRY(co_await remove_segment(static_cast<std::size_t>(index)));
+  }
+  // Once the log has grown, a segment behind its end would pass for a part of it.
+  if (!stale.empty()) CO_TRY(co_await sync_directory_of(log));
+  // Segments below the start were given up; the journal may have stopped caring for them.
+  while (log.segments.size() > 1 && log.segments[1]->base_offset <= start) {
+    CO_TRY(co_await remove_segment(0));
   }
   co_return Result<void>();
 }

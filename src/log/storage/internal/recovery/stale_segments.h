@@ -1,0 +1,30 @@
+// A directory that was copied over an earlier copy of itself has all files of its log, and also
+// segments that compaction or a truncation had removed in between. Such a segment begins within the
+// offsets of the one before it, or behind the log's end. Nothing is changed. Any loop.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "rt/loop.h"
+#include "rt/task.h"
+#include "storage/error.h"
+#include "storage/internal/log/segment.h"
+
+namespace moldau::storage::internal {
+
+struct ListedLog {
+  std::string path;
+  std::vector<SegmentRef> segments;  // ascending, with their sizes and the times of their files
+  base::Offset start{0};
+  base::Offset end{0};      // all below was on the disk
+  bool ends_there = false;  // and nothing above
+  base::Offset compacted_upto{0};
+};
+
+// In order. An error when segments overlap, and the log would lack records without the later one.
+[[nodiscard]] rt::Task<Result<std::vector<SegmentRef>>> find_stale_segments(rt::Loop* loop,
+                                                                            ListedLog log);
+
+}  // namespace moldau::storage::internal

@@ -1,0 +1,184 @@
+// Which producers make way at the limit of a loop, and which never do.
+#include "storage/internal/log/producer_room.h"
+
+#include <gtest/gtest.h>
+
+#include "logstate/producer_snapshot.h"
+#include "storage/internal/world_test.h"
+#include "storage/table_test.h"
+
+namespace moldau::storage {
+namespace {
+
+using namespace testing;
+
+class ProducerRoom : public ::testing::Test {
+ protected:
+  static constexpr std::size_t kRoom = 64;
+
+  ProducerRoom() {
+    world_.options().retention_interval = base::Milliseconds64(60'000);
+    start();
+  }
+  void start() {
+    world_.options().store.producer_bytes_max = kRoom * logstate::ProducerState::entry_bytes();
+    world_.start();
+    const LogOptions options{.retention_time = base::Milliseconds64(-1)};
+    first_ = world_.open("t", 0, options);
+    second_ = world_.open("t", 1, options);
+  }
+  // Its record is from 1970.
+  Result<AppendInfo> send(Log* log, int producer, int sequence = 0) {
+    return world_.append(
+        *log, {.producer = base::ProducerId(producer), .sequence = base::Sequence(sequence)});
+  }
+  Result<AppendInfo> begin(Log* log, int producer, bool verified = true) {
+    return log->append_as_leader(table_write("k", "v", base::Timestamp(1), producer),
+                                 LeaderEpoch(0), logstate::AppendOrigin::kClient, verified);
+  }
+  static void fetch(Log* log, record::StoredBatch batch) {
+    batch.assign(log->end_offset(), LeaderEpoch(0));
+    ASSERT_TRUE(log->append_as_follower(one(std::move(batch))));
+    log->set_high_watermark(log->end_offset());
+  }
+  void end(Log* log, int producer) {
+    ASSERT_TRUE(log->append_as_leader(
+        table_marker(producer, producer % 5 != 0, base::Timestamp(now_of(world_))), LeaderEpoch(0),
+        logstate::AppendOrigin::kCoordinator, true));
+  }
+  void commit(Log* log) {
+    ASSERT_TRUE(world_.durable(*log));
+    log->set_high_watermark(log->end_offset());
+  }
+  void transact(Log* log, int from, int upto) {
+    for (int producer = from; producer < upto; ++producer) {
+      ASSERT_TRUE(begin(log, producer)) << producer;
+      end(log, producer);
+    }
+    commit(log);
+  }
+  static bool knows(const Log* log, int producer) {
+    return log->producers().find(base::ProducerId(producer)) != nullptr;
+  }
+  [[nodiscard]] std::size_t known() const {
+    return first_->producers().producers().size() + second_->producers().producers().size();
+  }
+  base::LimitUse use() { return world_.storage->store(0).producer_limit_use(); }
+  void outlast_retries() { world_.simulation.run_for(internal::kRetriesEndAfter + 2min); }
+
+  World world_{1, {}, 1};
+  Log* first_ = nullptr;
+  Log* second_ = nullptr;
+};
+
+TEST_F(ProducerRoom, NobodyIsForgottenWhileThereIsRoom) {
+  ASSERT_TRUE(send(first_, 1));
+  transact(first_, 100, 140);
+  outlast_retries();
+  EXPECT_EQ(known(), 41U);
+  EXPECT_FALSE(first_->producers().has_forgotten());
+}
+
+// Guards: crash
+TEST_F(ProducerRoom, EndedTransactionsMakeWayBeforeAnyOtherProducer) {
+  ASSERT_TRUE(send(first_, 1));
+  ASSERT_TRUE(begin(first_, 2));
+  transact(first_, 100, 140);
+  outlast_retries();
+  transact(second_, 200, 500);
+  EXPECT_EQ(first_->producers().producers().size(), 3U) << "the idle log keeps its newest";
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_LT(use().used, use().max * 8 / 10) << "the level of the alert";
+    EXPECT_EQ(use().used, known() * logstate::ProducerState::entry_bytes());
+    EXPECT_TRUE(knows(first_, 139) && knows(second_, 499));
+    EXPECT_TRUE(send(first_, 1).value().duplicate);
+    EXPECT_TRUE(begin(first_, 2).value().duplicate);
+    EXPECT_EQ(begin(second_, 200, false).error().code, ErrorCode::kInvalidTxnState);
+    world_.crash(sim::CrashKind::kPower);
+    start();
+  }
+}
+
+TEST_F(ProducerRoom, AnIdempotentProducerMakesWayOnlyWhenItsRetriesHaveEnded) {
+  ASSERT_TRUE(send(second_, 1));
+  for (int producer = 2; std::cmp_less_equal(producer, kRoom); ++producer) {
+    ASSERT_TRUE(send(first_, producer));
+  }
+  commit(first_);
+  world_.simulation.run_for(14min);
+  EXPECT_FALSE(send(second_, 100));
+  EXPECT_EQ(use().refusals, 1U);
+  ASSERT_TRUE(send(first_, 2, 1));
+  commit(first_);
+  world_.simulation.run_for(3min);
+  EXPECT_TRUE(send(second_, 100));
+  EXPECT_TRUE(send(second_, 1).value().duplicate) << "its batch is not committed";
+  EXPECT_TRUE(send(first_, 2, 1).value().duplicate);
+  int forgotten = 3;
+  while (knows(first_, forgotten)) ++forgotten;
+  EXPECT_TRUE(send(first_, forgotten, 1));
+}
+
+TEST_F(ProducerRoom, RefusalsEndWithTheOpenTransactions) {
+  int open = 0;
+  while (begin(first_, open)) ++open;
+  EXPECT_EQ(known(), kRoom);
+  while (open > 0) end(first_, --open);
+  world_.simulation.run_for(10ms);
+  EXPECT_TRUE(send(second_, 100));
+}
+
+TEST_F(ProducerRoom, AFollowerThatCatchesUpStaysWithinTheLimit) {
+  ASSERT_TRUE(send(first_, 1));
+  commit(first_);
+  for (int producer = 100; producer < 400; ++producer) {
+    fetch(second_, make_batch({.timestamp = producer == 100 ? now_of(world_) : 1'000,
+                               .producer = base::ProducerId(producer),
+                               .sequence = base::Sequence(0)}));
+    ASSERT_LE(known(), kRoom + 2);
+  }
+  EXPECT_TRUE(knows(first_, 1) && knows(second_, 100) && knows(second_, 399));
+  EXPECT_TRUE(send(first_, 2));
+}
+
+TEST_F(ProducerRoom, ALargeSnapshotOfKafkaLeavesRoom) {
+  ASSERT_TRUE(send(first_, 1));
+  std::vector<logstate::ProducerEntry> entries(6'000);
+  for (std::int64_t id = 100; logstate::ProducerEntry & entry : entries) {
+    entry.producer_id = base::ProducerId(id++);
+    entry.epoch = base::ProducerEpoch(0);
+    entry.coordinator_epoch = 0;
+  }
+  entries.push_back(*first_->producers().find(base::ProducerId(1)));
+  logstate::ProducerState kafka;
+  kafka.load(entries, Offset(1));
+  ASSERT_TRUE(world_.stop());
+  ASSERT_TRUE(world_.run(
+      0, rt::write_file_atomically(world_.node->disk(), "/data/t-0/00000000000000000001.snapshot",
+                                   logstate::encode_producer_snapshot(kafka))));
+  start();
+  EXPECT_LT(known(), kRoom);
+  EXPECT_TRUE(knows(first_, 6'099));
+  EXPECT_TRUE(send(first_, 1).value().duplicate);
+  EXPECT_TRUE(send(second_, 2));
+}
+
+TEST_F(ProducerRoom, AForgottenProducerContinuesBehindARepeatedMarker) {
+  transact(first_, 1, 100);
+  ASSERT_FALSE(knows(first_, 1));
+  end(first_, 1);
+  record::BatchHeader next = table_write("k", "v", base::Timestamp(1), 1).header;
+  next.base_sequence = base::Sequence(1);
+  EXPECT_TRUE(first_->producers().check(next, logstate::AppendOrigin::kClient, true));
+}
+
+TEST_F(ProducerRoom, ATruncationOpensAForgottenTransactionAgain) {
+  transact(first_, 1, 3);
+  transact(second_, 100, 200);
+  ASSERT_FALSE(knows(first_, 1));
+  ASSERT_TRUE(world_.run(0, first_->truncate_to(Offset(1))));
+  EXPECT_EQ(first_->first_unstable_offset(), Offset(0));
+}
+
+}  // namespace
+}  // namespace moldau::storage
