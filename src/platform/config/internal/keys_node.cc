@@ -143,8 +143,8 @@ constexpr Key kNodeRows[] = {
      "moldau.memory.bytes."},
     {"moldau.producer.state.bytes", Type::kLong, "1073741824", between(1048576, 1099511627776),
      Importance::kLow, Update::kReadOnly, kHonoured,
-     "Memory of the node for what partitions know of idempotent producers; beyond it a producer "
-     "that is new to a partition is refused until others expire."},
+     "Memory of the node for what partitions know of idempotent producers; finished ones make "
+     "way, and a new one is refused only when none can."},
     {"moldau.answer.bytes", Type::kLong, kNull, between(1048576, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "Memory of each core for responses that clients have not taken yet; beyond it their "
