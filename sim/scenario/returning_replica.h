@@ -9,8 +9,8 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 2> kReturningReplicaMarks = {
-    "segments replaced", "returned replica leads"};
+inline constexpr std::array<std::string_view, 3> kReturningReplicaMarks = {
+    "segments replaced", "returned replica leads", "needless copy removed"};
 
 [[nodiscard]] WorldReport run_returning_replica(const WorldOptions& options);
 

@@ -93,5 +93,49 @@ TEST_F(MissingSegments, AFollowerThatEndsAmongThemSetsItsRecordsAside) {
   EXPECT_TRUE(cluster_.bytes(3, "t") == whole_);
 }
 
+// Guards: damaged-replica
+TEST_F(MissingSegments, OfAllReplicasLeaveWhatAnyOfThemHas) {
+  begin("2");
+  // A segment has two records. First the logs are equal, then each one is the shorter one.
+  for (const Ids& starts : {Ids{2, 2}, Ids{6, 4}, Ids{6, 8}}) {
+    const int first = static_cast<int>(start_of(1));
+    for (const int id : {1, 2}) cluster_.stop(id);
+    for (const int id : {1, 2}) {
+      sim::Node& node = cluster_.machine(id);
+      node.restart();
+      for (int base = first; base < starts.at(id == 1 ? 0 : 1); base += 2) {
+        const std::string path = "/data/t-0/0000000000000000000" + std::to_string(base) + ".log";
+        ASSERT_TRUE(sim::run_task(cluster_.world, node.loop(0), node.disk().remove(path)));
+      }
+      node.crash(sim::CrashKind::kProcess);
+      cluster_.restart(id);
+    }
+    cluster_.world.run_for(25s);
+    ASSERT_EQ(cluster_.produce(cluster_.leads(1, "t") ? 1 : 2, "t"), wire::ErrorCode::kNone);
+    for (const int id : {1, 2}) {
+      ASSERT_EQ(start_of(id), std::ranges::min(starts));
+      EXPECT_TRUE(cluster_.broker(id).storage().dropped_files().empty());
+    }
+    EXPECT_EQ(cluster_.log.contains("drops the offsets"), first > 0);
+  }
+}
+
+TEST_F(MissingSegments, OfARunningLeaderAreServedByItsFollower) {
+  begin("2");
+  // Afterwards no cache has the records, and their file is closed.
+  for (const int id : {1, 2}) {
+    cluster_.stop(id);
+    cluster_.restart(id);
+    await_isr(3 - id, {1, 2});
+  }
+  sim::Node& node = cluster_.machine(1);
+  ASSERT_TRUE(sim::run_task(cluster_.world, node.loop(0), node.disk().remove(kOldest)));
+  const auto response = cluster_.fetch(1, "t", 0);
+  EXPECT_NE(response.responses.at(0).partitions.at(0).error_code,
+            wire::ErrorCode::kOffsetOutOfRange);
+  await_isr(2, {1, 2});
+  EXPECT_TRUE(cluster_.bytes(1, "t") == whole_);
+}
+
 }  // namespace missing_segments
 }  // namespace moldau::broker::testing

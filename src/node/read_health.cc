@@ -9,9 +9,27 @@
 #include "node/shard.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
+#include "storage/aside_file.h"
 
 namespace moldau::broker {
 namespace {
+
+// Empty when the directory has set nothing aside.
+std::string aside_text(const storage::Storage& storage, const std::string& directory) {
+  auto files = storage.aside_files();
+  std::erase_if(files, [&](const auto& file) { return !file->path.starts_with(directory + "/"); });
+  if (files.empty()) return {};
+  std::ranges::sort(files, std::greater(), &storage::AsideFile::bytes);
+  std::uint64_t bytes = 0;
+  std::string names;
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    bytes += files[i]->bytes;
+    if (i < kHealthExamplesMax)
+      names += (i == 0 ? "" : ", ") + files[i]->path.substr(directory.size() + 1);
+  }
+  return "files that are set aside take " + std::to_string(bytes) + " bytes (" + names +
+         (files.size() > kHealthExamplesMax ? ", ...)" : ")");
+}
 
 // After so many partitions, other tasks of the loop get a turn.
 constexpr std::size_t kHealthChecksInTurn = 2'000;
@@ -83,7 +101,7 @@ void check_node_health(Broker& broker, const DiskProbe& disks, Health& health) {
     if (!space.offline.empty()) {
       health.add(HealthKind::kDirectoryOffline, space.path, space.offline);
     } else if (space.full) {
-      health.add(HealthKind::kDiskFull, space.path);
+      health.add(HealthKind::kDiskFull, space.path, aside_text(broker.storage(), space.path));
     }
   }
   for (const auto& [path, records] : broker.storage().dropped_files()) {

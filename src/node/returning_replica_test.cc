@@ -117,9 +117,11 @@ TEST_F(ReturningReplica, BringsBackNothingThatWasDeletedOrAborted) {
   EXPECT_EQ(table(3).values, wanted);
   const storage::Log& log = *cluster_.partition(3, "t")->log();
   EXPECT_EQ(log.last_stable_offset(), log.end_offset());
+  EXPECT_TRUE(cluster_.world.marks().contains("dropped records kept"));
+  cluster_.world.run_for(3s);
   const Health health =
       sim::run_task(cluster_.world, cluster_.machine(3).loop(0), cluster_.broker(3).health());
-  EXPECT_GT(health.of(HealthKind::kRecordsUnconfirmed).count, 0U) << "its former log";
+  EXPECT_EQ(health.of(HealthKind::kRecordsUnconfirmed).count, 0U) << "its former log";
 }
 
 TEST_F(ReturningReplica, GivesNoOlderValueForAPastThatItNeverHad) {

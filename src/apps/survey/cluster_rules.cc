@@ -21,7 +21,8 @@ constexpr double kDiskFilling = 0.15;
 // In the single view of a routed listener, this id stands for all brokers.
 constexpr base::BrokerId kSingleViewBroker{1'000'000'000};
 constexpr std::string_view kFreeSpaceFix =
-    "add disk space, or delete records for good: `moldau config set topic NAME retention.ms=1d` "
+    "add disk space, or move any *.dropped, *.unconfirmed, *.damaged and *-stray out of the data "
+    "directory. Only then delete records for good: `moldau config set topic NAME retention.ms=1d` "
     "deletes that topic's records older than a day, and spares the other topics";
 
 std::string id_text(base::BrokerId id) { return std::to_string(id.value()); }

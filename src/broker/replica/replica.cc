@@ -261,6 +261,7 @@ Output Replica::step(const FollowerFetched& input, base::Instant now) {
   peer->last_fetch_leader_end = std::max(peer->last_fetch_leader_end, input.leader_end);
   peer->last_fetch = now;
   peer->fetch_epoch = input.broker_epoch;
+  peer->lacks_space = input.lacks_space;
   const auto has_fetched = [](const Peer& one) { return one.log_end != base::kNoOffset; };
   if ((waits_until_ != base::kNever || !trusted_) && std::ranges::all_of(peers_, has_fetched)) {
     trusted_ = true;
@@ -492,7 +493,8 @@ void Replica::advance_high_watermark(base::Instant now, Output& out) {
     if (peer.log_end >= reached) continue;
     if (base::planted(base::PlantedBug::kLaggardsIgnored) && !caught_up(peer, now)) continue;
     // A replica about to join counts too: else it could fall behind just by our moving on.
-    if (contains(maximal_isr(), peer.id) || (caught_up(peer, now) && eligible(peer))) {
+    if (contains(maximal_isr(), peer.id) ||
+        (caught_up(peer, now) && eligible(peer) && !peer.lacks_space)) {
       reached = peer.log_end;
     }
   }
@@ -556,6 +558,9 @@ void Replica::expire_parked(base::Instant now, Output& out) {
 
 void Replica::expand_isr(const Peer& peer, Output& out) {
   if (pending_ || contains(isr_, peer.id) || !eligible(peer)) return;
+  // It would hold up the next record. But below the minimum the high watermark stands still, and
+  // with it the retention that frees the disks.
+  if (peer.lacks_space && !under_min_isr()) return;
   // A larger ISR ends the ELR, and may complete a move that removes the replica with more records.
   if (may_yield()) return;
   const base::Offset may_be_committed =

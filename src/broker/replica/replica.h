@@ -123,6 +123,7 @@ struct FollowerFetched {
   base::Offset fetch_offset;
   base::Offset log_start;
   base::Offset leader_end;  // our log end when its answer was read
+  bool lacks_space = false;
 };
 // These followers cannot reach this leader. They leave the ISR without waiting for the lag time,
 // unless another ISR change is in flight.
@@ -330,6 +331,7 @@ class Replica {
     std::optional<base::Instant> last_caught_up;
     std::optional<base::BrokerEpoch> fetch_epoch;  // as its last fetch said
     std::optional<BrokerStatus> status;            // as the metadata says
+    bool lacks_space = false;
   };
   struct Parked {
     base::Offset required;

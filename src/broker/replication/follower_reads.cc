@@ -80,6 +80,7 @@ class FollowerSlice {
     Stage stage = Stage::kUnchanged;
     bool waits_to_join = false;  // it is in joining_
     bool incomplete = false;     // the follower's log
+    bool lacks_space = false;
     bool sent_incomplete = false;
   };
 
@@ -163,6 +164,7 @@ void FollowerSlice::take_changes(const FollowerFetch& asked) {
                       .isolation = replica::Isolation::kLogEnd};
     entry.log_start = target.log_start_offset;
     entry.incomplete = asked.incomplete.contains(id);
+    entry.lacks_space = asked.without_space.contains(id);
     entry.bytes_max = static_cast<std::size_t>(std::max(target.bytes_max, 0));
     // The follower may have ignored the last response about this partition.
     entry.sent_high_watermark = base::kNoOffset;
@@ -231,6 +233,7 @@ std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
     }
     const bool in_sync = partition->is_in_sync(entry.position.replica);
     if (!in_sync && !std::exchange(entry.waits_to_join, true)) joining_.add(entry.id);
+    if (!in_sync && entry.lacks_space) outcome.decision.upto = entry.position.fetch_offset;
     if (outcome.decision.upto > entry.position.fetch_offset) {
       const base::Instant free_at = replicas_->node().throttles().leader.free_at();
       if (in_sync || !partition->throttled_as_leader() || free_at <= replicas_->loop().now()) {
@@ -262,7 +265,7 @@ void FollowerSlice::count_progress(Entry& entry, Partition& partition) {
     return;
   }
   partition.note_incomplete(follower, entry.incomplete);
-  partition.follower_fetched(entry.position, entry.log_start);
+  partition.follower_fetched(entry.position, entry.log_start, entry.lacks_space);
 }
 
 void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {

@@ -45,6 +45,7 @@ struct FollowerFetch {
   std::vector<FetchTarget> changed;                            // with topic ids
   std::map<base::TopicIdPartition, replica::LogClaim> claims;  // of some of those
   std::set<base::TopicIdPartition> incomplete;                 // likewise
+  std::set<base::TopicIdPartition> without_space;              // likewise
   std::vector<base::TopicIdPartition> forgotten;
   base::Instant deadline;
   std::size_t bytes_max = 0;

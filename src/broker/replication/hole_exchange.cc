@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kHoleRequestBytes = 32;
 constexpr std::size_t kHoleResponseBytes = 50;
+constexpr std::int8_t kReadyAndWhole = 2;
 
 // Collects the patches of one response.
 class HolePlanner {
@@ -121,7 +122,8 @@ std::optional<HoleRequest> hole_request_in(const wire::UnknownTags& tags) {
 
 wire::UnknownTag hole_tag(const HoleResponse& response) {
   wire::Writer out;
-  out.i8(response.ready ? 1 : 0);
+  out.i8(response.ready && response.whole ? kReadyAndWhole
+                                          : static_cast<std::int8_t>(response.ready));
   out.i8(response.leads ? 1 : 0);
   out.i32(response.epoch_end.epoch.value());
   out.i64(response.epoch_end.end_offset.value());
@@ -140,8 +142,10 @@ std::optional<HoleResponse> hole_response_in(const wire::UnknownTags& tags) {
   const base::SharedBytes content = wire::tag_content(tags, kHoleTag);
   if (content.size() < kHoleResponseBytes) return std::nullopt;
   wire::Reader in(content);
+  const std::int8_t state = in.i8();
   return HoleResponse{
-      .ready = in.i8() != 0,
+      .ready = state != 0,
+      .whole = state == kReadyAndWhole,
       .leads = in.i8() != 0,
       .epoch_end = {.epoch = base::LeaderEpoch(in.i32()), .end_offset = base::Offset(in.i64())},
       .end = {.last_epoch = base::LeaderEpoch(in.i32()), .offset = base::Offset(in.i64())},

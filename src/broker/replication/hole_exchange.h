@@ -26,8 +26,9 @@ struct HoleRequest {
 };
 
 struct HoleResponse {
-  bool ready = false;                  // otherwise the rest says nothing
-  bool leads = false;                  // and has not lost records since its election
+  bool ready = false;  // otherwise the rest says nothing
+  bool whole = false;  // the log knows of no lost record; older releases never say so
+  bool leads = false;  // and has not lost records since its election
   logstate::EpochEndOffset epoch_end;  // for the request's epoch
   wire::LogEnd end;
   base::Offset log_start{0};

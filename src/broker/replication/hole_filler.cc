@@ -47,23 +47,18 @@ rt::Task<FillOutcome> HoleFiller::run(std::vector<storage::Hole> holes) {
 rt::Task<std::optional<HoleResponse>> HoleFiller::ask(base::Offset from, base::Offset upto) {
   // The batch behind a hole tells its history best: a placeholder has only the first of its epochs.
   const auto epoch = log_->epoch_for_offset(std::min(upto, log_->end_offset() - 1));
-  wire::FetchRequest request;
-  request.replica_state.replica_id = replicas_->node_id();
-  request.unknown_tags.push_back(hole_tag(HoleRequest{
-      .partition = partition_->id(), .from = from, .epoch = epoch.value_or(base::kNoLeaderEpoch)}));
-  const auto fetched =
-      co_await replicas_->brokers().call<wire::FetchResponse>(other_, std::move(request));
-  std::optional<HoleResponse> response;
-  if (fetched) response = hole_response_in(fetched->unknown_tags);
-  if (!response || !response->ready || !partition_->live()) {
-    outcome_.kind =
-        fetched && !response ? FillOutcome::Kind::kUnsupported : FillOutcome::Kind::kNoResponse;
+  auto response = co_await ask_replica(
+      replicas_, other_,
+      {.partition = partition_->id(), .from = from, .epoch = epoch.value_or(base::kNoLeaderEpoch)});
+  if (!response || !partition_->live()) {
+    outcome_.kind = response ? FillOutcome::Kind::kNoResponse : response.error();
     co_return std::nullopt;
   }
+  outcome_.log_start = response->log_start;
   outcome_.leads = outcome_.leads && response->leads;
   outcome_.has_more = outcome_.has_more || response->end > end_of_records(*log_);
   compacted_upto_ = std::max(compacted_upto_, response->compacted_upto);
-  co_return response;
+  co_return std::move(*response);
 }
 
 // Two logs that have an epoch in common agree up to where the first of them leaves it.
@@ -145,12 +140,29 @@ rt::Task<bool> HoleFiller::write_patches() {
   co_return false;
 }
 
+rt::Task<std::expected<HoleResponse, FillOutcome::Kind>> ask_replica(ReplicaManager* replicas,
+                                                                     base::BrokerId other,
+                                                                     HoleRequest asked) {
+  wire::FetchRequest request;
+  request.replica_state.replica_id = replicas->node_id();
+  request.unknown_tags.push_back(hole_tag(asked));
+  const auto fetched =
+      co_await replicas->brokers().call<wire::FetchResponse>(other, std::move(request));
+  if (!fetched) co_return std::unexpected(FillOutcome::Kind::kNoResponse);
+  std::optional<HoleResponse> response = hole_response_in(fetched->unknown_tags);
+  if (!response) co_return std::unexpected(FillOutcome::Kind::kUnsupported);
+  if (!response->ready) co_return std::unexpected(FillOutcome::Kind::kNoResponse);
+  co_return std::move(*response);
+}
+
 rt::Task<HoleResponse> read_for_hole(ReplicaManager* replicas, HoleRequest request) {
   Partition* partition = replicas->partitions().find_awake(request.partition);
   if (partition == nullptr || partition->opening() || !partition->live()) co_return HoleResponse();
   const Partition::Use use(*partition);
   storage::Log& log = *partition->log();
   if (!co_await log.prepare()) co_return HoleResponse();
+  // A removed file that is still open can be read, and is no copy to rely on.
+  co_await log.notice_removed_segments();
   const std::uint64_t past = log.past_changes();
   HoleResponse response{.ready = true,
                         .epoch_end = log.end_offset_for_epoch(request.epoch),
@@ -164,6 +176,7 @@ rt::Task<HoleResponse> read_for_hole(ReplicaManager* replicas, HoleRequest reque
     response.batches = read->batches.flatten();
   }
   // The read may have found damage, and compaction may have gone on.
+  response.whole = !log.is_damaged() && partition->missing_start().empty();
   response.leads = partition->is_leader() && !log.lost_from();
   response.compacted_upto = log.compaction_marks().compacted_upto;
   response.purged_upto = log.compaction_marks().purged_upto;

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <vector>
 
@@ -34,6 +35,7 @@ struct FillOutcome {
   bool leads = true;      // in each of its responses
   bool has_more = false;  // it may still have such records: it is longer, or they do not fit in
   std::optional<base::Offset> copy_from;  // to have all that it has, this log must be cut there
+  base::Offset log_start{0};              // of the replica
 };
 
 class HoleFiller {
@@ -68,6 +70,9 @@ class HoleFiller {
   bool has_turn_ = false;
 };
 
+// One request. The error is kNoResponse or kUnsupported.
+[[nodiscard]] rt::Task<std::expected<HoleResponse, FillOutcome::Kind>> ask_replica(
+    ReplicaManager* replicas, base::BrokerId other, HoleRequest asked);
 // The other side, on the partition's loop.
 [[nodiscard]] rt::Task<HoleResponse> read_for_hole(ReplicaManager* replicas, HoleRequest request);
 

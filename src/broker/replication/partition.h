@@ -310,7 +310,8 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   // What a read would say, without its records.
   [[nodiscard]] ReadOutcome check_follower_fetch(const replica::FetchPosition& position);
   // The follower has everything below the position, which check_follower_fetch() has accepted.
-  void follower_fetched(const replica::FetchPosition& position, base::Offset log_start);
+  void follower_fetched(const replica::FetchPosition& position, base::Offset log_start,
+                        bool lacks_space);
   // Corrects what check_follower_fetch() has said by what the follower shows of its log.
   void weigh_claim(const replica::FetchPosition& position, const replica::LogClaim& claim,
                    ReadOutcome& outcome);
@@ -527,7 +528,6 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   // Of a follower that was offline when it withdrew: the metadata must show it before a truncation.
   std::optional<base::DirectoryId> fence_directory_;
   bool leads_with_loss_ = false;                   // no other replica can have what it has lost
-  base::Instant may_withdraw_at_;                  // again, because an append was refused
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
   std::uint32_t tails_lost_ = 0;
   base::LeaderEpoch matched_in_{-1};  // the last epoch whose leader had all of this log

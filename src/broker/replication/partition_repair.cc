@@ -20,8 +20,6 @@
 namespace moldau::broker {
 namespace {
 
-// When all disks are full, each new leader refuses too: the leadership must not go round and round.
-constexpr base::Duration kWithdrawAgainAfter = std::chrono::seconds(30);
 constexpr base::Duration kRepairLook = std::chrono::milliseconds(100);
 constexpr base::Duration kAskAgainAfter = std::chrono::milliseconds(500);
 // After a filling that failed, for want of space perhaps.
@@ -83,6 +81,14 @@ rt::Task<> repeat_return_for_kafka(ReplicaManager* replicas, Partition* partitio
   }
 }
 
+// The store may have the records of missing files.
+rt::Task<base::Offset> readable_start(storage::Log* log) {
+  const base::Offset local = log->local_log_start_offset();
+  if (local == log->log_start_offset()) co_return local;
+  const auto read = co_await log->read({.from = local - 1, .upto = local, .bytes_max = 1});
+  co_return read && !read->batches.empty() ? log->log_start_offset() : local;
+}
+
 }  // namespace
 
 struct Partition::Repair {
@@ -95,6 +101,7 @@ struct Partition::Repair {
   base::LeaderEpoch asked_in{-1};
   base::Instant asks_from;
   base::Instant fills_from;
+  base::Offset start{0};  // of a log whose first files are missing
 
   // After look_for_holes() has yielded true.
   [[nodiscard]] const storage::Holes& found() const {
@@ -111,8 +118,12 @@ struct Partition::Repair {
   [[nodiscard]] std::vector<base::BrokerId> exhausted() const {
     std::vector<base::BrokerId> ids;
     for (const auto& [id, outcome] : asked) {
-      const bool is_complete = outcome.kind == FillOutcome::Kind::kAsked && !outcome.has_more;
-      if (is_complete && holes && !holes->unplaced) ids.push_back(id);
+      if (outcome.kind != FillOutcome::Kind::kAsked || !holes || holes->unplaced) continue;
+      if (holes->missing_from && outcome.log_start < start) continue;
+      // That replica waits for this one, which has lost nothing at its end.
+      const bool starts_later =
+          holes->missing_from && holes->all.empty() && outcome.log_start > start;
+      if (!outcome.has_more || starts_later) ids.push_back(id);
     }
     return ids;
   }
@@ -153,9 +164,8 @@ bool Partition::may_withdraw() const {
 
 void Partition::append_failed(const storage::Error& error) {
   if (error.code != storage::ErrorCode::kKafkaStorageError || error.offline) return;
-  if (!follows_in_sync_ || !isr_has_spare_ || now() < may_withdraw_at_ || !may_withdraw()) return;
-  may_withdraw_at_ = now() + kWithdrawAgainAfter;
-  withdraw(error.message);
+  // A replica without space does not return as a spare one, so the leadership cannot go in circles.
+  if (follows_in_sync_ && isr_has_spare_ && may_withdraw()) withdraw(error.message);
 }
 
 void Partition::records_lost(storage::Log& log) {
@@ -243,13 +253,15 @@ rt::Task<bool> Partition::look_for_holes(Repair* repair) {
     repair->holes.reset();
     repair->fills_from = now();
   }
-  if (repair->holes) co_return true;
-  repair->losses = log_->loss_count();
-  auto holes = co_await log_->holes();
-  if (!holes) repair->fills_from = now() + kFillAgainAfter;
-  if (!holes || repair->losses != log_->loss_count()) co_return false;
-  repair->holes = std::move(*holes);
-  co_return true;
+  if (!repair->holes) {
+    repair->losses = log_->loss_count();
+    auto holes = co_await log_->holes();
+    if (!holes) repair->fills_from = now() + kFillAgainAfter;
+    if (!holes || repair->losses != log_->loss_count()) co_return false;
+    repair->holes = std::move(*holes);
+  }
+  if (repair->found().missing_from) repair->start = co_await readable_start(log_);
+  co_return repair->losses == log_->loss_count();
 }
 
 rt::Task<> Partition::fill_from_others(Repair* repair) {
@@ -258,7 +270,7 @@ rt::Task<> Partition::fill_from_others(Repair* repair) {
     if (!replicas_->brokers().locate(other) || state_.stopped()) continue;
     const auto known = repair->asked.find(other);
     if (known != repair->asked.end() && known->second.kind == FillOutcome::Kind::kAsked &&
-        !known->second.has_more) {
+        !known->second.has_more && known->second.log_start >= repair->start) {
       continue;
     }
     HoleFiller filler(*replicas_, *this, other, HoleFiller::Mode::kFill);
@@ -283,6 +295,9 @@ rt::Task<> Partition::repair_from_leader(base::BrokerId leader, Repair* repair) 
   if (outcome.kind == FillOutcome::Kind::kUnsupported) {
     outcome = {.copy_from = holes.all.empty() ? holes.unplaced : holes.all.front().from};
   }
+  // A log has no room before its start, so it takes the leader's earlier records by a whole copy.
+  if (holes.missing_from && outcome.log_start < repair->start)
+    outcome.copy_from = holes.missing_from;
   if (outcome.kind == FillOutcome::Kind::kFailed) repair->fills_from = now() + kFillAgainAfter;
   if (outcome.kind != FillOutcome::Kind::kAsked || !outcome.leads || state_.stopped()) co_return;
   if (outcome.copy_from || holes.unplaced) {
@@ -343,7 +358,8 @@ rt::Task<bool> Partition::repair_loss(metadata::Partition registration, Repair* 
       .unclean_election = config_->unclean_leader_election,
       .may_be_joining = recorded != fence,
       .exhausted = is_current ? repair->exhausted() : std::vector<base::BrokerId>(),
-      .is_filled = is_current && repair->holes->all.empty() && !repair->holes->unplaced,
+      .is_filled = is_current && repair->holes->all.empty() && !repair->holes->unplaced &&
+                   !repair->holes->missing_from,
       .awaits_response = repair->awaits_response(*replicas_)};
   switch (replica::next_repair_step(facts)) {
     case replica::RepairStep::kWaitForCopy:

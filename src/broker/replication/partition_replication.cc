@@ -69,12 +69,14 @@ rt::Task<> Partition::load_log_of(ReplicaManager* replicas, base::TopicIdPartiti
   if (!partition->leads_with_loss_) partition->records_lost(*partition->log_);
 }
 
-void Partition::follower_fetched(const replica::FetchPosition& position, base::Offset log_start) {
+void Partition::follower_fetched(const replica::FetchPosition& position, base::Offset log_start,
+                                 bool lacks_space) {
   apply(core().step(replica::FollowerFetched{.id = position.replica,
                                              .broker_epoch = position.broker_epoch,
                                              .fetch_offset = position.fetch_offset,
                                              .log_start = log_start,
-                                             .leader_end = core().log_end()},
+                                             .leader_end = core().log_end(),
+                                             .lacks_space = lacks_space},
                     now()));
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/backoff.h"
 #include "replica/incomplete_tag.h"
+#include "replica/no_space_tag.h"
 #include "replication/replica_manager.h"
 #include "rt/call.h"
 #include "wire/api_versions_request.h"
@@ -99,6 +100,7 @@ void ReplicaFetcher::tell_leader(const base::TopicIdPartition& id) {
 
 void ReplicaFetcher::leave_session(Followed& followed) {
   followed.ready = false;
+  without_space_.erase(followed.partition->id());
   changed_.erase(followed.partition->id());
   if (!std::exchange(followed.in_session, false)) return;
   --in_session_;
@@ -194,6 +196,9 @@ wire::FetchRequest ReplicaFetcher::next_request() {
   request.max_bytes = settings.fetch_response_bytes_max;
   request.session_id = session_id_;
   request.session_epoch = session_epoch_;
+  for (const base::TopicIdPartition& id : without_space_) {
+    if (followed_.at(id).partition->log()->has_space_to_catch_up()) tell_leader(id);
+  }
   for (const base::TopicIdPartition& id : changed_) {
     Followed& followed = followed_.at(id);
     if (!std::exchange(followed.in_session, true)) ++in_session_;
@@ -210,6 +215,11 @@ wire::FetchRequest ReplicaFetcher::next_request() {
     }
     if (followed.partition->is_incomplete()) {
       asked.unknown_tags.push_back({.tag = replica::kIncompleteTag, .bytes = {}});
+    }
+    without_space_.erase(id);
+    if (!log.has_space_to_catch_up()) {
+      without_space_.insert(id);
+      asked.unknown_tags.push_back({.tag = replica::kNoSpaceTag, .bytes = {}});
     }
     // A start that is not durable yet must not complete a DeleteRecords.
     asked.log_start_offset = followed.moving_start ? base::Offset(0) : log.log_start_offset();

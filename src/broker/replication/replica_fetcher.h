@@ -97,6 +97,7 @@ class ReplicaFetcher {
   // What the next request has to tell the leader.
   std::set<base::TopicIdPartition> changed_;
   std::set<base::TopicIdPartition> forgotten_;
+  std::set<base::TopicIdPartition> without_space_;  // the leader is told when that ends
   std::size_t in_session_ = 0;
   std::int32_t session_id_ = 0;
   std::int32_t session_epoch_ = 0;

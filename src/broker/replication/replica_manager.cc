@@ -7,6 +7,7 @@
 #include "config/memory_budget.h"
 #include "metadata/deletion_debts.h"
 #include "metadata/replica_status.h"
+#include "replication/aside_sweeper.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 
@@ -175,6 +176,7 @@ rt::Task<> ReplicaManager::clear_strays(DeletedTopics deleted) {
     if (cleared || cleared.error().offline) continue;
     LOG_ERROR(loop_->log(), "partition", "{error}", cleared.error().message);
   }
+  spawn(sweep_aside_files(this, background_.token()));
 }
 
 bool ReplicaManager::is_offline(const metadata::Partition& partition) const {

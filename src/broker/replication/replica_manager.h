@@ -101,7 +101,7 @@ class ReplicaManager {
 
   // Removes the files that topics left whose deletion a crash has cut short, and sets those aside
   // of partitions that the image does not give to this broker. Before any log is opened, once, with
-  // an image that is caught up.
+  // an image that is caught up, on the first loop. It then starts sweep_aside_files().
   using DeletedTopics = std::map<base::TopicName, std::vector<base::TopicId>>;
   rt::Task<> clear_strays(DeletedTopics deleted);
 

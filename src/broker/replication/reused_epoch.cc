@@ -7,11 +7,9 @@
 #include <vector>
 
 #include "record/placeholder.h"
-#include "replication/hole_exchange.h"
+#include "replication/hole_filler.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
-#include "wire/fetch_request.h"
-#include "wire/fetch_response.h"
 
 namespace moldau::broker {
 namespace {
@@ -47,15 +45,6 @@ ComparableBatches comparable_batches(const base::SharedBytes& bytes) {
   return found;
 }
 
-// Of two batches that share an offset. Compaction keeps a batch's offsets and its producer.
-bool are_different_writes(const record::BatchHeader& a, const record::BatchHeader& b) {
-  const auto is_as_written = [](const record::BatchHeader& header) {
-    return header.record_count - 1 == header.last_offset_delta && !header.delete_horizon();
-  };
-  if (a.base_offset != b.base_offset || a.producer_id != b.producer_id) return true;
-  return is_as_written(a) && is_as_written(b) && a.crc != b.crc;
-}
-
 // A replica that the controller may elect must not cut its log on a doubt.
 bool yields_in_doubt(const ReplicaManager& replicas, const HoleRequest& asked) {
   const ImagePtr image = replicas.image();
@@ -78,15 +67,11 @@ rt::Task<std::optional<EpochComparison::Kind>> compare_next_batches(ReplicaManag
                                                                     EpochSearch* search) {
   HoleRequest& asked = search->asked;
   using enum EpochComparison::Kind;
-  wire::FetchRequest request;
-  request.replica_state.replica_id = replicas->node_id();
-  request.unknown_tags.push_back(hole_tag(asked));
-  const auto fetched =
-      co_await replicas->brokers().call<wire::FetchResponse>(leader, std::move(request));
-  if (!fetched || !partition->live()) co_return kAskAgain;
-  const std::optional<HoleResponse> response = hole_response_in(fetched->unknown_tags);
-  if (!response) co_return kNoDifference;  // Apache Kafka, or an older release
-  if (!response->ready) co_return kAskAgain;
+  const auto response = co_await ask_replica(replicas, leader, asked);
+  if (!partition->live()) co_return kAskAgain;
+  if (!response) {
+    co_return response.error() == FillOutcome::Kind::kUnsupported ? kNoDifference : kAskAgain;
+  }
   storage::Log& log = *partition->log();
   // The follower may have a claim to make. After a truncation it compares again.
   const base::Offset epoch_end = response->epoch_end.end_offset;
@@ -114,6 +99,14 @@ std::optional<logstate::EpochEntry> entry_of_last_record(const storage::Log& log
 }
 
 }  // namespace
+
+bool are_different_writes(const record::BatchHeader& a, const record::BatchHeader& b) {
+  const auto is_as_written = [](const record::BatchHeader& header) {
+    return header.record_count - 1 == header.last_offset_delta && !header.delete_horizon();
+  };
+  if (a.base_offset != b.base_offset || a.producer_id != b.producer_id) return true;
+  return is_as_written(a) && is_as_written(b) && a.crc != b.crc;
+}
 
 BatchComparison compare_batches(const base::SharedBytes& own, const base::SharedBytes& theirs) {
   const ComparableBatches ours = comparable_batches(own);

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "record/batch.h"
 #include "rt/task.h"
 
 namespace moldau::broker {
@@ -20,6 +21,9 @@ class ReplicaManager;
 [[nodiscard]] bool may_end_in_reused_epoch(const ReplicaManager& replicas, Partition& partition);
 // `last`: of the follower's last record.
 [[nodiscard]] bool may_be_reused(base::LeaderEpoch last, base::LeaderEpoch current, bool in_sync);
+
+// Of two batches that share an offset. Compaction keeps a batch's offsets and its producer.
+[[nodiscard]] bool are_different_writes(const record::BatchHeader& a, const record::BatchHeader& b);
 
 struct BatchComparison {
   std::optional<bool> different;  // nothing: no intact batches share an offset

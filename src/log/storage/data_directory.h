@@ -167,6 +167,8 @@ class DataDirectory {
   [[nodiscard]] std::atomic<bool>& checkpoints_outdated() const { return checkpoints_outdated_; }
   // Whether moldau.reserve was made since it was given back last. Any loop.
   [[nodiscard]] std::atomic<bool>& holds_reserve() const { return holds_reserve_; }
+  // Of the files that are set aside here and may soon go. Any loop.
+  [[nodiscard]] std::atomic<std::uint64_t>& awaited_bytes() const { return awaited_bytes_; }
   // New logs go elsewhere while they can. Any loop.
   [[nodiscard]] bool cordoned() const { return cordoned_; }
   [[nodiscard]] const std::vector<std::string>& to_delete() const { return to_delete_; }
@@ -205,6 +207,7 @@ class DataDirectory {
   mutable std::atomic<std::int64_t> log_count_ = 0;
   mutable std::atomic<bool> checkpoints_outdated_ = false;
   mutable std::atomic<bool> holds_reserve_ = false;
+  mutable std::atomic<std::uint64_t> awaited_bytes_ = 0;
   std::atomic<bool> cordoned_ = false;
   std::vector<std::string> to_delete_;
   std::vector<std::string> staged_forks_;

@@ -4,12 +4,15 @@
 
 #include <fmt/core.h>
 
+#include "base/crc32c.h"
 #include "storage/internal/text.h"
 
 namespace moldau::storage {
 namespace {
 
 constexpr std::size_t kDroppedNameBytesMax = 255;
+// Compaction may have removed whole epochs behind the last batch of a segment.
+constexpr std::int64_t kEpochsBehindBatchMax = 1000;
 
 // Removes the last separator from `text`, and yields what followed it.
 std::string_view take_last_field(std::string_view& text, char separator) {
@@ -21,6 +24,23 @@ std::string_view take_last_field(std::string_view& text, char separator) {
 }
 
 }  // namespace
+
+std::uint32_t dropped_history(const base::TopicId& topic, base::LeaderEpoch epoch,
+                              std::uint64_t bytes) {
+  const std::string history = fmt::format("{} {} {}", topic.to_string(), epoch.value(), bytes);
+  return base::crc32c(base::as_bytes(history));
+}
+
+bool is_dropped_from(std::string_view name, const base::TopicId& topic, base::LeaderEpoch epoch,
+                     std::uint64_t bytes) {
+  take_last_field(name, '.');
+  const std::string_view history = take_last_field(name, '.');
+  for (std::int64_t later = 0; later < kEpochsBehindBatchMax; ++later) {
+    const base::LeaderEpoch last(static_cast<std::int32_t>(epoch.value() + later));
+    if (history == fmt::format("{:08x}", dropped_history(topic, last, bytes))) return true;
+  }
+  return false;
+}
 
 std::string dropped_file_name(const DroppedRecords& records, std::uint32_t history) {
   std::string_view topic = records.partition;

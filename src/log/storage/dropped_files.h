@@ -20,7 +20,7 @@ enum class Keep : std::uint8_t {
   // The replica has not heard that they were committed. That proves nothing, since its high
   // watermark lags. But nearly every failover leaves such records, so their files expire.
   kUnconfirmed,
-  kCommitted,  // until an operator removes the files
+  kCommitted,  // the files do not expire
 };
 
 inline constexpr base::Duration kUnconfirmedKeptFor = std::chrono::days(7);
@@ -43,8 +43,14 @@ struct DroppedFile {
   DroppedRecords records;
 };
 
-// "orders-0.50-99.<8 hex digits>.dropped". `history` tells different records at these offsets
-// apart.
+// Tells different records at the same offsets apart. `epoch`: of the last offset. Frozen.
+[[nodiscard]] std::uint32_t dropped_history(const base::TopicId& topic, base::LeaderEpoch epoch,
+                                            std::uint64_t bytes);
+// Whether the file's name shows that its batches are of this topic. `epoch`: of the last batch.
+[[nodiscard]] bool is_dropped_from(std::string_view name, const base::TopicId& topic,
+                                   base::LeaderEpoch epoch, std::uint64_t bytes);
+
+// "orders-0.50-99.<8 hex digits of the history>.dropped".
 [[nodiscard]] std::string dropped_file_name(const DroppedRecords& records, std::uint32_t history);
 [[nodiscard]] std::optional<DroppedRecords> parse_dropped_file_name(std::string_view name);
 

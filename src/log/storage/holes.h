@@ -21,7 +21,9 @@ struct Hole {
 
 struct Holes {
   std::vector<Hole> all;  // ascending
-  // The lowest loss that no placeholder stands for, as that of the log's first files.
+  // The log's first files are missing from this offset on.
+  std::optional<base::Offset> missing_from;
+  // The lowest other loss that no placeholder stands for.
   std::optional<base::Offset> unplaced;
 };
 

@@ -42,6 +42,10 @@ TEST(DroppedFiles, NamesTellPartitionAndOffsets) {
   EXPECT_EQ(parse_dropped_file_name(dropped_file_name(records, 1)), records);
   EXPECT_EQ(dropped_file_name({std::string(249, 't') + "-0", Offset(1), Offset(2)}, 0).size(),
             255U);
+  const base::TopicId topic = base::kMetadataTopicId;
+  const auto name = dropped_file_name(records, dropped_history(topic, base::LeaderEpoch(5), 70));
+  EXPECT_TRUE(is_dropped_from(name, topic, base::LeaderEpoch(4), 70));
+  EXPECT_FALSE(is_dropped_from(name, base::TopicId(), base::LeaderEpoch(4), 70));
   for (const char* other : {"t-0", ".dropped", "t-0.x-1.0.dropped", "t-0.1-2.0.dropped.tmp"}) {
     EXPECT_FALSE(parse_dropped_file_name(other)) << other;
   }

@@ -237,6 +237,8 @@ class Log {
       base::Offset from, base::Offset upto);
   // Whether the disk can take so many bytes beside the log, and keep its reserve.
   [[nodiscard]] Result<void> check_spare_space(std::uint64_t bytes) const;
+  // False on a full disk, and while a copy would fill the disk beside files that may soon go.
+  [[nodiscard]] bool has_space_to_catch_up() const;
 
   // --- Compaction and replicas ---------------------------------------------------------------
   [[nodiscard]] CompactionMarks compaction_marks() const;
@@ -301,6 +303,8 @@ class Log {
   // The log's newest epoch cannot be true. If the last batch alone has it, and a start read that
   // batch from the disk, the batch counts as lost (lost_from()). It stays readable.
   [[nodiscard]] rt::Task<Result<void>> distrust_last_epoch();
+  // If somebody has removed the first segment files, the log starts behind them, with a loss.
+  [[nodiscard]] rt::Task<> notice_removed_segments();
   // Grows when damage is found.
   [[nodiscard]] std::size_t loss_count() const;
   // Those in the segments with a loss or a note of wanted(). From now on they have such a note.

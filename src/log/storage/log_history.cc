@@ -98,4 +98,12 @@ Result<void> Log::check_spare_space(std::uint64_t bytes) const {
   return space.refusal(state_->committer->directory().path());
 }
 
+bool Log::has_space_to_catch_up() const {
+  // Room enough for the replicas in sync, until the next file has gone.
+  constexpr std::uint64_t kHeldBackBytesMax = std::uint64_t{4} << 30;
+  const internal::SpaceBudget& space = state_->committer->space();
+  const std::uint64_t awaited = state_->committer->directory().awaited_bytes();
+  return space.has(std::min(awaited, kHeldBackBytesMax), state_->space_use);
+}
+
 }  // namespace moldau::storage

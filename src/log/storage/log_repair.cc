@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "storage/internal/log/log_change.h"
 #include "storage/internal/recovery/log_holes.h"
 #include "storage/internal/recovery/log_loss.h"
 #include "storage/internal/recovery/log_mending.h"
@@ -12,6 +13,8 @@
 namespace moldau::storage {
 
 std::size_t Log::loss_count() const { return state_->losses.size(); }
+
+rt::Task<> Log::notice_removed_segments() { co_await internal::start_behind_removed(state_.get()); }
 
 rt::Task<Result<Holes>> Log::holes() {
   CO_TRY(co_await prepare());

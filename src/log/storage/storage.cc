@@ -54,6 +54,15 @@ std::vector<DroppedFile> Storage::dropped_files() const {
   }
   return all;
 }
+std::vector<std::shared_ptr<AsideFile>> Storage::aside_files() const {
+  std::vector<std::shared_ptr<AsideFile>> all;
+  for (std::size_t i = 0; i < state_->directories.size(); ++i) {
+    if (state_->outage_of(i) != nullptr) continue;
+    for (const auto& [path, file] : state_->states[i]->aside) all.push_back(file);
+  }
+  return all;
+}
+void Storage::aside_files_changed() { ++state_->files_dropped; }
 std::vector<OwedDeletion> Storage::owed_deletions() const {
   std::vector<OwedDeletion> all;
   for (std::size_t i = 0; i < state_->directories.size(); ++i) {
@@ -63,8 +72,10 @@ std::vector<OwedDeletion> Storage::owed_deletions() const {
                      .cause = "the journal is not wiped yet, because its disk is slow or fails"});
     }
     for (const std::string& name : state_->states[i]->strays) {
-      all.push_back({.path = folder + name,
-                     .cause = "the directory was set aside, and no broker deletes it"});
+      all.push_back(
+          {.path = folder + name,
+           .cause =
+               "the directory was set aside, and stays unless an in-sync replica has its records"});
     }
   }
   return all;

@@ -82,6 +82,7 @@ struct ReplicaOrigin {
   const DataDirectory* not_in = nullptr;  // the files of the name in there are another topic's
 };
 
+struct AsideFile;
 namespace internal {
 struct StorageState;
 }
@@ -101,6 +102,9 @@ class Storage {
   [[nodiscard]] std::vector<DirectorySpace> space() const;
   // As the data directories had them a moment ago.
   [[nodiscard]] std::vector<DroppedFile> dropped_files() const;
+  // Those, the segments of strays, and on a disk that is nearly full the files of damage.
+  [[nodiscard]] std::vector<std::shared_ptr<AsideFile>> aside_files() const;
+  void aside_files_changed();
   [[nodiscard]] std::vector<OwedDeletion> owed_deletions() const;
   [[nodiscard]] DataDirectory& metadata_directory() const;
   [[nodiscard]] const std::string& cluster_id() const;

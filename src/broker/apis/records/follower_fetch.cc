@@ -7,6 +7,7 @@
 
 #include "apis/broker_services.h"
 #include "replica/incomplete_tag.h"
+#include "replica/no_space_tag.h"
 #include "replication/hole_filler.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
@@ -126,11 +127,13 @@ class FollowerFetchOperation {
       for (const auto& partition : topic.partitions) {
         auto claim = replica::claim_in(partition.unknown_tags);
         const bool incomplete = wire::has_tag(partition.unknown_tags, replica::kIncompleteTag);
-        if (!claim && !incomplete) continue;
+        const bool lacks_space = wire::has_tag(partition.unknown_tags, replica::kNoSpaceTag);
+        if (!claim && !incomplete && !lacks_space) continue;
         const base::TopicIdPartition id{topic.topic_id, partition.partition};
         FollowerFetch& fetch = by_loop_[loop_of(id, by_loop_.size())];
         if (claim) fetch.claims.emplace(id, std::move(*claim));
         if (incomplete) fetch.incomplete.insert(id);
+        if (lacks_space) fetch.without_space.insert(id);
       }
     }
   }

@@ -60,9 +60,10 @@ struct DirectoryState {
   rt::Mutex mutex;  // one writer of the checkpoint files
   std::uint64_t writes_requested = 0;
   std::uint64_t writes_done = 0;
-  std::map<std::string, std::string> written;  // what each file has, to leave it alone
-  std::map<std::string, WatchedFile> dropped;  // by name
-  std::vector<std::string> strays;             // the names of "-stray" directories
+  std::map<std::string, std::string> written;               // what each file has, to leave it alone
+  std::map<std::string, WatchedFile> dropped;               // by name
+  std::vector<std::string> strays;                          // the names of "-stray" directories
+  std::map<std::string, std::shared_ptr<AsideFile>> aside;  // by path
 };
 
 // An entry of log.dirs that the disk did not let open.

@@ -674,6 +674,43 @@ rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset,
   co_return count;
 }
 
+// The epochs stay, as at a start: they tell followers that nobody has given these records up.
+rt::Task<> start_behind_removed(LogState* log) {
+  if (!log->prepared || log->is_metadata || log->failed() || log->segments.size() < 2) co_return;
+  if (!log->is_open() || !may_replace(*log)) co_return;
+  const UseOfLog use(*log);
+  const StartMove moving(*log);
+  base::Offset start = log->log_start;
+  const std::vector<SegmentRef> segments = log->segments;
+  for (const SegmentRef& segment : segments) {
+    if (!segment->exists || !log->is_finished(segment)) break;
+    const auto info = co_await disk_of(*log).info(log->file_path(segment->base_offset, kLogSuffix));
+    if (info || info.error().code != rt::IoErrorCode::kNotFound || segment->deleted) break;
+    start = log->segment_after(segment)->base_offset;
+  }
+  const base::Offset from = log->log_start;
+  if (start <= from || start > log->durable_end) co_return;
+  // After an error the next reader comes here again.
+  if (!co_await write_loss(&disk_of(*log), log->path, from)) co_return;
+  LOG_ERROR(log->store->loop->log(), "storage",
+            "somebody has removed the segments of {path} from offset {log_start} to {last_offset}. "
+            "The rest is served",
+            log->path, from, start - 1);
+  log->store->stats.lost_offsets += static_cast<std::uint64_t>(start - from);
+  if (std::ranges::count(log->losses, from) == 0) log->losses.push_back(from);
+  log->log_start = std::max(log->log_start, start);
+  log->high_watermark = std::max(log->high_watermark, start);
+  log->producer_state().advance_log_start(log->log_start);
+  if (log->listener != nullptr) {
+    log->listener->records_lost(*log->log);
+    log->listener->log_start_moved(*log->log, first_offset(*log));
+  }
+  co_await log->gate.enter();
+  const Gate::Pass pass(log->gate);
+  const auto retired = co_await retire_segments(*log, start);
+  if (!retired) log->fail_write(retired.error());
+}
+
 rt::Task<Result<void>> close_files(LogState& log) {
   if (log.failed()) co_return std::unexpected(*log.failure);
   if (!log.prepared || log.segments.empty() || !log.directory_exists) co_return Result<void>();

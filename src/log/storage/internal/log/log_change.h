@@ -38,6 +38,8 @@ namespace moldau::storage::internal {
 // Of a log whose appends found no space: cuts it to what is durable, and lets it go on. In the
 // background, again and again until it works.
 void take_back_later(LogState& log);
+// See Log::notice_removed_segments(). It does nothing while others change the segments.
+[[nodiscard]] rt::Task<> start_behind_removed(LogState* log);
 enum class StartMover : std::uint8_t { kRequest, kRetention };
 // Moves the log start and removes the segments that lie wholly below. A start that anybody has seen
 // holds through a crash; only the one segment that retention was just taking may come back.

@@ -8,6 +8,7 @@
 #include "rt/scope.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/disk_batch.h"
+#include "storage/internal/log/log_change.h"
 #include "storage/internal/log/space_ahead.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/store_state.h"
@@ -60,6 +61,11 @@ rt::Task<Result<void>> sync_own_name(LogState& log) {
   const auto synced = co_await log.committer->names().run();
   if (!synced) co_return sync_error(log, log.committer->directory().path(), synced.error());
   co_return Result<void>();
+}
+
+// The use begins before the task does.
+rt::Task<> look_for_removed(LogState* log, std::unique_ptr<UseOfLog> /*use*/) {
+  co_await start_behind_removed(log);
 }
 
 // For tasks beside others.
@@ -261,6 +267,9 @@ rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment) {
   if (copies != segment->copies) co_return co_await open_segment(log, segment);
   segment->creating = false;
   if (create) log.wake();
+  if (!file && file.error().code == rt::IoErrorCode::kNotFound && !create && !segment->deleted) {
+    store.scope.spawn(look_for_removed(&log, std::make_unique<UseOfLog>(log)));
+  }
   if (!file) co_return io_error(create ? "create" : "open", path, file.error());
   if (segment->deleted) co_return error(ErrorCode::kKafkaStorageError, path + " was deleted");
   if (create && !segment->exists) {

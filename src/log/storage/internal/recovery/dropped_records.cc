@@ -5,9 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
-
-#include "base/crc32c.h"
 #include "base/result.h"
 #include "record/placeholder.h"
 #include "storage/internal/file_names.h"
@@ -27,17 +24,17 @@ class SkipPlaceholders final : public BatchVisitor {
 std::string dropped_path(const LogState& log, const DroppedRecords& records, std::uint64_t bytes) {
   const base::LeaderEpoch epoch =
       log.epochs.epoch_for_offset(records.last).value_or(base::kNoLeaderEpoch);
-  const std::string history =
-      fmt::format("{} {} {}", log.topic_id.to_string(), epoch.value(), bytes);
   return log.committer->directory().path() + "/" +
-         dropped_file_name(records, base::crc32c(base::as_bytes(history)));
+         dropped_file_name(records, dropped_history(log.topic_id, epoch, bytes));
 }
 
 rt::Task<Result<void>> copy_dropped(LogState* log, rt::FileRef file, FilePart part,
                                     std::string path) {
   SpaceBudget& space = log->committer->space();
   // A small tail fits into the reserve, so that a replica on a full disk can follow a new leader.
-  if (!space.has(part.upto - part.from, SpaceUse::kInternal)) {
+  const std::uint64_t bytes = part.upto - part.from;
+  if (!space.has(bytes,
+                 bytes < space.reserve_bytes() ? SpaceUse::kInternal : SpaceUse::kOptional)) {
     co_return space.refusal(log->committer->directory().path());
   }
   // In the log's directory, where a start removes it.
@@ -84,7 +81,9 @@ rt::Task<Result<void>> keep_segment_part(LogState* log, DroppedPart part, Keep k
   } else {
     CO_TRY(co_await copy_dropped(log, file, part.bytes, path));
   }
+  // In this order: whoever has seen the bytes also lists the file.
   ++*log->store->files_dropped;
+  log->committer->directory().awaited_bytes() += part.bytes.upto - part.bytes.from;
   log->store->loop->mark("dropped records kept");
   if (keep == Keep::kCommitted) {
     LOG_WARN(log->store->loop->log(), "storage",
@@ -94,7 +93,7 @@ rt::Task<Result<void>> keep_segment_part(LogState* log, DroppedPart part, Keep k
   } else {
     LOG_INFO(log->store->loop->log(), "storage",
              "{directory} drops the offsets {first_offset} to {last_offset}, which it does not "
-             "know to be committed: they are kept in {path} for a week",
+             "know to be committed: they are kept in {path} for up to a week",
              log->path, records.first, records.last, path);
   }
   co_return Result<void>();

@@ -208,7 +208,8 @@ rt::Task<Result<Holes>> find_holes(LogState* log) {
     if (std::ranges::any_of(holes.all, holds)) want_later(*log, loss);
     // With the note it had a placeholder, which was filled.
     if (std::ranges::count(log->wanted_notes, loss) > 0) continue;
-    holes.unplaced = std::min(holes.unplaced.value_or(loss), loss);
+    auto& lowest = loss < log->log_start ? holes.missing_from : holes.unplaced;
+    lowest = std::min(lowest.value_or(loss), loss);
   }
   std::erase_if(holes.all, [&](const Hole& hole) { return hole.upto <= log->log_start; });
   CO_TRY(co_await save_wanted(log));

@@ -1,0 +1,227 @@
+#include "replication/aside_sweeper.h"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "metadata/deletion_debts.h"
+#include "record/placeholder.h"
+#include "replication/hole_filler.h"
+#include "replication/replica_manager.h"
+#include "replication/reused_epoch.h"
+#include "rt/sleep.h"
+#include "storage/aside_file.h"
+
+namespace moldau::broker {
+namespace {
+
+using AsideKind = storage::AsideFile::Kind;
+
+constexpr base::Duration kSweepPause = std::chrono::seconds(1);
+// Replicas wait for the space of a file through so many pauses, which outlast an election.
+constexpr int kQuickAttemptsMax = 30;
+// The other replica may get lost records back. The pause doubles, up to 17 hours.
+constexpr base::Duration kCompareAgainAfter = std::chrono::minutes(1);
+constexpr int kCompareDoublingsMax = 10;
+
+// Not this broker, which sets records aside before it takes them out of its log.
+base::BrokerId in_sync_witness(const metadata::Partition& registration, base::BrokerId self) {
+  if (registration.leader != self) return registration.leader;
+  for (const base::BrokerId id : registration.isr) {
+    if (id != self) return id;
+  }
+  return base::kNoBroker;
+}
+
+class AsideComparison {
+ public:
+  enum class Verdict : std::uint8_t { kNeedless, kStays, kUnknown };
+
+  AsideComparison(ReplicaManager& replicas, storage::AsideFile file)
+      : replicas_(&replicas), file_(std::move(file)) {}
+
+  rt::Task<Verdict> run() {
+    if (const std::optional<Verdict> verdict = read_metadata()) co_return *verdict;
+    const Verdict verdict = co_await compare_all();
+    const ImagePtr image = replicas_->image();
+    const metadata::Partition* present = image->partition(id_);
+    if (present == nullptr || present->leader_epoch != leader_epoch_ ||
+        !present->isr.contains(witness_)) {
+      co_return Verdict::kUnknown;
+    }
+    // The offsets and epochs of a later topic with the same name say nothing about these records.
+    const bool is_proven =
+        all_held_ || file_.kind == AsideKind::kStray ||
+        storage::is_dropped_from(file_.path, id_.topic_id, asked_epoch_, needless_bytes_);
+    co_return verdict == Verdict::kNeedless && !is_proven ? Verdict::kStays : verdict;
+  }
+
+  [[nodiscard]] base::BrokerId witness() const { return witness_; }
+  // At the start of the file.
+  [[nodiscard]] std::uint64_t needless_bytes() const { return needless_bytes_; }
+
+ private:
+  // Nothing when the batches have to decide.
+  std::optional<Verdict> read_metadata() {
+    const ImagePtr image = replicas_->image();
+    const metadata::Topic* topic = image->topic(file_.partition.topic.view());
+    const bool is_stray = file_.kind == AsideKind::kStray;
+    if (topic == nullptr || (is_stray && topic->id != file_.topic_id)) return Verdict::kStays;
+    id_ = {.topic_id = topic->id, .partition = file_.partition.partition};
+    const metadata::Partition* registration = image->partition(id_);
+    if (registration == nullptr) return Verdict::kStays;
+    witness_ = in_sync_witness(*registration, replicas_->node_id());
+    leader_epoch_ = registration->leader_epoch;
+    const bool is_second_copy = registration->isr.size() < 2 && registration->replicas.size() > 1;
+    if (witness_ == base::kNoBroker || (is_second_copy && !file_.crowds)) return Verdict::kUnknown;
+    // A log that was copied from a link's source or from the store shows no trace of their losses.
+    const bool has_other_source =
+        metadata::may_have_objects(*image, *topic) ||
+        !config::text_at(image->configs(metadata::ResourceType::kTopic, topic->name.view()),
+                         config::kLinkNameKey)
+             .empty();
+    const bool expires = file_.kind == AsideKind::kUnconfirmed;
+    follows_compaction_ = is_stray || expires ||
+                          (file_.kind == AsideKind::kDropped && file_.crowds && !has_other_source);
+    follows_deletion_ = is_stray || (expires && file_.crowds);
+    return std::nullopt;
+  }
+
+  rt::Task<Verdict> compare_all() {
+    for (;;) {
+      const auto read =
+          co_await storage::read_aside(&replicas_->loop(), file_.path, needless_bytes_);
+      if (!read) co_return Verdict::kStays;
+      if (read->headers.empty()) co_return Verdict::kNeedless;
+      for (const record::BatchHeader& own : read->headers) {
+        if (own.magic != record::kMagic2) co_return Verdict::kStays;
+        while (!theirs_.empty() && theirs_.front().next_offset() <= own.base_offset) {
+          theirs_.pop_front();
+        }
+        if (theirs_.empty() || own.partition_leader_epoch != asked_epoch_) {
+          if (const std::optional<Verdict> verdict = co_await ask_from(own)) co_return *verdict;
+        }
+        if (!is_needless(own)) co_return Verdict::kStays;
+        needless_bytes_ += own.size();
+      }
+      ASSERT(needless_bytes_ == read->end);
+    }
+  }
+
+  // Nothing when the comparison can go on.
+  rt::Task<std::optional<Verdict>> ask_from(record::BatchHeader own) {
+    asked_epoch_ = own.partition_leader_epoch;
+    auto response = co_await ask_replica(
+        replicas_, witness_, {.partition = id_, .from = own.base_offset, .epoch = asked_epoch_});
+    if (!response) {
+      const bool is_kafka = response.error() == FillOutcome::Kind::kUnsupported;
+      co_return is_kafka ? Verdict::kStays : Verdict::kUnknown;
+    }
+    response_ = std::move(*response);
+    theirs_.clear();
+    record::BatchIterator batches(response_.batches);
+    while (const auto batch = batches.next().value_or(std::nullopt)) {
+      if (!batch->check_crc()) co_return Verdict::kStays;
+      theirs_.push_back(batch->header());
+    }
+    if (batches.remaining() > 0) co_return Verdict::kStays;
+    co_return std::nullopt;
+  }
+
+  bool is_needless(const record::BatchHeader& own) {
+    if (record::is_placeholder(own)) return true;
+    const BatchFate fate = fate_of(own, theirs_.empty() ? nullptr : &theirs_.front(), response_);
+    if (fate == BatchFate::kHeld) return true;
+    all_held_ = false;
+    if (may_be_reused(own.partition_leader_epoch, leader_epoch_, true)) return false;
+    return (fate == BatchFate::kCompacted && follows_compaction_) ||
+           (fate == BatchFate::kDeleted && follows_deletion_);
+  }
+
+  ReplicaManager* replicas_;
+  storage::AsideFile file_;
+  base::TopicIdPartition id_;
+  base::BrokerId witness_{-1};
+  base::LeaderEpoch leader_epoch_{-1};
+  // Whether the file gives up the records that the topic has given up in these ways.
+  bool follows_compaction_ = false;
+  bool follows_deletion_ = false;
+  base::LeaderEpoch asked_epoch_{-1};
+  HoleResponse response_;
+  std::deque<record::BatchHeader> theirs_;
+  std::uint64_t needless_bytes_ = 0;
+  bool all_held_ = true;
+};
+
+void put_off(storage::AsideFile::Standing& standing, bool was_compared, base::Instant now) {
+  if (was_compared) standing.attempts = std::max(standing.attempts, kQuickAttemptsMax);
+  if (standing.attempts < kQuickAttemptsMax) {
+    ++standing.attempts;
+    return;
+  }
+  standing.stays = true;
+  const int doublings = was_compared ? standing.attempts++ - kQuickAttemptsMax : 0;
+  standing.due = now + kCompareAgainAfter * (1 << std::min(doublings, kCompareDoublingsMax));
+}
+
+rt::Task<> sweep_file(ReplicaManager* replicas, std::shared_ptr<storage::AsideFile> file) {
+  using enum AsideComparison::Verdict;
+  rt::Loop& loop = replicas->loop();
+  const bool crowded = file->crowds;
+  AsideComparison comparison(*replicas, *file);
+  const AsideComparison::Verdict verdict = co_await comparison.run();
+  const std::uint64_t needless = comparison.needless_bytes();
+  // A leader that has crashed leaves a short tail of its own behind a long shared segment.
+  const bool is_cut =
+      verdict == kStays && file->kind == AsideKind::kStray && needless > 0 &&
+      std::cmp_less(file->bytes - needless, replicas->node().config().log.disk_reserve_bytes / 2);
+  if (verdict == kNeedless || is_cut) {
+    const auto done = co_await (is_cut ? storage::cut_stray_before(&loop.disk(), *file, needless)
+                                       : storage::remove_aside(&loop.disk(), *file));
+    if (done) {
+      LOG_INFO(loop.log(), "replication",
+               "removed {bytes} bytes of {path}: the in-sync replica on broker {broker} has those "
+               "records, or has compacted or deleted them",
+               needless, file->path, comparison.witness());
+      loop.mark("needless copy removed");
+      replicas->node().storage().aside_files_changed();
+      // Replicas wait on until the next listing, with which storage sees the free space.
+      file->standing.due = loop.now() + 2 * kSweepPause;
+      co_return;
+    }
+    LOG_WARN(loop.log(), "replication", "a needless copy of records stays for now: {error}",
+             done.error().message);
+  }
+  if (crowded == file->crowds) put_off(file->standing, verdict != kUnknown, loop.now());
+}
+
+}  // namespace
+
+BatchFate fate_of(const record::BatchHeader& own, const record::BatchHeader* theirs,
+                  const HoleResponse& other) {
+  const bool overlaps = theirs != nullptr && theirs->base_offset < own.next_offset();
+  if (overlaps && *theirs == own) return BatchFate::kHeld;
+  // Compaction and retention also remove the placeholders of lost records.
+  if (!other.whole) return BatchFate::kLacking;
+  if (own.next_offset() <= other.log_start) return BatchFate::kDeleted;
+  const bool same_history = other.epoch_end.epoch == own.partition_leader_epoch &&
+                            other.epoch_end.end_offset >= own.next_offset();
+  const bool is_compacted =
+      overlaps ? !record::is_placeholder(*theirs) && !are_different_writes(own, *theirs)
+               : own.base_offset < other.compacted_upto;
+  return same_history && is_compacted ? BatchFate::kCompacted : BatchFate::kLacking;
+}
+
+rt::Task<> sweep_aside_files(ReplicaManager* replicas, rt::StopToken token) {
+  while (co_await rt::sleep_for(replicas->loop(), kSweepPause, token)) {
+    const auto files = replicas->node().storage().aside_files();
+    for (const auto& file : files) {
+      if (token.stop_requested()) co_return;
+      if (file->standing.due <= replicas->loop().now()) co_await sweep_file(replicas, file);
+    }
+  }
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,175 @@
+// Three whole nodes on disks that are full, or have no room for a second copy of a log.
+#include "node/cluster_test.h"
+#include "sim_runtime/file_system.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
+#include "wire/delete_records_request.h"
+#include "wire/delete_records_response.h"
+
+namespace moldau::broker::testing {
+namespace tight_disk {
+
+using Ids = TestCluster::Ids;
+constexpr wire::ErrorCode kOk = wire::ErrorCode::kNone;
+
+class TightDisk : public ::testing::Test {
+ protected:
+  static constexpr std::uint64_t kReserve = 1 << 20;
+  static constexpr std::size_t kValueBytes = 100'000;
+
+  void leave_free(int id, std::uint64_t bytes) {
+    sim::Node& node = cluster_.machine(id);
+    node.disk_options().capacity_bytes = node.file_system().used_bytes() + bytes;
+  }
+  void await_isr(int leader, const Ids& isr) {
+    ASSERT_TRUE(cluster_.eventually([&] { return cluster_.isr(leader, "t") == isr; }, 25s));
+  }
+  // Without bytes it is a tombstone.
+  void put(const std::string& key, std::size_t bytes) {
+    record::BatchBuilder builder({.size_max = 1 << 20});
+    const std::string value(bytes, 'v');
+    ASSERT_TRUE(
+        builder.add({.timestamp = cluster_.machine(1).loop(0).wall_now(),
+                     .key = base::as_bytes(key),
+                     .value = bytes == 0 ? std::nullopt : std::optional(base::as_bytes(value))}));
+    record::CodecContexts contexts;
+    auto request = TestNode::produce_request("t", {{0, builder.finish(contexts)->flatten()}}, -1);
+    const auto response = cluster_.ask<wire::ProduceResponse>(1, request, kTestedProduceVersion);
+    ASSERT_EQ(response.responses.at(0).partition_responses.at(0).error_code, kOk);
+  }
+  void fill_and_stop_third(TestCluster::Settings configs) {
+    configs["segment.bytes"] = "1048576";
+    cluster_.create("t", {1, 2, 3}, configs);
+    for (int i = 0; i < 40; ++i) put("key-" + std::to_string(i), kValueBytes);
+    cluster_.stop(3);
+    leave_free(3, 3 * kReserve);
+  }
+  void expect_one_copy_on_third() {
+    ASSERT_TRUE(cluster_.eventually([&] { return cluster_.log.contains("drops the offsets"); }));
+    await_isr(1, {1, 2, 3});
+    cluster_.world.run_for(3s);
+    EXPECT_TRUE(cluster_.broker(3).storage().aside_files().empty());
+    EXPECT_FALSE(cluster_.log.contains("bytes left")) << "the disk was full for a moment";
+  }
+  void keep_replicas_2_and_3() {
+    wire::AlterPartitionReassignmentsRequest request;
+    request.timeout_ms = 20s;
+    request.topics.emplace_back().name = base::TopicName("t");
+    request.topics.back().partitions.emplace_back().replicas = {base::BrokerId(2),
+                                                                base::BrokerId(3)};
+    cluster_.ask<wire::AlterPartitionReassignmentsResponse>(2, request);
+  }
+  std::string finding(int id, HealthKind kind) {
+    return sim::run_task(cluster_.world, cluster_.machine(id).loop(0), cluster_.broker(id).health())
+        .sentence(kind);
+  }
+
+  TestCluster cluster_{TestCluster::Settings{
+      {"moldau.disk.reserve.bytes", std::to_string(kReserve)}, {"log.cleaner.backoff.ms", "500"}}};
+};
+
+// Guards: set-aside
+TEST_F(TightDisk, ACompactedLogIsCopiedAfreshInTheSpaceOfTheOldOne) {
+  fill_and_stop_third({{"cleanup.policy", "compact"},
+                       {"segment.ms", "1000"},
+                       {"min.cleanable.dirty.ratio", "0"},
+                       {"delete.retention.ms", "1000"}});
+  put("key-17", 0);
+  for (int i = 0; i < 4; ++i) {
+    cluster_.world.run_for(2s);
+    put("other", 1);
+  }
+  cluster_.restart(3);
+  expect_one_copy_on_third();
+  const std::string copy = cluster_.bytes(3, "t");
+  EXPECT_TRUE(copy.contains("key-16"));
+  EXPECT_FALSE(copy.contains("key-17"));
+}
+
+TEST_F(TightDisk, ALogWithoutItsFirstSegmentIsNotKeptTwice) {
+  fill_and_stop_third({});
+  cluster_.restart(3, "/data/t-0/00000000000000000000.log");
+  expect_one_copy_on_third();
+  EXPECT_TRUE(cluster_.bytes(3, "t") == cluster_.bytes(1, "t"));
+}
+
+TEST_F(TightDisk, AReplicaThatWasMovedAwayLeavesNoStray) {
+  cluster_.create("t", {1, 2, 3}, {{"internal.segment.bytes", "200"}});
+  for (int i = 0; i < 5; ++i) put("shared", 1);
+  cluster_.stop(1);
+  keep_replicas_2_and_3();
+  cluster_.restart(1);
+  cluster_.world.run_for(15s);
+  ASSERT_TRUE(cluster_.world.marks().contains("directory set aside"));
+  EXPECT_EQ(finding(1, HealthKind::kDeletionOwed), "");
+}
+
+// Guards: set-aside
+TEST_F(TightDisk, WhatOnlyAStrayHasStaysOnAFullDiskAndIsNamed) {
+  cluster_.create("t", {1, 2, 3});
+  put("shared", kValueBytes);
+  cluster_.isolate(1);
+  ASSERT_EQ(cluster_.produce(1, "t", {}, 1), kOk);
+  cluster_.crash(1);
+  await_isr(2, {2, 3});
+  cluster_.isolate(1, false);
+  ASSERT_EQ(cluster_.produce(2, "t", {.value_bytes = 11}), kOk);
+  keep_replicas_2_and_3();
+  cluster_.restart(1);
+  cluster_.world.run_for(15s);
+  leave_free(1, kReserve / 2);
+  cluster_.world.run_for(10s);
+  const std::string said = finding(1, HealthKind::kDiskFull);
+  EXPECT_TRUE(said.contains("take " + std::to_string(batch_of({}).size()) + " bytes (t-0."))
+      << said;
+}
+
+TEST_F(TightDisk, AFullLeaderStaysOutsideAndReturnsWithoutAWrite) {
+  cluster_.create("t", {1, 2, 3});
+  put("key", 1);
+  leave_free(1, kReserve / 2);
+  cluster_.world.run_for(6s);
+  ASSERT_NE(cluster_.produce(1, "t"), kOk);
+  cluster_.world.run_for(40s);
+  EXPECT_EQ(cluster_.isr(2, "t"), (Ids{2, 3}));
+  leave_free(1, 3 * kReserve);
+  await_isr(2, {1, 2, 3});
+}
+
+TEST_F(TightDisk, AFullFollowerHoldsUpNoWriteAndNoDeletion) {
+  cluster_.create("t", {1, 2, 3}, {{"segment.bytes", "1048576"}});
+  for (int i = 0; i < 30; ++i) put("key", kValueBytes);
+  leave_free(3, kReserve / 2);
+  cluster_.world.run_for(6s);
+  ASSERT_EQ(cluster_.produce(1, "t", {.value_bytes = kValueBytes}, -1, 3s), kOk);
+  EXPECT_EQ(cluster_.isr(1, "t"), (Ids{1, 2}));
+  for (const int offset : {1, 25}) {
+    wire::DeleteRecordsRequest request;
+    request.timeout_ms = 5s;
+    request.topics.emplace_back().name = base::TopicName("t");
+    request.topics.back().partitions.emplace_back().offset = base::Offset(offset);
+    const auto response = cluster_.ask<wire::DeleteRecordsResponse>(1, request);
+    EXPECT_EQ(response.topics.at(0).partitions.at(0).error_code, kOk);
+  }
+  await_isr(1, {1, 2, 3});
+}
+
+TEST_F(TightDisk, TheLeadershipRestsWhileAllDisksAreFull) {
+  cluster_.create("t", {1, 2, 3});
+  put("key", 1);
+  for (const int id : {1, 2, 3}) leave_free(id, kReserve / 2);
+  cluster_.world.run_for(6s);
+  ASSERT_NE(cluster_.produce(1, "t"), kOk);
+  for (int i = 0; i < 8; ++i) {
+    cluster_.world.run_for(5s);
+    ASSERT_EQ(cluster_.produce(2, "t"), wire::ErrorCode::kKafkaStorageError);
+  }
+  for (const int id : {1, 3}) leave_free(id, 3 * kReserve);
+  await_isr(2, {1, 2, 3});
+  ASSERT_NE(cluster_.produce(2, "t"), kOk);
+  cluster_.world.run_for(2s);
+  EXPECT_EQ(cluster_.produce(cluster_.leads(1, "t") ? 1 : 3, "t"), kOk);
+}
+
+}  // namespace tight_disk
+}  // namespace moldau::broker::testing
