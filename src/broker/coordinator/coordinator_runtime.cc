@@ -229,6 +229,7 @@ void CoordinatorRuntime::write_batch() {
   if (!end) return refuse_unwritten(end.error());
   ASSERT(count <= unwritten_.size());
   in_flight_.push_back({.batch = unwritten_[count - 1].batch, .end = *end});
+  appended(in_flight_.back().batch, *end);
   unwritten_.erase(unwritten_.begin(), unwritten_.begin() + static_cast<std::ptrdiff_t>(count));
 }
 

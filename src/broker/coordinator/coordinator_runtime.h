@@ -69,6 +69,9 @@ class CoordinatorRuntime : public PartitionObserver, public RecordReplay {
   virtual void activate() = 0;
   // After activate(), and whenever topics, settings, brokers or features have changed.
   virtual void image_changed(const ImagePtr& image) = 0;
+  // The append is in the log, and its last record lies just before `end`. Those before it that
+  // were not reported precede it without a gap.
+  virtual void appended(std::uint64_t /*batch*/, base::Offset /*end*/) {}
   // The append and all before it; kLoadedBatch for what was loaded.
   virtual void committed(std::uint64_t batch) = 0;
   // The append is not in the log, nor will those be that were submitted after it.

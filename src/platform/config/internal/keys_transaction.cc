@@ -10,8 +10,8 @@ constexpr Key kTransactionRows[] = {
      "min.insync.replicas of __transaction_state. When unset, at most its replicas."},
     {"moldau.transactions.bytes", Type::kLong, "134217728", at_least(4096), Importance::kMedium,
      Update::kReadOnly, kHonoured,
-     "Memory for transactional ids and the partitions of their transactions; beyond it a node "
-     "refuses new ids, and says so in its log."},
+     "Memory for open transactions. It also sizes the cache and the index of finished "
+     "transactional ids."},
     {"transaction.state.log.load.buffer.size", Type::kInt, "5242880", at_least(1),
      Importance::kHigh, Update::kReadOnly, kHonoured,
      "Bytes read at a time when transaction state is loaded."},
