@@ -48,10 +48,15 @@ boost::json::object txn_document(const client::TxnDescription& txn) {
 }
 
 rt::Task<int> list_txns(client::Cluster* cluster, const TxnOptions* options) {
-  const auto listed = co_await client::TxnAdmin(*cluster).list();
+  const std::string wanted = CLI::detail::to_lower(options->state);
+  client::TxnFilter filter = client::TxnFilter::open();
+  // Any other state leaves the filter empty.
+  std::erase_if(filter.states, [&](const std::string& state) {
+    return wanted.empty() || !CLI::detail::to_lower(state).starts_with(wanted);
+  });
+  const auto listed = co_await client::TxnAdmin(*cluster).list(filter);
   if (!listed) co_return failed(listed.error());
   const base::Timestamp now = cluster->loop().wall_now();
-  const std::string wanted = CLI::detail::to_lower(options->state);
   boost::json::array documents;
   Table table({"TRANSACTIONAL-ID", "STATE", ">PRODUCER", ">EPOCH", ">OPEN-FOR", ">PARTITIONS",
                ">COORDINATOR"});

@@ -163,12 +163,11 @@ rt::Task<> drop_ended(Cluster* cluster, OpenTransactions* open) {
 
 }  // namespace
 
-rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list(
-    std::vector<base::ProducerId> producers) {
+rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list(TxnFilter filter) {
   const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
   Backoff delays = cluster_->backoff();
   for (;;) {
-    auto listed = co_await list_once(producers);
+    auto listed = co_await list_once(filter);
     if (listed || cluster_->brokers().empty() ||
         !co_await pause_for_coordinator(cluster_, listed.error(), &delays, deadline)) {
       co_return listed;
@@ -176,13 +175,13 @@ rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list(
   }
 }
 
-rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list_once(
-    std::vector<base::ProducerId> producers) {
+rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list_once(TxnFilter filter) {
   CO_TRY(co_await cluster_->refresh(std::nullopt, cluster_->default_deadline()));
   std::vector<TxnDescription> all;
   for (const BrokerInfo& broker : cluster_->brokers()) {
     wire::ListTransactionsRequest request;
-    request.producer_id_filters = producers;
+    request.producer_id_filters = filter.producers;
+    request.state_filters = filter.states;
     const auto listed = CO_TRY(co_await cluster_->call_broker<wire::ListTransactionsResponse>(
         broker.id, std::move(request)));
     if (listed.error_code != wire::ErrorCode::kNone) {
@@ -253,10 +252,9 @@ rt::Task<ClientResult<OpenTransactions>> TxnAdmin::open_on(std::vector<TopicInfo
   }
   if (open.found.empty()) co_return open;
   std::ranges::sort(open.found, {}, place_of_open);
-  std::vector<base::ProducerId> producers;
-  producers.reserve(open.found.size());
-  for (const OpenTransaction& txn : open.found) producers.push_back(txn.producer_id);
-  std::vector<TxnDescription> owners = CO_TRY(co_await list(std::move(producers)));
+  TxnFilter filter = TxnFilter::open();
+  for (const OpenTransaction& txn : open.found) filter.producers.push_back(txn.producer_id);
+  std::vector<TxnDescription> owners = CO_TRY(co_await list(std::move(filter)));
   std::ranges::sort(owners, {}, &TxnDescription::producer_id);
   for (OpenTransaction& txn : open.found) {
     const auto owner =

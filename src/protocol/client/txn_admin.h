@@ -48,13 +48,23 @@ struct OpenTransactions {
   std::vector<ClientError> not_seen;   // of partitions whose leaders did not tell
 };
 
+// An empty list lets all ids pass.
+struct TxnFilter {
+  std::vector<std::string> states{};
+  std::vector<base::ProducerId> producers{};
+
+  // A coordinator may have millions of finished ids, and reads them from its disk.
+  [[nodiscard]] static TxnFilter open() {
+    return {.states = {"Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"}};
+  }
+};
+
 class TxnAdmin {
  public:
   explicit TxnAdmin(Cluster& cluster) : cluster_(&cluster) {}
 
-  // Of all coordinators, by id; only those of these producers, if any is named.
-  rt::Task<ClientResult<std::vector<TxnDescription>>> list(
-      std::vector<base::ProducerId> producers = {});
+  // Of all coordinators, by id.
+  rt::Task<ClientResult<std::vector<TxnDescription>>> list(TxnFilter filter);
   rt::Task<ClientResult<TxnDescription>> describe(base::TransactionalId id);
   // Leaves out those that end while it looks.
   rt::Task<ClientResult<OpenTransactions>> open_on(std::vector<TopicInfo> topics);
@@ -63,8 +73,7 @@ class TxnAdmin {
   rt::Task<ClientResult<void>> abort_hanging(OpenTransaction txn);
 
  private:
-  rt::Task<ClientResult<std::vector<TxnDescription>>> list_once(
-      std::vector<base::ProducerId> producers);
+  rt::Task<ClientResult<std::vector<TxnDescription>>> list_once(TxnFilter filter);
 
   Cluster* cluster_;
 };

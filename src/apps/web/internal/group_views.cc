@@ -259,7 +259,8 @@ rt::Task<Reply> view_group(Call* call) {
 rt::Task<Reply> view_transactions(Call* call) {
   const Listing listing = CO_TRY(call->listing({"open_since"}));
   const bool with_idle = CO_TRY(call->flag("idle"));
-  auto all = CO_TRY(refusable(co_await client::TxnAdmin(*call->cluster).list()));
+  const client::TxnFilter filter = with_idle ? client::TxnFilter() : client::TxnFilter::open();
+  auto all = CO_TRY(refusable(co_await client::TxnAdmin(*call->cluster).list(filter)));
   call->pace_by(all.size());
   std::erase_if(all, [&](const client::TxnDescription& txn) {
     return (!with_idle && !txn.open_since) || !listing.matches(txn.id.view());
