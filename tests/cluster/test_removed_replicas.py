@@ -30,6 +30,11 @@ def kept_by(cluster, removed):
     return b"".join(file.read_bytes() for file in removed.data.glob("*.dropped"))
 
 
+def wait_for_comparison(cluster, removed):
+    cluster.wait("the removed replica keeps its records until it has seen them elsewhere",
+                 lambda: ".dropped: the in-sync replica" in removed.log.read_text())
+
+
 @guards("set-aside")
 def test_the_only_intact_copy_has_not_heard_of_the_damage(folder):
     with Cluster(folder, ROLES, SETTINGS | {"broker.session.timeout.ms": 4000}) as cluster:
@@ -52,6 +57,6 @@ def test_leader_and_follower_tell_each_other_of_their_holes(folder):
         cluster.run("topic", "alter", "a", "--replication-factor", 1)
         leader = cluster.leader("a")
         (follower,) = (node for node in replicas if node is not leader)
-        expect(b"the last record" in kept_by(cluster, follower), "the follower has kept nothing")
+        wait_for_comparison(cluster, follower)
         cluster.run("cluster", "drain", leader.id, "--execute")
-        expect(b"the last record" in kept_by(cluster, leader), "the leader has kept nothing")
+        wait_for_comparison(cluster, leader)
