@@ -51,9 +51,9 @@ class TwoPasses : public ::testing::TestWithParam<bool> {
     for (const std::string& name : world_.list("t-0")) all[name] = world_.file("t-0/" + name);
     return all;
   }
-  void write(const Files& all) {
+  void write(const Files& all, const std::string& folder = "/data/t-0/") {
     for (const auto& [name, content] : all) {
-      ASSERT_TRUE(world_.run(0, rt::write_file_atomically(world_.node->disk(), "/data/t-0/" + name,
+      ASSERT_TRUE(world_.run(0, rt::write_file_atomically(world_.node->disk(), folder + name,
                                                           base::SharedBytes::copy_of(content))));
     }
     world_.simulation.run_for(1s);
@@ -181,6 +181,22 @@ TEST_P(TwoPassesAndAStop, SegmentsThatBothHaveRecordsOfTheirOwnAreRefused) {
   ASSERT_FALSE(prepared);
   EXPECT_TRUE(prepared.error().message.contains("overlaps"));
   EXPECT_EQ(files(), mixed);
+}
+
+TEST_P(TwoPassesAndAStop, TheMetadataLogGivesUpWhatItsSnapshotHasReplaced) {
+  const std::string folder = "__cluster_metadata-0/";
+  const std::string first = folder + internal::file_name(Offset(0), internal::kLogSuffix);
+  log_ = world_.run(0, world_.storage->open_metadata_log(options_, nullptr)).value();
+  put("early", "v");
+  const std::string early = world_.file(first);
+  put_segments(3);
+  ASSERT_TRUE(world_.run(0, log_->delete_records_to(Offset(7))));
+  ASSERT_TRUE(world_.stop());
+  write({{first, early}, {folder + "00000000000000000007-0000000000.checkpoint", ""}}, "/data/");
+  world_.start();
+  const auto opened = world_.run(0, world_.storage->open_metadata_log(options_, nullptr));
+  ASSERT_TRUE(opened) << opened.error().message;
+  expect_dense(world_, **opened, Offset(7), Offset(10));
 }
 
 INSTANTIATE_TEST_SUITE_P(Killed, TwoPassesAndAStop, ::testing::Values(false));
