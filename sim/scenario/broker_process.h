@@ -40,7 +40,9 @@ class BrokerProcess {
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
   [[nodiscard]] bool has_quorum() const { return running() && broker_->has_quorum(); }
   [[nodiscard]] const storage::LogStoreOptions& store_options() const { return store_options_; }
+  [[nodiscard]] Node& machine() const { return *node_; }
   // Of a running one.
+  [[nodiscard]] broker::Broker& broker() { return *broker_; }
   [[nodiscard]] const broker::Broker& broker() const { return *broker_; }
 
   // Ends the process at once; the machine stays off until restart().

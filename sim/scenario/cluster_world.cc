@@ -5,6 +5,7 @@
 
 #include "base/trace.h"
 #include "sim/scenario/plan.h"
+#include "sim/scenario/quiet_rule.h"
 
 namespace moldau::sim {
 namespace {
@@ -118,7 +119,8 @@ bool ClusterWorld::end() {
   };
   if (!trial_.run_until(finished, kProgressLimit, "the clients do not come to their end"))
     return false;
-  if (!verify()) return false;
+  // Before the power loss, which would free a guard that is stuck.
+  if (!verify() || !trial_.check_quiet()) return false;
   for (std::size_t i = 0; i < servers().size(); ++i) crash(i, CrashKind::kPower);
   trial_.start();
   return trial_.wait_until_serving() && verify();
@@ -190,15 +192,10 @@ void ClusterWorld::skip_time(base::Duration duration) {
   if (before_skip_) before_skip_();
   note(std::to_string(duration / 1min) + " minutes pass");
   trial_.mark("long outage");
-  std::vector<Node*> machines = servers().machines();
-  for (const FormerServer& former : servers().former()) machines.push_back(former.machine);
-  for (const auto& node : trial_.world().nodes()) {
-    if (std::ranges::count(machines, node.get()) > 0) {
-      node->skip_time(duration);
-    } else {
-      node->shift_wall_clock(duration);
-    }
-  }
+  ClusterNodes nodes;
+  for (std::size_t i = 0; i < servers().size(); ++i) nodes.push_back(&servers().process(i));
+  for (const FormerServer& former : servers().former()) nodes.push_back(former.process.get());
+  leap(nodes, duration);
 }
 
 void ClusterWorld::crash(std::size_t server, CrashKind kind) {

@@ -10,6 +10,7 @@
 #include "sim/scenario/era_audit.h"
 #include "sim/scenario/era_load.h"
 #include "sim/scenario/plan.h"
+#include "sim/scenario/quiet_rule.h"
 
 namespace moldau::sim {
 namespace {
@@ -83,7 +84,14 @@ class EraScript {
     }
     EraSite& owner = *world_.owner();
     return person_.make_safe(owner) && load_.end(owner) && discard_copies() &&
-           person_.make_safe(owner) && audit_eras(world_, person_, torn_);
+           person_.make_safe(owner) && audit_eras(world_, person_, torn_) && is_quiet(owner);
+  }
+
+  bool is_quiet(const EraSite& site) {
+    ClusterNodes nodes;
+    for (std::size_t i = 0; i < site.shape().nodes; ++i) nodes.push_back(&site.process(i));
+    const std::string broken = broken_quiet_rule(nodes, site.client_options().bootstrap);
+    return broken.empty() || world_.fail(broken);
   }
 
   // --- Between the faults

@@ -137,7 +137,20 @@ bool Regions::fail(std::string problem) {
 
 void Regions::note(const std::string& text) { LOG_INFO(loop().log(), "sim", "{text}", text); }
 
+ClusterNodes Regions::nodes(std::size_t region) const {
+  ClusterNodes found;
+  for (const auto& process : regions_.at(region).processes) found.push_back(process.get());
+  return found;
+}
+
 WorldReport Regions::report() {
+  for (std::size_t i = 0; i < kRegions && !failed(); ++i) {
+    const std::size_t region = (world_.options().seed + i) % kRegions;
+    if (std::ranges::none_of(nodes(region), &BrokerProcess::running)) continue;
+    std::string broken = broken_quiet_rule(nodes(region), client_options(region).bootstrap);
+    if (!broken.empty()) fail(std::move(broken));
+    break;
+  }
   std::uint64_t acknowledged = 0;
   for (const auto& writer : writers_) acknowledged += writer->acknowledged.size();
   return report_of(world_, problems_, acknowledged, crashes_);

@@ -14,6 +14,7 @@
 #include "client/link_admin.h"
 #include "sim/scenario/broker_process.h"
 #include "sim/scenario/ledger.h"
+#include "sim/scenario/quiet_rule.h"
 #include "sim/scenario/region_names.h"
 #include "sim/scenario/region_setup.h"
 #include "sim/scenario/region_writer.h"
@@ -50,6 +51,7 @@ class Regions {
   [[nodiscard]] BrokerProcess& process(std::size_t region, std::size_t node) const {
     return *regions_.at(region).processes.at(node);
   }
+  [[nodiscard]] ClusterNodes nodes(std::size_t region) const;
   // Always false, for `return fail(...)`.
   bool fail(std::string problem);
   [[nodiscard]] bool failed() const { return !problems_.empty(); }
@@ -58,6 +60,7 @@ class Regions {
   T run(rt::Task<T> task) {
     return run_task(world_, loop(), std::move(task));
   }
+  // It checks the quiet rule first, in one of the regions that run. Seeds take them in turn.
   [[nodiscard]] WorldReport report();
 
   // --- Harm

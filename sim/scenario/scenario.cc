@@ -23,6 +23,7 @@
 #include "sim/scenario/tiered.h"
 #include "sim/scenario/topics.h"
 #include "sim/scenario/transfers.h"
+#include "sim/scenario/year.h"
 
 namespace moldau::sim {
 namespace {
@@ -157,7 +158,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
 }
 
 // The comment above a scenario names the promises of docs/guarantees.md that it checks.
-constexpr std::array<Scenario, 45> kScenarios = {{
+constexpr std::array<Scenario, 46> kScenarios = {{
     // Guards: crash
     {.name = "produce-consume",
      .unit = "batches",
@@ -218,6 +219,15 @@ constexpr std::array<Scenario, 45> kScenarios = {{
     of_cluster("swarm-lookups", run_swarm_lookups, kLeaderMarks, 5),
     // Guards: long-absence
     of_cluster("returning-replica", run_returning_replica, kReturningReplicaMarks),
+    // Guards: long-absence
+    {.name = "year",
+     .unit = "records",
+     .run = run_year,
+     .acknowledged_min = 500,
+     .crashes_min = 1,
+     .seeds_for_marks = 3,
+     .required_marks = kYearMarks,
+     .needs_cluster = true},
     of_cluster("voter-changes", run_voter_changes, kVoterMarks),
     of_cluster("isolated-leader", run_isolated_leader, kLeaderMarks),
     // Guards: empty-disk

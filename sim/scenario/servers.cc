@@ -46,23 +46,6 @@ std::string ids_text(const metadata::Replicas& ids) {
   return "[" + text + "]";
 }
 
-std::string unsettled_in(const metadata::Image& image, std::size_t brokers) {
-  for (std::size_t i = 0; i < brokers; ++i) {
-    const metadata::BrokerRegistration* broker = image.broker(id_of_server(i));
-    if (broker == nullptr || !broker->active()) return fmt::format("broker {} is fenced", i + 1);
-  }
-  for (const auto& [id, topic] : image.topics()) {
-    for (const auto& [index, partition] : topic->partitions) {
-      const bool whole = partition.isr.size() == partition.replicas.size();
-      if (partition.has_leader() && whole && !partition.reassigning()) continue;
-      return fmt::format("{}-{} has leader {}, replicas {} and ISR {}", topic->name.view(),
-                         index.value(), partition.leader.value(), ids_text(partition.replicas),
-                         ids_text(partition.isr));
-    }
-  }
-  return {};
-}
-
 // A broker reads a change before its partitions follow it, and a slow disk can keep the two seconds
 // apart.
 bool has_deposed_leader(const broker::Broker& broker) {
@@ -89,6 +72,23 @@ bool has_applied(const BrokerProcess& process, base::Offset end) {
 }
 
 }  // namespace
+
+std::string unsettled_in(const metadata::Image& image, std::size_t brokers) {
+  for (std::size_t i = 0; i < brokers; ++i) {
+    const metadata::BrokerRegistration* broker = image.broker(id_of_server(i));
+    if (broker == nullptr || !broker->active()) return fmt::format("broker {} is fenced", i + 1);
+  }
+  for (const auto& [id, topic] : image.topics()) {
+    for (const auto& [index, partition] : topic->partitions) {
+      const bool whole = partition.isr.size() == partition.replicas.size();
+      if (partition.has_leader() && whole && !partition.reassigning()) continue;
+      return fmt::format("{}-{} has leader {}, replicas {} and ISR {}", topic->name.view(),
+                         index.value(), partition.leader.value(), ids_text(partition.replicas),
+                         ids_text(partition.isr));
+    }
+  }
+  return {};
+}
 
 std::vector<rt::Endpoint> bootstrap_of(const Simulation& world) {
   std::vector<rt::Endpoint> endpoints;

@@ -30,6 +30,9 @@ namespace moldau::sim {
 // Where clients reach the servers of this world.
 [[nodiscard]] std::vector<rt::Endpoint> bootstrap_of(const Simulation& world);
 
+// A broker that is fenced, or a partition that is not whole; empty when there is none.
+[[nodiscard]] std::string unsettled_in(const metadata::Image& image, std::size_t brokers);
+
 // A process whose machine was replaced while it ran. It has the node id of its replacement.
 struct FormerServer {
   std::size_t server = 0;

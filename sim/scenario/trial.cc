@@ -10,6 +10,7 @@
 #include "node/broker.h"
 #include "record/batch.h"
 #include "sim/scenario/plan.h"
+#include "sim/scenario/quiet_rule.h"
 
 namespace moldau::sim {
 namespace {
@@ -290,8 +291,19 @@ void Trial::check_limit(std::string_view of, std::size_t used, std::size_t max) 
 
 // --- The end ------------------------------------------------------------------------------------
 
+bool Trial::check_quiet() {
+  if (servers_.is_cluster() && problems_.empty() && !std::exchange(quiet_checked_, true)) {
+    ClusterNodes nodes;
+    for (std::size_t i = 0; i < servers_.size(); ++i) nodes.push_back(&servers_.process(i));
+    std::string broken = broken_quiet_rule(nodes, bootstrap_of(world_));
+    if (!broken.empty()) problems_.add(std::move(broken));
+  }
+  return problems_.empty();
+}
+
 WorldReport Trial::report(std::uint64_t acknowledged, std::uint64_t crashes) {
   faults_.reset();
+  static_cast<void>(check_quiet());
   servers_.end_former([](const FormerServer&) { return true; });
   for (std::size_t i = 0; i < servers_.size(); ++i) {
     const bool runs = servers_.process(i).running() && servers_.machine(i).alive();

@@ -94,6 +94,8 @@ class Trial {
   // A broker that ends with one of these texts in its reason is started again, under any faults.
   void excuse_ends(std::vector<std::string> reasons) { excused_ends_ = std::move(reasons); }
 
+  // The quiet rule, once in the world of a cluster. report() checks it if nobody has.
+  [[nodiscard]] bool check_quiet();
   // At the end, when no client is left.
   [[nodiscard]] WorldReport report(std::uint64_t acknowledged, std::uint64_t crashes);
 
@@ -118,6 +120,7 @@ class Trial {
   std::optional<EdgeProcess> edge_;
   std::optional<FaultPlan> faults_;  // from their beginning to their end
   std::vector<std::string> excused_ends_;
+  bool quiet_checked_ = false;
   bool hurt_ = false;  // since the processes began there were faults that hurt
 };
 

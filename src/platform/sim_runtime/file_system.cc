@@ -27,6 +27,16 @@ std::vector<InodeRef> reachable(const InodeRef& root, bool both) {
   return into;
 }
 
+// Each write to a disk with a capacity asks, so `seen` has only what can be met twice.
+std::uint64_t bytes_under(const Inode& inode, std::set<std::uint64_t>& seen) {
+  constexpr std::uint64_t kBlockBytes = 4096;
+  if ((inode.is_directory || inode.was_linked) && !seen.insert(inode.id).second) return 0;
+  const std::uint64_t bytes = std::max(inode.content.size(), inode.reserved);
+  std::uint64_t used = (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+  for (const auto& [name, child] : inode.entries) used += bytes_under(*child, seen);
+  return used;
+}
+
 }  // namespace
 
 FileSystem::FileSystem() : root_(create(true, base::Timestamp(0))) {}
@@ -228,13 +238,8 @@ std::size_t FileSystem::unsynced() const {
 }
 
 std::uint64_t FileSystem::used_bytes() const {
-  constexpr std::uint64_t kBlockBytes = 4096;
-  std::uint64_t used = 0;
-  for (const InodeRef& inode : reachable(root_, false)) {
-    const std::uint64_t bytes = std::max(inode->content.size(), inode->reserved);
-    used += (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
-  }
-  return used;
+  std::set<std::uint64_t> seen;
+  return bytes_under(*root_, seen);
 }
 
 std::uint64_t FileSystem::lock(const InodeRef& file) {

@@ -67,6 +67,8 @@ struct DiskOptions {
   std::size_t sector_bytes = 512;
   // No limit unless set: then writes beyond it fail with kNoSpace.
   std::optional<std::uint64_t> capacity_bytes;
+  // Somebody else's files. The disk is so much larger, and no more of it is free.
+  std::uint64_t foreign_bytes = 0;
   // The file system takes direct writes; else they go through the page cache and are synced.
   bool direct_writes = true;
   // Off by default: here damage shows at once, also in what a real page cache would have kept.

@@ -480,7 +480,8 @@ rt::Task<rt::IoResult<rt::DiskSpace>> SimDisk::space(std::string path) {
   CO_TRY(files().find(path));
   const std::uint64_t total = loop_->node().disk_options().capacity_bytes.value_or(kUnlimitedBytes);
   const std::uint64_t used = files().used_bytes();
-  co_return rt::DiskSpace{.total_bytes = total, .free_bytes = total - std::min(used, total)};
+  co_return rt::DiskSpace{.total_bytes = total + loop_->node().disk_options().foreign_bytes,
+                          .free_bytes = total - std::min(used, total)};
 }
 
 rt::Task<rt::IoResult<std::unique_ptr<rt::FileLock>>> SimDisk::lock(std::string path) {

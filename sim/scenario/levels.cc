@@ -1,0 +1,72 @@
+#include "sim/scenario/levels.h"
+
+#include <algorithm>
+#include <span>
+
+#include <fmt/core.h>
+
+#include "node/node_admin.h"
+#include "sim/scenario/scenario.h"
+#include "sim_runtime/file_system.h"
+#include "sim_runtime/run_task.h"
+
+namespace moldau::sim {
+namespace {
+
+void measure_tables(const broker::NodeSnapshot& node, Levels::Sample& sample) {
+  sample["bytes of metadata"] += node.metadata_bytes;
+  for (const auto& limit : node.limits) sample[std::string(limit.name)] += limit.used;
+  for (const broker::ShardSnapshot& shard : node.shards) {
+    sample["replicas"] += shard.partitions;
+    sample["logs"] += shard.storage.logs;
+    sample["bytes of producers"] += shard.storage.producer_bytes;
+    sample["bytes of indexes"] += shard.storage.index_bytes;
+    sample["bytes of cached records"] += shard.storage.tail_cache_bytes;
+    sample["running requests"] += shard.requests_running;
+    sample["fetch sessions"] += shard.fetch_sessions;
+    sample["groups"] += shard.groups.groups;
+    sample["members"] += shard.groups.members;
+    sample["committed offsets"] += shard.groups.offsets;
+    sample["transactional ids"] += shard.transactions.ids;
+  }
+}
+
+// By names without their numbers, so that no large file hides the growth of a small one.
+void measure_files(Node& machine, Levels::Sample& sample) {
+  sample["open files"] += machine.open_files();
+  for (const std::string& path : machine.files(kDataDirectory)) {
+    std::string kind = path.contains("-delete/") ? "deleted topics" : path;
+    std::erase_if(kind, [](char letter) { return letter >= '0' && letter <= '9'; });
+    ++sample["files of " + kind];
+    sample["bytes of " + kind] += (*machine.file_system().find(path))->content.size();
+  }
+}
+
+}  // namespace
+
+Levels::Sample Levels::measure(const ClusterNodes& nodes) {
+  Sample sample;
+  for (BrokerProcess* node : nodes) {
+    Node& machine = node->machine();
+    broker::NodeAdmin admin(node->broker());
+    measure_tables(run_task(machine.simulation(), machine.loop(0), admin.snapshot()), sample);
+    measure_files(machine, sample);
+  }
+  return sample;
+}
+
+std::vector<std::string> Levels::growing() const {
+  ASSERT(samples_.size() >= 6);
+  std::vector<std::string> found;
+  for (const auto& [name, last] : samples_.back()) {
+    std::vector<std::uint64_t> sizes;
+    for (const Sample& one : samples_) sizes.push_back(one.contains(name) ? one.at(name) : 0);
+    const std::uint64_t peak = std::ranges::max(std::span(sizes).first(sizes.size() / 3));
+    if (std::ranges::min(std::span(sizes).last(sizes.size() / 6)) <= peak + peak / 4) continue;
+    std::string& text = found.emplace_back("not level: " + name + ":");
+    for (const std::uint64_t size : sizes) text += fmt::format(" {}", size);
+  }
+  return found;
+}
+
+}  // namespace moldau::sim
