@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -72,13 +73,6 @@ struct CoordinatedTransactions {
   std::uint64_t marker_retries = 0;
 };
 
-// How much of a limit is taken.
-struct LimitUse {
-  std::string_view name;  // the key that sets it, if there is one
-  std::size_t used = 0;
-  std::size_t max = 0;
-};
-
 struct ShardSnapshot {
   RequestStats requests;
   storage::LogStoreStats storage;
@@ -101,7 +95,6 @@ struct ShardSnapshot {
   tunnel::TunnelStats served_links;   // of other brokers and of edges
   GroupsSnapshot groups;
   CoordinatedTransactions transactions;
-  std::vector<LimitUse> limits;
 };
 
 struct NodeSnapshot {
@@ -121,7 +114,7 @@ struct NodeSnapshot {
   std::size_t metadata_bytes = 0;
   std::vector<storage::DirectorySpace> directories;
   std::vector<ShardSnapshot> shards;
-  std::vector<LimitUse> limits;  // of the node and of the cluster
+  LimitUses limits;
   std::vector<TlsState> tls;
 };
 
@@ -193,6 +186,8 @@ class Admin {
   [[nodiscard]] virtual rt::Task<MetricFamilies> feature_metrics() = 0;
   // What is not served, or is at risk.
   [[nodiscard]] virtual rt::Task<Health> health() = 0;
+  // Syslog lies above the node, which reports its limit with its own. Null ends that.
+  virtual void set_syslog_limit(const std::function<base::LimitUse()>& /*use*/) {}
   // Logs the caller in and asks the ACLs: each route but the health checks begins with this.
   [[nodiscard]] virtual rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
                                                       std::vector<HttpRight> rights) = 0;

@@ -10,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -172,6 +173,8 @@ class Broker final : public BrokerServices {
   [[nodiscard]] CoordinatorTopic& share_state_topic() override { return *share_state_topic_; }
   // What is not served, or is at risk; empty until clients are served.
   [[nodiscard]] rt::Task<Health> health() override;
+  [[nodiscard]] rt::Task<LimitUses> limit_uses();
+  void set_syslog_limit(std::function<base::LimitUse()> use) { syslog_limit_ = std::move(use); }
   [[nodiscard]] ActivitySource& activity() const override;
   // Groups whose offsets this start could not move to their coordinators (move_groups.h).
   [[nodiscard]] const std::vector<base::GroupId>& misplaced_groups() const {
@@ -238,6 +241,7 @@ class Broker final : public BrokerServices {
   Admissions admissions_;                // before the servers, whose connections wait in it
   GroupCount group_count_;               // before the shards, whose coordinators count in it
   TransactionMemory transaction_bytes_;  // likewise
+  std::function<base::LimitUse()> syslog_limit_;
   SessionLease session_lease_;
   ClockKeeper clock_{loops_, config_.node_id};
   ReplicationThrottles throttles_;

@@ -1,7 +1,6 @@
 #include "node/node_admin.h"
 
 #include <algorithm>
-#include <limits>
 #include <optional>
 
 #include <fmt/core.h>
@@ -87,72 +86,7 @@ rt::Task<ShardSnapshot> snapshot_here(Shard& shard, bool has_storage) {
   snapshot.served_links = shard.served_tunnels();
   snapshot.groups = groups_of(shard);
   snapshot.transactions = coordinated_by(shard.transactions());
-  snapshot.limits = {{.name = "queued.max.request.bytes",
-                      .used = shard.frame_budget().used(),
-                      .max = shard.frame_budget().bytes_max()},
-                     {.name = "moldau.answer.bytes",
-                      .used = shard.answer_budget().used(),
-                      .max = shard.answer_budget().bytes_max()},
-                     {.name = "moldau.parked.requests.max",
-                      .used = shard.requests_parked(),
-                      .max = shard.limits().parked_max}};
   co_return snapshot;
-}
-
-// Of the address that is nearest to its limit. Nothing when addresses have none: then there may be
-// as many as connections, and nobody needs to look at them.
-std::optional<LimitUse> use_by_address(const Admissions& admissions) {
-  const config::ConnectionLimits& limits = admissions.limits();
-  if (limits.per_address_max == std::numeric_limits<std::int32_t>::max() &&
-      limits.per_address_overrides.empty()) {
-    return std::nullopt;
-  }
-  std::int64_t used = 0;
-  std::int64_t max = limits.per_address_max;
-  for (const auto& [address, count] : admissions.by_address()) {
-    const auto own = limits.per_address_overrides.find(address);
-    const std::int64_t of_it =
-        own == limits.per_address_overrides.end() ? limits.per_address_max : own->second;
-    if (used > 0 && count * max <= used * of_it) continue;
-    used = count;
-    max = of_it;
-  }
-  return LimitUse{.name = "max.connections.per.ip",
-                  .used = static_cast<std::size_t>(used),
-                  .max = static_cast<std::size_t>(max)};
-}
-
-std::vector<LimitUse> limits_of(const Broker& broker, const NodeSnapshot& node) {
-  const auto size = [](std::int32_t value) { return static_cast<std::size_t>(value); };
-  std::vector<LimitUse> limits = {{.name = "max.connections",
-                                   .used = size(broker.admissions().count()),
-                                   .max = size(broker.admissions().count_max())},
-                                  {.name = "moldau.partitions.max",
-                                   .used = node.partitions,
-                                   .max = size(broker.config().topics.partitions_in_cluster_max)},
-                                  {.name = "moldau.groups.max",
-                                   .used = broker.group_count().count(),
-                                   .max = broker.group_count().count_max()},
-                                  {.name = "moldau.groups.bytes",
-                                   .used = broker.group_count().bytes(),
-                                   .max = broker.group_count().bytes_max()}};
-  const TransactionHost& transactions = broker.shard(0).transactions();
-  limits.push_back({.name = "moldau.transactions.bytes",
-                    .used = transactions.node_bytes(),
-                    .max = transactions.settings().bytes_max});
-  if (broker.has_controller()) {
-    limits.push_back(
-        {.name = "moldau.metadata.bytes",
-         .used = static_cast<std::size_t>(broker.controller().stored_bytes()),
-         .max = static_cast<std::size_t>(broker.config().controller.metadata_bytes_max)});
-  }
-  if (broker.config().access.acls) {
-    limits.push_back({.name = "moldau.acls.max",
-                      .used = broker.image()->acls().size(),
-                      .max = size(broker.config().access.acls_max)});
-  }
-  if (const auto use = use_by_address(broker.admissions())) limits.push_back(*use);
-  return limits;
 }
 
 std::string first_address(const metadata::BrokerRegistration* broker) {
@@ -211,7 +145,7 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
     calls.add(broker_->shard(i).loop(), snapshot_here(broker_->shard(i), broker_->has_storage()));
   }
   node.shards = co_await calls;
-  node.limits = limits_of(*broker_, node);
+  node.limits = co_await broker_->limit_uses();
   node.tls = broker_->security().states();
   co_return node;
 }

@@ -16,6 +16,9 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] rt::Task<GroupLags> group_lags() override;
   [[nodiscard]] rt::Task<MetricFamilies> feature_metrics() override;
   [[nodiscard]] rt::Task<Health> health() override { co_return co_await broker_->health(); }
+  void set_syslog_limit(const std::function<base::LimitUse()>& use) override {
+    broker_->set_syslog_limit(use);
+  }
   [[nodiscard]] bool ready() const override { return broker_->unready().empty(); }
   [[nodiscard]] std::size_t replicas_behind() const override;
   [[nodiscard]] std::string_view stage() const override { return broker_->unready(); }

@@ -4,9 +4,12 @@
 #include <algorithm>
 
 #include "node/api_tests/node_test.h"
+#include "rt/sleep.h"
 
 namespace moldau::broker::testing {
 namespace {
+
+using base::LimitUse;
 
 LimitUse limit_of(const std::vector<LimitUse>& limits, std::string_view name) {
   const auto found = std::ranges::find(limits, name, &LimitUse::name);
@@ -21,7 +24,7 @@ NodeSnapshot look_at(TestNode& node) {
 TEST(NodeAdminTest, TheAddressNearestToItsLimitIsTold) {
   TestNode node(
       1, {{"max.connections.per.ip", "10"}, {"max.connections.per.ip.overrides", "10.0.0.7:3"}});
-  EXPECT_EQ(limit_of(look_at(node).limits, "max.connections.per.ip").used, 0U);
+  EXPECT_EQ(limit_of(look_at(node).limits.of_node, "max.connections.per.ip").used, 0U);
   Admissions& admissions = node.broker->admissions();
   const std::vector<std::string> open = {"10.0.0.8", "10.0.0.8", "10.0.0.8", "10.0.0.7",
                                          "10.0.0.7"};
@@ -29,7 +32,7 @@ TEST(NodeAdminTest, TheAddressNearestToItsLimitIsTold) {
     EXPECT_FALSE(
         node.run(admissions.admit({.listener = "PLAINTEXT", .address = address}, {})).refused);
   }
-  const LimitUse use = limit_of(look_at(node).limits, "max.connections.per.ip");
+  const LimitUse use = limit_of(look_at(node).limits.of_node, "max.connections.per.ip");
   EXPECT_EQ(use.used, 2U);
   EXPECT_EQ(use.max, 3U);
   for (const std::string& address : open) {
@@ -37,18 +40,43 @@ TEST(NodeAdminTest, TheAddressNearestToItsLimitIsTold) {
   }
 }
 
+TEST(NodeAdminTest, ARefusalIsAProblemForAWhileButABanIsNone) {
+  TestNode node(1, {{"max.connections.per.ip.overrides", "10.0.0.7:1,10.0.0.8:0"}});
+  const auto is_refused = [&](const char* address) {
+    return node
+        .run(node.broker->admissions().admit({.listener = "PLAINTEXT", .address = address}, {}))
+        .refused;
+  };
+  const auto problem = [&] {
+    return node.run(node.broker->health()).sentence(HealthKind::kLimitReached);
+  };
+  const auto pass = [&](base::Duration time) -> rt::Task<> {
+    co_await rt::sleep_for(node.broker->loop0(), time);
+  };
+  EXPECT_TRUE(is_refused("10.0.0.8"));
+  EXPECT_FALSE(is_refused("10.0.0.7"));
+  EXPECT_EQ(problem(), "");
+  EXPECT_TRUE(is_refused("10.0.0.7"));
+  for (int minute = 0; minute < kRefusalNotice.count(); ++minute) {
+    EXPECT_EQ(problem(), "1 limit has refused a client (max.connections.per.ip)");
+    node.run(pass(std::chrono::minutes(1)));
+  }
+  EXPECT_EQ(problem(), "");
+  EXPECT_EQ(limit_of(look_at(node).limits.of_node, "max.connections.per.ip").refusals, 1U);
+}
+
 TEST(NodeAdminTest, AddressesWithoutALimitAreNotLookedAt) {
   TestNode node;
-  EXPECT_TRUE(limit_of(look_at(node).limits, "max.connections.per.ip").name.empty());
-  EXPECT_FALSE(limit_of(look_at(node).limits, "max.connections").name.empty());
+  EXPECT_TRUE(limit_of(look_at(node).limits.of_node, "max.connections.per.ip").name.empty());
+  EXPECT_FALSE(limit_of(look_at(node).limits.of_node, "max.connections").name.empty());
 }
 
 TEST(NodeAdminTest, EachLoopHasTheMemoryForAnswersThatIsSet) {
   TestNode node(1, {{"moldau.answer.bytes", "2097152"}});
   const NodeSnapshot snapshot = look_at(node);
-  ASSERT_EQ(snapshot.shards.size(), 2U);
-  for (const ShardSnapshot& shard : snapshot.shards) {
-    EXPECT_EQ(limit_of(shard.limits, "moldau.answer.bytes").max, 2'097'152U);
+  ASSERT_EQ(snapshot.limits.of_loops.size(), 2U);
+  for (const auto& limits : snapshot.limits.of_loops) {
+    EXPECT_EQ(limit_of(limits, "moldau.answer.bytes").max, 2'097'152U);
   }
   EXPECT_GT(snapshot.metadata_bytes, 0U);
 }
@@ -76,9 +104,9 @@ TEST(NodeAdminTest, EachLoopTellsHowManyRequestsWaitOfThoseThatMay) {
   node.broker->shard(1).request_began(true);
   const NodeSnapshot snapshot = look_at(node);
   node.broker->shard(1).request_ended(true);
-  ASSERT_EQ(snapshot.shards.size(), 2U);
+  ASSERT_EQ(snapshot.limits.of_loops.size(), 2U);
   for (const std::size_t loop : {0U, 1U}) {
-    const LimitUse use = limit_of(snapshot.shards[loop].limits, "moldau.parked.requests.max");
+    const LimitUse use = limit_of(snapshot.limits.of_loops[loop], "moldau.parked.requests.max");
     EXPECT_EQ(use.used, loop);
     EXPECT_EQ(use.max, 7U);
   }

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "apis/append.h"
 #include "apis/health.h"
 #include "node/broker.h"
 #include "node/shard.h"
@@ -182,7 +184,42 @@ rt::Task<Health> health_of_voters(Broker* broker) {
   co_return health;
 }
 
+// Only loop 0 touches `of_node`.
+rt::Task<std::vector<base::LimitUse>> limits_of_loop(Broker* broker, std::size_t loop,
+                                                     bool has_storage,
+                                                     std::vector<base::LimitUse>* of_node) {
+  std::vector<base::LimitUse> uses;
+  Shard& shard = broker->shard(loop);
+  shard.add_limits(uses, *of_node);
+  if (has_storage) uses.push_back(shard.log_store().producer_limit_use());
+  for (const auto& feature : broker->features()) feature->add_limits(loop, uses, *of_node);
+  co_return uses;
+}
+
 }  // namespace
+
+rt::Task<LimitUses> Broker::limit_uses() {
+  LimitUses limits;
+  std::vector<base::LimitUse>& uses = limits.of_node;
+  append(uses, group_count_.limit_uses());
+  uses.push_back(shard(0).transactions().limit_use());
+  if (syslog_limit_) uses.push_back(syslog_limit_());
+  if (has_controller()) {
+    controller().add_limits(uses);
+  } else {
+    // Only controllers enforce these, but dashboards may read them from brokers.
+    uses.push_back({"moldau.partitions.max", image()->partition_count(),
+                    static_cast<std::size_t>(config_.topics.partitions_in_cluster_max)});
+    uses.push_back({"moldau.acls.max", image()->acls().size(),
+                    static_cast<std::size_t>(config_.access.acls_max)});
+  }
+  rt::CallAll<std::vector<base::LimitUse>> calls(loop0());
+  for (std::size_t i = 0; i < shard_count(); ++i) {
+    calls.add(shard(i).loop(), limits_of_loop(this, i, has_storage(), &uses));
+  }
+  limits.of_loops = co_await calls;
+  co_return limits;
+}
 
 rt::Task<Health> Broker::health() {
   Health health;
@@ -207,6 +244,8 @@ rt::Task<Health> Broker::health() {
     calls.add(shard(i).loop(), health_of_shard(&shard(i)));
   }
   for (const Health& part : co_await calls) health.merge(part);
+  const LimitUses limits = co_await limit_uses();
+  health.add_refusals(limits, loop0().now());
   co_return health;
 }
 

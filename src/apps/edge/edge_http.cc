@@ -6,6 +6,7 @@
 
 #include "http/http.h"
 #include "metrics/console.h"
+#include "metrics/metrics_parts.h"
 #include "metrics/metrics_text.h"
 #include "rt/sleep.h"
 
@@ -111,6 +112,16 @@ std::string EdgeHttp::metrics() const {
   add("moldau_edge_connections_accepted_total", "Connections of clients since the start.",
       clients_->connections_accepted());
   add("moldau_edge_requests", "Requests that wait for the cluster.", clients_->requests_running());
+  broker::LimitUses limits;
+  clients_->add_limits(limits.of_loops.emplace_back(), limits.of_node);
+  console::add_limit_metrics(out, limits);
+  broker::Health health;
+  health.add_refusals(limits, clients_->loop().now());
+  const auto& reached =
+      broker::kHealthKinds.at(std::to_underlying(broker::HealthKind::kLimitReached));
+  out.describe("moldau_problems", "gauge", "Limits that have recently refused a client.");
+  out.value("moldau_problems", {{"kind", reached.name}},
+            static_cast<double>(health.of(reached.kind).count));
   return out.take();
 }
 

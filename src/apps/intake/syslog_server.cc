@@ -44,11 +44,18 @@ rt::Task<std::expected<void, std::string>> SyslogServer::start() {
              listener.url.substr(0, listener.url.find("://")) + "://" + bound->to_string(),
              options_.settings->syslog_topic);
   }
+  if (loops_.empty()) co_return {};
+  options_.admin->set_syslog_limit([this] {
+    const auto most = static_cast<std::size_t>(options_.settings->syslog_connections_max);
+    return options_.counters->syslog_reserve.use("moldau.syslog.connections.max",
+                                                 {options_.counters->syslog_connections, most});
+  });
   co_return {};
 }
 
 rt::Task<> SyslogServer::stop() {
   if (loops_.empty()) co_return;
+  options_.admin->set_syslog_limit(nullptr);
   rt::CallAll<bool> calls(*options_.loops.front());
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     calls.add(*options_.loops[i], stop_syslog_loop(loops_[i].get()));

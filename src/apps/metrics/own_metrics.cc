@@ -439,23 +439,6 @@ void held_back_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
   }
 }
 
-void limit_part(MetricsText& text, const NodeSnapshot& node) {
-  const auto write = [&](std::string_view metric, std::size_t broker::LimitUse::* field) {
-    for (const broker::LimitUse& limit : node.limits) {
-      text.value(metric, {{"limit", limit.name}}, static_cast<double>(limit.*field));
-    }
-    for (std::size_t i = 0; i < node.shards.size(); ++i) {
-      for (const broker::LimitUse& limit : node.shards[i].limits) {
-        text.value(metric, {{"limit", limit.name}, {"loop", i}}, static_cast<double>(limit.*field));
-      }
-    }
-  };
-  text.describe("moldau_limit_used", "gauge", "How much of a limit is taken.");
-  write("moldau_limit_used", &broker::LimitUse::used);
-  text.describe("moldau_limit_max", "gauge", "The limit: most often the value of its key.");
-  write("moldau_limit_max", &broker::LimitUse::max);
-}
-
 void group_part(MetricsText& text, const broker::GroupLags& groups) {
   const auto tell = [&](std::string_view name, const broker::GroupLag& lag, double number) {
     text.value(name,
@@ -504,12 +487,31 @@ void tls_part(MetricsText& text, const std::vector<broker::TlsState>& states) {
 
 }  // namespace
 
+void add_limit_metrics(MetricsText& text, const broker::LimitUses& limits) {
+  const auto write = [&](std::string_view name, std::string_view help, auto field) {
+    text.describe(name, name.ends_with("_total") ? "counter" : "gauge", help);
+    for (const base::LimitUse& limit : limits.of_node) {
+      text.value(name, {{"limit", limit.name}}, static_cast<double>(limit.*field));
+    }
+    for (std::size_t i = 0; i < limits.of_loops.size(); ++i) {
+      for (const base::LimitUse& limit : limits.of_loops[i]) {
+        text.value(name, {{"limit", limit.name}, {"loop", i}}, static_cast<double>(limit.*field));
+      }
+    }
+  };
+  write("moldau_limit_used", "How much of a limit is taken by what cannot make way.",
+        &base::LimitUse::used);
+  write("moldau_limit_max", "The level at which a client is first refused.", &base::LimitUse::max);
+  write("moldau_limit_refusals_total", "Times that a limit has refused a client.",
+        &base::LimitUse::refusals);
+}
+
 void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics) {
   node_part(text, metrics.node);
   health_part(text, metrics.health);
   if (metrics.topics.controller) controller_part(text, *metrics.topics.controller);
   shard_part(text, metrics.node);
-  limit_part(text, metrics.node);
+  add_limit_metrics(text, metrics.node.limits);
   memory_part(text, metrics);
   directory_part(text, metrics.node);
   commit_part(text, metrics.node);

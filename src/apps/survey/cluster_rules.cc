@@ -116,6 +116,11 @@ constexpr HealthRule kHealthRules[] = {
     {broker::HealthKind::kCoordinatorFailed, Gravity::kDanger,
      "The groups of these partitions can neither join nor commit.",
      "stop the broker, run `moldau log check DIRECTORY` on its data, then start it"},
+    {broker::HealthKind::kLimitReached, Gravity::kDanger,
+     "The broker refuses what does not fit. This finding ends 5 minutes after the last refusal.",
+     "stop the application that fills the limit, or raise the setting of that name. A limit "
+     "without a setting may need more memory or open files: see \"Levels of limits\" in the "
+     "manual's page on metrics"},
     {broker::HealthKind::kGroupMisplaced, Gravity::kDanger,
      "Partitions were added to __consumer_offsets, so the consumers of these groups fall back to "
      "auto.offset.reset.",

@@ -1,6 +1,7 @@
 #include "apis/health.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/number_text.h"
@@ -39,6 +40,18 @@ void Health::add(HealthKind kind, std::string_view example, std::string_view cau
   if (!example.empty() && finding.examples.size() < kHealthExamplesMax) {
     finding.examples.push_back(health_text(example));
   }
+}
+
+void Health::add_refusals(const LimitUses& limits, base::Instant now) {
+  std::set<std::string_view> names;
+  const auto look_at = [&](const std::vector<base::LimitUse>& uses) {
+    for (const base::LimitUse& use : uses) {
+      if (use.refusals > 0 && now - use.last_refusal < kRefusalNotice) names.insert(use.name);
+    }
+  };
+  look_at(limits.of_node);
+  std::ranges::for_each(limits.of_loops, look_at);
+  for (const std::string_view name : names) add(HealthKind::kLimitReached, name);
 }
 
 void Health::merge(const Health& other) {

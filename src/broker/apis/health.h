@@ -3,11 +3,15 @@
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/limit_use.h"
+#include "base/time.h"
 
 namespace moldau::broker {
 
@@ -126,9 +130,19 @@ struct HealthFinding {
   friend bool operator==(const HealthFinding&, const HealthFinding&) = default;
 };
 
+// What the pools of a node or an edge report.
+struct LimitUses {
+  std::vector<base::LimitUse> of_node;
+  std::vector<std::vector<base::LimitUse>> of_loops;
+};
+
+// A refusal is a problem for so long: several scrapes, and the pause of a client that retries.
+inline constexpr std::chrono::minutes kRefusalNotice{5};
+
 class Health {
  public:
   void add(HealthKind kind, std::string_view example, std::string_view cause = {});
+  void add_refusals(const LimitUses& limits, base::Instant now);
   void merge(const Health& other);
 
   [[nodiscard]] const HealthFinding& of(HealthKind kind) const {

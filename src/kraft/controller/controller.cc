@@ -64,7 +64,9 @@ Controller::Controller(Settings settings)
 
 Controller::~Controller() = default;
 
-View Controller::view() const { return {*state_, settings_, sessions_, callers_room_}; }
+View Controller::view() const {
+  return {*state_, settings_, sessions_, callers_room_, &full_limits_};
+}
 
 const metadata::Image& Controller::image() const { return state_->image; }
 

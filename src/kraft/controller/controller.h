@@ -27,6 +27,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -105,6 +106,13 @@ struct CallersRoom {
   std::size_t bulk = 0;  // for topics, partitions and tokens
   std::size_t any = 0;
   std::size_t partitions = 0;  // of moldau.partitions.max
+};
+
+// The limits for which decisions have refused something.
+struct FullLimits {
+  bool bytes = false;
+  bool partitions = false;
+  bool acls = false;
 };
 
 [[nodiscard]] constexpr std::int64_t bulk_bytes_of(std::int64_t metadata_bytes_max) {
@@ -211,6 +219,11 @@ class Controller {
   [[nodiscard]] std::size_t partitions_max() const {
     return static_cast<std::size_t>(settings_.topics.partitions_in_cluster_max);
   }
+  [[nodiscard]] std::size_t acls_max() const {
+    return static_cast<std::size_t>(settings_.acls_max);
+  }
+  // Since the last call.
+  [[nodiscard]] FullLimits take_full_limits() { return std::exchange(full_limits_, {}); }
   // For the decisions that follow. Nothing: all that is left.
   void set_callers_room(std::optional<CallersRoom> room) { callers_room_ = room; }
   // Whether that state has a metadata transaction that is still open.
@@ -313,6 +326,7 @@ class Controller {
   std::deque<InFlight> in_flight_;
   base::Offset committed_end_{0};
   std::optional<CallersRoom> callers_room_;
+  mutable FullLimits full_limits_;  // no decision reads it
   bool active_ = false;
   // Soft state.
   Sessions sessions_;

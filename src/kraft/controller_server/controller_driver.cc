@@ -82,11 +82,9 @@ ControllerDriver::Appended ControllerDriver::append(std::vector<metadata::Record
 ControllerDriver::OwnersShare::OwnersShare(ControllerDriver& driver, base::PoolOwner owner)
     : driver_(&driver), owner_(owner) {
   if (owner == base::PoolOwner::kNobody) return;
-  const auto used = static_cast<std::size_t>(driver.stored_bytes());
-  const std::int64_t max = driver.core_.stored_bytes_max();
-  bulk_ = {used, static_cast<std::size_t>(controller::bulk_bytes_of(max))};
-  all_ = {used, static_cast<std::size_t>(max)};
-  partitions_ = {driver.image().partition_count(), driver.core_.partitions_max()};
+  bulk_ = driver.bulk_level();
+  all_ = {bulk_.used, static_cast<std::size_t>(driver.core_.stored_bytes_max())};
+  partitions_ = driver.partition_level();
   driver.core_.set_callers_room(
       controller::CallersRoom{.bulk = driver.bulk_reserve_.room(owner, bulk_),
                               .any = driver.reserve_.room(owner, all_),
@@ -103,6 +101,25 @@ ControllerDriver::OwnersShare::~OwnersShare() {
   settle(driver_->bulk_reserve_, bulk_, used);
   settle(driver_->reserve_, all_, used);
   settle(driver_->partition_reserve_, partitions_, driver_->image().partition_count());
+  const controller::FullLimits full = driver_->core_.take_full_limits();
+  if (full.bytes) driver_->bulk_reserve_.note_refusal(driver_->loop_->now());
+  if (full.partitions) driver_->partition_reserve_.note_refusal(driver_->loop_->now());
+  if (full.acls) driver_->acl_refusals_.note(driver_->loop_->now());
+}
+
+base::PoolLevel ControllerDriver::bulk_level() const {
+  return {static_cast<std::size_t>(stored_bytes()),
+          static_cast<std::size_t>(controller::bulk_bytes_of(core_.stored_bytes_max()))};
+}
+
+base::PoolLevel ControllerDriver::partition_level() const {
+  return {image().partition_count(), core_.partitions_max()};
+}
+
+void ControllerDriver::add_limits(std::vector<base::LimitUse>& uses) const {
+  uses.push_back(bulk_reserve_.use("moldau.metadata.bytes", bulk_level()));
+  uses.push_back(partition_reserve_.use("moldau.partitions.max", partition_level()));
+  uses.push_back(acl_refusals_.use("moldau.acls.max", image().acls().size(), core_.acls_max()));
 }
 
 bool ControllerDriver::is_large() const {

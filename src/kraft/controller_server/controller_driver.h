@@ -74,6 +74,7 @@ class ControllerDriver final : public RaftListener {
   }
   [[nodiscard]] const metadata::Image& image() const { return core_.image(); }
   [[nodiscard]] std::int64_t stored_bytes() const { return core_.stored_bytes(); }
+  void add_limits(std::vector<base::LimitUse>& uses) const;
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
 
   // Nothing unless this is the active controller.
@@ -122,6 +123,8 @@ class ControllerDriver final : public RaftListener {
     base::PoolLevel all_;
     base::PoolLevel partitions_;
   };
+  [[nodiscard]] base::PoolLevel bulk_level() const;
+  [[nodiscard]] base::PoolLevel partition_level() const;
   [[nodiscard]] bool is_large() const;
   [[nodiscard]] bool leads_in(base::LeaderEpoch epoch) const {
     return core_.active() && epoch_ == epoch;
@@ -153,6 +156,7 @@ class ControllerDriver final : public RaftListener {
   base::PoolReserve bulk_reserve_;
   base::PoolReserve reserve_;
   base::PoolReserve partition_reserve_;
+  base::Refusals acl_refusals_;
   RaftDriver* raft_;
   base::BrokerId node_id_;
   std::vector<metadata::Record> bootstrap_;

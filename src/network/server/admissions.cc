@@ -29,6 +29,14 @@ config::ConnectionLimits with_plain_addresses(config::ConnectionLimits limits) {
   return limits;
 }
 
+void keep_nearer(base::LimitUse& nearest, const base::LimitUse& other) {
+  nearest.refusals += other.refusals;
+  nearest.last_refusal = std::max(nearest.last_refusal, other.last_refusal);
+  if (other.max == 0 || other.used * nearest.max < nearest.used * other.max) return;
+  nearest.used = other.used;
+  nearest.max = other.max;
+}
+
 }  // namespace
 
 Admissions::Admissions(rt::Loop& loop, config::ConnectionLimits limits,
@@ -99,9 +107,7 @@ rt::Task<Admission> Admissions::admit(Arrival arrival, rt::StopToken token) {
   ++by_listener_[arrival.listener].count;
   const std::int32_t from_there = ++by_address_[address];
   if (!in_time) co_return Admission{.refused = true};
-  const auto found = limits_.per_address_overrides.find(address);
-  const std::int32_t max =
-      found == limits_.per_address_overrides.end() ? limits_.per_address_max : found->second;
+  const std::int32_t max = max_of_address(address);
   if (from_there <= max) {
     Admission admission = turn_of(address);
     admission.exempt = has_count_max() && is_exempt(arrival.listener);
@@ -110,6 +116,8 @@ rt::Task<Admission> Admissions::admit(Arrival arrival, rt::StopToken token) {
          {&by_listener_[arrival.listener].seats, limits_of(arrival.listener).count_max}}};
     co_return admission;
   }
+  // A limit of 0 bans an address, which is no problem of the node.
+  if (max > 0) address_refusals_.note(loop_->now());
   log_address_full_.write(base::LogLevel::kWarn,
                           "closing a new connection from {}: it has {} already, as many as "
                           "max.connections.per.ip allows it",
@@ -135,6 +143,7 @@ std::int32_t Admissions::counted(std::int32_t open, const SeatPool& seats) const
 // Says so in the log, too.
 bool Admissions::is_full(const std::string& listener) {
   if (counted(count_, seats_) >= limits_.count_max && !is_exempt(listener)) {
+    seats_.reserve.note_refusal(loop_->now());
     log_full_.write(base::LogLevel::kWarn,
                     "no new connections are taken until others end: {} are open, as many as "
                     "max.connections allows",
@@ -143,6 +152,7 @@ bool Admissions::is_full(const std::string& listener) {
   }
   const std::int32_t count = by_listener_[listener].count;
   if (counted(count, by_listener_[listener].seats) < limits_of(listener).count_max) return false;
+  by_listener_[listener].seats.reserve.note_refusal(loop_->now());
   log_listener_full_.write(base::LogLevel::kWarn,
                            "listener {} takes no new connections until others end: {} are open, as "
                            "many as its own max.connections allows",
@@ -170,6 +180,38 @@ base::Duration Admissions::take_turn(base::Instant& next, std::int32_t a_second_
 config::ListenerLimits Admissions::limits_of(const std::string& listener) const {
   const auto found = limits_.listeners.find(listener);
   return found == limits_.listeners.end() ? config::ListenerLimits() : found->second;
+}
+
+std::int32_t Admissions::max_of_address(const std::string& address) const {
+  const auto found = limits_.per_address_overrides.find(address);
+  return found == limits_.per_address_overrides.end() ? limits_.per_address_max : found->second;
+}
+
+void Admissions::add_limits(std::vector<base::LimitUse>& uses) const {
+  const auto size = [](std::int32_t value) { return static_cast<std::size_t>(value); };
+  const auto use_of = [&](const SeatPool& seats, std::int32_t open, std::int32_t max) {
+    auto use = seats.reserve.use("max.connections", {size(counted(open, seats)), size(max)});
+    // A connection that waits is refused for as long as it does.
+    if (changed_.has_waiters() && use.used >= size(max)) use.last_refusal = loop_->now();
+    return use;
+  };
+  uses.push_back(use_of(seats_, count_, limits_.count_max));
+
+  base::LimitUse of_listener{.name = "listener.max.connections"};
+  for (const auto& [listener, at] : by_listener_) {
+    const std::int32_t max = limits_of(listener).count_max;
+    if (size(max) != kNoSeatLimit) keep_nearer(of_listener, use_of(at.seats, at.count, max));
+  }
+  if (of_listener.max > 0) uses.push_back(of_listener);
+
+  // There may be as many addresses as connections.
+  if (size(limits_.per_address_max) == kNoSeatLimit && limits_.per_address_overrides.empty())
+    return;
+  uses.push_back(address_refusals_.use("max.connections.per.ip", 0, size(limits_.per_address_max)));
+  for (const auto& [address, count] : by_address_) {
+    keep_nearer(uses.back(),
+                {.name = {}, .used = size(count), .max = size(max_of_address(address))});
+  }
 }
 
 Admission Admissions::turn_of(const std::string& address) {

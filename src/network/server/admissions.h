@@ -17,7 +17,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "base/limit_use.h"
 #include "base/time.h"
 #include "config/broker_config.h"
 #include "metadata/image.h"
@@ -62,12 +64,8 @@ class Admissions {
   void leave(const Arrival& arrival);
 
   [[nodiscard]] std::int32_t count() const { return count_; }
-  [[nodiscard]] std::int32_t count_max() const { return limits_.count_max; }
-  // With numeric addresses.
-  [[nodiscard]] const config::ConnectionLimits& limits() const { return limits_; }
-  [[nodiscard]] const std::map<std::string, std::int32_t>& by_address() const {
-    return by_address_;
-  }
+  // Of listeners and of addresses that have a limit, it reports the one that is nearest to it.
+  void add_limits(std::vector<base::LimitUse>& uses) const;
   // Any loop: connections beyond max.connections, which was lowered; those silent for longest go.
   [[nodiscard]] std::int32_t excess() const { return excess_.load(std::memory_order_relaxed); }
   // Any loop: max.connections is set.
@@ -90,6 +88,7 @@ class Admissions {
   [[nodiscard]] base::Duration turn(const std::string& listener);
   [[nodiscard]] base::Duration take_turn(base::Instant& next, std::int32_t a_second_max) const;
   [[nodiscard]] config::ListenerLimits limits_of(const std::string& listener) const;
+  [[nodiscard]] std::int32_t max_of_address(const std::string& address) const;
   [[nodiscard]] Admission turn_of(const std::string& address);
   [[nodiscard]] bool is_exempt(const std::string& listener) const {
     return exempt_ != nullptr && exempt_() == listener;
@@ -106,6 +105,7 @@ class Admissions {
   std::int32_t extra_seats_ = 0;
   SeatPool seats_;
   std::map<std::string, std::int32_t> by_address_;
+  base::Refusals address_refusals_;
   std::map<std::string, AtListener> by_listener_;
   std::atomic<std::int32_t> excess_ = 0;
   std::atomic<bool> has_count_max_ = false;

@@ -63,6 +63,27 @@ TEST_F(AdmissionsTest, WhoWaitsForAPlaceTakesOneTurn) {
   sim::run_task(world_, loop_, run());
 }
 
+TEST_F(AdmissionsTest, AConnectionIsRefusedForAsLongAsItWaits) {
+  Admissions admissions(loop_, limits(1, kNoLimit), {});
+  rt::Scope scope(loop_);
+  const auto since_refusal = [&] {
+    std::vector<base::LimitUse> uses;
+    admissions.add_limits(uses);
+    EXPECT_EQ(uses.at(0).refusals, 1U);
+    return loop_.now() - uses.at(0).last_refusal;
+  };
+  const auto run = [&]() -> rt::Task<> {
+    for (int i = 0; i < 2; ++i) scope.spawn(come(admissions, scope.token()));
+    co_await rt::sleep_for(loop_, 10s);
+    EXPECT_LT(since_refusal(), 1s);
+    admissions.leave(kNewcomer);
+    co_await rt::sleep_for(loop_, 10s);
+    EXPECT_GE(since_refusal(), 10s);
+    co_await scope.stop_and_join();
+  };
+  sim::run_task(world_, loop_, run());
+}
+
 TEST_F(AdmissionsTest, AFullListenerHoldsUpNobodyElse) {
   config::ConnectionLimits own = limits(kNoLimit, kNoLimit);
   own.listeners["GUESTS"].count_max = 2;

@@ -125,7 +125,7 @@ bool ClientConnection::settle_seat(bool spoken) {
   } else if (!seat_->give_to(processor_->owner_of(asker.principal))) {
     if (may_be_node && !spoken) return true;
     seat_->only_for_nodes ? processor_->tell_no_seat(peer())
-                          : processor_->tell_has_share(asker.principal, peer());
+                          : processor_->tell_has_share(*seat_, asker.principal, peer());
     return false;
   }
   seat_ = nullptr;

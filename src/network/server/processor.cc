@@ -158,8 +158,12 @@ bool Processor::has_nodes(const ListenerInfo& listener) const {
          !listener.relay.edges.empty();
 }
 
+bool Processor::memory_limits_connections() const {
+  return limits_.in_container && !shared_.admissions->has_count_max();
+}
+
 bool Processor::take_seat(Seat& seat, const ListenerInfo* listener, const rt::Endpoint& peer) {
-  if (!limits_.in_container || shared_.admissions->has_count_max()) return true;
+  if (!memory_limits_connections()) return true;
   SharedMemory& memory = *shared_.memory;
   const std::size_t most = limits_.connection_bytes_max;
   const bool tls = listener != nullptr && listener->tls != nullptr;
@@ -181,15 +185,6 @@ bool Processor::take_seat(Seat& seat, const ListenerInfo* listener, const rt::En
 
 void Processor::share_seat(Seat& seat, const Admission& admission, rt::Descriptors descriptors,
                            const rt::Endpoint& peer) {
-  if (!has_logins_) return;
-  seat.exempt = admission.exempt;
-  for (const auto& [pool, max] : admission.pools) {
-    // Without ACLs a broker may log in as anybody, and must not be kept out.
-    const bool spared =
-        seat.exempt && !shared_.config->access.acls && pool == admission.pools[0].first;
-    if (pool != nullptr)
-      seat.count_in(*pool, spared ? kNoSeatLimit : static_cast<std::size_t>(max));
-  }
   if (descriptors.max > 0) {
     SharedMemory& memory = *shared_.memory;
     const std::size_t sockets = memory.descriptors.taken;
@@ -199,12 +194,48 @@ void Processor::share_seat(Seat& seat, const Admission& admission, rt::Descripto
     if (sockets > descriptors.max / 2) others = std::max(others, memory.other_descriptors.load());
     memory.other_descriptors = others;
     others += std::min(extra_seats_, descriptors.max / 8);
-    seat.count_in(memory.descriptors, descriptors.max - std::min(others, descriptors.max));
+    memory.descriptors_max = descriptors.max - std::min(others, descriptors.max);
+    seat.count_in(memory.descriptors, memory.descriptors_max);
+  }
+  if (!has_logins_) return;
+  seat.exempt = admission.exempt;
+  for (const auto& [pool, max] : admission.pools) {
+    // Without ACLs a broker may log in as anybody, and must not be kept out.
+    const bool spared =
+        seat.exempt && !shared_.config->access.acls && pool == admission.pools[0].first;
+    if (pool != nullptr)
+      seat.count_in(*pool, spared ? kNoSeatLimit : static_cast<std::size_t>(max));
   }
   seat.await_login(strangers_, peer.host, shared_.loops.size());
 }
 
-void Processor::tell_has_share(const Principal& principal, const rt::Endpoint& peer) {
+void Processor::add_limits(std::vector<base::LimitUse>& of_loop,
+                           std::vector<base::LimitUse>& of_node) const {
+  of_loop.push_back({"queued.max.request.bytes", frame_budget_.used(), frame_budget_.bytes_max()});
+  of_loop.push_back({"moldau.answer.bytes", answer_budget_.used(), answer_budget_.bytes_max()});
+  of_loop.push_back({"moldau.parked.requests.max", requests_parked_, limits_.parked_max});
+  if (loop_ != shared_.loops.front()) return;
+  shared_.admissions->add_limits(of_node);
+  const auto add = [&](std::string_view name, const SeatPool& pool, std::size_t max) {
+    // Where there are logins, strangers make way.
+    of_node.push_back(pool.reserve.use(name, {has_logins_ ? pool.owned : pool.taken, max}));
+  };
+  const SharedMemory& memory = *shared_.memory;
+  if (memory_limits_connections()) {
+    add("connections.memory", memory.connections, limits_.connection_bytes_max);
+  }
+  if (memory.descriptors_max > 0) {
+    add("connections.open.files", memory.descriptors, memory.descriptors_max);
+  }
+}
+
+void Processor::note_no_descriptor() {
+  shared_.memory->descriptors.reserve.note_refusal(loop_->now());
+}
+
+void Processor::tell_has_share(const Seat& seat, const Principal& principal,
+                               const rt::Endpoint& peer) {
+  seat.note_refusal(loop_->now());
   peer_log_.write(base::LogLevel::kWarn,
                   "closing a new connection of {} from {}: the node is near its limit of "
                   "connections, and keeps the rest for other users; close some, or raise "
@@ -213,6 +244,7 @@ void Processor::tell_has_share(const Principal& principal, const rt::Endpoint& p
 }
 
 void Processor::tell_no_seat(const rt::Endpoint& peer) {
+  shared_.memory->connections.reserve.note_refusal(loop_->now());
   peer_log_.write(base::LogLevel::kWarn,
                   "closing a new connection from {}: those that are open take the {} bytes that "
                   "the container's memory has for connections; give it more memory, or set "

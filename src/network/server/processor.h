@@ -8,7 +8,9 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
+#include "base/limit_use.h"
 #include "base/time.h"
 #include "config/broker_config.h"
 #include "rt/loop.h"
@@ -58,6 +60,7 @@ struct SharedMemory {
   SeatPool spare_of_controllers;
   SeatPool descriptors;
   std::atomic<std::size_t> other_descriptors = 0;  // the most that were seen beside those
+  std::atomic<std::size_t> descriptors_max = 0;    // of the pool, when the last connection came
   std::atomic<std::size_t> unread_in_tunnels = 0;
 };
 
@@ -140,8 +143,11 @@ class Processor {
   // After that, for a socket: where there are logins, principals share the other limits too.
   void share_seat(Seat& seat, const Admission& admission, rt::Descriptors descriptors,
                   const rt::Endpoint& peer);
-  void tell_has_share(const Principal& principal, const rt::Endpoint& peer);
+  void tell_has_share(const Seat& seat, const Principal& principal, const rt::Endpoint& peer);
   void tell_no_seat(const rt::Endpoint& peer);
+  void note_no_descriptor();
+  // Only loop 0 adds what the loops share.
+  void add_limits(std::vector<base::LimitUse>& of_loop, std::vector<base::LimitUse>& of_node) const;
   // Brokers or edges connect to it.
   [[nodiscard]] bool has_nodes(const ListenerInfo& listener) const;
   // Whether the principal is one that nodes or edges have on that listener.
@@ -187,6 +193,8 @@ class Processor {
   [[nodiscard]] AuditLog& audit() { return audit_; }
 
  private:
+  [[nodiscard]] bool memory_limits_connections() const;
+
   rt::Loop* loop_;
   SharedNetwork shared_;
   NetworkLimits limits_;

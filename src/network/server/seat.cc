@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace moldau::broker {
 
 Seat::~Seat() {
@@ -70,6 +72,12 @@ bool Seat::give_to(base::PoolOwner owner) {
   }
   leave_strangers();
   return true;
+}
+
+void Seat::note_refusal(base::Instant now) const {
+  const auto full = std::ranges::find(parts_, false, &Part::owned);
+  ASSERT(full != parts_.end());
+  full->pool->reserve.note_refusal(now);
 }
 
 void Seat::give_to_node() {

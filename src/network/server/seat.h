@@ -58,6 +58,8 @@ class Seat {
 
   // False when the owner has its share of a pool.
   [[nodiscard]] bool give_to(base::PoolOwner owner);
+  // After that has failed, for the pool that had no room.
+  void note_refusal(base::Instant now) const;
   void give_to_node();
 
   bool only_for_nodes = false;

@@ -128,7 +128,7 @@ rt::Task<> ServedTunnel::serve(tunnel::StreamPtr stream) {
     seat.count_in(streams_, tunnel::kTunnelStreamsMax);
     const Principal principal{.type = opening.principal_type, .name = opening.principal_name};
     if (!seat.give_to(processor_->owner_of(principal))) {
-      processor_->tell_has_share(principal, opening.peer);
+      processor_->tell_has_share(seat, principal, opening.peer);
       co_return stream->close_because("the broker keeps its last connections for other users");
     }
   }

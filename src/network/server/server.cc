@@ -70,6 +70,8 @@ rt::Task<> Server::accept_loop() {
     if (!connection) {
       const bool closed = connection.error().code == rt::IoErrorCode::kStopped;
       if (closed || scope_.stop_requested()) co_return;
+      if (connection.error().code == rt::IoErrorCode::kTooManyFiles)
+        processor_->note_no_descriptor();
       log_.write(base::LogLevel::kWarn,
                  "cannot accept on listener {}: {}; trying again every 100 ms",
                  {listener_.name, connection.error().to_string()});

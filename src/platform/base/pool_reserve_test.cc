@@ -96,5 +96,16 @@ TEST(PoolReserve, NobodyPaysOffTheExcessOfAnother) {
   EXPECT_EQ(pool.fill(2), 50U);
 }
 
+TEST(PoolReserve, ReportsTheLevelAtWhichItFirstRefuses) {
+  for (const PoolOwner owner : {PoolOwner::kNobody, PoolOwner{1}}) {
+    for (std::size_t max = 2; max < 200; ++max) {
+      PoolReserve reserve;
+      std::size_t used = 0;
+      while (reserve.try_take(owner, 1, {used, max})) ++used;
+      EXPECT_EQ(reserve.use("pool", {used, max}).max, used) << max;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace moldau::base

@@ -58,6 +58,7 @@ rt::Task<> SyslogLoop::accept_all(rt::Listener* listener, bool tls) {
     } else if (has_room((*connection)->peer())) {
       scope_.spawn(serve(std::move(*connection), tls));
     } else {
+      options_->counters->syslog_reserve.note_refusal(loop_->now());
       log_.write(base::LogLevel::kWarn,
                  "closing the syslog connection from {}: its address gets no more of "
                  "moldau.syslog.connections.max",

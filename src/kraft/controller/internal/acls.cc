@@ -118,6 +118,7 @@ Decision<wire::CreateAclsResponse> create_acls(const View& view, const Context& 
     ApiError error = check_new_acl(view, acl);
     const bool is_new = !error.failed() && !image.acl_set().contains(acl) && !made.contains(acl);
     if (is_new && image.acls().size() + made.size() >= limit) {
+      view.note_full(&FullLimits::acls);
       error = {.code = wire::ErrorCode::kPolicyViolation,
                .message = "The cluster has " + std::to_string(limit) +
                           " ACLs, which is moldau.acls.max. Use prefixes, or raise it."};

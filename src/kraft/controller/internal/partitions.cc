@@ -151,6 +151,7 @@ ApiError check_partition_count(const View& view, std::size_t more) {
   const std::size_t max = view.partitions_max();
   const std::size_t now = view.image().partition_count();
   if (now + more <= max) return {};
+  view.note_full(&FullLimits::partitions);
   return {.code = ErrorCode::kPolicyViolation,
           .message = "The cluster has " + std::to_string(now) + " partitions and may have " +
                      std::to_string(max) +

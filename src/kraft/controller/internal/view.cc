@@ -123,6 +123,7 @@ ApiError View::admit(std::vector<metadata::Record>& records, std::size_t first, 
     return {};
   }
   records.resize(first);
+  note_full(&FullLimits::bytes);
   return {.code = wire::ErrorCode::kPolicyViolation,
           .message = "This needs " + std::to_string(growth) + " bytes, and the cluster's " +
                      "metadata takes " + std::to_string(used) + " of the " + std::to_string(limit) +

@@ -41,8 +41,8 @@ enum class Claim : std::uint8_t { kBulk, kAdministration };
 class View {
  public:
   View(const State& state_of, const Settings& settings_of, const Sessions& sessions_of,
-       std::optional<CallersRoom> room = {})
-      : state(state_of), settings(settings_of), sessions(sessions_of), room_(room) {}
+       std::optional<CallersRoom> room = {}, FullLimits* full = nullptr)
+      : state(state_of), settings(settings_of), sessions(sessions_of), room_(room), full_(full) {}
 
   const State& state;
   const Settings& settings;
@@ -79,6 +79,9 @@ class View {
     const auto max = static_cast<std::size_t>(settings.topics.partitions_in_cluster_max);
     return room_ ? std::min(max, image().partition_count() + room_->partitions) : max;
   }
+  void note_full(bool FullLimits::* limit) const {
+    if (full_ != nullptr) full_->*limit = true;
+  }
   // What one response may list beside what it must.
   [[nodiscard]] std::size_t response_bytes_max() const {
     return static_cast<std::size_t>(settings.controller.metadata_bytes_max / 4);
@@ -95,6 +98,7 @@ class View {
   [[nodiscard]] config::Value topic_value(const metadata::Topic& topic, std::string_view key) const;
 
   std::optional<CallersRoom> room_;
+  FullLimits* full_;
   mutable std::optional<LeaderRules> last_rules_;  // of the topic that was asked for last
   mutable std::int64_t admitted_bytes_ = 0;        // of earlier items of this decision
 };
