@@ -8,6 +8,8 @@ install(DIRECTORY ${share}/ DESTINATION share)
 install(FILES server.properties moldau.service compose.yaml kubernetes.yaml
         DESTINATION share/doc/moldau/examples)
 install(DIRECTORY helm DESTINATION share/doc/moldau/examples)
+# A chart reads only its own files, so the one copy of the rules lies there.
+install(FILES helm/moldau/files/prometheus-rules.yaml DESTINATION share/moldau)
 # Messages cite pages by their paths in the repository, so the folder keeps its name.
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/moldau)
 install(FILES ${PROJECT_SOURCE_DIR}/README.md DESTINATION share/doc/moldau)

@@ -84,6 +84,18 @@ def chart_schema(folder):
                    f"{each['kind']} {each['metadata']['name']} does not select the pods")
 
 
+def chart_alerts(folder):
+    for values in {}, {"prometheusRule": None}:
+        done = helm(folder, values)
+        expect(done.returncode == 0 and "coreos" not in done.stdout, "the chart needs the operator")
+    done = helm(folder, {"prometheusRule": {"enabled": True, "labels": {"release": "watch"}}})
+    expect(done.returncode == 0, done.stderr)
+    [rule] = (each for each in yaml.safe_load_all(done.stdout) if each["kind"] == "PrometheusRule")
+    expect(rule["metadata"]["labels"]["release"] == "watch", rule["metadata"])
+    expect(rule["spec"] == yaml.safe_load((CHART / "files/prometheus-rules.yaml").read_text()),
+           "the chart has changed the rules")
+
+
 def chart_refuses_values(folder):
     for values, word in (({"tls": {"secret": "misspelt"}}, "secret"), ({"replicas": 0}, "replicas"),
                          ({"tls": {"clientAuth": "required"}}, "tls.secretName"),
@@ -218,4 +230,5 @@ def chart_with_client_certificates(folder):
 
 if __name__ == "__main__":
     sys.exit(run_checks([chart_schema, chart_refuses_values, chart_refuses_to_stop_voters,
-                         chart_rollout, chart_with_everything, chart_with_client_certificates]))
+                         chart_rollout, chart_with_everything, chart_with_client_certificates,
+                         chart_alerts]))

@@ -234,6 +234,8 @@ def check_package(checks, package, logs, root):
     unit = root / "lib/systemd/system/moldau.service"
     checks.check("its unit is there", unit.is_file())
     check_prefix(checks, "package", root / "usr")
+    checks.check("it has alerting rules",
+                 (root / "usr/share/moldau/prometheus-rules.yaml").is_file())
     checks.check("it has a changelog", (root / "usr/share/doc/moldau/changelog.gz").is_file())
     command = next(line.split("=", 1)[1].split() for line in unit.read_text().splitlines()
                    if line.startswith("ExecStart="))

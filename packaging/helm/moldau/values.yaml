@@ -53,6 +53,11 @@ oneAddress:
 registry:
   enabled: false
 
+# Alerting rules as a PrometheusRule, which needs the Prometheus operator.
+prometheusRule:
+  enabled: false
+  labels: {}  # Those by which your Prometheus selects its rules.
+
 # Any further keys, such as log.retention.hours: 24. They win over those of the chart.
 settings: {}
 
