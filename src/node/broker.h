@@ -117,9 +117,6 @@ class Broker final : public BrokerServices {
   [[nodiscard]] std::int16_t kraft_level() const override {
     return kraft_level_.load(std::memory_order_acquire);
   }
-  [[nodiscard]] base::Timestamp stamp_time(const rt::Loop& on) const override {
-    return clock_.stamp_time(on);
-  }
   [[nodiscard]] const SessionLease& session_lease() const override { return session_lease_; }
   [[nodiscard]] ReplicationThrottles& throttles() override { return throttles_; }
   [[nodiscard]] const PeerSecurity& peer_security() const override { return security_.peers(); }

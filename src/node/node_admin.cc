@@ -205,7 +205,7 @@ std::optional<client::ClusterOptions> NodeAdmin::client_options(rt::Loop& loop,
   return broker_->shard(loop.index()).gateway().local_clients().options(who);
 }
 
-base::Timestamp NodeAdmin::stamp_time(const rt::Loop& on) const { return broker_->stamp_time(on); }
+base::Timestamp NodeAdmin::stamp_time(const rt::Loop& on) const { return on.time_bounds().stamp; }
 
 std::size_t NodeAdmin::batch_bytes_max(const base::TopicName& topic) {
   const ImagePtr image = broker_->image();

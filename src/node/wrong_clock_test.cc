@@ -256,10 +256,52 @@ TEST_F(WrongClock, OfACoordinatorExpiresNoOffsetAndNoTransactionalId) {
     shift(1, kTenDays);
     EXPECT_EQ(kept(), std::pair(true, true));
   }
+  shift(1, -kTenDays);
   for (const int id : {2, 3}) shift(id, 2 * kTenDays);
-  EXPECT_EQ(kept(), std::pair(true, true)) << "they are old, but not by this node's word";
+  EXPECT_EQ(kept(), std::pair(true, true)) << "they are old, but not by this node's clock";
   shift(1, kTenDays);
-  EXPECT_EQ(kept(), std::pair(false, false));
+  EXPECT_EQ(kept(), std::pair(false, false)) << "they are old by both clocks, which still differ";
+}
+
+TEST_F(WrongClock, DelaysRetentionOnlyByItsError) {
+  cluster_.create("t", {1}, {{"retention.ms", "5000"}});
+  pass(1s);
+  shift(1, -40s);
+  for (const std::int64_t offset : {0, 1}) {
+    const base::Timestamp time = offset == 0 ? true_time() : base::kNoTimestamp;
+    ASSERT_EQ(cluster_.produce(1, "t", {.timestamp = time}), wire::ErrorCode::kNone);
+    pass(40s);
+    EXPECT_EQ(start(1), offset);
+    pass(offset == 0 ? 10s : 50s);  // The error counts twice for the time of a file.
+    EXPECT_EQ(start(1), offset + 1);
+  }
+}
+
+TEST_F(WrongClock, ThatIsYearsAheadWithoutAMajorityHoldsUpNoExpiry) {
+  cluster_.create("t", {1},
+                  {{"message.timestamp.type", "LogAppendTime"}, {"retention.ms", "10000"}});
+  pass(1s);
+  start_two_with_clock_of_1(100 * kTenDays);
+  produce(1, {.producer_id = 7, .sequence = 0});
+  pass(5s);
+  EXPECT_EQ(start(1), 0);
+  pass(10s);
+  EXPECT_EQ(start(1), 1);
+  EXPECT_EQ(log(1).producers().producers().size(), 1U);
+}
+
+TEST_F(WrongClock, RefusesOnlyARecordBeyondBothBounds) {
+  constexpr std::int64_t kHourMs = 3'600'000;
+  cluster_.create("t", {1}, {{"message.timestamp.before.max.ms", "60000"}});
+  pass(1s);
+  for (const int sign : {1, -1}) {
+    shift(1, sign * 8h);
+    for (const int hours : {-2, 0, 8, 10}) {
+      EXPECT_EQ(cluster_.produce(1, "t", {.timestamp = true_time() + kHourMs * sign * hours}),
+                hours % 8 == 0 ? wire::ErrorCode::kNone : wire::ErrorCode::kInvalidTimestamp);
+    }
+    shift(1, -sign * 8h);
+  }
 }
 
 TEST_F(WrongClock, PurgesNoTombstone) {
@@ -272,6 +314,16 @@ TEST_F(WrongClock, PurgesNoTombstone) {
     EXPECT_EQ(tombstones(wrong), 1U);
     shift(wrong, -kTenDays);
   }
+}
+
+TEST_F(WrongClock, KeepsNoTombstoneThatIsOldByBothBounds) {
+  set_on_broker(1, "log.cleaner.delete.retention.ms", "1000");
+  create_table();
+  shift(1, 100 * kTenDays);
+  put("gone", std::nullopt);
+  let_cleaners_run();
+  let_cleaners_run();
+  EXPECT_EQ(tombstones(1), 0U);
 }
 
 using FollowerSettings = WrongClock;

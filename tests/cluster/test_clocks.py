@@ -59,7 +59,7 @@ def test_a_wrong_clock_is_named_and_deletes_nothing(folder):
         cluster.run("produce", "a", text="kept\n")
         for node in (cluster[1], cluster.leader("a")):
             switches[node.id].touch()
-            named = f"expires nothing by age (node {node.id})"
+            named = f"doubts its clock (node {node.id})"
             cluster.wait("the report",
                          lambda named=named: named in cluster.run("cluster").stdout)
             expect("healthy" not in cluster.run("cluster").stdout, "it counts as healthy")
@@ -72,6 +72,36 @@ def test_a_wrong_clock_is_named_and_deletes_nothing(folder):
 
 
 @guards("wrong-clock")
+def test_a_sole_voter_that_starts_alone_expires_by_the_last_agreed_time(folder):
+    settings = {"log.retention.check.interval.ms": 100, "min.insync.replicas": 1}
+    with Cluster(folder, ["broker,controller", "broker"], settings=settings,
+                 start=False) as cluster:
+        voter, other = cluster
+        cluster.format()
+        switch = give_own_clock(voter, folder)
+        cluster.start()
+
+        def held(topic):
+            return cluster.run("consume", topic, "--from", "beginning", "--exit").stdout
+
+        def see_a_record_expire():
+            cluster.run("produce", "brief", text="gone\n")
+            cluster.wait("retention", lambda: not held("brief"))
+
+        cluster.create_topic("a", 1)
+        cluster.create_topic("brief", 1, "retention.ms=2000")
+        cluster.run("produce", "a", text="kept\n")
+        see_a_record_expire()
+        other.stop()
+        voter.stop()
+        switch.touch()
+        cluster.start(voter)
+        see_a_record_expire()
+        expect(held("a") == "kept\n", "the voter's clock has deleted a record")
+        cluster.wait("the report", lambda: voter.metric(PROBLEM))
+
+
+@guards("wrong-clock")
 def test_a_clock_that_is_behind_stamps_no_record_of_the_intake_or_the_console(folder):
     with Cluster(folder, ["controller", "broker"], start=False) as cluster:
         controller, broker = cluster
@@ -80,7 +110,7 @@ def test_a_clock_that_is_behind_stamps_no_record_of_the_intake_or_the_console(fo
         cluster.format()
         give_own_clock(controller, folder).touch()  # The later clock stands for the right one.
         cluster.start()
-        cluster.wait("the report", lambda: "expires nothing" in cluster.run("cluster").stdout)
+        cluster.wait("the report", lambda: "no majority" in cluster.run("cluster").stdout)
         cluster.create_topic("a", 1)
         for route, kind in (("records", "text/plain"), ("produce", "application/json")):
             post = urllib.request.Request(f"http://127.0.0.1:{broker.http}/v1/topics/a/{route}",

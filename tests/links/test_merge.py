@@ -134,7 +134,7 @@ def test_a_clock_that_is_ahead_on_another_node_gives_no_version(folder):
         eu.format()
         give_own_clock(eu[2], folder).touch()
         eu.start()
-        eu.wait("the clocks disagree", lambda: "expires nothing" in eu.run("cluster").stdout)
+        eu.wait("the clocks disagree", lambda: "no majority" in eu.run("cluster").stdout)
         for region in regions:
             region.create_topic("scores", 1, *TABLE)
         merge_all(regions, "scores")

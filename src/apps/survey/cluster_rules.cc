@@ -144,9 +144,9 @@ constexpr HealthRule kHealthRules[] = {
      "A restore would bring back older settings, users, ACLs and groups' offsets.",
      "remove the cause, then run `moldau tier sync`"},
     {broker::HealthKind::kClockWrong, Gravity::kDanger,
-     "The node keeps old records, committed offsets and producers, so the disks fill.",
-     "set the clocks of all nodes right (timedatectl, chronyc tracking), and start the nodes that "
-     "are away; expiry then goes on by itself"},
+     "The node expires only what is old by both its clock and the cluster's, so disks can fill.",
+     "set the clocks of all nodes right (timedatectl, chronyc tracking), and start or remove the "
+     "nodes that are away"},
     {broker::HealthKind::kRecordsDropped, Gravity::kWarning,
      "The replica followed a leader that lacked them, was damaged, or a link has copied its table "
      "afresh. No consumer gets them from these files, which may be their only copy.",

@@ -38,7 +38,7 @@ void ClockKeeper::controller_changed() {
 
 rt::Task<> ClockKeeper::wait_for_stamp_time(rt::StopToken token) {
   const base::Instant until = loop().now() + kClockVerdictPatience;
-  while (!standing_.stamp_time() && loop().now() < until && !token.stop_requested()) {
+  while (!standing_.can_stamp() && loop().now() < until && !token.stop_requested()) {
     co_await published_.wait(until, token);
   }
 }
@@ -80,18 +80,17 @@ rt::Task<bool> ClockKeeper::ask(Parts parts, rt::StopToken token) {
 
 void ClockKeeper::publish() {
   for (rt::Loop* one : loops_) one->set_cluster_time(standing_.time());
-  stamp_time_.store(standing_.stamp_time().value_or(standing_.time()), std::memory_order_relaxed);
   published_.notify_all();
   const std::string cause = trouble();
   if (logged_trouble_ == !cause.empty()) return;
   logged_trouble_ = !cause.empty();
   if (cause.empty()) {
-    LOG_INFO(loop().log(), "clock", "this node's clock counts as right again, and expiry goes on");
+    LOG_INFO(loop().log(), "clock", "this node's clock counts as right again");
     return;
   }
   loop().mark("clock wrong");
   LOG_WARN(loop().log(), "clock",
-           "this node expires nothing by age: {cause}. Set the clocks of all nodes right", cause);
+           "this node doubts its clock: {cause}. Set the clocks of all nodes right", cause);
 }
 
 }  // namespace moldau::broker

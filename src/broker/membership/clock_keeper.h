@@ -1,9 +1,8 @@
 // ClockKeeper reports this node's wall clock to the active controller, and gives all loops the time
-// of the verdict: see rt::Loop::wall_now() and may_expire(). From its construction until the first
+// of the verdict: see rt::Loop::time_bounds(). From its construction until the first
 // verdict the node expires nothing. Brokers and controllers have one. Lives on loop 0.
 #pragma once
 
-#include <atomic>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,10 +36,6 @@ class ClockKeeper {
   // Until a verdict has told what to stamp by. An older controller may never, so the wait ends
   // after kClockVerdictPatience.
   rt::Task<> wait_for_stamp_time(rt::StopToken token);
-  // See ClockStanding::stamp_time(). From any loop, which passes itself.
-  [[nodiscard]] base::Timestamp stamp_time(const rt::Loop& on) const {
-    return stamp_time_.load(std::memory_order_relaxed).time_at(on.read_clocks());
-  }
 
   [[nodiscard]] std::string trouble() const { return standing_.trouble(loop().read_clocks()); }
   // See wire::ClockVerdict.
@@ -57,7 +52,6 @@ class ClockKeeper {
   rt::Loops loops_;
   base::BrokerId self_;
   ClockStanding standing_;
-  std::atomic<rt::ClusterTime> stamp_time_{rt::ClusterTime::unknown()};
   std::vector<base::BrokerId> wrong_controllers_;
   // That of a controller that does not judge clocks. It is asked only once, because it may log a
   // refusal each time.

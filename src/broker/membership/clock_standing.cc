@@ -7,6 +7,23 @@
 
 namespace moldau::broker {
 
+namespace {
+
+bool have_all_slept(const wire::ClockVerdict& verdict, rt::CarriedTime agreed, base::Instant now) {
+  const base::Milliseconds64 ahead(verdict.slowest -
+                                   agreed.at({.monotonic = now, .wall = verdict.slowest}));
+  return ahead > rt::kClockErrorMax && ahead <= controller::kClockOutageMax;
+}
+
+rt::ClusterTime bounds_in(const wire::ClockVerdict& verdict, base::Instant now) {
+  // Equal bounds would pass for an agreement.
+  const base::Timestamp low = std::min(verdict.reached, verdict.time - 1);
+  return {.low = low > base::Timestamp(0) ? rt::CarriedTime(low, now) : rt::CarriedTime::none(),
+          .high = {verdict.time, now}};
+}
+
+}  // namespace
+
 static_assert(controller::kClockAgreement == rt::kClockErrorMax);
 
 wire::ClockReport ClockStanding::report(base::BrokerId self, rt::Clocks clocks) const {
@@ -22,31 +39,33 @@ void ClockStanding::received(const std::optional<wire::ClockVerdict>& verdict, b
   if (verdict) ticket_ = verdict->ticket;
   const bool fresh = now - sent <= controller::kClockReportLife;
   if (!verdict || verdict->kind == Kind::kAlone) {
-    stamp_time_ = time_ = rt::ClusterTime::own();
+    time_ = rt::ClusterTime::own();
     unknown_since_.reset();
   } else if (verdict->kind == Kind::kAgreed && fresh) {
-    stamp_time_ = time_ = rt::ClusterTime::agreed(verdict->time, now);
+    time_ = rt::ClusterTime::agreed(verdict->time, now);
     unknown_since_.reset();
-  } else if (!time_.is_agreed()) {
+  } else if (!time_.is_agreed() || (fresh && have_all_slept(*verdict, time_.low, now))) {
     if (!unknown_since_) {
       time_ = rt::ClusterTime::unknown();
-      stamp_time_.reset();
       unknown_since_ = now;
     }
-    if (fresh && verdict->time > base::Timestamp(0)) {
-      stamp_time_ = rt::ClusterTime::agreed(verdict->time, now);
-    }
+    if (fresh && verdict->time > base::Timestamp(0)) time_ = bounds_in(*verdict, now);
   }
 }
 
 std::string ClockStanding::trouble(rt::Clocks clocks) const {
-  if (time_.trusts(clocks)) return {};
+  const rt::TimeBounds time = time_.at(clocks);
+  if (time.is_known() && time.earliest == time.latest) return {};
   if (!time_.is_agreed()) {
     if (!unknown_since_ || clocks.monotonic - *unknown_since_ < kClockVerdictPatience) return {};
     return "no majority of the nodes has agreed on the time, because their clocks differ or too "
-           "many of them are away";
+           "many of them are away, so " +
+           (time.is_known() ? "expiry is up to " +
+                                  std::to_string((time.latest - time.earliest) / 1000) + " s late"
+                            : "it expires nothing by age");
   }
-  const auto error = std::chrono::round<std::chrono::seconds>(time_.error_of(clocks));
+  const auto error =
+      std::chrono::round<std::chrono::seconds>(base::Milliseconds64(clocks.wall - time.likely));
   return "its clock is " + std::to_string(std::chrono::abs(error).count()) +
          (error.count() > 0 ? " s ahead of" : " s behind") +
          " the time on which most nodes last agreed";

@@ -15,6 +15,10 @@ using namespace std::chrono_literals;
 enum class Said : std::uint8_t {
   kNoTag,
   kNoMajority,
+  kOlderControllersLatest,
+  kOneWeekAhead,
+  kRestWeekAhead,
+  kRestYearsAhead,
   kAlone,
   kTrueTime,
   kWeekAhead,
@@ -30,6 +34,12 @@ void hear(ClockStanding& standing, Said said, base::Instant now) {
   using Kind = wire::ClockVerdict::Kind;
   std::optional<wire::ClockVerdict> verdict;
   if (said == Said::kNoMajority) verdict.emplace();
+  if (said > Said::kNoMajority && said < Said::kAlone) {
+    const base::Timestamp right = true_time_at(now);
+    verdict = {.time = right + (said == Said::kRestYearsAhead ? 200 : 1) * kWeekMs};
+    if (said >= Said::kOneWeekAhead) verdict->reached = verdict->slowest = right;
+    if (said >= Said::kRestWeekAhead) verdict->slowest = verdict->time;
+  }
   if (said == Said::kAlone) verdict = {.kind = Kind::kAlone};
   if (said >= Said::kTrueTime) verdict = {.kind = Kind::kAgreed, .time = true_time_at(now)};
   if (said >= Said::kWeekAhead) verdict->time = verdict->time + kWeekMs;
@@ -42,24 +52,28 @@ TEST(ClockStanding, FollowsTheLastMajority) {
     const char* name;
     std::vector<Said> verdicts;
     std::int64_t clock_ahead_ms;  // an hour after the last of them
-    bool expires;
+    std::optional<std::int64_t> expires_ahead_ms;
     std::int64_t stamps_ahead_ms;
     std::string trouble;
   };
   const Row rows[] = {
-      {"before the first verdict", {}, kWeekMs, false, kWeekMs, ""},
-      {"right, and cut off since", {kTrueTime}, 0, true, 0, ""},
-      {"a little off", {kTrueTime}, 30'000, true, 30'000, ""},
-      {"ahead", {kTrueTime}, 31'000, false, 0, "31 s ahead of"},
-      {"behind", {kTrueTime}, -kWeekMs, false, 0, "604800 s behind"},
-      {"two disagree from the start", {kNoMajority}, 0, false, 0, "no majority"},
-      {"the other of two has leapt", {kTrueTime, kNoMajority}, 0, true, 0, ""},
-      {"this one of two has leapt", {kTrueTime, kNoMajority}, kWeekMs, false, 0, "ahead"},
-      {"all have leapt", {kTrueTime, kWeekAhead}, kWeekMs, true, kWeekMs, ""},
-      {"a late verdict", {kTrueTime, kLateWeekAhead}, kWeekMs, false, 0, "ahead"},
-      {"the only node", {kAlone}, kWeekMs, true, kWeekMs, ""},
-      {"a second node disagrees", {kAlone, kNoMajority}, 0, false, 0, "no majority"},
-      {"a controller that does not judge", {kTrueTime, kNoTag}, kWeekMs, true, kWeekMs, ""},
+      {"before the first verdict", {}, kWeekMs, {}, kWeekMs, ""},
+      {"right, and cut off since", {kTrueTime}, 0, 0, 0, ""},
+      {"a little off", {kTrueTime}, 30'000, 30'000, 30'000, ""},
+      {"ahead", {kTrueTime}, 31'000, 0, 0, "31 s ahead of"},
+      {"behind", {kTrueTime}, -kWeekMs, -kWeekMs, 0, "604800 s behind"},
+      {"most voters have not reported", {kNoMajority}, 0, {}, 0, "expires nothing"},
+      {"two disagree from the start", {kOneWeekAhead}, kWeekMs, 0, kWeekMs, "604800 s late"},
+      {"no lower bound is told", {kOlderControllersLatest}, 0, {}, kWeekMs, "expires nothing"},
+      {"the other of two has leapt", {kTrueTime, kOneWeekAhead}, 0, 0, 0, ""},
+      {"this one of two has leapt", {kTrueTime, kOneWeekAhead}, kWeekMs, 0, 0, "ahead"},
+      {"the last one has slept", {kTrueTime, kRestWeekAhead}, kWeekMs, 0, kWeekMs, "no majority"},
+      {"the last one has leapt", {kTrueTime, kRestYearsAhead}, 200 * kWeekMs, 0, 0, "ahead"},
+      {"all have leapt", {kTrueTime, kWeekAhead}, kWeekMs, kWeekMs, kWeekMs, ""},
+      {"a late verdict", {kTrueTime, kLateWeekAhead}, kWeekMs, 0, 0, "ahead"},
+      {"the only node", {kAlone}, kWeekMs, kWeekMs, kWeekMs, ""},
+      {"a second node disagrees", {kAlone, kNoMajority}, 0, {}, 0, "no majority"},
+      {"a controller that does not judge", {kTrueTime, kNoTag}, kWeekMs, kWeekMs, kWeekMs, ""},
   };
   for (const Row& row : rows) {
     SCOPED_TRACE(row.name);
@@ -68,8 +82,10 @@ TEST(ClockStanding, FollowsTheLastMajority) {
     for (const Said said : row.verdicts) hear(standing, said, now = now + 1s);
     now = now + 1h;
     const rt::Clocks clocks{.monotonic = now, .wall = true_time_at(now) + row.clock_ahead_ms};
-    EXPECT_EQ(standing.time().trusts(clocks), row.expires);
-    EXPECT_EQ(standing.time().time_at(clocks) - true_time_at(now), row.stamps_ahead_ms);
+    const rt::TimeBounds time = standing.time().at(clocks);
+    EXPECT_EQ(time.earliest, row.expires_ahead_ms ? true_time_at(now) + *row.expires_ahead_ms
+                                                  : base::Timestamp(0));
+    EXPECT_EQ(time.stamp - true_time_at(now), row.stamps_ahead_ms);
     const std::string trouble = standing.trouble(clocks);
     EXPECT_TRUE(row.trouble.empty() ? trouble.empty() : trouble.contains(row.trouble)) << trouble;
     const wire::ClockReport report = standing.report(base::BrokerId(1), clocks);

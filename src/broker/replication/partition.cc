@@ -612,8 +612,8 @@ void Partition::append(Validation validation, SequenceVerdict verdict, const Pro
     // Kafka tells it only with errors of single records.
     if (!outcome.record_errors.empty()) outcome.log_start_offset = log_->log_start_offset();
     // Nobody has checked this node's clock yet, so the producer's may be the right one.
-    if (outcome.error == wire::ErrorCode::kInvalidTimestamp &&
-        !replicas_->loop().time_bounds().is_known()) {
+    const rt::ClusterTime time = replicas_->loop().cluster_time();
+    if (outcome.error == wire::ErrorCode::kInvalidTimestamp && time.low != time.high) {
       outcome.error = wire::ErrorCode::kNotEnoughReplicas;
       outcome.message += "; this broker's clock may be wrong: most nodes have not agreed on a time";
       outcome.record_errors.clear();

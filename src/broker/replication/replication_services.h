@@ -32,9 +32,6 @@ class ReplicationServices {
   [[nodiscard]] virtual ReplicationThrottles& throttles() = 0;
   [[nodiscard]] virtual const PeerSecurity& peer_security() const = 0;
   [[nodiscard]] virtual objects::Stores& object_stores() = 0;
-  // The time to write into what expires by it. It is wall_now() of the caller's loop, or later
-  // while no majority has agreed on the time and another node's clock is ahead of this one's.
-  [[nodiscard]] virtual base::Timestamp stamp_time(const rt::Loop& on) const = 0;
   // Once storage is open.
   [[nodiscard]] virtual storage::Storage& storage() const = 0;
   [[nodiscard]] rt::Loop& loop0() const { return *loops().front(); }

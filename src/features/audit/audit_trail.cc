@@ -212,7 +212,7 @@ AuditBatch AuditTrail::next_batch(base::Offset stored) {
     }
   }
   if (waiting_.empty()) return {.records = {}, .end = first_};
-  const base::Timestamp stamp = broker_->stamp_time(*loop_);
+  const base::Timestamp stamp = loop_->time_bounds().stamp;
   record::BatchBuilder builder({});
   for (const auto& [entry, since] : waiting_) {
     if (builder.size() >= kAuditBatchBytes) break;

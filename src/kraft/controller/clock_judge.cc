@@ -5,23 +5,18 @@
 #include <cstdlib>
 #include <set>
 #include <utility>
+#include <variant>
 
 #include "metadata/expiry_feature.h"
 
 namespace moldau::controller {
 namespace {
 
+// Frozen, as is the content.
+constexpr std::uint32_t kAgreedTimeTag = 19'837;
+
 std::int64_t clock_ticket_at(base::Instant now) {
   return now.since_start / std::chrono::milliseconds(1);
-}
-
-bool holds_some_replica(const metadata::Image& image, base::BrokerId broker) {
-  for (const auto& [id, topic] : image.topics()) {
-    for (const auto& [index, partition] : topic->partitions) {
-      if (partition.replicas.contains(broker)) return true;
-    }
-  }
-  return false;
 }
 
 }  // namespace
@@ -41,27 +36,78 @@ std::optional<base::Timestamp> time_of_majority(std::vector<base::Timestamp> tim
 wire::ClockVerdict ClockJudge::judge(const wire::ClockReport& report, const metadata::Image& image,
                                      std::span<const base::BrokerId> voters, base::Instant now) {
   hear(report, now);
-  if (now >= has_replica_until_) {
-    has_replica_.clear();
-    has_replica_until_ = now + kClockReportLife;
-  }
   wire::ClockVerdict verdict{.ticket = clock_ticket_at(now),
                              .wrong_controllers = wrong_controllers(report.node, image)};
   std::vector<base::Timestamp> times;
+  std::set<base::BrokerId> nodes;
   for (const auto& [node, heard] : heard_) {
+    nodes.insert(node);
     if (heard.offset_ms) times.emplace_back(*heard.offset_ms + verdict.ticket);
   }
-  const std::size_t nodes = heard_.size() + count_silent(image, voters);
-  if (nodes == 1) {
+  for (const auto& [id, node] : image.controllers()) {
+    if (node.features.contains(metadata::kExpiryFeature) && std::ranges::count(voters, id) > 0) {
+      nodes.insert(id);
+    }
+  }
+  for (const auto& [id, node] : image.brokers()) {
+    if (node.features.contains(metadata::kExpiryFeature)) nodes.insert(id);
+  }
+  if (nodes.size() == 1) {
     verdict.kind = wire::ClockVerdict::Kind::kAlone;
-  } else if (const auto time = time_of_majority(times, nodes)) {
+    agreed_offset_ms_.reset();
+  } else if (const auto time = time_of_majority(times, nodes.size())) {
     verdict.kind = wire::ClockVerdict::Kind::kAgreed;
     verdict.time = *time;
+    agreed_offset_ms_ = time->value() - verdict.ticket;
   } else if (has_heard_most(voters, image)) {
+    const bool of_most = 2 * times.size() > nodes.size();
     times.push_back(report.time);
-    verdict.time = std::ranges::max(times);
+    set_bounds(verdict, std::move(times), of_most);
   }
   return verdict;
+}
+
+// Among the clocks of most nodes one is right. Stamps go by the latest, because that loses nothing.
+void ClockJudge::set_bounds(wire::ClockVerdict& verdict, std::vector<base::Timestamp> times,
+                            bool of_most) {
+  std::ranges::sort(times);
+  verdict.slowest = times.front();
+  verdict.time = times.back();
+  if (of_most) verdict.reached = times.front();
+  if (!agreed_offset_ms_) return;
+  const base::Timestamp agreed(*agreed_offset_ms_ + verdict.ticket);
+  // A clock that has leapt years ahead stamps only if no other fits the last agreed time.
+  for (const base::Timestamp time : times) {
+    const base::Milliseconds64 ahead(time - agreed);
+    if (ahead >= -kClockAgreement && ahead <= kClockOutageMax) verdict.time = time;
+  }
+  verdict.time = std::max(verdict.time, agreed);
+  // All clocks were reset, perhaps in a long outage. Nothing vouches for the stamps then.
+  if (agreed - times.back() > kClockOutageMax.count()) return;
+  verdict.reached = std::max(verdict.reached, agreed);
+  // The lags of short restarts shall not add up.
+  if (times.front() > agreed && times.front() - agreed <= kClockAgreement.count()) {
+    agreed_offset_ms_ = times.front().value() - verdict.ticket;
+  }
+}
+
+void ClockJudge::write_to(std::span<metadata::Record> batch, base::Instant now) const {
+  auto* no_op = batch.empty() ? nullptr : std::get_if<wire::NoOpRecord>(&batch.back().record);
+  if (no_op == nullptr || !agreed_offset_ms_) return;
+  wire::Writer out;
+  out.i64(*agreed_offset_ms_ + clock_ticket_at(now));
+  no_op->unknown_tags.push_back(wire::finish_tag(kAgreedTimeTag, out));
+}
+
+void ClockJudge::replay(std::span<const metadata::Record> batch, base::Instant now) {
+  const auto* no_op = batch.empty() ? nullptr : std::get_if<wire::NoOpRecord>(&batch.back().record);
+  if (no_op == nullptr) return;
+  const base::SharedBytes content = wire::tag_content(no_op->unknown_tags, kAgreedTimeTag);
+  if (content.size() < sizeof(std::int64_t)) return;
+  const std::int64_t time = wire::Reader(content).i64();
+  if (time > 0 && time <= wire::kClockTimeMax.value()) {
+    agreed_offset_ms_ = time - clock_ticket_at(now);
+  }
 }
 
 // The reports that wait while this process is paused would all agree on a time of the past. So one
@@ -75,25 +121,6 @@ void ClockJudge::hear(const wire::ClockReport& report, base::Instant now) {
       report.ticket <= ticket) {
     heard.offset_ms = report.time.value() - ticket;
   }
-}
-
-std::size_t ClockJudge::count_silent(const metadata::Image& image,
-                                     std::span<const base::BrokerId> voters) {
-  std::set<base::BrokerId> silent;
-  const auto is_silent = [&](const auto& node) {
-    return !heard_.contains(node.id) && node.features.contains(metadata::kExpiryFeature);
-  };
-  for (const auto& [id, controller] : image.controllers()) {
-    if (is_silent(controller) && std::ranges::count(voters, id) > 0) silent.insert(id);
-  }
-  for (const auto& [id, broker] : image.brokers()) {
-    if (!is_silent(broker)) continue;
-    if (broker.fenced && !has_replica_.contains(id)) {
-      has_replica_[id] = holds_some_replica(image, id);
-    }
-    if (!broker.fenced || has_replica_[id]) silent.insert(id);
-  }
-  return silent.size();
 }
 
 // Most voters run, or there would be no active controller. Those that never report are not awaited.

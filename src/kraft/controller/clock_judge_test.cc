@@ -78,17 +78,51 @@ TEST_F(JudgedClocks, DoNotWaitForBrokersThatNeverReport) {
   EXPECT_EQ(report(1).kind, Kind::kAlone);
 }
 
-TEST_F(JudgedClocks, WaitForAFencedBrokerOnlyWhileItHasAReplica) {
+TEST_F(JudgedClocks, ThatNeverAgreedHaveALowerBoundOnlyFromMostNodes) {
   join(1);
   join(2);
-  EXPECT_EQ(report(1).kind, Kind::kNone);
+  voters_.emplace_back(1);
   beat(2, true);
-  EXPECT_EQ(report(1).kind, Kind::kAlone);
-  beat(2);
-  create("t", 1, 2);
-  beat(2, true);
-  now_ = now_ + kClockReportLife;
-  EXPECT_EQ(report(1).kind, Kind::kNone);
+  EXPECT_EQ(report(1, kWeekSeconds).kind, Kind::kNone);
+  EXPECT_EQ(report(1, kWeekSeconds).reached, base::Timestamp(0));
+  EXPECT_EQ(report(2).reached, true_time());
+}
+
+// Guards: wrong-clock
+TEST_F(JudgedClocks, OfAMinorityAreBoundedByTheTimeInTheLog) {
+  constexpr std::int64_t kYears = 200 * kWeekSeconds;
+  constexpr std::int64_t kOutage = 600;
+  for (const int id : {1, 2, 3, 4}) join(id);
+  voters_.emplace_back(1);
+  for (const int id : {1, 2, 3}) report(id);
+  std::vector<metadata::Record> batch{{.record = wire::NoOpRecord(), .version = 0}};
+  judge_.write_to(batch, now_);
+  now_ = now_ + seconds(kOutage);
+  struct Row {
+    const char* name;
+    std::vector<std::int64_t> clocks;  // seconds ahead, as the stamp is
+    std::int64_t stamp;
+    bool bounded = true;
+  };
+  const Row rows[] = {
+      {"right", {0}, 0},
+      {"years ahead", {kYears}, kYears},
+      {"years ahead beside a right one", {kYears, 0}, 0},
+      {"one has stood still", {-kOutage, 0}, 0},
+      {"behind", {-kWeekSeconds}, -kOutage},
+      {"reset", {-kYears}, -kOutage, false},
+      {"reset beside a right one", {-kYears, 0}, 0},
+  };
+  for (const Row& row : rows) {
+    SCOPED_TRACE(row.name);
+    judge_ = {};
+    judge_.replay(batch, now_);
+    wire::ClockVerdict verdict;
+    for (int id = 0; const std::int64_t ahead : row.clocks) verdict = report(++id, ahead);
+    EXPECT_EQ(verdict.kind, Kind::kNone);
+    EXPECT_EQ(verdict.time, true_time() + row.stamp * 1000);
+    EXPECT_EQ(verdict.reached, row.bounded ? true_time() - kOutage * 1000 : base::Timestamp(0));
+  }
 }
 
 TEST_F(JudgedClocks, AreCarriedForwardUntilTheirReportsAreOld) {
@@ -137,8 +171,11 @@ TEST(ClockTag, GivesNoTimeThatMakesNoSense) {
   EXPECT_FALSE(wire::clock_report_in({wire::clock_tag(wire::ClockReport{.time = huge})}));
   EXPECT_FALSE(wire::clock_verdict_in({}));
   for (const wire::ClockVerdict& odd : {wire::ClockVerdict{.kind = Kind::kAgreed, .time = huge},
+                                        wire::ClockVerdict{.kind = Kind::kAgreed, .reached = huge},
                                         wire::ClockVerdict{.kind = static_cast<Kind>(200)}}) {
-    EXPECT_EQ(wire::clock_verdict_in({wire::clock_tag(odd)}).value().kind, Kind::kNone);
+    EXPECT_EQ(
+        wire::clock_verdict_in({wire::clock_tag(odd), wire::clock_bounds_tag(odd)}).value().kind,
+        Kind::kNone);
   }
 }
 

@@ -432,7 +432,7 @@ Upkeep Controller::tend_tokens(const Context& context) {
     upkeep.note = "dates back " + std::to_string(upkeep.records.size()) +
                   " token(s) that were issued by a clock that was ahead";
   } else if (context.now >= next_token_sweep_) {
-    if (context.may_expire) upkeep.records = sweep_tokens(view(), context.wall_now);
+    upkeep.records = sweep_tokens(view(), context.wall_now - context.doubt.count());
     if (upkeep.records.size() < kRecordsInDecisionMax) {
       next_token_sweep_ = context.now + as_duration(settings_.tokens.sweep_interval);
     }

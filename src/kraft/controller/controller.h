@@ -148,12 +148,12 @@ struct Context {
   // By a broker, which has checked what only it can know.
   bool forwarded = false;
   base::Timestamp wall_now{0};
-  bool may_expire = true;       // by wall_now
   bool by_link = false;         // it may change a topic's moldau.link.* settings
   bool defers_fencing = false;  // tick() only names the broker
-  bool time_agreed = false;     // by most of several nodes
+  bool time_agreed = false;     // by most of several nodes, or by both bounds
   // Until then, how far the latest clock of the nodes is ahead of wall_now.
   base::Milliseconds64 latest_clock_ahead{0};
+  base::Milliseconds64 doubt{0};  // how far wall_now may be ahead
 
   // For what must not come too early.
   [[nodiscard]] base::Timestamp stamp_time() const { return wall_now + latest_clock_ahead.count(); }

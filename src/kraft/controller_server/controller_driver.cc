@@ -44,19 +44,20 @@ rt::Task<> ControllerDriver::stop() {
 }
 
 controller::Context ControllerDriver::context(security::MutationQuota* quota) const {
-  const bool agreed = loop_->cluster_time().is_agreed();
-  const base::Timestamp wall = loop_->wall_now();
-  const base::Timestamp latest = agreed || loop_->may_expire()
-                                     ? wall
-                                     : std::max(wall, verdict_time_.time_at(loop_->read_clocks()));
+  const rt::ClusterTime known = loop_->cluster_time();
+  const rt::Clocks clocks = loop_->read_clocks();
+  const rt::TimeBounds time = known.at(clocks);
+  // Another node may have got a verdict that this one has not asked for yet.
+  const base::Timestamp stamp =
+      known.low == known.high ? time.stamp : std::max(time.likely, verdict_time_.at(clocks));
   return {.now = loop_->now(),
           .next_offset = raft_->next_offset(),
           .chance = loop_->rng(),
           .quota = quota,
-          .wall_now = wall,
-          .may_expire = loop_->may_expire(),
-          .time_agreed = agreed,
-          .latest_clock_ahead = base::Milliseconds64(latest - wall)};
+          .wall_now = time.likely,
+          .time_agreed = known.low == known.high ? known.is_agreed() : time.earliest == time.latest,
+          .latest_clock_ahead = base::Milliseconds64(stamp - time.likely),
+          .doubt = base::Milliseconds64(time.likely - time.earliest)};
 }
 
 ControllerDriver::Appended ControllerDriver::append(std::vector<metadata::Record>& records) {
@@ -215,6 +216,7 @@ void ControllerDriver::handle_commit(const raft::CommittedBatch& batch) {
     }
     replayed_to_ = batch.last_offset;
     receipts_.replay(records, replayed_to_);
+    clocks_.replay(records, loop_->read_clocks().monotonic);
   }
   core_.committed(batch.last_offset + 1);
   // Not while it reads of brokers of the past.
@@ -298,7 +300,7 @@ std::optional<wire::ClockVerdict> ControllerDriver::judge_clock(const wire::Cloc
   for (const auto& [id, voter] : raft_->voters().by_id()) voters.push_back(id);
   const base::Instant now = loop_->read_clocks().monotonic;
   wire::ClockVerdict verdict = clocks_.judge(report, core_.image(), voters, now);
-  if (verdict.time > base::Timestamp(0)) verdict_time_ = rt::ClusterTime::agreed(verdict.time, now);
+  if (verdict.time > base::Timestamp(0)) verdict_time_ = rt::CarriedTime(verdict.time, now);
   return verdict;
 }
 
@@ -338,6 +340,7 @@ rt::Task<bool> ControllerDriver::do_upkeep() {
     controller::Context now = context();
     now.defers_fencing = is_large();
     controller::Upkeep upkeep = core_.tick(now);
+    clocks_.write_to(upkeep.records, loop_->read_clocks().monotonic);
     Appended last = append(upkeep.records);
     if (upkeep.to_fence) last = co_await fence_large(*upkeep.to_fence);
     if (!last) co_return false;

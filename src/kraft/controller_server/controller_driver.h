@@ -165,7 +165,7 @@ class ControllerDriver final : public RaftListener {
   BrokerWatch watch_;
   controller::Controller core_;
   controller::ClockJudge clocks_;
-  rt::ClusterTime verdict_time_ = rt::ClusterTime::unknown();  // of the last verdict that had one
+  rt::CarriedTime verdict_time_ = rt::CarriedTime::none();  // of the last verdict that had one
   Receipts receipts_;
   base::LeaderEpoch epoch_{-1};   // while leading
   base::Offset replayed_to_{-1};  // last offset the core has seen, its own appends included

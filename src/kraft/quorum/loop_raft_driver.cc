@@ -301,11 +301,13 @@ rt::Task<> LoopRaftDriver::send(raft::Send request) {
 
 rt::Task<> LoopRaftDriver::clean_regularly(rt::StopToken token) {
   while (co_await rt::sleep_for(*loop_, kCleanInterval, token)) {
-    constexpr std::chrono::milliseconds kForEver(-1);
-    step(raft::input::Clean{
-        .log_bytes = log_->size_bytes(),
-        .retention_bytes = options_.retention_bytes,
-        .retention_time = loop_->may_expire() ? options_.retention_time : kForEver});
+    // The core counts ages up to wall_now(), which may be ahead. A negative retention has no end.
+    const rt::TimeBounds time = loop_->time_bounds();
+    std::int64_t kept_ms = options_.retention_time.count();
+    if (kept_ms >= 0) kept_ms += std::min(time.likely - time.earliest, INT64_MAX - kept_ms);
+    step(raft::input::Clean{.log_bytes = log_->size_bytes(),
+                            .retention_bytes = options_.retention_bytes,
+                            .retention_time = std::chrono::milliseconds(kept_ms)});
   }
 }
 

@@ -188,10 +188,10 @@ class DirectoryStore final : public Store {
       if (name.ends_with('/')) {
         const std::string folder = prefix + name;
         if (internal::check_prefix(folder)) count += CO_TRY(co_await sweep(folder, age, limit));
-      } else if (name.starts_with(kTemporaryName) && loop_->may_expire()) {
+      } else if (name.starts_with(kTemporaryName)) {
         const auto parts = security::split_at(name, '-');
         const auto began = base::parse_integer(parts[1]);
-        if (!began || *began >= loop_->wall_now().value() - age_ms) continue;
+        if (!began || *began >= loop_->time_bounds().earliest.value() - age_ms) continue;
         if (co_await disk().remove(path_of(prefix + name))) ++count;
       }
     }

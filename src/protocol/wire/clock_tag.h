@@ -16,6 +16,7 @@ namespace moldau::wire {
 
 // Frozen, as are the contents. A reader ignores bytes behind a report.
 inline constexpr std::uint32_t kClockTag = 19'835;
+inline constexpr std::uint32_t kClockBoundsTag = 19'836;  // beside a verdict
 // No sum of two such times overflows.
 inline constexpr base::Timestamp kClockTimeMax{std::int64_t{1} << 60};
 
@@ -23,7 +24,7 @@ struct ClockReport {
   base::BrokerId node = base::kNoBroker;
   base::Timestamp time{0};
   std::int64_t ticket = -1;  // of the last verdict
-  bool wrong = false;        // the node's health says that it expires nothing
+  bool wrong = false;        // the node's health says that its clock is in doubt
 };
 
 struct ClockVerdict {
@@ -34,11 +35,14 @@ struct ClockVerdict {
   };
 
   Kind kind = Kind::kNone;
-  // With kNone, the clock that is furthest ahead, or 0 until most voters have reported.
+  // With kNone, the time to stamp by, or 0 until most voters have reported.
   base::Timestamp time{0};
   std::int64_t ticket = -1;
   // Clients do not reach these nodes, so the broker that gets this verdict speaks for them.
   std::vector<base::BrokerId> wrong_controllers = {};
+  // These two with kNone. They are 0 when the controller does not know or does not tell.
+  base::Timestamp reached{0};  // it is at least this late
+  base::Timestamp slowest{0};  // the earliest clock of the nodes that run
 };
 
 [[nodiscard]] inline UnknownTag clock_tag(const ClockReport& report) {
@@ -57,6 +61,13 @@ struct ClockVerdict {
   out.i64(verdict.ticket);
   for (const base::BrokerId node : verdict.wrong_controllers) out.i32(node.value());
   return finish_tag(kClockTag, out);
+}
+
+[[nodiscard]] inline UnknownTag clock_bounds_tag(const ClockVerdict& verdict) {
+  Writer out;
+  out.i64(verdict.reached.value());
+  out.i64(verdict.slowest.value());
+  return finish_tag(kClockBoundsTag, out);
 }
 
 [[nodiscard]] inline std::optional<ClockReport> clock_report_in(const UnknownTags& tags) {
@@ -81,9 +92,14 @@ struct ClockVerdict {
   ClockVerdict verdict{.kind = static_cast<ClockVerdict::Kind>(in.i8()),
                        .time = base::Timestamp(in.i64()),
                        .ticket = in.i64()};
-  if (verdict.kind > ClockVerdict::Kind::kAgreed || verdict.time < base::Timestamp(0) ||
-      verdict.time > kClockTimeMax) {
-    return ClockVerdict{};
+  if (const base::SharedBytes more = tag_content(tags, kClockBoundsTag); more.size() >= 8 + 8) {
+    Reader bounds(more);
+    verdict.reached = base::Timestamp(bounds.i64());
+    verdict.slowest = base::Timestamp(bounds.i64());
+  }
+  if (verdict.kind > ClockVerdict::Kind::kAgreed) return ClockVerdict{};
+  for (const base::Timestamp time : {verdict.time, verdict.reached, verdict.slowest}) {
+    if (time < base::Timestamp(0) || time > kClockTimeMax) return ClockVerdict{};
   }
   while (in.remaining() >= sizeof(std::int32_t)) verdict.wrong_controllers.emplace_back(in.i32());
   return verdict;

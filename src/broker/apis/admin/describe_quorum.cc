@@ -39,6 +39,7 @@ rt::Task<wire::DescribeQuorumResponse> handle_describe_quorum(ApiContext* shard,
     response.error_code = wire::ErrorCode::kClusterAuthorizationFailed;
   }
   response.unknown_tags.push_back(wire::clock_tag(verdict.value_or(wire::ClockVerdict{})));
+  if (verdict) response.unknown_tags.push_back(wire::clock_bounds_tag(*verdict));
   co_return response;
 }
 

@@ -26,7 +26,7 @@ rt::Task<ProduceOutcome> append_own_here(ApiContext* shard, base::TopicIdPartiti
   {
     const Partition::Use use(*partition);
     const ProduceTerms terms{.deadline = shard->loop().now() + timeout,
-                             .arrived = shard->broker().stamp_time(shard->loop())};
+                             .arrived = shard->loop().time_bounds().stamp};
     co_await partition->produce(partition->take_append_ticket(), {.records = std::move(batch)},
                                 terms, parked);
   }

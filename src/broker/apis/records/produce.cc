@@ -91,7 +91,7 @@ class LoopProduce {
         places_(items.size()),
         aside_(shard.loop()) {
     terms_.owner = rt::owner_of(bill);
-    terms_.arrived = shard.broker().stamp_time(shard.loop());
+    terms_.arrived = shard.loop().time_bounds().stamp;
   }
 
   // All that needs not wait.
@@ -150,7 +150,7 @@ class LoopProduce {
     const TxnAdmission admission = co_await admit_to_transaction(&shard_, claim);
     if (admission.error == wire::ErrorCode::kNone) {
       ProduceTerms terms = terms_;
-      terms.arrived = shard_.broker().stamp_time(shard_.loop());
+      terms.arrived = shard_.loop().time_bounds().stamp;
       terms.guard = admission.guard;
       co_await partition->produce(partition->take_append_ticket(),
                                   {.records = std::move(item.records)}, terms, parked_[i]);

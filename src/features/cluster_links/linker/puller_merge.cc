@@ -117,7 +117,7 @@ links::ImportTerms Puller::terms_for(const Pull& pull, const broker::Partition& 
           .peer_origin = links::origin_id(pull.target.peer_cluster_id, pull.target.source_id),
           .from = pull.cursor,
           .offset = partition.log()->end_offset(),
-          .delete_horizon = replicas_->node().stamp_time(*loop_) + kept,
+          .delete_horizon = loop_->time_bounds().stamp + kept,
           .keeps_losers = link_.is_on(wire::link_setting::kConflicts),
           .peer_cluster_id = pull.target.peer_cluster_id};
 }
@@ -205,7 +205,7 @@ rt::Task<std::expected<links::Judged, std::string>> Puller::judge_in_turn(
     newest = std::max(newest, time);
   }
   // Each local write would get a later time still, and so would spread that clock's error.
-  if (const std::int64_t ahead = newest - loop_->wall_now();
+  if (const std::int64_t ahead = newest - loop_->time_bounds().latest;
       ahead > partition->config().timestamp_after_max.count()) {
     halt(*pull, "The source has records whose time is " + std::to_string(ahead / 1000) +
                     " s ahead of this broker's clock. Correct the clocks; raise the topic's "

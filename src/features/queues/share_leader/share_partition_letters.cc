@@ -79,7 +79,7 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(
     if (look() == nullptr || load != load_) co_return {};
     await_lost_originals(order);
     order.copies = settings->own.dead_letter_copies_record;
-    order.now = shard->broker().stamp_time(shares_->loop());
+    order.now = shares_->loop().time_bounds().stamp;
     order.bytes_max = kLetterBatchBytes;
     auto batch = co_await rt::run_work(shares_->loop(), [&order] { return build_letters(order); });
     if (!batch) co_return std::unexpected(LetterFailure{batch.error()});

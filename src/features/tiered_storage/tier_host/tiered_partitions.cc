@@ -237,8 +237,7 @@ TieredPartitions::TieredPartitions(ReplicaManager& replicas, const config::TierS
              .memory = tiering::memory_for(replicas.node().config().layers,
                                            replicas.node().loops().size()),
              .copy_pace = &copy_pace_,
-             .fetch_pace = &fetch_pace_,
-             .stamp_time = [&replicas] { return replicas.node().stamp_time(replicas.loop()); }}),
+             .fetch_pace = &fetch_pace_}),
       scope_(replicas.loop()) {
   scope_.spawn(tick());
 }

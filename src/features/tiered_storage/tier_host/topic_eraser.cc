@@ -98,8 +98,8 @@ rt::Task<objects::Result<TopicEraser::Fork>> TopicEraser::judge_fork(base::Topic
                                                                      base::Timestamp began) {
   if (broker_->image()->topic(topic) != nullptr) co_return Fork::kMade;
   rt::Loop& loop = broker_->loop0();
-  const base::Timestamp young = loop.wall_now() - kForkFailedAfter.count();
-  if (!loop.may_expire() || began > young) co_return Fork::kUnderWay;
+  const base::Timestamp young = loop.time_bounds().earliest - kForkFailedAfter.count();
+  if (began > young) co_return Fork::kUnderWay;
   const auto folders = CO_TRY(co_await folders_of(topic));
   for (const std::string& folder : folders) {
     const tiering::Archive archive(loop, store(), folder, limit_);
@@ -119,7 +119,7 @@ rt::Task<objects::Result<TopicEraser::Fork>> TopicEraser::judge_fork(base::Topic
 }
 
 rt::Task<objects::Result<void>> TopicEraser::note_failed_forks() {
-  if (broker_->loop0().now() < forks_due_ || !broker_->loop0().may_expire())
+  if (broker_->loop0().now() < forks_due_ || !broker_->loop0().time_bounds().is_known())
     co_return objects::Result<void>();
   objects::ListRequest request{.prefix = tier::forks_prefix(broker_->cluster_id())};
   do {

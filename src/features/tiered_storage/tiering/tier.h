@@ -78,7 +78,6 @@ class Tier {
     Memory memory;
     Pace* copy_pace = nullptr;
     Pace* fetch_pace = nullptr;
-    std::function<base::Timestamp()> stamp_time = {};  // empty: the loop's wall clock
   };
   Tier(rt::Loop& loop, Parts parts);
 
@@ -86,10 +85,6 @@ class Tier {
   [[nodiscard]] const config::TierSettings& settings() const { return parts_.settings; }
   [[nodiscard]] const std::string& cluster_id() const { return parts_.cluster_id; }
   [[nodiscard]] const Memory& memory() const { return parts_.memory; }
-  // The time of a copy. Records without a timestamp expire by it, so it must not be behind.
-  [[nodiscard]] base::Timestamp stamp_time() const {
-    return parts_.stamp_time ? parts_.stamp_time() : loop_->wall_now();
-  }
   // These two only when the tier is on. Their writes and deletions fail while the tenure is barred.
   [[nodiscard]] objects::Store& store() const;
   [[nodiscard]] Archive archive(const base::TopicIdPartition& id, objects::Limit limit) const;

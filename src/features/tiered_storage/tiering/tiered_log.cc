@@ -81,11 +81,6 @@ std::optional<base::Offset> given_up_from(const tier::Manifest& stored,
   return stored.start;
 }
 
-// Garbage that is due by this time may go.
-base::Timestamp garbage_time(const rt::Loop& loop) {
-  return loop.may_expire() ? loop.wall_now() : base::kNoTimestamp;
-}
-
 std::string text(base::Offset offset) { return std::to_string(offset.value()); }
 
 std::unexpected<objects::Error> lacks(std::string what, base::Offset local_start) {
@@ -191,7 +186,7 @@ Status TieredLog::status() const {
 }
 
 base::Timestamp TieredLog::garbage_due(const Visit& visit) const {
-  return tier_->loop().wall_now() +
+  return tier_->loop().time_bounds().stamp +
          std::min(visit.config().file_delete_delay.count(), kGarbageDelayMsMax);
 }
 
@@ -312,7 +307,8 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
     if (leading_.claimed) std::ignore = co_await clean_up(visit);
     if (full && !leading_.claimed) {
       std::vector<tier::Garbage> due = manifest().garbage;
-      std::erase_if(due, [now = garbage_time(tier_->loop())](auto& one) { return one.due > now; });
+      std::erase_if(
+          due, [now = tier_->loop().time_bounds().earliest](auto& one) { return one.due > now; });
       std::ignore = co_await remove_garbage(visit, std::move(due));
     }
   }
@@ -584,12 +580,12 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
                         (!config.cleanup_compact && !config.remote_copy_disabled));
   const auto terms = [&] {
     if (access_.is_loaded()) uncopied_ = access_.size_from(manifest().end);
-    const base::Timestamp now = tier_->loop().wall_now();
+    const base::Timestamp now = tier_->loop().time_bounds().earliest;
     const std::int64_t kept_ms = log_->options().retention_pause.extend(config.retention_time, now);
     return tier::Expiry::Terms{
         .log_start = log_->log_start_offset(),
         .high_watermark = log_->high_watermark(),
-        .retention_ms = retains && tier_->loop().may_expire() ? kept_ms : -1,
+        .retention_ms = retains ? kept_ms : -1,
         .retention_bytes = retains ? config.retention_bytes : -1,
         .uncopied_bytes = manifest().end < log_->end_offset() ? uncopied_.at_least : 0,
         .now = now,
@@ -621,12 +617,12 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
 }
 
 rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
-  const base::Timestamp now = garbage_time(tier_->loop());
+  const base::Timestamp now = tier_->loop().time_bounds().earliest;
   const auto is_due = [now](const tier::Garbage& garbage) { return garbage.due <= now; };
   // A leader whose clock was ahead has set such a time, before anybody could tell it.
   const base::Timestamp latest = garbage_due(*visit);
   const auto is_late = [&](const tier::Garbage& garbage) {
-    return now != base::kNoTimestamp && garbage.due > latest + 2 * rt::kClockErrorMax.count();
+    return now > base::Timestamp(0) && garbage.due > latest + 2 * rt::kClockErrorMax.count();
   };
   const base::Instant began = tier_->loop().now();
   // A held cluster deletes no record in the store, and an orphan may be the last copy of some.

@@ -221,8 +221,9 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
   if (from < log_->local_log_start_offset()) co_return false;
   if (log_->prepared()) producers->follow_expiry_of(log_->producers());
   const std::size_t bytes = builder.bytes();
-  CO_TRY(co_await visit->store().write_segment(builder.finish(
-      visit->store().new_id(from, visit->facts.epoch), std::move(aborted), tier_->stamp_time())));
+  CO_TRY(co_await visit->store().write_segment(
+      builder.finish(visit->store().new_id(from, visit->facts.epoch), std::move(aborted),
+                     tier_->loop().time_bounds().stamp)));
   tier_->counters().copied_bytes += bytes;
   ++tier_->counters().copied_segments;
   co_return true;

@@ -24,7 +24,7 @@ class TokenTimes : public ControllerTest {
   Context doubting(base::Timestamp own) {
     Context now = context();
     now.wall_now = own;
-    now.may_expire = false;
+    now.doubt = base::Milliseconds64(own - kEarlier);
     now.latest_clock_ahead = base::Milliseconds64(kLater - own);
     return now;
   }

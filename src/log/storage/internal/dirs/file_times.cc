@@ -1,5 +1,6 @@
 #include "storage/internal/dirs/file_times.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "base/number_text.h"
@@ -11,6 +12,10 @@ namespace {
 
 constexpr base::Duration kFileClockLookInterval = std::chrono::seconds(1);
 
+std::int64_t clock_level_ms(base::Timestamp time, base::Instant at) {
+  return time.value() - at.since_start / std::chrono::milliseconds(1);
+}
+
 }  // namespace
 
 rt::Task<> FileTimes::load(std::string directory) {
@@ -19,35 +24,41 @@ rt::Task<> FileTimes::load(std::string directory) {
   if (content || content.error().code != rt::IoErrorCode::kNotFound) {
     stored_ = base::parse_integer(content ? content->text() : "").value_or(kStillDoubted);
   }
-  if (stored_ == kStillDoubted) {
-    lowest_ms_ = INT64_MIN;  // The last run has not found out.
-  } else {
-    behind_until_ = stored_;
-  }
+  behind_until_ = stored_;
+  loaded_at_ = loop_->read_clocks().monotonic;
   look();
+}
+
+base::Timestamp FileTimes::corrected(base::Timestamp modified, base::Timestamp now) const {
+  const base::Instant at = loop_->read_clocks().monotonic;
+  const std::int64_t lowest_ms = lowest_ms_;  // first, because look() writes it last
+  base::Timestamp written(behind_until_.load());
+  if (written.value() == kStillDoubted)
+    written = now - (at - loaded_at_) / std::chrono::milliseconds(1);
+  if (lowest_ms != kTrusted)
+    written = std::max(written, modified + (clock_level_ms(now, at) - lowest_ms));
+  return std::max(modified, std::min(now, written));
 }
 
 void FileTimes::look() {
   const rt::Clocks clocks = loop_->read_clocks();
-  const std::int64_t level_ms =
-      clocks.wall.value() - clocks.monotonic.since_start / std::chrono::milliseconds(1);
-  if (!loop_->cluster_time().trusts(clocks)) {
-    lowest_ms_ = std::min(lowest_ms_.value_or(level_ms), level_ms);
-    doubted_until_ = kStillDoubted;
+  const rt::ClusterTime time = loop_->cluster_time();
+  const std::int64_t level_ms = clock_level_ms(clocks.wall, clocks.monotonic);
+  if (time.low != time.high || time.at(clocks).likely != clocks.wall) {
+    lowest_ms_ = std::min(lowest_ms_.load(), level_ms);
     return;
   }
   // A clock that is confirmed without having been set forward was never behind.
-  if (lowest_ms_.value_or(level_ms) < level_ms - rt::kClockErrorMax.count()) {
+  if (behind_until_ == kStillDoubted || lowest_ms_ < level_ms - rt::kClockErrorMax.count()) {
     behind_until_ = clocks.wall.value();
   }
-  lowest_ms_.reset();
-  doubted_until_ = behind_until_;
+  lowest_ms_ = kTrusted;
 }
 
 // After an error of the disk the next call tries again.
 rt::Task<> FileTimes::update() {
   look();
-  const std::int64_t until = doubted_until_;
+  const std::int64_t until = is_settled() ? behind_until_.load() : kStillDoubted;
   if (until == stored_) co_return;
   if (until == 0) {
     const auto removed = co_await loop_->disk().remove(path_);

@@ -3,10 +3,8 @@
 // counts as older than that. Lives on the node's first loop.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "base/time.h"
@@ -26,23 +24,22 @@ class FileTimes {
   [[nodiscard]] rt::Task<> watch(rt::StopToken token);
 
   // When a file with that time may have been written at the latest. Any loop.
-  [[nodiscard]] base::Timestamp corrected(base::Timestamp modified, base::Timestamp now) const {
-    return std::max(modified, std::min(now, base::Timestamp(doubted_until_.load())));
-  }
+  [[nodiscard]] base::Timestamp corrected(base::Timestamp modified, base::Timestamp now) const;
   // False while corrected() may come to yield an earlier time. Any loop.
-  [[nodiscard]] bool is_settled() const { return doubted_until_ != kStillDoubted; }
+  [[nodiscard]] bool is_settled() const { return lowest_ms_ == kTrusted; }
 
  private:
   static constexpr std::int64_t kStillDoubted = INT64_MAX;
+  static constexpr std::int64_t kTrusted = INT64_MAX;
 
   void look();
 
   rt::Loop* loop_;
   std::string path_;
-  std::int64_t behind_until_ = 0;
+  base::Instant loaded_at_;
+  std::atomic<std::int64_t> behind_until_ = 0;  // kStillDoubted: the last run has not found out
   // While the clock is not trusted: the lowest that it has been, less the monotonic one.
-  std::optional<std::int64_t> lowest_ms_;
-  std::atomic<std::int64_t> doubted_until_ = 0;
+  std::atomic<std::int64_t> lowest_ms_ = kTrusted;
   std::int64_t stored_ = 0;
 };
 
