@@ -89,7 +89,7 @@ def test_a_sole_voter_that_starts_alone_expires_by_the_last_agreed_time(folder):
             cluster.wait("retention", lambda: not held("brief"))
 
         cluster.create_topic("a", 1)
-        cluster.create_topic("brief", 1, "retention.ms=2000")
+        cluster.create_topic("brief", 1, "--config", "retention.ms=2000")
         cluster.run("produce", "a", text="kept\n")
         see_a_record_expire()
         other.stop()
