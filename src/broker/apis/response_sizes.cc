@@ -8,6 +8,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "coordinator/transaction_host.h"
+#include "wire/list_transactions_request.h"
 #include "wire/metadata_request.h"
 #include "wire/offset_fetch_request.h"
 
@@ -97,12 +98,24 @@ std::size_t of_groups(ApiContext& shard, const Request& /*request*/) {
   return shard.groups().count().bytes();
 }
 
-std::size_t of_transactions(ApiContext& shard, const Request& /*request*/) {
-  return shard.transactions().node_bytes();
+// Nobody knows how long the stored ids are, but only a list of finished ids has them.
+std::size_t of_transactions(ApiContext& shard, const Request& request) {
+  const TransactionMemory& memory = shard.transactions().memory();
+  const auto is_open = [](const std::string& state) {
+    return state == "Ongoing" || state.starts_with("Prepare");
+  };
+  wire::ListTransactionsRequest asked;
+  if (peek_body(request, asked) && !asked.state_filters.empty() &&
+      std::ranges::all_of(asked.state_filters, is_open)) {
+    return memory.busy_bytes;
+  }
+  if (memory.stored_ids > 0) return shard.transactions().listed_bytes_max();
+  return memory.busy_bytes + memory.cached_bytes;
 }
 
 std::size_t of_named_transactions(ApiContext& shard, const Request& request) {
-  return with_repeats(shard, request, of_transactions(shard, request));
+  const TransactionMemory& memory = shard.transactions().memory();
+  return with_repeats(shard, request, memory.busy_bytes + memory.cached_bytes);
 }
 
 std::size_t of_producers(ApiContext& shard, const Request& request) {

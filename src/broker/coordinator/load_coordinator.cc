@@ -73,29 +73,37 @@ rt::Task<std::expected<base::Offset, std::string>> load_coordinator(ReplicaManag
 
 rt::Task<Replayed> replay_range(ReplicaManager* replicas, Partition* partition, RecordReplay* core,
                                 base::Offset at, base::Offset end, std::size_t bytes_max) {
-  storage::Log& log = *partition->log();
-  std::int32_t in_turn = 0;
   while (at < end && partition->is_leader()) {
-    const auto read = co_await log.read({.from = at, .upto = end, .bytes_max = bytes_max});
-    if (!read) co_return std::unexpected(read.error().message);
-    record::BatchIterator batches(read->batches.flatten());
-    for (;;) {
-      const auto batch = batches.next();
-      if (!batch) co_return std::unexpected(batch.error().message);
-      const std::optional<record::BatchView>& view = *batch;
-      if (!view) break;
-      CO_TRY(replay(*view, at, replicas->codec_contexts(), *core));
-      in_turn += view->header().record_count;
-      if (in_turn < kRecordsInTurnMax) continue;
-      in_turn = 0;
-      co_await rt::sleep_for(replicas->loop(), base::Duration(0));
-    }
-    if (read->next_offset <= at) {
-      co_return std::unexpected("there is nothing at offset " + std::to_string(at.value()));
-    }
-    at = read->next_offset;
+    at = CO_TRY(co_await replay_piece(replicas, partition, core, at, end, bytes_max));
+    if (at < end) co_await rt::sleep_for(replicas->loop(), base::Duration(0));
   }
   co_return {};
+}
+
+rt::Task<std::expected<base::Offset, std::string>> replay_piece(ReplicaManager* replicas,
+                                                                Partition* partition,
+                                                                RecordReplay* core, base::Offset at,
+                                                                base::Offset end,
+                                                                std::size_t bytes_max) {
+  storage::Log& log = *partition->log();
+  const auto read = co_await log.read({.from = at, .upto = end, .bytes_max = bytes_max});
+  if (!read) co_return std::unexpected(read.error().message);
+  record::BatchIterator batches(read->batches.flatten());
+  for (std::int32_t in_turn = 0;;) {
+    const auto batch = batches.next();
+    if (!batch) co_return std::unexpected(batch.error().message);
+    const std::optional<record::BatchView>& view = *batch;
+    if (!view) break;
+    CO_TRY(replay(*view, at, replicas->codec_contexts(), *core));
+    in_turn += view->header().record_count;
+    if (in_turn < kRecordsInTurnMax) continue;
+    in_turn = 0;
+    co_await rt::sleep_for(replicas->loop(), base::Duration(0));
+  }
+  if (read->next_offset <= at) {
+    co_return std::unexpected("there is nothing at offset " + std::to_string(at.value()));
+  }
+  co_return read->next_offset;
 }
 
 }  // namespace moldau::broker

@@ -40,4 +40,9 @@ class RecordReplay {
     ReplicaManager* replicas, Partition* partition, RecordReplay* core, base::Offset at,
     base::Offset end, std::size_t bytes_max);
 
+// The same for what one read yields, which is at least one batch. Returns where that ends.
+[[nodiscard]] rt::Task<std::expected<base::Offset, std::string>> replay_piece(
+    ReplicaManager* replicas, Partition* partition, RecordReplay* core, base::Offset at,
+    base::Offset end, std::size_t bytes_max);
+
 }  // namespace moldau::broker

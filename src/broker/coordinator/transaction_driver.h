@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 
 #include "coordinator/coordinator_runtime.h"
 #include "coordinator/marker_sender.h"
@@ -29,10 +30,14 @@ class TransactionDriver final : public CoordinatorRuntime, private MarkerOwner {
  public:
   TransactionDriver(TransactionHost& host, ReplicaManager& replicas, Partition& partition);
 
+  using CoordinatorRuntime::partition;
   using CoordinatorRuntime::refusal_error;
-  // Only while refusal_error() is kNone.
+  // The rest only while refusal_error() is kNone.
   void ask(const txn::Request& request, base::ProducerId unused_id, base::PoolOwner owner,
            TransactionWait& wait);
+  void recall(const base::TransactionalId& id, base::Offset offset, const txn::Transaction* found);
+  void expire(std::span<const txn::StoredRecord> records, TransactionWait& wait);
+  [[nodiscard]] std::weak_ptr<MarkerTerm> term() const { return term_; }
   [[nodiscard]] const txn::TransactionCoordinator& core() const { return *core_; }
 
  private:
@@ -42,6 +47,7 @@ class TransactionDriver final : public CoordinatorRuntime, private MarkerOwner {
   void abandon_load() override;
   void activate() override;
   void image_changed(const ImagePtr& image) override;
+  void appended(std::uint64_t batch, base::Offset end) override;
   void committed(std::uint64_t batch) override;
   void append_refused(std::uint64_t batch, wire::ErrorCode error) override;
   [[nodiscard]] base::Instant wake_at() const override;
@@ -52,12 +58,15 @@ class TransactionDriver final : public CoordinatorRuntime, private MarkerOwner {
   void markers_written(const base::TransactionalId& id) override;
 
   void take(txn::Output output);
-  void count_bytes(std::size_t bytes);
+  void count_memory();
 
   TransactionHost* host_;
   std::unique_ptr<txn::TransactionCoordinator> core_;  // while it loads or is active
   std::shared_ptr<MarkerTerm> term_;                   // while it is active
-  std::size_t counted_bytes_ = 0;                      // in the node's
+  // Its part of the node's TransactionMemory.
+  std::size_t busy_bytes_ = 0;
+  std::size_t cached_bytes_ = 0;
+  std::size_t stored_ids_ = 0;
 };
 
 }  // namespace moldau::broker

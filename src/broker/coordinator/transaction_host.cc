@@ -1,12 +1,22 @@
 // The drivers' comings and goings, and the rounds that one request may need.
 #include "coordinator/transaction_host.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
 
 namespace moldau::broker {
+namespace {
+
+// Each holds a batch of the log.
+constexpr std::size_t kStoredReadsMax = 4;
+// The index of stored ids counts against moldau.transactions.bytes only beyond that size, and only
+// beyond this one. So the smallest node holds a week of a Flink job with 8 subtasks.
+constexpr std::size_t kUncountedIndexBytesMin = std::size_t{8} << 20;
+
+}  // namespace
 
 TransactionHost::TransactionHost(ReplicaManager& replicas,
                                  const config::TransactionSettings& settings,
@@ -20,7 +30,9 @@ TransactionHost::TransactionHost(ReplicaManager& replicas,
                 .expiration_check_interval = settings.expiration_check_interval,
                 .bytes_max = static_cast<std::size_t>(settings.bytes_max)},
       kind_(replicas.loop(), "transactions", {}, static_cast<std::size_t>(settings.load_bytes)),
-      markers_(replicas, services) {
+      markers_(replicas, services),
+      reads_(replicas.loop(), kStoredReadsMax),
+      scope_(replicas.loop()) {
   replicas.partitions().set_coordinators(kTransactionsTopic, *this);
 }
 
@@ -64,6 +76,23 @@ void TransactionHost::image_published() {
 rt::Task<> TransactionHost::stop() {
   markers_.stop();
   for (const auto& driver : drivers_) co_await driver->stop();
+  co_await scope_.stop_and_join();
+}
+
+base::PoolLevel TransactionHost::level() const {
+  const std::size_t index = memory_->stored_ids * txn::kStoredIdBytes;
+  const std::size_t uncounted = std::max(settings_.bytes_max, kUncountedIndexBytesMin);
+  return {.used = memory_->busy_bytes + index - std::min(index, uncounted),
+          .max = txn::new_ids_bytes_max(settings_)};
+}
+
+base::LimitUse TransactionHost::limit_use() const {
+  return memory_->reserve.use("moldau.transactions.bytes", level());
+}
+
+// By default an eighth of the node's memory. 1 GiB is half of what a frame's size can say.
+std::size_t TransactionHost::listed_bytes_max() const {
+  return 8 * std::clamp(settings_.bytes_max, std::size_t{4} << 20, std::size_t{128} << 20);
 }
 
 std::expected<TransactionDriver*, wire::ErrorCode> TransactionHost::active_driver(
@@ -77,11 +106,13 @@ std::expected<TransactionDriver*, wire::ErrorCode> TransactionHost::active_drive
 }
 
 rt::Task<txn::Reply> TransactionHost::serve(base::TopicIdPartition id, txn::Request request) {
-  if (const auto core = coordinator(id); core && promotions_ != nullptr) {
-    const txn::Transaction* known = (*core)->find(request.id);
+  if (promotions_ != nullptr && request.producer()) {
+    const auto recalled = co_await recall(id, &request.id);
+    if (!recalled) co_return txn::Reply{.error = recalled.error()};
+    const txn::Transaction* known = *recalled;
     if (const auto stranger = note_promotions(*promotions_, known, request)) {
       request.past = co_await promotions_->arrive(*stranger, &request);
-    } else if (known != nullptr && request.producer() && promotions_->has_slept(*known)) {
+    } else if (known != nullptr && promotions_->has_slept(*known)) {
       request.superseded = co_await promotions_->has_successor(request.id);
     }
   }
@@ -91,6 +122,11 @@ rt::Task<txn::Reply> TransactionHost::serve(base::TopicIdPartition id, txn::Requ
     // In each round: the driver may be gone after any await.
     const auto driver = active_driver(id);
     if (!driver) co_return txn::Reply{.error = driver.error()};
+    if ((*driver)->core().stored_at(request.id)) {
+      const auto recalled = co_await recall(id, &request.id);
+      if (!recalled) co_return txn::Reply{.error = recalled.error()};
+      continue;
+    }
     TransactionWait wait(replicas_->loop());
     (*driver)->ask(request, unused_id, owner, wait);
     co_await wait.done.wait();
@@ -109,15 +145,20 @@ std::expected<const txn::TransactionCoordinator*, wire::ErrorCode> TransactionHo
   return &(*driver)->core();
 }
 
-bool TransactionHost::for_each(
+void TransactionHost::for_each(
     const std::function<void(const txn::TransactionCoordinator&)>& visit) const {
-  bool all = true;
   for (const auto& driver : drivers_) {
-    const wire::ErrorCode error = driver->refusal_error();
-    if (error == wire::ErrorCode::kNone) visit(driver->core());
-    if (error == wire::ErrorCode::kCoordinatorLoadInProgress) all = false;
+    if (driver->refusal_error() == wire::ErrorCode::kNone) visit(driver->core());
   }
-  return all;
+}
+
+std::vector<base::TopicIdPartition> TransactionHost::led_partitions() const {
+  std::vector<base::TopicIdPartition> led;
+  for (const auto& driver : drivers_) {
+    if (driver->refusal_error() == wire::ErrorCode::kNotCoordinator) continue;
+    led.push_back(driver->partition().id());
+  }
+  return led;
 }
 
 }  // namespace moldau::broker

@@ -5,12 +5,15 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <expected>
 #include <functional>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/limit_use.h"
 #include "base/pool_reserve.h"
 #include "config/transaction_settings.h"
 #include "coordinator/coordinator_runtime.h"
@@ -19,6 +22,8 @@
 #include "coordinator/transaction_driver.h"
 #include "coordinator/transaction_services.h"
 #include "replication/partition_host.h"
+#include "rt/scope.h"
+#include "rt/sync.h"
 #include "rt/task.h"
 #include "txn/transaction_coordinator.h"
 
@@ -26,7 +31,9 @@ namespace moldau::broker {
 
 // What the coordinators of all loops keep.
 struct TransactionMemory {
-  std::atomic<std::size_t> bytes = 0;
+  std::atomic<std::size_t> busy_bytes = 0;
+  std::atomic<std::size_t> cached_bytes = 0;
+  std::atomic<std::size_t> stored_ids = 0;
   base::PoolReserve reserve;
 };
 
@@ -50,15 +57,27 @@ class TransactionHost final : public CoordinatorHost {
   // Valid until the next await.
   [[nodiscard]] std::expected<const txn::TransactionCoordinator*, wire::ErrorCode> coordinator(
       const base::TopicIdPartition& id) const;
-  // Visits those that are active. False when there are others that are being loaded.
-  bool for_each(const std::function<void(const txn::TransactionCoordinator&)>& visit) const;
+  // Reads the id from the log if it is stored. Yields its committed state, or null if it is not
+  // known. That is valid, and the id stays in memory, until the next await.
+  rt::Task<std::expected<const txn::Transaction*, wire::ErrorCode>> recall(
+      base::TopicIdPartition id, const base::TransactionalId* name);
+  // Reads the records at the first of a coordinator's stored_offsets(), and takes those off the
+  // span. A record that the log lacks is left out.
+  using StoredRecords = std::expected<std::vector<txn::StoredRecord>, wire::ErrorCode>;
+  rt::Task<StoredRecords> read_stored(base::TopicIdPartition id,
+                                      std::span<const base::Offset>* offsets);
+  // Visits those that are active.
+  void for_each(const std::function<void(const txn::TransactionCoordinator&)>& visit) const;
+  // Those whose coordinators are active or being loaded.
+  [[nodiscard]] std::vector<base::TopicIdPartition> led_partitions() const;
   [[nodiscard]] CommitGate& gate() { return markers_.gate(); }
 
   // Any loop.
   [[nodiscard]] const txn::Settings& settings() const { return settings_; }
-  [[nodiscard]] std::size_t node_bytes() const {
-    return memory_->bytes.load(std::memory_order_relaxed);
-  }
+  [[nodiscard]] const TransactionMemory& memory() const { return *memory_; }
+  [[nodiscard]] base::LimitUse limit_use() const;
+  // What the response to one ListTransactions may take.
+  [[nodiscard]] std::size_t listed_bytes_max() const;
   // Since the start of the node.
   [[nodiscard]] const txn::Outcomes& outcomes() const { return outcomes_; }
   [[nodiscard]] std::uint64_t marker_retries() const { return markers_.retries(); }
@@ -68,6 +87,10 @@ class TransactionHost final : public CoordinatorHost {
 
   [[nodiscard]] std::expected<TransactionDriver*, wire::ErrorCode> active_driver(
       const base::TopicIdPartition& id) const;
+  // For a new id.
+  [[nodiscard]] base::PoolLevel level() const;
+  void begin_expiry(const base::TopicIdPartition& id);
+  rt::Task<> expire_stored();
 
   ReplicaManager* replicas_;
   TransactionServices* services_;
@@ -78,6 +101,9 @@ class TransactionHost final : public CoordinatorHost {
   CoordinatorKind kind_;
   MarkerSender markers_;
   std::vector<std::unique_ptr<TransactionDriver>> drivers_;
+  rt::Semaphore reads_;                          // of stored ids
+  std::deque<base::TopicIdPartition> expiring_;  // the first is under way
+  rt::Scope scope_;                              // last: its frames use the members above
 };
 
 }  // namespace moldau::broker

@@ -20,6 +20,9 @@ void carry_out(txn::TransactionCoordinator& coordinator, const txn::Output& outp
     for (const coord::RecordBytes& record : output.append->records) {
       ASSERT(txn::decode_record(record).has_value());
     }
+    // There is one id, so each batch has one record.
+    const base::Offset offset(static_cast<std::int64_t>(output.append->batch));
+    coordinator.appended(output.append->batch, offset + 1);
     carry_out(coordinator, coordinator.committed(output.append->batch, moment), moment);
   }
   for (const txn::Markers& markers : output.markers) {
@@ -38,7 +41,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   txn::Outcomes outcomes;
   txn::TransactionCoordinator coordinator({}, outcomes);
   coordinator.set_feature_level(2);
-  if (!coordinator.replay(record)) return 0;
+  if (!coordinator.replay(record, base::Offset(0))) return 0;
   const coord::Moment moment{.now = {}, .wall = base::Timestamp(1'000'000)};
   carry_out(coordinator, coordinator.committed(coord::kLoadedBatch, moment), moment);
   carry_out(coordinator, coordinator.step(coord::Tick{}, moment), moment);

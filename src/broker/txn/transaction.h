@@ -69,6 +69,10 @@ struct Transaction {
     return state == State::kPrepareCommit || state == State::kPrepareAbort;
   }
   [[nodiscard]] bool open() const { return state == State::kOngoing || prepared(); }
+  [[nodiscard]] base::ProducerEpoch epoch_before() const {
+    if (producer.epoch == base::ProducerEpoch(0)) return kLastClientEpoch;
+    return base::ProducerEpoch(static_cast<std::int16_t>(producer.epoch.value() - 1));
+  }
   // By its producer. A timeout may have updated it since.
   [[nodiscard]] base::Timestamp last_used() const {
     return state == State::kEmpty ? updated : started;

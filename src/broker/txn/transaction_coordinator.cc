@@ -27,7 +27,7 @@ constexpr std::size_t kTickBytesMax = std::size_t{128} << 10;
 constexpr base::Milliseconds32 kNoTimeout{std::numeric_limits<std::int32_t>::max()};
 
 // Estimates, with the nodes of the maps.
-constexpr std::size_t kEntryBytes = 360;
+constexpr std::size_t kEntryBytes = 400;
 constexpr std::size_t kPartitionBytes = 80;
 
 // Of the node's limit: what the open transactions of one coordinator may take in any case. A node
@@ -72,6 +72,11 @@ bool older_than(base::Timestamp then, base::Milliseconds64 age, base::Timestamp 
   return std::cmp_greater(passed, age.count());
 }
 
+bool has_expired(const Transaction& last, const Settings& settings, const coord::Moment& moment) {
+  const base::Milliseconds64 age = settings.id_expiration - base::Milliseconds64(1);
+  return older_than(last.updated, age, moment.earliest());
+}
+
 bool is_ongoing(const Transaction* transaction) {
   return transaction != nullptr && transaction->state == State::kOngoing;
 }
@@ -98,14 +103,37 @@ std::string transaction_text(const base::TransactionalId& id) {
 
 }  // namespace
 
-std::expected<void, std::string> TransactionCoordinator::replay(const coord::RecordBytes& record) {
+std::expected<void, std::string> TransactionCoordinator::replay(const coord::RecordBytes& record,
+                                                                base::Offset offset) {
   ASSERT(!loaded_);
-  std::optional<TransactionRecord> decoded = TRY(decode_record(record));
+  std::optional<TransactionRecord> decoded =
+      TRY(decode_record(record, Decoded::kWithoutPartitions));
   if (!decoded) return {};
-  const Place place = entries_.try_emplace(std::move(decoded->id)).first;
-  place->second.timeline.load(std::move(decoded->transaction));
+  const auto [place, is_new] = entries_.try_emplace(std::move(decoded->id));
+  if (is_new) stored_.erase(place->first);
+  Entry& entry = place->second;
+  const bool open = decoded->transaction && decoded->transaction->open();
+  entry.loaded = open && record.value ? record.value->compacted() : base::SharedBytes();
+  entry.offset = offset;
+  entry.timeline.load(std::move(decoded->transaction));
   account(place);
+  store_oldest();
   return {};
+}
+
+void TransactionCoordinator::finish_load(const coord::Moment& moment) {
+  loaded_ = true;
+  for (const Place place : open_) {
+    coord::RecordBytes record = encode_record(place->first, nullptr, feature_level_);
+    record.value = std::exchange(place->second.loaded, {});
+    std::optional<TransactionRecord> decoded = decode_record(record).value_or(std::nullopt);
+    ASSERT(decoded.has_value());
+    place->second.timeline.load(std::move(decoded->transaction));
+    account(place);
+  }
+  if (id_count() == 0) return;
+  check_open_at_ = moment.now;
+  expire_at_ = moment.now + settings_.expiration_check_interval;
 }
 
 ErrorCode check_request(const Settings& settings, const Request& request) {
@@ -137,7 +165,7 @@ ErrorCode TransactionCoordinator::check_room(Step& step, const Caller& caller,
     return ErrorCode::kNone;
   }
   if (known != nullptr) {
-    // Ids that were stored under a larger limit must not stop all transactions until they expire.
+    // What fills the node must not stop all transactions of this coordinator.
     const std::size_t assured = settings_.bytes_max / kAssuredPart;
     std::size_t open = memory_of(id, &next);
     for (auto each = open_.begin(); each != open_.end() && open <= assured; ++each) {
@@ -145,11 +173,12 @@ ErrorCode TransactionCoordinator::check_room(Step& step, const Caller& caller,
     }
     if (open <= assured) return ErrorCode::kNone;
   }
+  step.output.lacks_room = true;
   step.output.notes.push_back(
-      transaction_text(id) + " is refused: the transactional ids of this node take " +
-      std::to_string(caller.node_bytes) + " bytes, and moldau.transactions.bytes is " +
-      std::to_string(settings_.bytes_max) +
-      "; raise it or lower transactional.id.expiration.ms, and restart the node");
+      transaction_text(id) + " is refused: open transactions and the index of " +
+      "transactional ids take " + std::to_string(caller.node_bytes) +
+      " bytes of this node's limit, and moldau.transactions.bytes is " +
+      std::to_string(settings_.bytes_max) + "; raise it and restart the node");
   return ErrorCode::kCoordinatorNotAvailable;
 }
 
@@ -168,6 +197,7 @@ Output TransactionCoordinator::step(const Caller& caller, const Request& request
     return answer_now({.error = ErrorCode::kCoordinatorNotAvailable});
   }
   Place place = entries_.find(request.id);
+  ASSERT(place != entries_.end() || !stored_at(request.id));
   const Transaction* known = place == entries_.end() ? nullptr : place->second.timeline.latest();
   const Circumstances at{
       .wall = moment.wall, .feature_level = feature_level_, .unused_id = caller.unused_id};
@@ -259,14 +289,77 @@ void TransactionCoordinator::release_waiting(Output& output, Place place, const 
 void TransactionCoordinator::account(Place place) {
   Entry& entry = place->second;
   const Transaction* latest = entry.timeline.latest();
-  const std::size_t bytes = memory_of(place->first, latest);
-  bytes_ = bytes_ + bytes - std::exchange(entry.bytes, bytes);
+  if (entry.cached_as == base::kNoOffset) {
+    busy_bytes_ -= entry.bytes;
+  } else {
+    cached_bytes_ -= entry.bytes;
+    cached_.erase(std::exchange(entry.cached_as, base::kNoOffset));
+  }
+  entry.bytes = memory_of(place->first, latest);
+  if (latest == nullptr || latest->open() || !entry.timeline.settled()) {
+    busy_bytes_ += entry.bytes;
+  } else {
+    ASSERT(entry.offset != base::kNoOffset);
+    cached_bytes_ += entry.bytes;
+    entry.cached_as = entry.offset;
+    cached_.emplace_hint(cached_.end(), entry.offset, place);
+  }
   if (latest != nullptr && latest->open()) {
     open_.insert(place);
   } else {
     open_.erase(place);
   }
   if (entry.timeline.vacant()) entries_.erase(place);
+}
+
+void TransactionCoordinator::store_oldest() {
+  while (cached_bytes_ > settings_.cached_bytes_max && !cached_.empty()) {
+    const Place place = cached_.begin()->second;
+    Entry& entry = place->second;
+    ASSERT(entry.waiting.empty());
+    const Transaction& last = *entry.timeline.latest();
+    stored_.put(place->first, {.offset = entry.offset,
+                               .has_last_epoch = last.last_epoch == last.epoch_before(),
+                               .aborted_by_producer = last.aborted_by_producer});
+    entry.timeline.load(std::nullopt);
+    account(place);
+  }
+}
+
+TransactionCoordinator::Place TransactionCoordinator::unstore(const base::TransactionalId& id,
+                                                              StoredId stored, Transaction found) {
+  ASSERT(!found.open());
+  stored_.erase(id);
+  found.last_epoch = stored.has_last_epoch ? found.epoch_before() : base::kNoProducerEpoch;
+  found.aborted_by_producer = stored.aborted_by_producer;
+  const auto [place, is_new] = entries_.try_emplace(id);
+  ASSERT(is_new);
+  place->second.offset = stored.offset;
+  place->second.timeline.load(std::move(found));
+  account(place);
+  return place;
+}
+
+std::optional<base::Offset> TransactionCoordinator::stored_at(
+    const base::TransactionalId& id) const {
+  const std::optional<StoredId> stored = stored_.find(id);
+  return stored ? std::optional(stored->offset) : std::nullopt;
+}
+
+Output TransactionCoordinator::recall(const base::TransactionalId& id, base::Offset offset,
+                                      const Transaction* found) {
+  Output output;
+  const std::optional<StoredId> stored = stored_.find(id);
+  if (!stored || stored->offset != offset) return output;
+  if (found == nullptr) {
+    stored_.erase(id);
+    output.notes.push_back(transaction_text(id) + " is forgotten: __transaction_state lacks " +
+                           "its record at offset " + std::to_string(offset.value()));
+  } else {
+    store_oldest();
+    unstore(id, *stored, *found);
+  }
+  return output;
 }
 
 // Takes a committed decision towards its end.
@@ -298,12 +391,17 @@ Output TransactionCoordinator::markers_written(const base::TransactionalId& id,
   return std::move(step.output);
 }
 
+void TransactionCoordinator::appended(std::uint64_t batch, base::Offset end) {
+  auto change = std::ranges::upper_bound(changes_, batch, {}, &Change::batch);
+  while (change != changes_.begin() && (--change)->offset == base::kNoOffset) {
+    end = end - 1;
+    change->offset = end;
+  }
+}
+
 Output TransactionCoordinator::committed(std::uint64_t batch, const coord::Moment& moment) {
   Step step{.moment = moment, .output = {}};
-  if (!std::exchange(loaded_, true) && !entries_.empty()) {
-    check_open_at_ = moment.now;
-    expire_at_ = moment.now + settings_.expiration_check_interval;
-  }
+  if (!loaded_) finish_load(moment);
   while (!changes_.empty() && changes_.front().batch <= batch) {
     Change change = std::move(changes_.front());
     changes_.pop_front();
@@ -312,9 +410,10 @@ Output TransactionCoordinator::committed(std::uint64_t batch, const coord::Momen
     std::ranges::move(change.answers, std::back_inserter(step.output.answers));
     Entry& entry = change.place->second;
     entry.timeline.settle();
+    entry.offset = change.offset;
     entry.marking = Marking::kNotBegun;
     const Transaction* now = entry.timeline.committed();
-    if (now == nullptr) {
+    if (now == nullptr || !now->open()) {
       account(change.place);
     } else if (now->prepared()) {
       ++(now->state == State::kPrepareCommit ? outcomes_->committed : outcomes_->aborted);
@@ -327,6 +426,7 @@ Output TransactionCoordinator::committed(std::uint64_t batch, const coord::Momen
       }
     }
   }
+  store_oldest();
   return std::move(step.output);
 }
 
@@ -342,6 +442,7 @@ Output TransactionCoordinator::append_refused(std::uint64_t batch, ErrorCode err
     change.place->second.wait_until = moment.now;
     account(change.place);
   }
+  store_oldest();
   overdue_ = std::min(overdue_, changes_.size());
   // Also when a check is due: it would be refused again at once, and again.
   check_open_at_ = moment.now + kRefusedPause;
@@ -409,7 +510,6 @@ void TransactionCoordinator::check_open(Step& step) {
 
 void TransactionCoordinator::expire_ids(Step& step) {
   const coord::Moment& moment = step.moment;
-  const base::Milliseconds64 age = settings_.id_expiration - base::Milliseconds64(1);
   Place place = entries_.lower_bound(expire_from_);
   std::size_t bytes = 0;
   for (std::size_t seen = 0; place != entries_.end(); ++place, ++seen) {
@@ -419,12 +519,34 @@ void TransactionCoordinator::expire_ids(Step& step) {
     }
     if (!place->second.timeline.settled()) continue;
     const Transaction& last = *place->second.timeline.latest();
-    if (last.open() || !older_than(last.updated, age, moment.earliest())) continue;
+    if (last.open() || !has_expired(last, settings_, moment)) continue;
     bytes += record_bytes(place->first, last);
     write(step, place, std::nullopt);
   }
   expire_from_ = {};
-  expire_at_ = entries_.empty() ? base::kNever : moment.now + settings_.expiration_check_interval;
+  expire_at_ = id_count() == 0 ? base::kNever : moment.now + settings_.expiration_check_interval;
+  step.output.expiry_due = stored_.size() > 0 && moment.knows_time();
+}
+
+Output TransactionCoordinator::expire(coord::Token token, std::span<const StoredRecord> records,
+                                      const coord::Moment& moment) {
+  Step step{.moment = moment, .output = {}};
+  Answer answer{.token = token, .reply = {.next = Next::kAskAgain}};
+  for (const StoredRecord& record : records) {
+    const std::optional<StoredId> stored = stored_.find(record.id);
+    if (!stored || stored->offset != record.offset) continue;
+    const bool expired = has_expired(record.transaction, settings_, moment);
+    if (expired) write(step, unstore(record.id, *stored, record.transaction), std::nullopt);
+    // Later records are younger than the last one, unless a wrong clock has stamped it.
+    const bool goes_on = expired || record.transaction.updated > moment.wall;
+    answer.reply.next = goes_on ? Next::kAskAgain : Next::kRespond;
+  }
+  if (step.output.append) {
+    answer_after_commit(step, changes_.back().place->second, std::move(answer));
+  } else {
+    step.output.answers.push_back(std::move(answer));
+  }
+  return std::move(step.output);
 }
 
 const Transaction* TransactionCoordinator::find(const base::TransactionalId& id) const {

@@ -7,12 +7,16 @@
 // Markers go out only for a committed decision, and the next transaction of an id begins only when
 // all markers of the last are written.
 //
+// An id is busy while its transaction is open or a change of it is not committed. The newest of the
+// others are cached. The rest are stored: only the log has them, and StoredIds knows where.
+//
 // The driver's part:
 //   elected   make a new object; replay() each record in order; committed(kLoadedBatch) when the
 //             high watermark has passed them. Until then requests get kCoordinatorLoadInProgress.
-//   output    give `answers`; append `append`, and report committed() or append_refused(); write
-//             each of `markers` to all its partitions, however long that takes, then call
-//             markers_written().
+//   request   while stored_at() names an offset, read that record and recall() it; then step().
+//   output    give `answers`; append `append`, and report appended() and committed(), or
+//             append_refused(); write each of `markers` to all its partitions, however long that
+//             takes, then call markers_written().
 //   timer     at wake_at(): step(Tick).
 //   resigned  resign(), give its answers, stop writing markers, drop the object.
 // Source: TransactionCoordinator.scala, TransactionStateManager.scala (4.4).
@@ -26,6 +30,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -35,6 +40,7 @@
 #include "coord/coordinator_core.h"
 #include "coord/timeline.h"
 #include "txn/requests.h"
+#include "txn/stored_ids.h"
 #include "txn/transaction.h"
 #include "wire/error_code.h"
 
@@ -59,9 +65,11 @@ struct Settings {
   base::Milliseconds64 id_expiration{604'800'000};
   base::Milliseconds64 abort_check_interval{10'000};
   base::Milliseconds64 expiration_check_interval{3'600'000};
-  // Of the node. New ids may fill three quarters, so that those it has can still begin
-  // transactions.
+  // For the busy ids of the node. New ids may fill three quarters, so that those it has can still
+  // begin transactions.
   std::size_t bytes_max = std::size_t{128} << 20;
+  std::size_t cached_bytes_max = std::size_t{1} << 20;  // of this coordinator
+  base::SipKey secret{};
 };
 
 // What is wrong with a request whoever coordinates its id.
@@ -75,7 +83,7 @@ struct Settings {
 struct Caller {
   coord::Token token = 0;
   base::ProducerId unused_id = base::kNoProducerId;  // after Next::kBringProducerId
-  std::size_t node_bytes = 0;                        // memory_bytes() of all its coordinators
+  std::size_t node_bytes = 0;                        // what counts against bytes_max
   // What it may take of new_ids_bytes_max(). Nothing: all that is left.
   std::optional<std::size_t> room_for_id{};
 };
@@ -99,6 +107,14 @@ struct Output {
   std::optional<coord::Append> append;
   std::vector<Markers> markers;
   std::vector<std::string> notes;  // for the log: what was aborted or refused, and why
+  bool lacks_room = false;         // the request is refused for Settings::bytes_max
+  bool expiry_due = false;         // the records at stored_offsets() are to be passed to expire()
+};
+
+struct StoredRecord {
+  base::Offset offset{0};
+  base::TransactionalId id;
+  Transaction transaction;
 };
 
 // Counters, by decisions that are committed.
@@ -112,12 +128,13 @@ class TransactionCoordinator {
  public:
   // `outcomes` outlives it.
   TransactionCoordinator(const Settings& settings, Outcomes& outcomes)
-      : settings_(settings), outcomes_(&outcomes) {}
+      : settings_(settings), outcomes_(&outcomes), stored_(settings.secret) {}
   TransactionCoordinator(const TransactionCoordinator&) = delete;
   TransactionCoordinator& operator=(const TransactionCoordinator&) = delete;
 
   // Only before everything else. The error names the record.
-  [[nodiscard]] std::expected<void, std::string> replay(const coord::RecordBytes& record);
+  [[nodiscard]] std::expected<void, std::string> replay(const coord::RecordBytes& record,
+                                                        base::Offset offset);
   // Of transaction.version.
   void set_feature_level(std::int16_t level) { feature_level_ = level; }
 
@@ -125,6 +142,8 @@ class TransactionCoordinator {
                             const coord::Moment& moment);
   [[nodiscard]] Output step(coord::Tick tick, const coord::Moment& moment);
   [[nodiscard]] base::Instant wake_at() const;
+  // The records of the batch, and of those since the last call, lie just before `end`.
+  void appended(std::uint64_t batch, base::Offset end);
   // The batch and all before it.
   [[nodiscard]] Output committed(std::uint64_t batch, const coord::Moment& moment);
   // The batch is not in the log, nor will those after it be; `error` is the log's.
@@ -135,22 +154,40 @@ class TransactionCoordinator {
   // Answers everything that waits with kNotCoordinator.
   [[nodiscard]] Output resign();
 
-  // Committed state. Null for an id that is not known.
+  [[nodiscard]] std::optional<base::Offset> stored_at(const base::TransactionalId& id) const;
+  [[nodiscard]] std::vector<base::Offset> stored_offsets() const { return stored_.offsets(); }
+  // Caches the id until the next step, if it is still stored at `offset`. `found` is null when the
+  // log lacks that record: the id is then unknown, as it would be after a load.
+  [[nodiscard]] Output recall(const base::TransactionalId& id, base::Offset offset,
+                              const Transaction* found);
+  // Takes stored records in the order of the log. The reply is kAskAgain when their tombstones are
+  // committed and later records may have expired too.
+  [[nodiscard]] Output expire(coord::Token token, std::span<const StoredRecord> records,
+                              const coord::Moment& moment);
+
+  // These two see the committed state of the ids that are not stored.
   [[nodiscard]] const Transaction* find(const base::TransactionalId& id) const;
   using Visit = std::function<void(const base::TransactionalId&, const Transaction&)>;
   void for_each(const Visit& visit) const;
   // A commit was loaded, and its markers are in no output yet. Some may be written already.
   [[nodiscard]] bool has_unsent_commit() const;
   // These cost nothing, and count what is not committed too.
-  [[nodiscard]] std::size_t id_count() const { return entries_.size(); }
+  [[nodiscard]] std::size_t id_count() const { return entries_.size() + stored_.size(); }
   [[nodiscard]] std::size_t open_count() const { return open_.size(); }
-  [[nodiscard]] std::size_t memory_bytes() const { return bytes_; }
+  [[nodiscard]] std::size_t stored_count() const { return stored_.size(); }
+  [[nodiscard]] std::size_t busy_bytes() const { return busy_bytes_; }
+  [[nodiscard]] std::size_t cached_bytes() const { return cached_bytes_; }
 
  private:
   enum class Marking : std::uint8_t { kNotBegun, kUnderWay, kDone };
   struct Entry {
     coord::Timeline<Transaction> timeline;
     std::size_t bytes = 0;
+    base::Offset offset = base::kNoOffset;     // of the committed state
+    base::Offset cached_as = base::kNoOffset;  // its key in cached_, unless it is busy
+    // The value of an open transaction during the load. Nearly all are followed by their end, so
+    // their partitions are decoded only afterwards.
+    base::SharedBytes loaded;
     Marking marking = Marking::kNotBegun;  // of the committed state, while that is prepared
     base::Instant wait_until;              // for the markers
     // Of the ongoing transaction. Nothing for one that was loaded, until the first check.
@@ -167,6 +204,7 @@ class TransactionCoordinator {
     std::uint64_t batch = 0;
     Place place;
     base::Instant deadline;
+    base::Offset offset = base::kNoOffset;
     bool times_out = false;
     std::vector<Answer> answers;
   };
@@ -182,8 +220,11 @@ class TransactionCoordinator {
   void answer_after_commit(Step& step, const Entry& entry, Answer answer);
   void fail_answers(Output& output, Change& change, wire::ErrorCode error);
   void release_waiting(Output& output, Place place, const Reply& reply);
-  // After each change of the latest state; the entry may be gone afterwards.
+  // After each change of the timeline; the entry may be gone afterwards.
   void account(Place place);
+  void store_oldest();
+  Place unstore(const base::TransactionalId& id, StoredId stored, Transaction found);
+  void finish_load(const coord::Moment& moment);
   void advance(Step& step, Place place);
   void check_open(Step& step);
   void expire_ids(Step& step);
@@ -194,7 +235,10 @@ class TransactionCoordinator {
   bool loaded_ = false;
   Entries entries_;
   std::set<Place, ById> open_;
-  std::size_t bytes_ = 0;
+  std::map<base::Offset, Place> cached_;
+  StoredIds stored_;
+  std::size_t busy_bytes_ = 0;
+  std::size_t cached_bytes_ = 0;
   std::deque<Change> changes_;
   std::size_t overdue_ = 0;  // changes at the front whose deadline has passed
   std::uint64_t next_batch_ = coord::kLoadedBatch + 1;

@@ -31,7 +31,8 @@ Producer producer_of(std::int64_t id, std::int16_t epoch) {
   return {.id = base::ProducerId(id), .epoch = base::ProducerEpoch(epoch)};
 }
 
-class Coordinator : public ::testing::Test {
+// The parameter is the size of the cache. Clients must see no difference.
+class Coordinator : public ::testing::TestWithParam<std::size_t> {
  protected:
   using Body = decltype(Request::body);
 
@@ -41,7 +42,11 @@ class Coordinator : public ::testing::Test {
   void elect() {
     core_ = std::make_unique<TransactionCoordinator>(settings_, outcomes_);
     core_->set_feature_level(level_);
-    for (const coord::RecordBytes& record : log_) ASSERT_TRUE(core_->replay(record).has_value());
+    base::Offset offset(0);
+    for (const coord::RecordBytes& record : log_) {
+      ASSERT_TRUE(core_->replay(record, std::exchange(offset, offset + 1)).has_value());
+      ASSERT_LE(core_->cached_bytes(), GetParam());
+    }
     markers_.clear();
     appended_ = coord::kLoadedBatch;
     take(core_->committed(coord::kLoadedBatch, now_));
@@ -58,13 +63,36 @@ class Coordinator : public ::testing::Test {
     }
     for (Markers& markers : output.markers) markers_.push_back(std::move(markers));
     for (const std::string& note : output.notes) notes_ += note + "\n";
+    expiry_due_ |= output.expiry_due;
     if (!output.append) return;
     appended_ = output.append->batch;
     for (coord::RecordBytes& record : output.append->records) log_.push_back(std::move(record));
   }
+  [[nodiscard]] StoredRecord read(base::Offset offset) const {
+    const auto decoded = decode_record(log_.at(static_cast<std::size_t>(offset.value())));
+    const TransactionRecord record = decoded.value().value_or(TransactionRecord());
+    return {offset, record.id, record.transaction.value_or(Transaction())};
+  }
+  const Transaction* find() {
+    if (const auto offset = core_->stored_at(id_)) {
+      const StoredRecord record = read(*offset);
+      EXPECT_EQ(record.id, id_);
+      take(core_->recall(id_, *offset, &record.transaction));
+    }
+    return core_->find(id_);
+  }
+  void expire_stored() {
+    for (const base::Offset offset : core_->stored_offsets()) {
+      take(core_->expire(++token_, std::vector{read(offset)}, now_));
+      commit();
+      if (replies_.at(token_).next != Next::kAskAgain) return;
+    }
+  }
+  void name(int number) { id_ = base::TransactionalId("id-" + std::to_string(number)); }
   void commit() {
     for (std::uint64_t done = coord::kLoadedBatch; done != appended_;) {
       done = appended_;
+      core_->appended(done, base::Offset(std::ssize(log_)));
       take(core_->committed(done, now_));
     }
   }
@@ -77,11 +105,12 @@ class Coordinator : public ::testing::Test {
     now_.now = now_.now + time;
     now_.wall = base::Timestamp(now_.wall.value() + time.count());
     while (core_->wake_at() <= now_.now) take(core_->step(coord::Tick{}, now_));
+    if (std::exchange(expiry_due_, false)) expire_stored();
   }
 
   coord::Token send(Body body, base::ProducerId unused = base::kNoProducerId) {
-    const Caller caller{
-        .token = ++token_, .unused_id = unused, .node_bytes = core_->memory_bytes()};
+    find();
+    const Caller caller{.token = ++token_, .unused_id = unused, .node_bytes = core_->busy_bytes()};
     take(core_->step(caller, {.id = id_, .body = std::move(body)}, now_));
     return token_;
   }
@@ -103,9 +132,9 @@ class Coordinator : public ::testing::Test {
     EXPECT_EQ(ask(Add{producer, of({0, 1}), version}).error, kNone);
     return producer;
   }
-  [[nodiscard]] State state() const { return core_->find(id_)->state; }
+  [[nodiscard]] State state() { return find()->state; }
 
-  Settings settings_;
+  Settings settings_{.cached_bytes_max = GetParam()};
   std::int16_t level_ = 2;
   Outcomes outcomes_;
   base::TransactionalId id_{"payments"};
@@ -118,9 +147,12 @@ class Coordinator : public ::testing::Test {
   std::string notes_;
   coord::Token token_ = 0;
   std::int64_t next_id_ = 100;
+  bool expiry_due_ = false;
 };
 
-TEST_F(Coordinator, EachStartOfAProducerFencesTheOneBefore) {
+INSTANTIATE_TEST_SUITE_P(Caches, Coordinator, ::testing::Values(0, 4'096));
+
+TEST_P(Coordinator, EachStartOfAProducerFencesTheOneBefore) {
   const Producer first = init();
   EXPECT_EQ(first, producer_of(100, 0));
   EXPECT_EQ(init(), producer_of(100, 1));
@@ -129,13 +161,13 @@ TEST_F(Coordinator, EachStartOfAProducerFencesTheOneBefore) {
   EXPECT_EQ(ask(Add{producer_of(7, 1), of({0}), 0}).error, kInvalidProducerIdMapping);
 }
 
-TEST_F(Coordinator, ARepeatedRequestForAnEpochGetsTheSameOne) {
+TEST_P(Coordinator, ARepeatedRequestForAnEpochGetsTheSameOne) {
   const Producer first = init();
   EXPECT_EQ(init(first), producer_of(100, 1));
   EXPECT_EQ(init(first), producer_of(100, 1));
 }
 
-TEST_F(Coordinator, BadRequestsChangeNothing) {
+TEST_P(Coordinator, BadRequestsChangeNothing) {
   EXPECT_EQ(ask(Init{0s, {}}).error, kInvalidTransactionTimeout);
   EXPECT_EQ(ask(Init{16min, {}}).error, kInvalidTransactionTimeout);
   EXPECT_EQ(ask(End{producer_of(1, 0), true, 2}).error, kInvalidProducerIdMapping);
@@ -147,7 +179,7 @@ TEST_F(Coordinator, BadRequestsChangeNothing) {
   EXPECT_EQ(core_->id_count(), 0U);
 }
 
-TEST_F(Coordinator, NeitherAnswersNorMarkersComeBeforeTheCommit) {
+TEST_P(Coordinator, NeitherAnswersNorMarkersComeBeforeTheCommit) {
   const Producer producer = init();
   const coord::Token add = send(Add{producer, of({0}), 2});
   const coord::Token verify = send(Verify{producer, of({0, 1})});
@@ -168,7 +200,7 @@ TEST_F(Coordinator, NeitherAnswersNorMarkersComeBeforeTheCommit) {
   EXPECT_EQ(core_->open_count(), 0U);
 }
 
-TEST_F(Coordinator, Version1KeepsTheEpoch) {
+TEST_P(Coordinator, Version1KeepsTheEpoch) {
   const Producer producer = begin(0);
   EXPECT_EQ(ask(End{producer, false, 0}).error, kNone);
   EXPECT_EQ(markers_.at(0).producer, producer);
@@ -180,7 +212,7 @@ TEST_F(Coordinator, Version1KeepsTheEpoch) {
 }
 
 // What docs/using/transactions.md says of the two versions.
-TEST_F(Coordinator, ALateEndTxnEndsTheNextTransactionOnlyInVersion1) {
+TEST_P(Coordinator, ALateEndTxnEndsTheNextTransactionOnlyInVersion1) {
   for (const std::int16_t version : {std::int16_t{0}, std::int16_t{2}}) {
     const End late{begin(version), true, version};
     const Reply ended = ask(late);
@@ -193,7 +225,7 @@ TEST_F(Coordinator, ALateEndTxnEndsTheNextTransactionOnlyInVersion1) {
   }
 }
 
-TEST_F(Coordinator, ARepeatedEndGetsTheSameEpochFromTheNextCoordinator) {
+TEST_P(Coordinator, ARepeatedEndGetsTheSameEpochFromTheNextCoordinator) {
   const End end{begin(), true, 2};
   const Producer next = ask(end).producer;
   elect();
@@ -203,7 +235,7 @@ TEST_F(Coordinator, ARepeatedEndGetsTheSameEpochFromTheNextCoordinator) {
   EXPECT_EQ(ask(End{end.producer, false, 2}).error, kInvalidTxnState);
 }
 
-TEST_F(Coordinator, TheNextTransactionWaitsForTheMarkersOnlyAWhile) {
+TEST_P(Coordinator, TheNextTransactionWaitsForTheMarkersOnlyAWhile) {
   const Producer next = ask(End{begin(), true, 2}).producer;
   const coord::Token waits = send(Add{next, of({0}), 2});
   EXPECT_FALSE(replies_.contains(waits));
@@ -212,10 +244,10 @@ TEST_F(Coordinator, TheNextTransactionWaitsForTheMarkersOnlyAWhile) {
   EXPECT_EQ(ask(Add{next, of({0}), 2}).error, kConcurrentTransactions);
   write_markers();
   EXPECT_EQ(ask(Add{next, of({0}), 2}).error, kNone);
-  EXPECT_EQ(core_->find(id_)->partitions, of({0}));
+  EXPECT_EQ(find()->partitions, of({0}));
 }
 
-TEST_F(Coordinator, ANewProducerAbortsWhatIsOpen) {
+TEST_P(Coordinator, ANewProducerAbortsWhatIsOpen) {
   const Producer old = begin();
   EXPECT_EQ(ask(Init{30s, {}}).error, kConcurrentTransactions);
   EXPECT_FALSE(markers_.at(0).commit);
@@ -225,10 +257,10 @@ TEST_F(Coordinator, ANewProducerAbortsWhatIsOpen) {
   EXPECT_EQ(ask(End{old, true, 2}).error, kProducerFenced);
   EXPECT_EQ(ask(Init{30s, old}).error, kProducerFenced);
   EXPECT_EQ(state(), State::kOngoing);
-  EXPECT_EQ(core_->find(id_)->producer, successor);
+  EXPECT_EQ(find()->producer, successor);
 }
 
-TEST_F(Coordinator, AProducerGoesOnAfterItsTransactionHasTimedOut) {
+TEST_P(Coordinator, AProducerGoesOnAfterItsTransactionHasTimedOut) {
   const Producer producer = begin();
   pass(30s);
   commit();
@@ -244,7 +276,7 @@ TEST_F(Coordinator, AProducerGoesOnAfterItsTransactionHasTimedOut) {
   EXPECT_EQ(init(producer), producer_of(100, 1));
 }
 
-TEST_F(Coordinator, ALeapOfTheWallClockMovesNoTimeout) {
+TEST_P(Coordinator, ALeapOfTheWallClockMovesNoTimeout) {
   for (const std::int64_t leap : {900'000, -900'000}) {
     begin();
     now_.wall = now_.wall + leap;
@@ -258,7 +290,7 @@ TEST_F(Coordinator, ALeapOfTheWallClockMovesNoTimeout) {
   }
 }
 
-TEST_F(Coordinator, ALoadedTransactionIsAsOldAsATrustedClockSays) {
+TEST_P(Coordinator, ALoadedTransactionIsAsOldAsATrustedClockSays) {
   begin();
   pass(25s);
   for (const bool trusted : {false, true}) {
@@ -270,7 +302,7 @@ TEST_F(Coordinator, ALoadedTransactionIsAsOldAsATrustedClockSays) {
   }
 }
 
-TEST_F(Coordinator, BelowLevel2ATimeoutFencesForGood) {
+TEST_P(Coordinator, BelowLevel2ATimeoutFencesForGood) {
   level_ = 0;
   elect();
   const Producer producer = begin(0);
@@ -281,12 +313,12 @@ TEST_F(Coordinator, BelowLevel2ATimeoutFencesForGood) {
   EXPECT_EQ(ask(Init{30s, producer}).error, kProducerFenced);
 }
 
-TEST_F(Coordinator, TheLastEpochBringsANewProducerIdAtAStart) {
+TEST_P(Coordinator, TheLastEpochBringsANewProducerIdAtAStart) {
   load({.producer = {base::ProducerId(5), kLastClientEpoch}, .timeout = 30s, .updated = now_.wall});
   EXPECT_EQ(init(), producer_of(100, 0));
 }
 
-TEST_F(Coordinator, TheLastEpochBringsANewProducerIdAtAnEnd) {
+TEST_P(Coordinator, TheLastEpochBringsANewProducerIdAtAnEnd) {
   const Producer last{base::ProducerId(5), kLastClientEpoch};
   load({.producer = last, .timeout = 30s, .updated = now_.wall});
   ASSERT_EQ(ask(Add{last, of({0}), 2}).error, kNone);
@@ -298,7 +330,7 @@ TEST_F(Coordinator, TheLastEpochBringsANewProducerIdAtAnEnd) {
   EXPECT_EQ(ask(Add{producer_of(100, 0), of({0}), 2}).error, kNone);
 }
 
-TEST_F(Coordinator, TheLastEpochCanTimeOut) {
+TEST_P(Coordinator, TheLastEpochCanTimeOut) {
   const Producer last{base::ProducerId(5), kLastClientEpoch};
   load({.producer = last, .timeout = 30s, .updated = now_.wall});
   ASSERT_EQ(ask(Add{last, of({0}), 2}).error, kNone);
@@ -310,7 +342,7 @@ TEST_F(Coordinator, TheLastEpochCanTimeOut) {
 }
 
 // KAFKA-19367
-TEST_F(Coordinator, ANewProducerAbortsATransactionOfTheLastEpoch) {
+TEST_P(Coordinator, ANewProducerAbortsATransactionOfTheLastEpoch) {
   const Producer last{base::ProducerId(5), kLastClientEpoch};
   load({.producer = last, .timeout = 30s, .updated = now_.wall});
   ASSERT_EQ(ask(Add{last, of({0}), 2}).error, kNone);
@@ -324,7 +356,7 @@ TEST_F(Coordinator, ANewProducerAbortsATransactionOfTheLastEpoch) {
 }
 
 // KAFKA-18464
-TEST_F(Coordinator, AnEmptyAbortBehindACommitDoesNotFenceItsProducer) {
+TEST_P(Coordinator, AnEmptyAbortBehindACommitDoesNotFenceItsProducer) {
   const Producer next = ask(End{begin(), true, 2}).producer;
   const coord::Token early = send(End{next, false, 2});
   EXPECT_TRUE(markers_.at(0).commit);
@@ -333,20 +365,20 @@ TEST_F(Coordinator, AnEmptyAbortBehindACommitDoesNotFenceItsProducer) {
   EXPECT_EQ(ask(End{next, false, 2}).producer, producer_of(100, 2));
 }
 
-TEST_F(Coordinator, AnUnusedIdExpires) {
+TEST_P(Coordinator, AnUnusedIdExpires) {
   const Producer producer = init();
   pass(std::chrono::days(6));
   commit();
-  EXPECT_NE(core_->find(id_), nullptr);
+  EXPECT_NE(find(), nullptr);
   pass(std::chrono::days(1));
   commit();
-  EXPECT_EQ(core_->memory_bytes(), 0U);
+  EXPECT_EQ(core_->busy_bytes() + core_->cached_bytes() + core_->id_count(), 0U);
   elect();
   EXPECT_EQ(core_->id_count(), 0U);
   EXPECT_EQ(ask(Add{producer, of({0}), 2}).error, kInvalidProducerIdMapping);
 }
 
-TEST_F(Coordinator, WhatTheLogRefusesIsUndone) {
+TEST_P(Coordinator, WhatTheLogRefusesIsUndone) {
   const Producer producer = begin();
   const std::uint64_t before = appended_;
   const coord::Token end = send(End{producer, true, 2});
@@ -356,7 +388,7 @@ TEST_F(Coordinator, WhatTheLogRefusesIsUndone) {
   EXPECT_FALSE(markers_.at(0).commit);
 }
 
-TEST_F(Coordinator, NobodyWaitsForEver) {
+TEST_P(Coordinator, NobodyWaitsForEver) {
   const Producer producer = init();
   const coord::Token first = send(Add{producer, of({0}), 2});
   pass(11s);
@@ -368,15 +400,75 @@ TEST_F(Coordinator, NobodyWaitsForEver) {
   EXPECT_EQ(replies_.at(third).error, kNotCoordinator);
 }
 
-TEST_F(Coordinator, AFullNodeRefusesNewIdsAndServesThoseItHas) {
+TEST_P(Coordinator, FinishedIdsMakeWayAndRepeatTheirCommitsUntilTheyExpire) {
+  constexpr int kIds = 600;  // The index splits its blocks.
+  settings_.bytes_max = 4'096;
+  elect();
+  std::vector<End> commits;
+  for (int i = 0; i < kIds; ++i) {
+    if (i == kIds / 2) pass(std::chrono::days(1));
+    name(i);
+    commits.push_back({begin(0), true, 0});
+    ASSERT_EQ(ask(commits.back()).error, kNone);
+    write_markers();
+    ASSERT_LE(core_->busy_bytes() + core_->cached_bytes(), GetParam());
+  }
+  const std::size_t records = log_.size();
+  pass(std::chrono::days(4));
+  for (const int expired : {0, kIds / 2, kIds}) {
+    pass(std::chrono::days(1));
+    commit();
+    for (const bool loaded : {false, true}) {
+      if (loaded) elect();
+      EXPECT_EQ(core_->id_count(), static_cast<std::size_t>(kIds - expired));
+      for (int i = 0; const End& end : commits) {
+        name(i);
+        ASSERT_EQ(ask(end).error, i++ < expired ? kInvalidProducerIdMapping : kNone);
+      }
+    }
+    EXPECT_EQ(log_.size() - records, static_cast<std::size_t>(expired)) << "only tombstones";
+  }
+}
+
+TEST_P(Coordinator, ARecordThatWasReadBeforeAChangeNeitherReturnsNorExpires) {
+  const Producer zombie = init();
+  const StoredRecord outdated = read(base::Offset(0));
+  now_.wall = now_.wall + settings_.id_expiration.count();
+  init();
+  take(core_->recall(id_, outdated.offset, &outdated.transaction));
+  take(core_->recall(id_, outdated.offset, nullptr));
+  take(core_->expire(++token_, std::vector{outdated}, now_));
+  EXPECT_EQ(ask(Add{zombie, of({0}), 0}).error, kProducerFenced);
+}
+
+TEST_P(Coordinator, AnIdFromTheFutureKeepsNoOtherFromExpiring) {
+  load({.producer = producer_of(5, 0), .updated = base::Timestamp(INT64_MAX)});
+  name(1);
+  init();
+  pass(std::chrono::days(7));
+  commit();
+  EXPECT_EQ(find(), nullptr);
+  EXPECT_EQ(core_->id_count(), 1U);
+}
+
+TEST_P(Coordinator, ACommitAfterTheProducersOwnAbortIsInvalid) {
+  const Producer producer = begin();
+  ASSERT_EQ(ask(End{producer, false, 2}).error, kNone);
+  write_markers();
+  EXPECT_EQ(ask(End{producer, true, 2}).error, kInvalidTxnState);
+}
+
+TEST_P(Coordinator, ANodeFullOfOpenTransactionsRefusesNewIdsAndServesThoseItHas) {
   settings_.bytes_max = 4'096;
   elect();
   const base::TransactionalId first = id_;
   const Producer producer = init();
   wire::ErrorCode error = kNone;
   for (int i = 0; i < 100 && error == kNone; ++i) {
-    id_ = base::TransactionalId("id-" + std::to_string(i));
-    error = ask(Init{30s, {}}).error;
+    name(i);
+    const Reply reply = ask(Init{30s, {}});
+    error = reply.error;
+    if (error == kNone) ask(Add{reply.producer, of({0}), 2});
   }
   EXPECT_EQ(error, kCoordinatorNotAvailable);
   EXPECT_TRUE(notes_.contains("moldau.transactions.bytes is 4096")) << notes_;
@@ -384,12 +476,12 @@ TEST_F(Coordinator, AFullNodeRefusesNewIdsAndServesThoseItHas) {
   EXPECT_EQ(ask(Add{producer, of({0, 1, 2}), 2}).error, kNone);
 }
 
-TEST_F(Coordinator, ARecordThatCannotBeReadIsNamed) {
+TEST_P(Coordinator, ARecordThatCannotBeReadIsNamed) {
   init();
   coord::RecordBytes cut = log_.back();
   cut.value = cut.value.value_or(base::SharedBytes()).slice(0, 5);
   TransactionCoordinator other(settings_, outcomes_);
-  const auto replayed = other.replay(cut);
+  const auto replayed = other.replay(cut, base::Offset(0));
   ASSERT_FALSE(replayed.has_value());
   EXPECT_TRUE(replayed.error().starts_with("TransactionLogValue: ")) << replayed.error();
 }

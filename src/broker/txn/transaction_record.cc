@@ -45,15 +45,15 @@ Value value_of(const Transaction& transaction, std::int16_t version) {
 base::ProducerEpoch last_epoch_of(const Transaction& transaction) {
   const bool ended = transaction.state != State::kEmpty && transaction.state != State::kOngoing;
   if (!ended || transaction.version < kEpochBumpVersion) return base::kNoProducerEpoch;
-  const std::int16_t epoch = transaction.producer.epoch.value();
-  return epoch == 0 ? kLastClientEpoch : base::ProducerEpoch(static_cast<std::int16_t>(epoch - 1));
+  return transaction.epoch_before();
 }
 
 std::unexpected<std::string> bad_value(const std::string& why) {
   return std::unexpected(std::string(Value::kName) + ": " + why);
 }
 
-std::expected<Transaction, std::string> read_transaction(const base::SharedBytes& bytes) {
+std::expected<Transaction, std::string> read_transaction(const base::SharedBytes& bytes,
+                                                         Decoded parts) {
   wire::Reader in(bytes);
   const std::int16_t version = in.i16();
   if (!in.ok() || version < Value::kMinVersion || version > Value::kMaxVersion) {
@@ -78,6 +78,7 @@ std::expected<Transaction, std::string> read_transaction(const base::SharedBytes
   // A fence that was only intended: the transaction is as open as before.
   if (transaction.state == State::kPrepareEpochFence) transaction.state = State::kOngoing;
   transaction.last_epoch = last_epoch_of(transaction);
+  if (parts != Decoded::kAll) return transaction;
   if (!transaction.open() || !value.transaction_partitions) return transaction;
   for (const auto& topic : *value.transaction_partitions) {
     for (const base::PartitionIndex index : topic.partition_ids) {
@@ -109,7 +110,7 @@ coord::RecordBytes encode_record(const base::TransactionalId& id, const Transact
 }
 
 std::expected<std::optional<TransactionRecord>, std::string> decode_record(
-    const coord::RecordBytes& record) {
+    const coord::RecordBytes& record, Decoded parts) {
   wire::Reader in(record.key);
   const std::int16_t type = in.i16();
   if (!in.ok()) return std::unexpected(std::string("a record has a key without a type"));
@@ -121,7 +122,7 @@ std::expected<std::optional<TransactionRecord>, std::string> decode_record(
   }
   TransactionRecord decoded{.id = std::move(key.transactional_id), .transaction = {}};
   if (!record.value) return decoded;
-  Transaction transaction = TRY(read_transaction(*record.value));
+  Transaction transaction = TRY(read_transaction(*record.value, parts));
   if (transaction.state != State::kDead) decoded.transaction = std::move(transaction);
   return decoded;
 }

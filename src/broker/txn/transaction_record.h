@@ -24,8 +24,10 @@ struct TransactionRecord {
                                                const Transaction* transaction,
                                                std::int16_t feature_level);
 
+enum class Decoded : std::uint8_t { kAll, kWithoutPartitions };
+
 // Nothing for a type of record that we do not know. The error names what cannot be read.
 [[nodiscard]] std::expected<std::optional<TransactionRecord>, std::string> decode_record(
-    const coord::RecordBytes& record);
+    const coord::RecordBytes& record, Decoded parts = Decoded::kAll);
 
 }  // namespace moldau::txn

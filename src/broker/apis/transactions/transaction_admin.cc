@@ -4,6 +4,7 @@
 #include <bitset>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -20,6 +21,7 @@ namespace {
 
 using wire::ErrorCode;
 using DescribedTransaction = wire::DescribeTransactionsResponse::TransactionState;
+using ListedTransaction = wire::ListTransactionsResponse::TransactionState;
 
 DescribedTransaction transaction_refused(base::TransactionalId id, ErrorCode error) {
   DescribedTransaction described;
@@ -29,9 +31,9 @@ DescribedTransaction transaction_refused(base::TransactionalId id, ErrorCode err
 }
 
 rt::Task<DescribedTransaction> describe_transaction_here(Located place, base::TransactionalId id) {
-  const auto coordinator = place.shard->transactions().coordinator(place.id);
-  if (!coordinator) co_return transaction_refused(std::move(id), coordinator.error());
-  const txn::Transaction* found = (*coordinator)->find(id);
+  const auto recalled = co_await place.shard->transactions().recall(place.id, &id);
+  if (!recalled) co_return transaction_refused(std::move(id), recalled.error());
+  const txn::Transaction* found = *recalled;
   if (found == nullptr)
     co_return transaction_refused(std::move(id), ErrorCode::kTransactionalIdNotFound);
   DescribedTransaction described{.transactional_id = std::move(id),
@@ -60,6 +62,11 @@ struct TransactionFilter {
            (producers.empty() || producers.contains(transaction.producer.id)) &&
            (!started_before || transaction.started < *started_before);
   }
+  [[nodiscard]] bool takes_finished() const {
+    using enum txn::State;
+    const auto has = [&](txn::State state) { return states.test(static_cast<std::size_t>(state)); };
+    return has(kEmpty) || has(kCompleteCommit) || has(kCompleteAbort);
+  }
 };
 
 void read_transaction_filter(const wire::ListTransactionsRequest& request, base::Timestamp now,
@@ -80,28 +87,53 @@ void read_transaction_filter(const wire::ListTransactionsRequest& request, base:
   }
 }
 
-// False while some are being loaded.
-rt::Task<bool> list_transactions_here(ApiContext* shard, const TransactionFilter* filter,
-                                      wire::ListTransactionsResponse* response) {
-  const auto list = [&](const base::TransactionalId& id, const txn::Transaction& transaction) {
-    if (!filter->takes(transaction)) return;
-    response->transaction_states.push_back(
-        {.transactional_id = id,
-         .producer_id = transaction.producer.id,
-         .transaction_state = std::string(txn::name_of(transaction.state))});
-  };
-  co_return shard->transactions().for_each(
-      [&](const txn::TransactionCoordinator& coordinator) { coordinator.for_each(list); });
+// The ids come a piece at a time, so that those which ACLs or the pattern hide take no memory.
+struct TransactionListing {
+  TransactionFilter filter;
+  std::string expression;
+  std::vector<base::Offset> stored;    // of the coordinator whose turn it is
+  std::span<const base::Offset> left;  // of those
+  std::vector<ListedTransaction> piece;
+  std::size_t bytes = 0;  // of the response
+  wire::ListTransactionsResponse response;
+
+  void add(const base::TransactionalId& id, const txn::Transaction& transaction) {
+    if (!filter.takes(transaction)) return;
+    piece.push_back({.transactional_id = id,
+                     .producer_id = transaction.producer.id,
+                     .transaction_state = std::string(txn::name_of(transaction.state))});
+  }
+};
+
+rt::Task<std::vector<base::TopicIdPartition>> transaction_coordinators_here(ApiContext* shard) {
+  co_return shard->transactions().led_partitions();
+}
+
+// The first piece is what memory has. The stored offsets are noted in the same step, so an id that
+// enters or leaves memory later is listed once. False when the client is to ask again.
+rt::Task<bool> list_piece_here(Located place, TransactionListing* listing) {
+  TransactionHost& host = place.shard->transactions();
+  if (!listing->left.empty()) {
+    const auto records = co_await host.read_stored(place.id, &listing->left);
+    if (!records) co_return false;
+    for (const txn::StoredRecord& each : *records) listing->add(each.id, each.transaction);
+    co_return true;
+  }
+  const auto core = host.coordinator(place.id);
+  if (!core) co_return false;
+  (*core)->for_each([&](const auto& id, const auto& each) { listing->add(id, each); });
+  if (listing->filter.takes_finished()) listing->stored = (*core)->stored_offsets();
+  listing->left = listing->stored;
+  co_return true;
 }
 
 // False when the expression is refused. The response has no place for the reason.
 rt::Task<bool> keep_matching(ApiContext* shard, const RequestContext* context,
-                             std::string expression, wire::ListTransactionsResponse* response) {
+                             TransactionListing* listing) {
+  if (listing->expression.empty()) co_return true;
   std::vector<std::string_view> ids;
-  for (const auto& listed : response->transaction_states) {
-    ids.push_back(listed.transactional_id.view());
-  }
-  const auto found = co_await match_names(&shard->loop(), {.expression = expression,
+  for (const auto& listed : listing->piece) ids.push_back(listed.transactional_id.view());
+  const auto found = co_await match_names(&shard->loop(), {.expression = listing->expression,
                                                            .names = ids,
                                                            .turns = &shard->pattern_turns(),
                                                            .stop = context->peer_gone});
@@ -111,9 +143,57 @@ rt::Task<bool> keep_matching(ApiContext* shard, const RequestContext* context,
                             {context->peer.to_string(), found.error()});
     co_return false;
   }
-  auto all = std::exchange(response->transaction_states, {});
-  for (const std::size_t i : *found) response->transaction_states.push_back(std::move(all[i]));
+  auto all = std::exchange(listing->piece, {});
+  for (const std::size_t i : *found) listing->piece.push_back(std::move(all[i]));
   co_return true;
+}
+
+// Moves what the caller may see and has asked for into the response.
+rt::Task<ErrorCode> keep_piece(ApiContext* shard, const RequestContext* context,
+                               TransactionListing* listing) {
+  std::erase_if(listing->piece, [&](const auto& listed) {
+    return !shard->authorizer().allows(*context, Operation::kDescribe,
+                                       ResourceType::kTransactionalId,
+                                       listed.transactional_id.view());
+  });
+  if (!co_await keep_matching(shard, context, listing)) {
+    co_return ErrorCode::kInvalidRegularExpression;
+  }
+  for (ListedTransaction& listed : std::exchange(listing->piece, {})) {
+    // It is there twice while the list grows, and while it is encoded.
+    listing->bytes += 2 * (sizeof(listed) + listed.transactional_id.view().size());
+    listing->response.transaction_states.push_back(std::move(listed));
+  }
+  const std::size_t bytes_max = shard->transactions().listed_bytes_max();
+  if (listing->bytes <= bytes_max) co_return ErrorCode::kNone;
+  shard->peer_log().write(
+      base::LogLevel::kInfo,
+      "a ListTransactions from {} is refused: its response would take more than {} bytes; filter "
+      "by state or by pattern, or raise moldau.transactions.bytes",
+      {context->peer.to_string(), bytes_max});
+  co_return ErrorCode::kInvalidRequest;
+}
+
+rt::Task<ErrorCode> list_all_transactions(ApiContext* shard, const RequestContext* context,
+                                          TransactionListing* listing) {
+  for (std::size_t i = 0; i < shard->broker().shard_count(); ++i) {
+    ApiContext* there = &shard->broker().shard(i);
+    const auto led =
+        co_await rt::call(shard->loop(), there->loop(), transaction_coordinators_here(there));
+    for (const base::TopicIdPartition& id : led) {
+      const Located place{.shard = there, .id = id};
+      do {
+        const bool reads = !listing->left.empty();
+        if (!co_await rt::call(shard->loop(), there->loop(), list_piece_here(place, listing))) {
+          co_return ErrorCode::kCoordinatorLoadInProgress;
+        }
+        if (!reads) continue;  // Each match compiles the pattern anew.
+        const ErrorCode error = co_await keep_piece(shard, context, listing);
+        if (error != ErrorCode::kNone) co_return error;
+      } while (!listing->left.empty());
+    }
+  }
+  co_return co_await keep_piece(shard, context, listing);
 }
 
 }  // namespace
@@ -153,27 +233,13 @@ rt::Task<wire::DescribeTransactionsResponse> handle_describe_transactions(
 
 rt::Task<wire::ListTransactionsResponse> handle_list_transactions(
     ApiContext* shard, RequestContext context, wire::ListTransactionsRequest request) {
-  wire::ListTransactionsResponse response;
-  TransactionFilter filter;
-  read_transaction_filter(request, shard->loop().wall_now(), filter,
-                          response.unknown_state_filters);
-  const std::string expression = request.transactional_id_pattern.value_or("");
-  for (std::size_t i = 0; i < shard->broker().shard_count(); ++i) {
-    ApiContext* there = &shard->broker().shard(i);
-    const bool all = co_await rt::call(shard->loop(), there->loop(),
-                                       list_transactions_here(there, &filter, &response));
-    if (all) continue;
-    co_return wire::ListTransactionsResponse{.error_code = ErrorCode::kCoordinatorLoadInProgress};
-  }
-  std::erase_if(response.transaction_states, [&](const auto& listed) {
-    return !shard->authorizer().allows(context, Operation::kDescribe,
-                                       ResourceType::kTransactionalId,
-                                       listed.transactional_id.view());
-  });
-  if (!expression.empty() && !co_await keep_matching(shard, &context, expression, &response)) {
-    co_return wire::ListTransactionsResponse{.error_code = ErrorCode::kInvalidRegularExpression};
-  }
-  co_return response;
+  TransactionListing listing;
+  read_transaction_filter(request, shard->loop().wall_now(), listing.filter,
+                          listing.response.unknown_state_filters);
+  listing.expression = request.transactional_id_pattern.value_or("");
+  const ErrorCode error = co_await list_all_transactions(shard, &context, &listing);
+  if (error != ErrorCode::kNone) co_return wire::ListTransactionsResponse{.error_code = error};
+  co_return std::move(listing.response);
 }
 
 }  // namespace moldau::broker
