@@ -13,6 +13,7 @@
 #   balancers HAProxy, and the openssl and curl commands
 #   network   iproute2, nftables, HAProxy, bindfs, and the confluent-kafka of tests/clients
 #   nginx     nginx with its stream module, unpacked and not installed
+#   promtool  the checker of Prometheus' rules, likewise
 #   syslog    rsyslog with its output to Kafka, and the logger and curl commands
 #   browser   Chromium, and Playwright to drive it
 #   service   systemd and what watches the packaged service
@@ -54,13 +55,13 @@ MOLDAU_SYSTEM=${MOLDAU_SYSTEM:-$(
 CAN_INSTALL=true
 BOOST_RELEASE=1.83 GCC_RELEASE=14 JAVA_PACKAGE=openjdk-21-jdk-headless
 CARGO_PACKAGE=cargo CARGO_FOLDER=/usr/bin
-POSTGRES_RELEASE=17
+POSTGRES_RELEASE=17 PROMTOOL_PACKAGE=promtool
 case $MOLDAU_SYSTEM in
   bookworm)
     BOOST_RELEASE=1.81 GCC_RELEASE=12 JAVA_PACKAGE=openjdk-17-jdk-headless
     # Debian 12 keeps a second, newer Rust for its browsers; it takes the place of the older one.
     CARGO_PACKAGE=cargo-web
-    POSTGRES_RELEASE=15
+    POSTGRES_RELEASE=15 PROMTOOL_PACKAGE=prometheus
     ;;
   trixie) ;;
   noble)
@@ -272,21 +273,22 @@ use_network() {
   export MOLDAU_NETWORK_PYTHON=$home/bin/python
 }
 
-# Installed, Debian's package would start a web server on port 80.
-use_nginx() {
-  local home=$MOLDAU_CACHE/nginx package
+# unpacked VARIABLE PACKAGE...: exports the folder with the files of Debian packages that would
+# start a server if they were installed.
+unpacked() {
+  local home=$MOLDAU_CACHE/$2 package
   if ! [ -f "$home/complete" ]; then
-    echo "setup: unpacking nginx into $home" >&2
+    echo "setup: unpacking $2 into $home" >&2
     rm -rf "$home"
     mkdir -p "$home"
-    (cd "$home" && apt-get -qq download nginx libnginx-mod-stream) || {
-      echo "setup: apt-get could not download nginx; run apt-get update, and try again" >&2
+    (cd "$home" && apt-get -qq download "${@:2}") || {
+      echo "setup: apt-get could not download $2; run apt-get update, and try again" >&2
       return 1
     }
     for package in "$home"/*.deb; do dpkg -x "$package" "$home" || return 1; done
     touch "$home/complete"
   fi
-  export MOLDAU_NGINX=$home
+  export "$1=$home"
 }
 
 # The release of a java or javac, for example 17; 1 for Java 8 and older ones, 0 for none.
@@ -371,7 +373,7 @@ missing_of() {
     ceph) missing_commands ceph-mon=ceph-mon ceph-osd=ceph-osd radosgw=radosgw openssl=openssl ;;
     minio | seaweedfs) missing_commands openssl=openssl ;;
     lint) missing_packages clang-tidy-19 python3-venv ca-certificates git ;;
-    helm | etcd) ;;
+    helm | etcd | promtool) ;;
     kubernetes) missing_commands openssl=openssl git=git ;;
     debootstrap) missing_packages debootstrap git iproute2 ;;
     *)
@@ -402,7 +404,10 @@ need() {
       serde) use_serde ;;
       browser) use_browser ;;
       network) use_network ;;
-      nginx) use_nginx ;;
+      nginx) unpacked MOLDAU_NGINX nginx libnginx-mod-stream ;;
+      promtool)
+        unpacked MOLDAU_PROMTOOL "$PROMTOOL_PACKAGE" && MOLDAU_PROMTOOL+=/usr/bin/promtool
+        ;;
       helm) pinned_program MOLDAU_HELM "$HELM_PACKAGE" helm ;;
       etcd) pinned_program MOLDAU_ETCD "$ETCD_PACKAGE" etcd ;;
       kubernetes) pinned_program MOLDAU_KUBE_APISERVER "$KUBERNETES_PACKAGE" kube-apiserver ;;

@@ -208,7 +208,8 @@ def registry():
 @tier
 def security():
     """TLS against live nodes: stores, refusals, new certificates, secured clusters"""
-    yield from python_jobs("security", tools("java", "kcat"), thorough=[kafka(TOOLS)])
+    yield from python_jobs("security", tools("java", "kcat", "promtool"),
+                           thorough=[kafka(TOOLS)])
 
 
 @tier

@@ -1,0 +1,270 @@
+"""A shipped rule fires before a limit refuses a client, and none fires in a healthy cluster.
+
+A limit that /metrics reports needs a row in POOLS or BUFFERS.
+"""
+
+import contextlib
+import re
+import resource
+import select
+import socket
+import struct
+import sys
+from functools import partial
+
+from alerts import MINUTES, RULES, expect_alerts, names_in, scrape
+from authority import Authority, client_context, tls_settings
+from harness import ROOT, Cluster, expect
+from ports import free_ports
+from raw import Connection, array, blob, text
+from test_pools import LIMIT, SESSIONS, TAKEN_MAX, Site, compact, compact_array, messages
+
+sys.path.append(str(ROOT / "tests/balancers"))
+
+from balancers import Edge
+
+PROBLEM = 'moldau_problems{kind="limit-reached"}'
+WIDE = 250  # partitions
+
+
+def level(page, limit, part):
+    return sum(value for series, value in page.items()
+               if series.startswith(f'moldau_limit_{part}{{limit="{limit}"'))
+
+
+def send(connection, key, version, body):
+    connection.socket.sendall(blob(struct.pack(">hhih", key, version, 1, 0) + body))
+
+
+class Watched(Site):
+    """`server` is the node or the edge whose limit is filled."""
+
+    def __init__(self, folder, settings):
+        self.syslog, self.secure = free_ports(2)
+        super().__init__(folder, settings | {
+            "moldau.syslog.listeners": f"tcp://127.0.0.1:{self.syslog}",
+            "listener.name.plaintext.moldau.edge.principals": "User:ANONYMOUS",
+            "offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1,
+            "share.coordinator.state.topic.replication.factor": 1,
+            "share.coordinator.state.topic.min.isr": 1, "group.share.assignment.interval.ms": 0})
+        self.server, self.port = self.node, int(self.node.bootstrap.split(":")[1])
+
+    def with_tls(self):
+        authority = Authority(self.cluster.folder)
+        self.tls = client_context(authority)
+        self.node.settings = tls_settings(authority, authority.issue("n")) | self.node.settings
+        self.node.settings["listeners"] += f",SSL://127.0.0.1:{self.secure}"
+        self.node.settings["listener.security.protocol.map"] += ",SSL:SSL"
+        self.prepare()
+
+    def with_edge(self):
+        """It has no logins."""
+        self.prepare()
+        self.server = self.enter_context(Edge(self.cluster.folder, [self.port], LIMIT)).start()
+
+    def with_few_files(self, prepare=Site.prepare):
+        prepare(self)
+        resource.prlimit(self.server.process.pid, resource.RLIMIT_NOFILE, (512, 512))
+
+    def with_wide_topic(self):
+        self.prepare()
+        self.cluster.run("topic", "alter", "t", "--partitions", WIDE)
+        self.cluster.wait_for_full_isr("t")
+
+    def take_tls(self, _):
+        with contextlib.suppress(OSError):
+            one = self.enter_context(Connection(f"127.0.0.1:{self.secure}"))
+            one.socket = self.tls.wrap_socket(one.socket, server_hostname="127.0.0.1")
+            send(one, 18, 0, b"")
+            return one.socket.recv(1)
+        return False
+
+    def take_anonymous(self, _):
+        """Without a descriptor, the server leaves a connection in the kernel's queue."""
+        one = self.enter_context(Connection(self.server.bootstrap))
+        one.socket.settimeout(1)
+        with contextlib.suppress(ConnectionError):
+            send(one, 18, 0, b"")
+            while "cannot accept" not in self.server.log.read_text():
+                with contextlib.suppress(TimeoutError):
+                    return one.socket.recv(1)
+        return False
+
+    def take_syslog(self, _):
+        count = partial(self.node.metric, "moldau_syslog_connections")
+        before = count()
+        one = self.enter_context(socket.create_connection(("127.0.0.1", self.syslog)))
+        self.cluster.wait("the sender is served or closed",
+                          lambda: count() > before or select.select([one], [], [], 0)[0])
+        return count() > before
+
+    def take_acl(self, _):
+        acl = b"\2" + text(self.name()) + b"\3" + text("User:ann") + text("*") + b"\3\3"
+        return self.of("node").ask(30, 1, array([acl]))[8:10] == b"\0\0"
+
+    def take_open_transaction(self, user):
+        one, name = self.of(user), text(self.name())
+        one.ask(10, 1, name + b"\1")
+        producer = one.ask(22, 0, name + struct.pack(">i", 900_000))
+        topics = array([text("t") + array([bytes(4)])])
+        return (producer[4:6] == b"\0\0"
+                and one.ask(24, 0, name + producer[6:16] + topics)[-2:] == b"\0\0")
+
+    def take_share_partitions(self, user):
+        """A further group's fetch waits for records of all partitions."""
+        group = self.name()
+        with contextlib.closing(messages.Connection(self.port)) as member:
+            self.of(user).ask(10, 0, text(group))
+            self.cluster.wait("the group has its partitions", lambda: (member.ask(
+                "ShareGroupHeartbeat", 1, group_id=group, member_id="m", member_epoch=0,
+                subscribed_topic_names=["t"])["assignment"] or {}).get("topic_partitions"))
+
+        def fetch(epoch, wait_ms):
+            partitions = compact_array([struct.pack(">ibb", n, 1, 0) for n in range(WIDE)])
+            return (b"\0" + compact(group.encode()) + compact(b"m")
+                    + struct.pack(">6i", epoch, wait_ms, 1, 1000, 1, 1)
+                    + compact_array([self.topic_id + partitions + b"\0"]) + b"\1\0")
+
+        one = self.enter_context(Connection(self.node.users, login=(user, user)))
+        response = one.ask(78, 1, fetch(0, 0))
+        send(one, 78, 1, fetch(1, 600_000))
+        return b"its limit" not in response
+
+    def fetch_unread(self, offset):
+        topics = array([text("t") + array([struct.pack(">iqi", 0, offset, 1 << 20)])])
+        one = self.enter_context(Connection(self.node.bootstrap))
+        send(one, 1, 4, struct.pack(">iiiib", -1, 600_000, 1, 1 << 20, 0) + topics)
+
+    def send_unfinished(self):
+        one = self.enter_context(Connection(self.node.bootstrap))
+        one.socket.sendall(struct.pack(">ihhih", 500_000, 0, 3, 1, 0) + bytes(450_000))
+
+
+def pool(limit, settings, take, prepare=Site.prepare):
+    """`settings` may be the value of the limit's own key."""
+    return limit, settings if isinstance(settings, dict) else {limit: settings}, take, prepare
+
+
+POOLS = [
+    pool("max.connections", 64, Site.take_connection),
+    pool("max.connections.per.ip", 32, Site.take_connection),
+    pool("listener.max.connections", {"listener.name.users.max.connections": 32},
+         Site.take_connection),
+    pool("connections.memory", LIMIT, Watched.take_tls, Watched.with_tls),
+    pool("connections.memory", {}, Watched.take_anonymous, Watched.with_edge),
+    pool("connections.open.files", {}, Site.take_connection, Watched.with_few_files),
+    pool("connections.open.files", {}, Watched.take_anonymous,
+         partial(Watched.with_few_files, prepare=Watched.with_edge)),
+    pool("moldau.syslog.connections.max", 16, Watched.take_syslog),
+    pool("moldau.groups.max", 32, Site.take_group),
+    pool("moldau.groups.bytes", 1 << 20, Site.take_group),
+    pool("moldau.transactions.bytes", 1 << 16, Watched.take_open_transaction),
+    pool("moldau.producer.state.bytes", 1 << 20, Site.take_producer),
+    pool("moldau.metadata.bytes", 1 << 20, Site.take_topic),
+    pool("moldau.partitions.max", 32, Site.take_topic),
+    pool("moldau.acls.max", 32, Watched.take_acl),
+    pool("group.share.max.share.sessions", SESSIONS, Site.take_share_session),
+    pool("share.session.unknown.partitions", {}, partial(Site.take_share_session, partitions=1000)),
+    pool("share.session.partitions", {}, partial(Site.take_share_session, partitions=WIDE),
+         Watched.with_wide_topic),
+    pool("share.partitions", {"moldau.memory.limit.bytes": 1 << 26, "queued.max.request.bytes": 1 << 26},
+         Watched.take_share_partitions, Watched.with_wide_topic),
+]
+# These refuse nobody: a client waits, or gets its response early.
+BUFFERS = {
+    "moldau.parked.requests.max": (5, partial(Watched.fetch_unread, offset=1), "MoldauLimitNear"),
+    "moldau.answer.bytes": (1 << 20, partial(Watched.fetch_unread, offset=0), "MoldauBuffersFull"),
+    "queued.max.request.bytes": (1 << 20, Watched.send_unfinished, "MoldauBuffersFull"),
+}
+
+
+def page_before_refusal(site, take):
+    """The pool grows by about a tenth between two scrapes."""
+    site.cluster.wait("the first is given", lambda: take(site, "hog"))
+    page, due = None, 1
+    for count in range(1, TAKEN_MAX):
+        if count == due:
+            page, due = scrape(site.server), count + max(count // 10, 1)
+        if not take(site, "hog"):
+            return page
+    return None
+
+
+def check_pool(site, limit, take):
+    before, after = page_before_refusal(site, take), scrape(site.server)
+    expect(before, "it refuses at once, or never")
+    expect_alerts(site.cluster.folder, [before], ["MoldauLimitNear"], f'limit="{limit}"')
+    used, most = level(after, limit, "used"), level(after, limit, "max")
+    expect(0.95 < used / most < 1.05, f"it refuses at {used} of {most}")
+    expect((before[PROBLEM], after[PROBLEM]) == (0, 1), "the refusal is not the one problem")
+    expect(level(after, limit, "refusals_total") > 0, "the refusal is not counted")
+    reported = set(re.findall(r'limit="(.*?)"', " ".join(after)))
+    unfilled = reported - {row[0] for row in POOLS} - BUFFERS.keys()
+    expect(not unfilled, f"nothing fills {unfilled}")
+    if take is Site.take_group:
+        expect_alerts(site.cluster.folder, [after], ["MoldauProblem"], 'kind="limit-reached"')
+        found = site.cluster.run("check", "--json", status=1).stdout
+        expect(f"has refused a client ({limit})" in found, found)
+
+
+def test_a_rule_fires_before_each_pool_refuses(folder):
+    for number, (limit, settings, take, prepare) in enumerate(POOLS):
+        print(f"      {limit}", flush=True)
+        with Watched(folder / str(number), settings) as site:
+            prepare(site)
+            check_pool(site, limit, take)
+
+
+def test_a_rule_fires_when_a_buffer_stays_full(folder):
+    def full_page(limit, take):
+        take(site)
+        page = scrape(site.node)
+        return level(page, limit, "used") >= 0.8 * level(page, limit, "max") and page
+
+    settings = {limit: row[0] for limit, row in BUFFERS.items()}
+    with Watched(folder, settings | {"socket.request.max.bytes": 1 << 20}) as site:
+        site.prepare("--config", "compression.type=uncompressed")
+        site.cluster.run("produce", "t", text="x" * 900_000 + "\n")
+        for limit, (_, take, alert) in BUFFERS.items():
+            page = site.cluster.wait(f"{limit} is full", partial(full_page, limit, take))
+            expect_alerts(folder, [page], [alert], f'limit="{limit}"')
+            expect(page[PROBLEM] == 0, "a client that waits counts as refused")
+
+
+def test_no_rule_fires_in_a_healthy_cluster(folder):
+    """A job takes more transactional ids than fit, as Flink does."""
+    settings = LIMIT | {"moldau.transactions.bytes": 1 << 16, "moldau.cores": 1,
+                        "transaction.state.log.num.partitions": 1,
+                        "transaction.state.log.replication.factor": 2}
+    cluster = Cluster(folder, ["broker,controller", "broker"], settings)
+    cluster[2].settings["moldau.partitions.max"] = 1  # Only the controller's value counts.
+    with cluster, Connection(cluster[1].bootstrap) as first:
+        cluster.create_topic("t")
+        cluster.run("produce", "t", text="1\n2\n")
+        cluster.run("group", "reset", "g", "--to", "0", "--topic", "t", "--execute")
+        cluster.wait("a coordinator", lambda: first.ask(10, 1, text("x") + b"\1")[4:6] == b"\0\0")
+        with Connection(cluster.leader("__transaction_state").bootstrap) as job:
+            def begins(name):
+                return job.ask(22, 0, text(name) + struct.pack(">i", 60_000))[4:6] == b"\0\0"
+
+            cluster.wait("the coordinator serves", partial(begins, "x"))
+            expect(all(begins(f"sink-{n}") for n in range(300)), "an id is refused")
+        expect_alerts(folder, [scrape(node) for node in cluster], [])
+
+
+def test_the_rules_cover_the_manual(folder):
+    manual = (ROOT / "docs/reference/metrics.md").read_text()
+    advised = re.findall(r"^\| `(Moldau\w+)`", manual, re.M)
+    expect(advised == re.findall(r"alert: (\w+)", RULES.read_text()), f"the manual has {advised}")
+    # tests/commands/metrics.py compares those rows with a node.
+    read = names_in(RULES.read_text())
+    unknown = read - set(re.findall(r"^\| `(\w+)` \|", manual, re.M))
+    expect(not unknown, f"no node reports {unknown}")
+    ill = {name: f"0+1000x{MINUTES}" if name.endswith("_total") else 1000 for name in read}
+    ill |= {"up": 0, 'moldau_problems{kind="voter-behind"}': 1}
+    ill |= {f'moldau_limit_{part}{{limit="{limit}"}}': 1 for part in ("used", "max")
+            for limit in ("max.connections", "moldau.answer.bytes")}
+    folder.mkdir(parents=True, exist_ok=True)
+    expect_alerts(folder, [ill], advised)
+    foreign = {"up": 0, "process_open_fds": 9, "process_max_fds": 10}
+    expect_alerts(folder, [foreign], [])
