@@ -57,7 +57,8 @@ endfunction()
 optimise(base pattern rt io sim_runtime)
 optimise(record security metadata schema_client)
 optimise_only(wire "(produce|fetch|metadata|offset_commit)_(request|response)"
-              "(request|response)_header" "offset_commit_(key|value)" partition_record aborted_txn)
+              "(request|response)_header" "offset_commit_(key|value)" partition_record aborted_txn
+              "transaction_log_(key|value)")
 optimise_only(client channel cluster partitioner "producer[a-z_]*" "consumer[a-z_]*")
 optimise_only(serde framing errors json "[a-z_]*schema" model "(de|en)code" branches logical views
               resolution defaults lookahead regex validator builtin encoding indexes later_names

@@ -2,6 +2,8 @@
 // versions, the filters of lists, and markers for partitions that are gone.
 #include "apis/transactions/transactions.h"
 
+#include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,10 @@ namespace {
 class TransactionApis : public ::testing::Test {
  protected:
   using Error = wire::ErrorCode;
+
+  explicit TransactionApis(const std::map<std::string, std::string>& settings =
+                               {{"transaction.state.log.num.partitions", "1"}})
+      : node_(1, settings) {}
 
   template <class Response, class Request>
   Response ask(const Request& request, std::int16_t version) {
@@ -78,7 +84,7 @@ class TransactionApis : public ::testing::Test {
     return ids;
   }
 
-  testing::TestNode node_{1, {{"transaction.state.log.num.partitions", "1"}}};
+  testing::TestNode node_;
 };
 
 TEST_F(TransactionApis, ASoleNodeKeepsOneReplicaOfTheState) {
@@ -86,6 +92,7 @@ TEST_F(TransactionApis, ASoleNodeKeepsOneReplicaOfTheState) {
   const metadata::Topic& topic = *image->topic(kTransactionsTopic);
   EXPECT_EQ(topic.partitions.find(base::PartitionIndex(0))->replicas.size(), 1U);
   EXPECT_EQ(node_.broker->publisher().topic_config(topic)->min_insync_replicas, 1);
+  EXPECT_EQ(node_.broker->config().transactions.topic_segment_bytes, 4 << 20);
   EXPECT_EQ(node_.log, "");
 }
 
@@ -139,6 +146,51 @@ TEST_F(TransactionApis, ListsAreFiltered) {
   EXPECT_EQ(listed({.state_filters = {"Ongoing"}, .duration_filter = std::chrono::seconds(9)}), "");
   EXPECT_EQ(listed({.transactional_id_pattern = "[b-z]"}), "b");
   EXPECT_EQ(listed({.transactional_id_pattern = "("}), "INVALID_REGULAR_EXPRESSION");
+}
+
+// Each coordinator has room for one finished id.
+class StoredTransactionIds : public TransactionApis {
+ protected:
+  StoredTransactionIds()
+      : TransactionApis({{"transaction.state.log.num.partitions", "3"},
+                         {"moldau.transactions.bytes", "4096"},
+                         {"transactional.id.expiration.ms", "30000"},
+                         {"transaction.remove.expired.transaction.cleanup.interval.ms", "1000"}}) {}
+
+  void commit_each(const std::string& letters) {
+    for (const char letter : letters) {
+      const std::string id(1, letter);
+      producers_[id] = start_producer(id);
+      EXPECT_EQ(add(id, producers_[id], {0}).at(0), Error::kNone);
+      EXPECT_EQ(commit(id, producers_[id]), Error::kNone);
+      node_.world.run_for(std::chrono::milliseconds(100));
+    }
+  }
+  std::string sorted_list(const wire::ListTransactionsRequest& request) {
+    std::string letters = listed(request);
+    std::ranges::sort(letters);
+    return letters;
+  }
+
+  std::map<std::string, txn::Producer> producers_;
+};
+
+TEST_F(StoredTransactionIds, AreDescribedAndListedUntilTheyExpire) {
+  commit_each("abcdefghijkl");
+  node_.world.run_for(std::chrono::seconds(20));
+  commit_each("mnopqrstuvwx");
+  EXPECT_EQ(state_of("a"), "CompleteCommit");
+  EXPECT_EQ(sorted_list({}), "abcdefghijklmnopqrstuvwx");
+  EXPECT_EQ(sorted_list({.transactional_id_pattern = "[b-d]"}), "bcd");
+  EXPECT_EQ(listed({.producer_id_filters = {producers_["e"].id}}), "e");
+  EXPECT_EQ(listed({.state_filters = {"Ongoing"}}), "");
+  node_.world.run_for(std::chrono::seconds(12));
+  EXPECT_EQ(sorted_list({}), "mnopqrstuvwx");
+  for (const auto& [id, producer] : producers_) {
+    EXPECT_EQ(commit(id, producer), id < "m" ? Error::kInvalidProducerIdMapping : Error::kNone);
+  }
+  EXPECT_EQ(node_.partition("t", 0)->log()->end_offset(), base::Offset(24));
+  EXPECT_EQ(node_.log, "");
 }
 
 }  // namespace
