@@ -18,9 +18,13 @@ TransactionDriver::TransactionDriver(TransactionHost& host, ReplicaManager& repl
 
 void TransactionDriver::ask(const txn::Request& request, base::ProducerId unused_id,
                             base::PoolOwner owner, TransactionWait& wait) {
-  // Leaders add partitions for their producers, so all open transactions count as one owner.
+  // In version 2 leaders add partitions for their producers, so those count as one owner.
   constexpr base::PoolOwner kOpenTransactions{1};
-  if (!std::holds_alternative<txn::Init>(request.body)) owner = kOpenTransactions;
+  const auto* add = std::get_if<txn::Add>(&request.body);
+  if (add != nullptr &&
+      (add->version >= txn::kEpochBumpVersion || owner == base::PoolOwner::kNobody)) {
+    owner = kOpenTransactions;
+  }
   base::PoolReserve& reserve = host_->memory_->reserve;
   const base::PoolLevel level = host_->level();
   txn::Output output = core_->step({.token = reinterpret_cast<coord::Token>(&wait),
