@@ -11,10 +11,10 @@ from test_batches import plain_batch
 from test_stored import (
     NOT_AVAILABLE,
     SETTINGS,
+    begin_transaction,
     code,
     connect,
     fill_offsets,
-    fill_transactions,
     first_heartbeat,
     sized,
     used,
@@ -51,13 +51,18 @@ def test_consumers_return_to_groups_whose_offsets_are_beyond_the_limit(folder):
 
 def test_transactions_go_on_while_their_ids_are_beyond_the_limit(folder):
     with contained(folder, {**SETTINGS, "moldau.transactions.bytes": 2 << 20}) as cluster:
-        cluster.create_topic("t", 1)
-        fill_transactions(connect(cluster))
-        connection = restart_with(cluster, "moldau.transactions.bytes", 1 << 20)
-        name = string("writer-0".ljust(500, "x"))
-        producer = connection.call(22, 1, name + struct.pack(">i", 60_000))[6:16]
-        added = connection.call(24, 1, name + producer + array([string("t") + array([bytes(4)])]))
-        expect(code(added, -2) == 0, f"adding a partition got the error {code(added, -2)}")
+        cluster.create_topic("written", 1)
+        connection = connect(cluster)
+        for number in range(200):
+            name = string(f"writer-{number}".ljust(500, "x"))
+            expect(not code(connection.call(22, 1, name + struct.pack(">i", 60_000)), 4), number)
+        cluster[1].stop()
+        cluster[1].settings["moldau.transactions.bytes"] = 1 << 16
+        cluster.start()
+        connection = connect(cluster)
+        for number in (0, 200):
+            error = begin_transaction(connection, number)
+            expect(error == 0, f"writer {number} got the error {error}")
 
 
 def test_requests_beyond_the_share_of_large_ones_are_served(folder):

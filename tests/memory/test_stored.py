@@ -263,10 +263,16 @@ def fill_settings(_, connection):
         44, 0, array([b"\x10" + string(f"s{number}") + setting]) + b"\0"), 8), POLICY_VIOLATION)
 
 
+def begin_transaction(connection, number):
+    """On the topic `written`. Returns the error code."""
+    name = string(f"writer-{number}".ljust(500, "x"))
+    started = connection.call(22, 1, name + struct.pack(">i", 900_000))
+    partitions = array([string("written") + array([bytes(4)])])
+    return code(started, 4) or code(connection.call(24, 1, name + started[6:16] + partitions), -2)
+
+
 def fill_transactions(connection):
-    fill(lambda number: code(connection.call(
-        22, 1, string(f"writer-{number}".ljust(500, "x")) + struct.pack(">i", 60_000)), 4),
-        NOT_AVAILABLE)
+    fill(lambda number: begin_transaction(connection, number), NOT_AVAILABLE)
 
 
 def write(connection, topic, partitions, producer):

@@ -125,9 +125,12 @@ class Site(contextlib.ExitStack):
         self.of(user).ask(10, 0, text("g"))
         return self.of(user).commit("g", "t", 0) and self.of(user).commit(self.name(), "t", 0)
 
-    def take_transactional_id(self, user):
+    def take_transaction(self, user):
         self.of(user).ask(10, 1, text("x") + b"\1")
-        return self.of(user).ask(22, 0, text(self.name()) + struct.pack(">i", 1000))[4:6] == b"\0\0"
+        name = text(self.name())
+        started = self.of(user).ask(22, 0, name + struct.pack(">i", 900_000))
+        added = name + started[6:16] + array([text("t") + array([bytes(4)])])
+        return started[4:6] == b"\0\0" and self.of(user).ask(24, 0, added)[-2:] == b"\0\0"
 
     def take_producer(self, user, topic="t", acks=1):
         rest = struct.pack(">hiqqqhii", 0, 0, -1, -1, next(self.numbers), 0, 0, 1)
@@ -192,7 +195,7 @@ POOLS = {
     "groups": ({"moldau.groups.max": 32, "offsets.topic.num.partitions": 1}, Site.take_group, 29),
     "memory of groups": ({"moldau.groups.bytes": 1 << 20, "offsets.topic.num.partitions": 1},
                          Site.take_group, 700),
-    "transactional ids": ({"moldau.transactions.bytes": 1 << 16}, Site.take_transactional_id, 90),
+    "open transactions": ({"moldau.transactions.bytes": 1 << 16}, Site.take_transaction, 90),
     "producers": ({"moldau.producer.state.bytes": 1 << 20}, Site.take_producer, 3000),
     "metadata": ({"moldau.metadata.bytes": 1 << 20}, Site.take_topic, 150),
     "partitions": ({"moldau.partitions.max": 32}, Site.take_topic, 29),
