@@ -195,6 +195,21 @@ TEST_F(TopicDeletion, OffsetsWithoutATopicIdBelongToTheTopicThatTheLoadFound) {
   EXPECT_EQ(offset(), -1);
 }
 
+TEST_F(Expiration, ACommitWithItsOwnTimeCountsForATopicThatIsNewerThanTheLoad) {
+  wire::OffsetCommitRequest request;
+  request.group_id = GroupId("g");
+  request.retention_time_ms = hours(1);
+  request.topics.emplace_back().name = TopicName("late");
+  request.topics[0].topic_id = id_of_topic("late");
+  request.topics[0].partitions.emplace_back().committed_offset = Offset(3);
+  send(request, 4);
+  for (int term = 0; term < 2; ++term) {
+    advance(seconds(600));
+    EXPECT_EQ(offset("late"), 3) << term;
+    fail_over();
+  }
+}
+
 using MakingWay = Expiration;
 
 TEST_F(MakingWay, TakesOnlyGroupsThatHoldNothing) {
