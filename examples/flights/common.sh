@@ -103,13 +103,18 @@ await() {
   done
 }
 
-# start_nodes COUNT: a cluster on this machine, where all later commands go.
+# start_nodes COUNT [--secure]: a cluster on this machine, where all later commands go.
 start_nodes() {
-  launch nodes "$moldau" start --cluster "$1" --data-dir nodes --port "$first_port" \
+  launch nodes "$moldau" start --cluster "$@" --data-dir nodes --port "$first_port" \
     --override group.initial.rebalance.delay.ms=0
-  await nodes grep -qs MOLDAU_BOOTSTRAP= nodes.log
-  MOLDAU_BOOTSTRAP=$(sed -n 's/.*MOLDAU_BOOTSTRAP=//p' nodes.log)
-  export MOLDAU_BOOTSTRAP
+  await nodes grep -qs 'export MOLDAU_' nodes.log
+  if [ -d nodes/security ]; then
+    unset MOLDAU_BOOTSTRAP
+    export MOLDAU_PROFILE=$PWD/nodes/security/admin.properties
+  else
+    MOLDAU_BOOTSTRAP=$(sed -n 's/.*MOLDAU_BOOTSTRAP=//p' nodes.log)
+    export MOLDAU_BOOTSTRAP
+  fi
 }
 
 # committed TOPIC: its committed records as "key value", sorted.
