@@ -477,6 +477,17 @@ def examples():
 
 
 @tier
+def applications():
+    """Flink, and Debezium into Iceberg, under kills of three secured nodes; examples/lakehouse"""
+    installs = [Job("setup", name, command, needs=tools("java", "postgres"), step=Step.FETCHES,
+                    holds=["maven"])
+                for name, *command in (["flink", "tests/applications/flink.sh"],
+                                       ["lakehouse", "examples/lakehouse/pipeline", "install"])]
+    yield from python_jobs("applications", [*installs, *tools("node", "python")], holds=["jvms"],
+                           load=Load.BUSY, is_long=True, seconds_max=2400)
+
+
+@tier
 def walk():
     """README.md as a stranger walks through it: ./run, its first steps, kill -9, ./run again"""
     holds = ["release", "the ports of the README"]
