@@ -119,6 +119,17 @@ TEST_F(ProducerRoom, AnIdempotentProducerMakesWayOnlyWhenItsRetriesHaveEnded) {
   EXPECT_TRUE(send(first_, forgotten, 1));
 }
 
+TEST_F(ProducerRoom, TheLastWriterOfAnOfflinePartitionOutlastsShortLivedProducers) {
+  ASSERT_TRUE(send(second_, 1));
+  commit(second_);
+  for (int producer = 100; producer < 180; ++producer) {
+    world_.simulation.run_for(30s);
+    ASSERT_TRUE(send(first_, producer));
+    commit(first_);
+  }
+  EXPECT_TRUE(send(second_, 1).value().duplicate);
+}
+
 TEST_F(ProducerRoom, RefusalsEndWithTheOpenTransactions) {
   int open = 0;
   while (begin(first_, open)) ++open;

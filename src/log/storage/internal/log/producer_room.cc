@@ -16,7 +16,8 @@ namespace {
 // therefore never reach.
 constexpr std::size_t kProducerParts = 32;
 constexpr std::size_t kSearchFromParts = 22;
-constexpr std::size_t kFreeDownToParts = 18;
+constexpr std::size_t kEndedGoDownToParts = 18;
+constexpr std::size_t kIdleGoDownToParts = 20;
 constexpr std::size_t kEndedKeptParts = 2;
 // Searches for refused producers take about a hundredth of the loop's time at most.
 constexpr base::Duration kSearchPauseAnEntry = std::chrono::microseconds(10);
@@ -30,6 +31,8 @@ struct FinishedProducer {
 struct FinishedProducers {
   std::vector<FinishedProducer> ended;
   std::vector<FinishedProducer> idle;
+  // Their partition has been idle too, perhaps offline, so a retry may not have got through.
+  std::vector<FinishedProducer> last_writers;
   std::vector<FinishedProducer> replayed;
 };
 
@@ -47,7 +50,10 @@ void find_finished(LogState& log, FinishedProducers& found) {
   const base::Offset committed = log.prepared ? log.high_watermark : end;
   const base::Offset replayed = log.prepared && !log.follows ? log.recovered_end : end;
   const auto others = std::ssize(found.ended);
+  std::vector<FinishedProducer> idle;
+  base::Timestamp written(0);
   for (const auto& [id, entry] : state->producers()) {
+    written = std::max(written, entry.idle_since);
     if (!entry.may_be_forgotten()) continue;
     const std::int64_t time = entry.last_timestamp.value();
     const logstate::BatchMetadata* batch = entry.last_batch();
@@ -57,11 +63,15 @@ void find_finished(LogState& log, FinishedProducers& found) {
     } else if (last >= committed) {
       continue;
     } else if (entry.idle_since >= base::Timestamp(0) && entry.idle_since <= old) {
-      found.idle.push_back({{entry.idle_since.value(), time}, id, state});
+      idle.push_back({{entry.idle_since.value(), time}, id, state});
     } else if (flooded && last < replayed && entry.last_timestamp <= old) {
       // A live producer may send old timestamps, but what it sends again is near the log's end.
       found.replayed.push_back({{last - end, time}, id, state});
     }
+  }
+  for (const FinishedProducer& one : idle) {
+    const bool outlived = written.value() - one.order.first >= kRetriesEndAfter.count();
+    (outlived ? found.idle : found.last_writers).push_back(one);
   }
   // One stays: it alone shows a truncation and the next start that the log has transactions.
   const auto newest = std::ranges::max_element(found.ended.begin() + others, found.ended.end(), {},
@@ -93,10 +103,13 @@ void make_room_for_producers(StoreState& store) {
   if (count > search_from) {
     FinishedProducers found;
     for (LogState* log : logs) find_finished(*log, found);
-    const std::size_t goal = producers_in_parts(store, kFreeDownToParts);
-    count -= forget_oldest(found.ended, count - goal, producers_in_parts(store, kEndedKeptParts));
-    count -= forget_oldest(found.idle, count - goal);
-    count -= forget_oldest(found.replayed, count - goal);
+    count -= forget_oldest(found.ended, count - producers_in_parts(store, kEndedGoDownToParts),
+                           producers_in_parts(store, kEndedKeptParts));
+    // A client may retry without end, so each of these goes only if those before were too few.
+    for (auto* finished : {&found.idle, &found.last_writers, &found.replayed}) {
+      if (count <= search_from) break;
+      count -= forget_oldest(*finished, count - producers_in_parts(store, kIdleGoDownToParts));
+    }
   }
   const std::size_t bytes = logstate::ProducerState::entry_bytes();
   store.stats.producer_bytes = count * bytes;
