@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "controller/internal/holds_a_replica.h"
 #include "metadata/expiry_feature.h"
 
 namespace moldau::controller {
@@ -49,8 +50,14 @@ wire::ClockVerdict ClockJudge::judge(const wire::ClockReport& report, const meta
       nodes.insert(id);
     }
   }
+  std::vector<base::BrokerId> away;
   for (const auto& [id, node] : image.brokers()) {
-    if (node.features.contains(metadata::kExpiryFeature)) nodes.insert(id);
+    if (!node.features.contains(metadata::kExpiryFeature)) continue;
+    if (nodes.insert(id).second && node.fenced) away.push_back(id);
+  }
+  // A broker that was drained and stopped may never return. The walk is made only if it matters.
+  for (const base::BrokerId id : away) {
+    if (!time_of_majority(times, nodes.size()) && !holds_a_replica(image, id)) nodes.erase(id);
   }
   if (nodes.size() == 1) {
     verdict.kind = wire::ClockVerdict::Kind::kAlone;

@@ -78,11 +78,22 @@ TEST_F(JudgedClocks, DoNotWaitForBrokersThatNeverReport) {
   EXPECT_EQ(report(1).kind, Kind::kAlone);
 }
 
+TEST_F(JudgedClocks, WaitForAFencedBrokerOnlyWhileItHasAReplica) {
+  join(1);
+  join(2);
+  EXPECT_EQ(report(1).kind, Kind::kNone);
+  beat(2, true);
+  EXPECT_EQ(report(1).kind, Kind::kAlone);
+  beat(2);
+  create("t", 1, 2);
+  beat(2, true);
+  EXPECT_EQ(report(1).kind, Kind::kNone);
+}
+
 TEST_F(JudgedClocks, ThatNeverAgreedHaveALowerBoundOnlyFromMostNodes) {
   join(1);
   join(2);
   voters_.emplace_back(1);
-  beat(2, true);
   EXPECT_EQ(report(1, kWeekSeconds).kind, Kind::kNone);
   EXPECT_EQ(report(1, kWeekSeconds).reached, base::Timestamp(0));
   EXPECT_EQ(report(2).reached, true_time());

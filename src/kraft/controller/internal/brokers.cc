@@ -5,6 +5,7 @@
 #include "controller/broker_defaults.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/eras.h"
+#include "controller/internal/holds_a_replica.h"
 #include "controller/internal/own_state.h"
 #include "wire/unregister_if_empty.h"
 
@@ -254,15 +255,6 @@ bool reports_failed_directory(const wire::BrokerHeartbeatRequest& request,
   });
 }
 
-bool holds_a_replica(const View& view, base::BrokerId broker) {
-  for (const auto& [id, topic] : view.image().topics()) {
-    for (const auto& [index, partition] : topic->partitions) {
-      if (partition.replicas.contains(broker)) return true;
-    }
-  }
-  return false;
-}
-
 void cordon_directories(const View& view, const BrokerRegistration& broker,
                         const std::optional<std::vector<base::DirectoryId>>& cordoned,
                         std::vector<metadata::Record>& records) {
@@ -377,7 +369,8 @@ Decision<wire::UnregisterBrokerResponse> unregister_broker(
         "Broker ID " + std::to_string(request.broker_id.value()) + " is not currently registered";
     return decision;
   }
-  if (wire::unregisters_if_empty(request.unknown_tags) && holds_a_replica(view, broker->id)) {
+  if (wire::unregisters_if_empty(request.unknown_tags) &&
+      holds_a_replica(view.image(), broker->id)) {
     decision.response.error_code = ErrorCode::kInvalidReplicaAssignment;
     decision.response.error_message =
         "The broker still holds a replica, of a topic that is new or that ACLs hide from you";
