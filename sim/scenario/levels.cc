@@ -15,7 +15,7 @@ namespace {
 
 void measure_tables(const broker::NodeSnapshot& node, Levels::Sample& sample) {
   sample["bytes of metadata"] += node.metadata_bytes;
-  for (const auto& limit : node.limits) sample[std::string(limit.name)] += limit.used;
+  for (const auto& limit : node.limits.of_node) sample[std::string(limit.name)] += limit.used;
   for (const broker::ShardSnapshot& shard : node.shards) {
     sample["replicas"] += shard.partitions;
     sample["logs"] += shard.storage.logs;
