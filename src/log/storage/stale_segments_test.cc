@@ -145,7 +145,8 @@ TEST_P(TwoPasses, DeletedRecordsDoNotReturn) {
 TEST_P(TwoPasses, TruncatedRecordsAndTheirProducersDoNotReturn) {
   put_segments(1);
   put("diverged", "v", 7);
-  put_segments(3);
+  // Only a clean stop proves that the later segments lie behind the end.
+  put_segments(GetParam() ? 1 : 3);
   const Files first_pass = files();
   ASSERT_TRUE(world_.run(0, log_->truncate_to(Offset(2))));
   for (int i = 0; i < 3; ++i) put("new", "w");
