@@ -21,10 +21,7 @@ void TransactionDriver::ask(const txn::Request& request, base::ProducerId unused
   // In version 2 leaders add partitions for their producers, so those count as one owner.
   constexpr base::PoolOwner kOpenTransactions{1};
   const auto* add = std::get_if<txn::Add>(&request.body);
-  if (add != nullptr &&
-      (add->version >= txn::kEpochBumpVersion || owner == base::PoolOwner::kNobody)) {
-    owner = kOpenTransactions;
-  }
+  if (add != nullptr && add->version >= txn::kEpochBumpVersion) owner = kOpenTransactions;
   base::PoolReserve& reserve = host_->memory_->reserve;
   const base::PoolLevel level = host_->level();
   txn::Output output = core_->step({.token = reinterpret_cast<coord::Token>(&wait),
