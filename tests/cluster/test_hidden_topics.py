@@ -10,7 +10,7 @@ class HidingCluster(Cluster):
     """The harness and the nodes are anonymous super users. Others log in at a further port."""
 
     def __init__(self, folder):
-        super().__init__(folder, ["broker,controller", "broker", "broker"], {
+        super().__init__(folder, ["broker,controller", *["broker"] * 3], {
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "PLAIN",
             "inter.broker.listener.name": "PLAINTEXT",
@@ -19,17 +19,18 @@ class HidingCluster(Cluster):
             "listener.name.users.plain.sasl.jaas.config":
                 "org.apache.kafka.common.security.plain.PlainLoginModule required "
                 'user_ops="secret" user_app="secret";'})
-        self.doors = [f"127.0.0.1:{port}" for port in free_ports(3)]
+        self.doors = [f"127.0.0.1:{port}" for port in free_ports(4)]
         for node, door in zip(self, self.doors, strict=True):
             node.settings["listeners"] += f",USERS://{door}"
         (self.folder / "password").write_text("secret")
 
     def hide_patients(self, replicas):
+        self.wait_for_full_isr("__moldau_audit")
         self.run("acl", "allow", "ops", "all", "cluster", "topic:*", "group:*")
         self.run("acl", "deny", "ops", "all", "topic:patients")
         # A broker that shows these topics has the ACLs before them.
         for topic in "orders", "patients":
-            self.create_topic(topic, 3, "--replication-factor", replicas)
+            self.create_topic(topic, 4, "--replication-factor", replicas)
 
     def run_as(self, user, *arguments, status=0):
         return self.run(*arguments, "--bootstrap", self.doors[0], "--sasl-mechanism", "PLAIN",
