@@ -24,6 +24,7 @@ sys.path.append(str(ROOT / "tests/balancers"))
 from balancers import Edge
 
 PROBLEM = 'moldau_problems{kind="limit-reached"}'
+SMALL = {"moldau.memory.limit.bytes": 64 << 20}
 WIDE = 250  # partitions
 
 
@@ -60,7 +61,7 @@ class Watched(Site):
     def with_edge(self):
         """It has no logins."""
         self.prepare()
-        self.server = self.enter_context(Edge(self.cluster.folder, [self.port], LIMIT)).start()
+        self.server = self.enter_context(Edge(self.cluster.folder, [self.port], SMALL)).start()
 
     def with_few_files(self, prepare=Site.prepare):
         prepare(self)
@@ -150,7 +151,7 @@ POOLS = [
     pool("max.connections.per.ip", 32, Site.take_connection),
     pool("listener.max.connections", {"listener.name.users.max.connections": 32},
          Site.take_connection),
-    pool("connections.memory", LIMIT, Watched.take_tls, Watched.with_tls),
+    pool("connections.memory", SMALL, Watched.take_tls, Watched.with_tls),
     pool("connections.memory", {}, Watched.take_anonymous, Watched.with_edge),
     pool("connections.open.files", {}, Site.take_connection, Watched.with_few_files),
     pool("connections.open.files", {}, Watched.take_anonymous,
@@ -167,7 +168,7 @@ POOLS = [
     pool("share.session.unknown.partitions", {}, partial(Site.take_share_session, partitions=1000)),
     pool("share.session.partitions", {}, partial(Site.take_share_session, partitions=WIDE),
          Watched.with_wide_topic),
-    pool("share.partitions", {"moldau.memory.limit.bytes": 1 << 26, "queued.max.request.bytes": 1 << 26},
+    pool("share.partitions", SMALL | {"queued.max.request.bytes": 1 << 27},
          Watched.take_share_partitions, Watched.with_wide_topic),
 ]
 # These refuse nobody: a client waits, or gets its response early.
