@@ -87,7 +87,7 @@ def of_file(path, topic):
     kind = path.suffix or path.name
     if kind in (".log", ".checkpoint"):
         yield from of_segment(path, topic)
-    elif kind in (".snapshot", ".txnindex") and path.stat().st_size > 0:
+    elif kind in (".snapshot", ".txnindex"):
         yield f"{kind} v{VERSION_PREFIX.unpack_from(path.read_bytes())[0]}"
     elif kind.endswith("-checkpoint"):
         yield f"{kind} v{path.read_text().splitlines()[0]}"

@@ -103,9 +103,8 @@ rt::Task<TxnAdmission> admit_to_transaction(ApiContext* shard, TxnClaim claim) {
   const bool may_be_promoted = partition.config().link.step > 0;
   // Only the coordinator can fence a producer that has made way.
   const logstate::ProducerState& producers = partition.log()->producers();
-  const bool may_be_fenced =
-      producers.has_forgotten() && producers.find(claim.producer_id) == nullptr;
-  if (!claim.add && !shard->txn_verifier().enabled() && !may_be_promoted && !may_be_fenced) {
+  const bool forgotten = producers.has_forgotten() && producers.find(claim.producer_id) == nullptr;
+  if (!claim.add && !shard->txn_verifier().enabled() && !may_be_promoted && !forgotten) {
     co_return TxnAdmission{.guard = logstate::kUnverifiedGuard};
   }
   if (partition.transactions().is_open(claim.producer_id, claim.producer_epoch))
@@ -117,10 +116,15 @@ rt::Task<TxnAdmission> admit_to_transaction(ApiContext* shard, TxnClaim claim) {
   if (!guard) co_return TxnAdmission{.error = guard.error()};
   const Partition::Use use(partition);
   const base::LeaderEpoch leader_epoch = partition.replica()->leader_epoch();
-  const wire::ErrorCode error = co_await shard->txn_verifier().verify(std::move(claim));
+  const wire::ErrorCode error = co_await shard->txn_verifier().verify(claim);
   // A change of leaders may have voided the guard, and producers give up on INVALID_TXN_STATE.
   if (partition.check_read(leader_epoch) != wire::ErrorCode::kNone) {
     co_return TxnAdmission{.error = wire::ErrorCode::kNotLeaderOrFollower};
+  }
+  // A batch of an ended transaction does not come again, so the next one must not wait for it.
+  if (forgotten && (error == wire::ErrorCode::kInvalidTxnState ||
+                    error == wire::ErrorCode::kTransactionAbortable)) {
+    partition.transactions().marker_skipped(claim.producer_id, claim.producer_epoch);
   }
   co_return TxnAdmission{.error = error, .guard = *guard};
 }
