@@ -1,6 +1,6 @@
 """Transactional ids that only __transaction_state has, through its compaction and a failover."""
 
-from flink_wire import STARTING, TOPIC, ResponseError, Sink, id_of
+from flink_wire import STARTING, TOPIC, ResponseError, Sink, id_of, string
 from harness import Cluster, Failure, expect, guards
 
 STATE = "__transaction_state"
@@ -28,7 +28,7 @@ def expect_fenced(sink, producers):
 def test_old_ids_make_way_and_keep_their_commits_and_epochs(folder):
     def is_compacted(node):
         first = node.data / f"{STATE}-0" / f"{0:020}.log"
-        return first.read_bytes().count(id_of(AT_ONCE).encode()) == 1
+        return first.read_bytes().count(string(id_of(AT_ONCE))) == 1
 
     with Cluster(folder, settings=SETTINGS) as cluster:
         cluster.create_topic(TOPIC, 1)
