@@ -49,7 +49,8 @@ class TightDisk : public ::testing::Test {
     await_isr(1, {1, 2, 3});
     cluster_.world.run_for(3s);
     EXPECT_TRUE(cluster_.broker(3).storage().aside_files().empty());
-    EXPECT_FALSE(cluster_.log.contains("bytes left")) << "the disk was full for a moment";
+    EXPECT_FALSE(cluster_.log.contains("records are refused") ||
+                 cluster_.log.contains("free some space; trying again"));
   }
   void keep_replicas_2_and_3() {
     wire::AlterPartitionReassignmentsRequest request;
