@@ -82,6 +82,8 @@ TEST_F(TightDisk, ACompactedLogIsCopiedAfreshInTheSpaceOfTheOldOne) {
   }
   cluster_.restart(3);
   expect_one_copy_on_third();
+  const std::string since = cluster_.log.substr(cluster_.log.find("drops the offsets"));
+  EXPECT_FALSE(since.contains("compacted /data/t-0 up to offset 2")) << "in the middle of the copy";
   const std::string copy = cluster_.bytes(3, "t");
   EXPECT_TRUE(copy.contains("key-16"));
   EXPECT_FALSE(copy.contains("key-17"));

@@ -171,11 +171,14 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     scope_.spawn(truncate(ticket, {.end = start, .everything = true}, {}));
     return false;
   }
-  if (const auto marks = wire::compaction_in(data.unknown_tags)) {
-    limit_compaction(*replicas_, leader_, *partition.log(), *marks);
-  }
   const bool appended = has_records && append(followed, *data.records);
   if (find(ticket) == nullptr) return false;
+  if (const auto marks = wire::compaction_in(data.unknown_tags)) {
+    // Compaction would take the space that the rest of the copy needs.
+    const bool catches_up = appended && partition.log()->end_offset() < data.high_watermark;
+    limit_compaction(*replicas_, leader_, *partition.log(),
+                     catches_up ? wire::CompactionTag() : *marks);
+  }
   if (followed.ready) partition.set_leader_high_watermark(data.high_watermark);
   // Also after an append that was refused: nothing else frees the space of a full disk.
   if (followed.leader_start > partition.log()->log_start_offset() &&
