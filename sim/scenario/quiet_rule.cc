@@ -159,6 +159,7 @@ class QuietVisit {
 
   [[nodiscard]] std::string unseen_disk() const {
     for (const BrokerProcess* node : nodes_) {
+      if (!node->broker().config().is_broker) continue;  // The metadata log has no budget.
       const std::uint64_t seen = node->broker().storage().space().front().free_bytes;
       if (seen <= node->machine().disk_options().capacity_bytes) continue;
       return node->machine().name() + " does not look at its disk";
