@@ -97,11 +97,12 @@ TEST_P(TwoPasses, AMergedSegmentKeepsItsKeys) {
   for (const auto& [name, content] : files()) EXPECT_FALSE(name.ends_with(".damaged"));
 }
 
-TEST_P(TwoPasses, ADeletedKeyAtTheEndOfAMergedSegmentDoesNotReturn) {
+TEST_P(TwoPasses, ADeletedKeyBesideTheLastOneOfAMergedSegmentDoesNotReturn) {
   options_.segment_bytes = 1'000;
   log_->set_options(options_);
   put_segments(1);
   put("erased", "secret");
+  put("kept", "v");
   put("erased", "secret");
   roll();
   const Files first_pass = files();
@@ -110,6 +111,9 @@ TEST_P(TwoPasses, ADeletedKeyAtTheEndOfAMergedSegmentDoesNotReturn) {
   compact();
   expect_same_log_over(first_pass);
   for (const auto& [name, content] : files()) EXPECT_FALSE(content.contains("secret")) << name;
+  // KafkaJS and kafka-go never get past a response that is one empty batch.
+  const auto read = world_.run(0, log_->read({.from = Offset(5), .upto = Offset(7)})).value();
+  EXPECT_EQ(read.next_offset, Offset(7));
 }
 
 TEST_P(TwoPasses, TheLogMayStartWhereAStaleSegmentDoes) {

@@ -65,26 +65,7 @@ class Log:
         self.client.ask(self.place, "read", to=str(path))
         return path.read_text(encoding="utf-8").splitlines()
 
-    def segment_ends(self):
-        """The last batch of each segment, and the marker of its transaction. Only Moldau keeps
-        that batch when it has lost all records, and so the marker too."""
-        found = set()
-        for topic in self.random_ends:
-            awaited = set()
-            for path in sorted((self.place.data / f"{topic}-0").glob("*.log")):
-                content = path.read_bytes()
-                for batch in segments.batches(path):
-                    producer = HEADER.unpack_from(content, batch.position + HEADER_POSITION)[3]
-                    is_last = batch.position + batch.size == len(content)
-                    if is_last or (batch.is_control and producer in awaited):
-                        found.add((topic, batch.base_offset))
-                    if batch.is_control:
-                        awaited.discard(producer)
-                    elif is_last:
-                        awaited.add(producer)
-        return found
-
-    def batches(self, segment_ends):
+    def batches(self):
         """Of the random part, once the node is stopped. When the segments of deleted records go,
         and what the cleaners make of those that are still there, is not the same. Of batches that
         have lost all records Kafka keeps a producer's last, and Moldau its last five."""
@@ -101,9 +82,6 @@ class Log:
                         if count == 0 and (topic, producer) in later:
                             continue
                         later.add((topic, producer))
-                    has_data = count > 0 and not batch.is_control
-                    if not has_data and (topic, batch.base_offset) in segment_ends:
-                        continue
                     if batch.base_offset < end:
                         lines.append(f"{topic} {batch.base_offset} {batch.codec} {header}")
         return lines[::-1]
@@ -146,7 +124,7 @@ def twice_compacted(moldau, client, home, logs, seed):
         place.stop()
         saved = place.folder / "saved"
         shutil.copytree(place.data, saved)
-        found, segment_ends = [], log.segment_ends()
+        found = []
         for who in "kafka", "moldau":
             shutil.rmtree(place.data)
             shutil.copytree(saved, place.data)
@@ -157,7 +135,7 @@ def twice_compacted(moldau, client, home, logs, seed):
             log.wait_until_cleaned(first_ends)
             second = log.seen()
             place.stop()
-            found.append((first, second, log.batches(segment_ends)))
+            found.append((first, second, log.batches()))
         for what, kafka, ours in zip(("after a run", "after two", "batches"), *found):
             compare(what, kafka, ours)
         check_something_went(before, found[0][1])

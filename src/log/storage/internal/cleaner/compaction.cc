@@ -143,10 +143,7 @@ Result<void> Compaction::clean_batch(const record::BatchView& batch, CleanedBatc
   const bool control = header.attributes.control();
   const bool spent = control ? txns_.is_spent_marker(batch) : txns_.is_aborted(header);
   const bool no_records = spent && (!control || purges(header, header.base_offset));
-  const bool ends_segment = header.next_offset() == segment_end_ &&
-                            header.magic == record::kMagic2 && !record::is_placeholder(header);
-  const bool keep_empty = ends_segment || may_come_again(header) ||
-                          header.next_offset() == rules_.high_watermark ||
+  const bool keep_empty = may_come_again(header) || header.next_offset() == rules_.high_watermark ||
                           record::is_producer_reset(header) ||
                           (record::is_placeholder(header) && header.base_offset >= purge_limit_);
   if (no_records && !keep_empty) {

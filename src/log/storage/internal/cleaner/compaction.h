@@ -82,10 +82,6 @@ class Compaction {
   [[nodiscard]] Result<CleanedBatches> clean(const base::SharedBytes& batches);
   [[nodiscard]] std::vector<logstate::AbortedTxn> take_txn_index() { return txns_.take_index(); }
 
-  // The batch that ends there stays, if need be without records. So a new segment shows which old
-  // ones it has replaced (recovery/stale_segments.h).
-  void end_segment_at(base::Offset end) { segment_end_ = end; }
-  [[nodiscard]] base::Offset segment_end() const { return segment_end_; }
   // From now on tombstones and markers at or above `limit` stay, whatever their horizon.
   void purge_below(base::Offset limit) { purge_limit_ = limit; }
   // The offset behind the last tombstone or marker that was purged since the call before.
@@ -105,7 +101,6 @@ class Compaction {
   std::unique_ptr<OffsetMap> keys_;  // made by the first use: not on a loop
   base::Offset end_{0};
   bool full_ = false;  // the map
-  base::Offset segment_end_{-1};
   base::Offset purge_limit_{INT64_MAX};
   std::optional<base::Offset> purged_;
   CleanedTxns txns_;

@@ -283,8 +283,6 @@ rt::Task<Result<bool>> LogCleaner::clean_group(std::vector<SegmentRef> group) {
   if (!file) co_return io_error("create", path, file.error());
   Output output{.segment = std::make_shared<Segment>(base), .file = *file};
   compaction_->purge_below(purge_limit(*log_, range_.from));
-  const Segment* above = log_->segment_after(group.back());
-  compaction_->end_segment_at(above == nullptr ? range_.upto : above->base_offset);
   Result<void> written;
   for (std::size_t i = 0; i < group.size() && written && !gives_up(); ++i) {
     written = co_await clean_segment(group[i], output);
@@ -352,8 +350,8 @@ rt::Task<Result<void>> LogCleaner::write(CleanedBatches cleaned, Output& output)
   if (!written) co_return io_error("write", output.file->path(), written.error());
   for (const record::BatchHeader& header : cleaned.headers) {
     if (segment.size == 0) segment.first_timestamp = header.max_timestamp;
-    // No checksum covers the offsets of the last batch, so the index confirms them.
-    const bool last = header.next_offset() == compaction_->segment_end();
+    // It may be the segment's last, whose offsets only the index confirms (stale_segments.cc).
+    const bool last = &header == &cleaned.headers.back();
     segment.index.add({.last_offset = header.last_offset(),
                        .max_timestamp = header.max_timestamp,
                        .position = segment.size,
