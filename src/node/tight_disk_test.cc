@@ -65,8 +65,10 @@ class TightDisk : public ::testing::Test {
         .sentence(kind);
   }
 
-  TestCluster cluster_{TestCluster::Settings{
-      {"moldau.disk.reserve.bytes", std::to_string(kReserve)}, {"log.cleaner.backoff.ms", "500"}}};
+  TestCluster cluster_{
+      TestCluster::Settings{{"moldau.disk.reserve.bytes", std::to_string(kReserve)},
+                            {"log.cleaner.backoff.ms", "500"},
+                            {"log.retention.check.interval.ms", "5000"}}};
 };
 
 // Guards: set-aside
@@ -155,6 +157,18 @@ TEST_F(TightDisk, AFullFollowerHoldsUpNoWriteAndNoDeletion) {
     EXPECT_EQ(response.topics.at(0).partitions.at(0).error_code, kOk);
   }
   await_isr(1, {1, 2, 3});
+}
+
+TEST_F(TightDisk, RetentionFreesTheFollowersThatHoldTheHighWatermarkBack) {
+  cluster_.create("t", {1, 2, 3}, {{"retention.ms", "40000"}, {"min.insync.replicas", "2"}});
+  for (int i = 0; i < 30; ++i) put("key", kValueBytes);
+  for (const int id : {2, 3}) leave_free(id, kReserve / 2);
+  cluster_.world.run_for(6s);
+  ASSERT_NE(cluster_.produce(1, "t", {.value_bytes = kValueBytes}, -1, 3s), kOk);
+  cluster_.world.run_for(30s);
+  EXPECT_TRUE(cluster_.bytes(2, "t").contains("key"));
+  await_isr(1, {1, 2, 3});
+  EXPECT_EQ(cluster_.produce(1, "t"), kOk);
 }
 
 TEST_F(TightDisk, TheLeadershipRestsWhileAllDisksAreFull) {

@@ -139,7 +139,7 @@ bool copies_log_start(const internal::LogState& log) {
 }  // namespace
 
 // Where the first segment begins that retention keeps, by time, size and log start; the log start
-// when that is the oldest one.
+// when that is the oldest one. At most the high watermark.
 rt::Task<Result<base::Offset>> Log::find_expired() {
   internal::LogState& log = *state_;
   const rt::Loop& loop = *log.store->loop;
@@ -158,7 +158,8 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     const auto& segment = segments[i];
     const bool last = i + 1 == segments.size();
     const base::Offset upper = last ? log.end : segments[i + 1]->base_offset;
-    if (upper > log.high_watermark || (last && segment->size == 0)) break;
+    if (segment->base_offset >= log.high_watermark || (last && segment->size == 0)) break;
+    if (upper > log.high_watermark && internal::is_offloaded(log)) break;
     CO_TRY(co_await internal::learn_largest(log, segment));
     if (segment->deleted) break;  // Compaction works here: another time.
     const auto size = static_cast<std::int64_t>(segment->size);
@@ -168,7 +169,9 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     const bool too_much = excess >= 0 && excess - size >= 0;
     if (!too_old && !too_much && upper > log.log_start) break;
     if (too_much) excess -= size;
-    expired = std::max(expired, upper);
+    // Followers on full disks hold the high watermark within the segment. They get the space for
+    // its rest only when the committed part goes.
+    expired = std::max(expired, std::min(upper, log.high_watermark));
   }
   if (options != log.options) co_return log.log_start;  // It went by limits that hold no more.
   if (expired <= log.log_start && !log.segments.empty() && log.store->file_times->is_settled()) {
