@@ -84,3 +84,11 @@ def test_nothing_is_stored_twice_and_idle_producers_continue(folder):
         expect(late == (INVALID_TXN_STATE, FENCED, FENCED), f"late batches get {late}")
         old.transact(sequence=1)
         new.transact()
+
+        cluster[1].stop()
+        cluster.start(cluster[1])
+        with contextlib.closing(
+                messages.Connection(int(cluster[1].bootstrap.split(":")[1]))) as connection:
+            Producer(cluster, connection, "after-the-restart").transact()
+            zombie.ask = connection.ask
+            expect(zombie.send(1)[0] == FENCED, "a restart lets the zombie in")

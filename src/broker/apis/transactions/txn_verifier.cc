@@ -101,9 +101,11 @@ rt::Task<TxnAdmission> admit_to_transaction(ApiContext* shard, TxnClaim claim) {
   Partition& partition = **prepared;
   // After a promotion the transaction may be another cluster's, which nobody would end here.
   const bool may_be_promoted = partition.config().link.step > 0;
-  // Only the coordinator can fence a producer that has made way.
+  // Only the coordinator can fence a producer that has made way. After a restart only its
+  // sequence shows that it has been here.
   const logstate::ProducerState& producers = partition.log()->producers();
-  const bool forgotten = producers.has_forgotten() && producers.find(claim.producer_id) == nullptr;
+  const bool forgotten = (producers.has_forgotten() || claim.sequence != base::Sequence(0)) &&
+                         producers.find(claim.producer_id) == nullptr;
   if (!claim.add && !shard->txn_verifier().enabled() && !may_be_promoted && !forgotten) {
     co_return TxnAdmission{.guard = logstate::kUnverifiedGuard};
   }
