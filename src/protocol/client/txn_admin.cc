@@ -185,8 +185,14 @@ rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list_once(TxnFilte
     const auto listed = CO_TRY(co_await cluster_->call_broker<wire::ListTransactionsResponse>(
         broker.id, std::move(request)));
     if (listed.error_code != wire::ErrorCode::kNone) {
-      co_return std::unexpected(internal::refusal(
-          "the transactions of broker " + std::to_string(broker.id.value()), listed.error_code));
+      // The response has no field for a message.
+      const char* why = listed.error_code == wire::ErrorCode::kInvalidRequest
+                            ? "they may be too many for one response; `moldau txn list --state "
+                              "ongoing` lists the open ones"
+                            : "";
+      co_return std::unexpected(
+          internal::refusal("the transactions of broker " + std::to_string(broker.id.value()),
+                            listed.error_code, why));
     }
     for (std::size_t at = 0; at < listed.transaction_states.size();) {
       wire::DescribeTransactionsRequest some;
