@@ -112,8 +112,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has dropped entries of the audit trail."
       - alert: MoldauAuditWaiting
-        expr: moldau_audit_waiting > 0
-        for: 10m
+        # On a busy node some always wait. If more wait than have come lately, some are old.
+        expr: moldau_audit_waiting > sum without (kind) (increase(moldau_audit_entries_total[5m]))
+        for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Entries of the audit trail keep waiting on {{ $labels.instance }}."
