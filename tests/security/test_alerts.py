@@ -253,6 +253,18 @@ def test_no_rule_fires_in_a_healthy_cluster(folder):
         expect_alerts(folder, [scrape(node) for node in cluster], [])
 
 
+def test_check_shows_a_refusal_by_a_dedicated_controller(folder):
+    def refusals():
+        return re.findall(r"has refused a client.*", cluster.run("check", status=None).stdout)
+
+    with Cluster(folder, ["controller", "broker"], {"moldau.partitions.max": 4}) as cluster:
+        cluster.create_topic("t", 4)
+        expect(not refusals(), "nothing was refused yet")
+        cluster.run("topic", "create", "u", status=1)
+        found = refusals()
+        expect(found == ["has refused a client (moldau.partitions.max)  (controller 1)"], found)
+
+
 def test_the_rules_cover_the_manual(folder):
     manual = (ROOT / "docs/reference/metrics.md").read_text()
     advised = re.findall(r"^\| `(Moldau\w+)`", manual, re.M)
@@ -262,10 +274,13 @@ def test_the_rules_cover_the_manual(folder):
     unknown = read - set(re.findall(r"^\| `(\w+)` \|", manual, re.M))
     expect(not unknown, f"no node reports {unknown}")
     ill = {name: f"0+1000x{MINUTES}" if name.endswith("_total") else 1000 for name in read}
-    ill |= {"up": 0, 'moldau_problems{kind="voter-behind"}': 1}
+    ill |= {"up": 0, 'moldau_problems{kind="voter-behind"}': 1,
+            "moldau_audit_waiting": ill["moldau_audit_entries_total"]}
     ill |= {f'moldau_limit_{part}{{limit="{limit}"}}': 1 for part in ("used", "max")
             for limit in ("max.connections", "moldau.answer.bytes")}
     folder.mkdir(parents=True, exist_ok=True)
     expect_alerts(folder, [ill], advised)
     foreign = {"up": 0, "process_open_fds": 9, "process_max_fds": 10}
-    expect_alerts(folder, [foreign], [])
+    audited = {"moldau_audit_waiting": 6,
+               'moldau_audit_entries_total{kind="login"}': f"0+1000x{MINUTES}"}
+    expect_alerts(folder, [foreign, audited], [])

@@ -56,6 +56,13 @@ void add_unused(ConfigResource kind, const std::vector<client::SettingsDescripti
   if (!failures.empty()) facts.not_seen.push_back("settings of " + failures);
 }
 
+void add_told_health(base::BrokerId node, const wire::UnknownTags& tags, CheckFacts& facts) {
+  for (const wire::UnknownTag& field : tags) {
+    if (field.tag != broker::kHealthTag) continue;
+    facts.health[node] = broker::Health::decode(base::as_text(field.bytes.span()));
+  }
+}
+
 // By the leader's clock: its own last fetch is when it responded.
 bool is_silent(const wire::DescribeQuorumResponse::PartitionData& quorum,
                const wire::DescribeQuorumResponse::ReplicaState& replica) {
@@ -117,7 +124,9 @@ rt::Task<client::ClientResult<void>> add_broker_settings(client::Cluster& cluste
 
 rt::Task<client::ClientResult<void>> add_voters(client::Cluster& cluster, CheckFacts& facts) {
   const auto answer = CO_TRY(co_await client::Admin(cluster).quorum());
-  add_quorum(answer.topics[0].partitions[0], facts);
+  const auto& quorum = answer.topics[0].partitions[0];
+  add_quorum(quorum, facts);
+  add_told_health(quorum.leader_id, answer.unknown_tags, facts);
   co_return {};
 }
 
@@ -179,10 +188,7 @@ rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckF
       response = CO_TRY(co_await cluster.call_broker<wire::DescribeLogDirsResponse>(
           asked.id, std::move(request)));
     }
-    for (const wire::UnknownTag& field : response.unknown_tags) {
-      if (field.tag != broker::kHealthTag) continue;
-      facts.health[asked.id] = broker::Health::decode(base::as_text(field.bytes.span()));
-    }
+    add_told_health(asked.id, response.unknown_tags, facts);
   }
   co_return {};
 }

@@ -117,7 +117,7 @@ constexpr HealthRule kHealthRules[] = {
      "The groups of these partitions can neither join nor commit.",
      "stop the broker, run `moldau log check DIRECTORY` on its data, then start it"},
     {broker::HealthKind::kLimitReached, Gravity::kDanger,
-     "The broker refuses what does not fit. This finding ends 5 minutes after the last refusal.",
+     "The node refuses what does not fit. This finding ends 5 minutes after the last refusal.",
      "stop the application that fills the limit, or raise the setting of that name. A limit "
      "without a setting may need more memory or open files: see \"Levels of limits\" in the "
      "manual's page on metrics"},
@@ -209,12 +209,15 @@ void missing_quorum_leader(const CheckFacts& facts, Findings& found) {
 
 void health_of_brokers(const CheckFacts& facts, Findings& found) {
   for (const auto& [id, health] : facts.health) {
+    const bool only_controller =
+        std::ranges::count(facts.voters, id, &VoterFacts::id) > 0 &&
+        std::ranges::count(facts.cluster.brokers, id, &BrokerFacts::id) == 0;
     for (const HealthRule& rule : kHealthRules) {
       if (health.of(rule.kind).count == 0) continue;
       const auto& info = broker::kHealthKinds.at(static_cast<std::size_t>(rule.kind));
       found.push_back({.gravity = rule.gravity,
                        .rule = std::string(info.name),
-                       .where = "broker " + id_text(id),
+                       .where = (only_controller ? "controller " : "broker ") + id_text(id),
                        .what = health.sentence(rule.kind),
                        .why = std::string(rule.why),
                        .fix = std::string(rule.fix)});

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "apis/admin/controller.h"
+#include "apis/health.h"
 #include "wire/clock_tag.h"
 
 namespace moldau::broker {
@@ -15,6 +16,14 @@ rt::Task<std::optional<wire::ClockVerdict>> pass_clock_report(BrokerServices* no
   co_return node->controller().judge_clock(report);
 }
 
+rt::Task<Health> refusals_of_controller(BrokerServices* node) {
+  LimitUses limits;
+  node->controller().add_limits(limits.of_node);
+  Health health;
+  health.add_refusals(limits, node->loop0().now());
+  co_return health;
+}
+
 }  // namespace
 
 rt::Task<wire::DescribeQuorumResponse> handle_describe_quorum(ApiContext* shard,
@@ -22,9 +31,22 @@ rt::Task<wire::DescribeQuorumResponse> handle_describe_quorum(ApiContext* shard,
                                                               wire::DescribeQuorumRequest request) {
   const auto report = wire::clock_report_in(request.unknown_tags);
   if (!report) {
-    co_return co_await handle_by_raft<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse,
-                                      &RaftDriver::describe_quorum, Operation::kDescribe>(
-        *shard, std::move(context), std::move(request));
+    auto described =
+        co_await handle_by_raft<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse,
+                                &RaftDriver::describe_quorum, Operation::kDescribe>(
+            *shard, std::move(context), std::move(request));
+    // No client can ask a controller without the broker role for its health.
+    BrokerServices& node = shard->broker();
+    if (node.config().is_broker || described.error_code != wire::ErrorCode::kNone) {
+      co_return described;
+    }
+    const Health health =
+        co_await rt::call(shard->loop(), node.loop0(), refusals_of_controller(&node));
+    if (health != Health()) {
+      described.unknown_tags.push_back(
+          {.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())});
+    }
+    co_return described;
   }
   wire::DescribeQuorumResponse response;
   std::optional<wire::ClockVerdict> verdict;
