@@ -221,11 +221,10 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
   EXPECT_EQ(find(channel, 0).coordinators.at(0).node_id.value(), kOneVirtualNode);
 }
 
-// It does so on direct listeners too.
 class OneAddressWithThreeReplicas : public OneAddress {
  protected:
-  OneAddressWithThreeReplicas()
-      : OneAddress(TestCluster::Settings{{"default.replication.factor", "3"}}) {}
+  explicit OneAddressWithThreeReplicas(const char* factor = "3")
+      : OneAddress(TestCluster::Settings{{"default.replication.factor", factor}}) {}
 
   int replicas_created_by(const std::string& release, std::int16_t wanted) {
     Channel* channel = land_on(2);
@@ -245,6 +244,16 @@ TEST_F(OneAddressWithThreeReplicas, OnlyTheSingleViewTakesOneReplicaAsTheDefault
   EXPECT_EQ(replicas_created_by("2.11.1", 1), 1);
 }
 
+class OneAddressWithTooFewBrokers : public OneAddressWithThreeReplicas {
+ protected:
+  OneAddressWithTooFewBrokers() : OneAddressWithThreeReplicas("5") {}
+};
+
+TEST_F(OneAddressWithTooFewBrokers, TheSingleViewGetsOneReplica) {
+  EXPECT_EQ(replicas_created_by("2.8.2", 1), 1);
+}
+
+// It does so on direct listeners too.
 TEST_F(OneAddress, MetadataListsADeadBrokerAWhileLongerForLibrdkafka) {
   const auto nodes_for = [&](const std::string& software, const std::string& version) {
     Channel* channel = land_on(1);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "apis/api_context.h"
+#include "apis/broker_services.h"
 #include "apis/served_apis.h"
 #include "gateway/gateway.h"
 #include "gateway/internal/frames.h"
@@ -85,7 +86,10 @@ View Router::view(const RequestContext& context) const {
   if (key == wire::ApiKey::kShareAcknowledge) {
     return relay_share_acknowledge(this, std::move(request));
   }
-  if (key == wire::ApiKey::kCreateTopics && view(request.context).is_single()) {
+  // A cluster with too few brokers for its default would refuse the topic.
+  if (key == wire::ApiKey::kCreateTopics && view(request.context).is_single() &&
+      std::cmp_greater_equal(shard_->image()->brokers().size(),
+                             shard_->broker().config().topics.replication_factor)) {
     take_one_replica_as_default(request);
   }
   const Routing routing =
