@@ -101,6 +101,9 @@ std::vector<MovedOffsets> GroupCoordinator::misplaced(base::PartitionIndex own,
         const std::optional<CommittedOffset>& committed = offsets->committed;
         if (!committed) continue;
         wire::OffsetCommitValue value = value_to_move(*committed);
+        // The other coordinator may have loaded before the topic was created, so it needs the id.
+        if (PresentTopic(*shard_, topic).is(value.topic_id))
+          value.topic_id = *shard_->image->topic_names().find(topic.view());
         if (found.back().offsets.size() == kOffsetsInMoveMax) {
           found.push_back({.group = group, .offsets = {}});
         }

@@ -208,6 +208,8 @@ TEST_F(Expiration, ACommitWithItsOwnTimeCountsForATopicThatIsNewerThanTheLoad) {
     EXPECT_EQ(offset("late"), 3) << term;
     fail_over();
   }
+  const auto moved = coordinator_->misplaced(base::PartitionIndex(1), 1);
+  EXPECT_EQ(moved.at(0).offsets.at(0).second.topic_id, id_of_topic("late"));
 }
 
 using MakingWay = Expiration;
