@@ -137,6 +137,10 @@ def settings_without_effect(commands):
         eventually(noted, False, f"a note about {key} that is gone")
     works, = commands.document("config", "set", "topic", "limited", "retention.ms=1h")
     expect(works["no_effect"] == "", f"{works}")
+    spelt, misspelt = commands.document(
+        "config", "set", "broker", "all", "listener.name.plaintext.max.connections=900",
+        "listener.name.plaintxt.max.connections=900", "--dry-run")
+    expect(not spelt["no_effect"] and "listener" in misspelt["no_effect"], f"{spelt} {misspelt}")
 
 
 def quotas(commands):

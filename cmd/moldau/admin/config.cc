@@ -2,6 +2,7 @@
 #include "cmd/moldau/admin/config.h"
 
 #include <algorithm>
+#include <cctype>
 #include <iostream>
 #include <memory>
 
@@ -12,6 +13,8 @@
 #include "config/describe.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
+#include "config/tls_settings.h"
+#include "config/value.h"
 #include "server/config_keys.h"
 #include "survey/check_facts.h"
 #include "survey/units.h"
@@ -63,9 +66,28 @@ std::string reason_of_unlisted_key(const Settings& explained, const std::string&
   return reason + " of brokers; for all topics set " + std::string(for_brokers.front().broker_key);
 }
 
+// The map of protocols also has the listeners that only other nodes open.
+bool names_no_listener(const Settings& broker, const std::string& key) {
+  const auto split = config::split_listener_key(key);
+  if (!split) return false;
+  std::string known = config::http_tls_listener().name + "," + config::syslog_tls_listener().name;
+  for (const char* list : {"listener.security.protocol.map", "controller.listener.names"}) {
+    const Setting* setting = find_setting(broker, list);
+    if (setting == nullptr) return false;
+    known += "," + setting->value.value_or("");
+  }
+  return std::ranges::none_of(config::split_list(known), [&](std::string_view entry) {
+    const auto lower = [](unsigned char c) { return std::tolower(c); };
+    return std::ranges::equal(entry.substr(0, entry.find_first_of(" :")), split->listener, {},
+                              lower, lower);
+  });
+}
+
 std::string reason_without_effect(ConfigResource kind, const Settings& explained,
                                   const client::SettingChange& change) {
   if (!change.value) return "";
+  if (names_no_listener(explained, change.name))
+    return "it applies only once a listener has that name";
   if (const Setting* setting = find_setting(explained, change.name)) {
     return std::string(config::reason_without_effect(setting->documentation.value_or("")));
   }
