@@ -64,6 +64,26 @@ def test_no_command_overlooks_a_hidden_replica(folder):
         expect("1 partition without a leader" in done.stderr and not done.stdout, f"{done}")
 
 
+@guards("moves", "access")
+def test_replicate_neither_stops_nor_overlooks_a_hidden_topic(folder):
+    with HidingCluster(folder) as cluster:
+        cluster.hide_patients(replicas=3)
+        cluster.run("config", "set", "topic", "patients", "min.insync.replicas=1")
+        done = cluster.run_as("ops", "cluster", "replicate", "--execute", status=1)
+        expect("keeps min.insync.replicas=1" in done.stderr, f"{done}")
+        expect("ACLs hide" in cluster.run_as("ops", "txn", "describe").stderr, "no warning")
+        expect("Not checked: disks" in cluster.run_as("app", "cluster").stdout, "no warning")
+
+        cluster.run("config", "unset", "topic", "patients", "min.insync.replicas")
+        cluster.run("config", "set", "broker", "all", "min.insync.replicas=1")
+        cluster.run("acl", "deny", "ops", "all", "topic:*")
+        cluster[2].stop()
+        cluster[3].stop()
+        done = cluster.run_as("ops", "cluster", "replicate", "--execute", status=1)
+        expect("too few replicas in sync" in done.stderr, f"{done}")
+        cluster.run("produce", "patients", text="still taken\n")
+
+
 @guards("access")
 def test_a_healthy_hidden_topic_stops_nothing(folder):
     with HidingCluster(folder) as cluster:

@@ -188,6 +188,9 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
   } else {
     print_overview(*facts);
     print_health(outage, findings);
+    const auto refused = std::ranges::find(facts->brokers, true, &survey::BrokerFacts::refused);
+    if (refused != facts->brokers.end())
+      std::cout << "Not checked: disks and clocks, for lack of " << refused->problem << "\n";
     // Nobody expects it of one node or two.
     if (loss.nodes > 2) print_node_loss(loss);
   }

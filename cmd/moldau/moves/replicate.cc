@@ -82,11 +82,14 @@ rt::Task<client::ClientResult<SafeSettings>> plan_safe_settings(client::Cluster*
   co_return safe;
 }
 
+bool has_enough_in_sync(const auto& partition) {
+  return partition.isr.size() >=
+         std::min<std::size_t>(partition.replicas.size(), config::kSafeMinIsr);
+}
+
 client::ClientResult<void> check_enough_in_sync(const Placement& placement) {
   for (const PlacedPartition& partition : placement.partitions) {
-    if (partition.isr.size() >=
-        std::min<std::size_t>(partition.replicas.size(), config::kSafeMinIsr))
-      continue;
+    if (has_enough_in_sync(partition)) continue;
     return client::fail(
         wire::ErrorCode::kNotEnoughReplicas,
         fmt::format("min.insync.replicas was not raised: {} has {} of its replicas ({}) in sync, "
@@ -149,11 +152,21 @@ rt::Task<client::ClientResult<void>> run_replicate(client::Cluster* cluster,
       CO_TRY(co_await move_in_rounds(cluster, request, std::move(planned), interrupted));
   // The copy may have taken hours.
   safe = CO_TRY(co_await plan_safe_settings(cluster, &placement, factor));
-  if (!safe.min_isr.empty()) CO_TRY(check_enough_in_sync(placement));
+  if (!safe.min_isr.empty()) {
+    CO_TRY(check_enough_in_sync(placement));
+    const HiddenWork lagging{.is_needed = [](const auto& one) { return !has_enough_in_sync(one); },
+                             .state = "with too few replicas in sync to raise min.insync.replicas"};
+    CO_TRY(co_await check_hidden_work(cluster, lagging));
+  }
   CO_TRY(co_await apply_steps(cluster, safe.min_isr));
-  (*document)["done"] = true;
 
   const auto facts = CO_TRY(co_await survey::cluster_facts(*cluster, false));
+  if (std::ranges::any_of(facts.hidden, [](const auto& one) { return one.second.value == 1; })) {
+    co_return client::fail(wire::ErrorCode::kTopicAuthorizationFailed,
+                           "a topic that ACLs hide from you keeps min.insync.replicas=1; run this "
+                           "command as a user who may describe every topic");
+  }
+  (*document)["done"] = true;
   const survey::NodeLoss loss = co_await survey::read_node_loss(cluster, &facts);
   add_node_loss(loss, *document);
   if (request->json) co_return {};

@@ -12,6 +12,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "survey/cluster_facts.h"
 
 namespace moldau::cmd {
 namespace {
@@ -149,7 +150,12 @@ rt::Task<client::ClientResult<std::vector<client::TopicInfo>>> topics_of_txns(
     co_return topics;
   }
   topics = CO_TRY(co_await client::Admin(*cluster).list_topics());
-  if (options->ids.empty()) co_return topics;
+  if (options->ids.empty()) {
+    survey::ClusterFacts facts;
+    CO_TRY(co_await survey::add_hidden_topics(cluster, &facts));
+    if (!facts.hidden.empty()) print_error("not seen: the topics that ACLs hide from you");
+    co_return topics;
+  }
   std::erase_if(topics, [&](const client::TopicInfo& topic) {
     return std::ranges::none_of(*txns, [&](const client::TxnDescription& txn) {
       return std::ranges::count(txn.partitions, topic.name, &base::TopicPartition::topic) > 0;

@@ -29,6 +29,13 @@ std::string id_text(base::BrokerId id) { return std::to_string(id.value()); }
 
 void brokers_away(const CheckFacts& facts, Findings& found) {
   for (const BrokerFacts& broker : facts.cluster.brokers) {
+    if (broker.id == kSingleViewBroker) {
+      found.push_back({.gravity = Gravity::kNote,
+                       .rule = "single-view",
+                       .what = "this listener shows the cluster as one broker",
+                       .why = "It hides brokers that are down, and replicas that are out of sync.",
+                       .fix = "connect to a listener without moldau.routing.view=single"});
+    }
     if (broker.fenced) {
       found.push_back({.gravity = Gravity::kDanger,
                        .rule = "broker-away",
