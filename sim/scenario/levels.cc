@@ -13,17 +13,19 @@
 namespace moldau::sim {
 namespace {
 
+// The caches of records and of idle fetch sessions are left out: they fill up by design.
 void measure_tables(const broker::NodeSnapshot& node, Levels::Sample& sample) {
   sample["bytes of metadata"] += node.metadata_bytes;
   for (const auto& limit : node.limits.of_node) sample[std::string(limit.name)] += limit.used;
+  for (const auto& limits : node.limits.of_loops) {
+    for (const auto& limit : limits) sample[std::string(limit.name)] += limit.used;
+  }
   for (const broker::ShardSnapshot& shard : node.shards) {
     sample["replicas"] += shard.partitions;
     sample["logs"] += shard.storage.logs;
     sample["bytes of producers"] += shard.storage.producer_bytes;
     sample["bytes of indexes"] += shard.storage.index_bytes;
-    sample["bytes of cached records"] += shard.storage.tail_cache_bytes;
     sample["running requests"] += shard.requests_running;
-    sample["fetch sessions"] += shard.fetch_sessions;
     sample["groups"] += shard.groups.groups;
     sample["members"] += shard.groups.members;
     sample["committed offsets"] += shard.groups.offsets;

@@ -11,6 +11,7 @@
 #include <fmt/core.h>
 
 #include "client/group_admin.h"
+#include "coord/group_partition.h"
 #include "sim/scenario/levels.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/quiet_rule.h"
@@ -29,7 +30,7 @@ constexpr int kLeapDays = 5;
 constexpr int kRetainedDays = 7;
 // A segment takes records for a week, and each step of its way out may wait for the next leap.
 constexpr int kRetainedDaysMax = 2 * kRetainedDays + 3 * kLeapDays;
-constexpr base::Duration kDriftInDay = 2s;
+constexpr base::Duration kDriftInDay = 500ms;
 constexpr int kWeekendLeaps = 4;
 constexpr base::Duration kWeekendLeap = 16h;
 constexpr std::int32_t kEventPartitions = 3;
@@ -80,6 +81,16 @@ class YearWorld {
     return fmt::format("{}{:03}", stem, day_ - days_ago);
   }
 
+  // The few ids of a day share two partitions of their coordinators' topic. Spread over all, they
+  // would take the whole year to give each its first files.
+  [[nodiscard]] std::string new_id(std::string_view stem) const {
+    constexpr std::int32_t kDefaultPartitions = 50;
+    for (int suffix = 1'000;; ++suffix) {
+      const base::GroupId id(fmt::format("{}-{}", named(stem), suffix));
+      if (coord::partition_of_group(id, kDefaultPartitions).value() < 2) return id.value();
+    }
+  }
+
   // --- Clients
 
   bool demand(std::string_view what, ShortClient task) {
@@ -119,8 +130,8 @@ class YearWorld {
 
   bool transact(std::string_view stem, Ending ending) {
     return demand(
-        "transactional id " + named(stem),
-        transact_once(client(), named(stem), new_events(ending == Ending::kCommit), ending));
+        "transactional id " + new_id(stem),
+        transact_once(client(), new_id(stem), new_events(ending == Ending::kCommit), ending));
   }
 
   bool use_groups() {
@@ -133,8 +144,8 @@ class YearWorld {
     return demand("a commit", commit_once(client(), "lasting", "events", base::Offset(day_))) &&
            demand("a commit",
                   commit_once(client(), "lasting", named("passing"), base::Offset(1))) &&
-           demand("a consumer group", join_consumer_once(client(), named("modern"), "events")) &&
-           demand("a classic group", join_classic_once(client(), named("classic"), "events"));
+           demand("a consumer group", join_consumer_once(client(), new_id("modern"), "events")) &&
+           demand("a classic group", join_classic_once(client(), new_id("classic"), "events"));
   }
 
   bool work() {
@@ -162,6 +173,7 @@ class YearWorld {
       archive.records.push_back(
           {.key = std::to_string(i), .value = std::string(kArchiveValueBytes, 'a')});
     }
+    archive.records.push_back({.key = archive.records.back().key});
     const bool well = world_.heal() && create("events", kEventPartitions) &&
                       create("table", 1, {{"cleanup.policy", "compact"}}) &&
                       create("archive", 1,
@@ -214,11 +226,8 @@ class YearWorld {
     }
     leap(nodes_, left);
     day_ += kLeapDays;
-    // The levels of the first third are those of a cluster whose clocks are right.
-    if (day_ > kYearDays / 3) {
-      nodes_[drifting_]->machine().shift_wall_clock((drifts_ahead_ ? 1 : -1) * kLeapDays *
-                                                    kDriftInDay);
-    }
+    const int sign = drifts_ahead_ ? 1 : -1;
+    nodes_[drifting_]->machine().shift_wall_clock(sign * kLeapDays * kDriftInDay);
     return world_.run_for(1s) && world_.recover();
   }
 
