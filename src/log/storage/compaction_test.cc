@@ -566,6 +566,50 @@ TEST(CompactionRun, NeedsRoomBesideTheReserve) {
   }
 }
 
+// Seed 1 of the scenario year: the replaced segments took the room, and no run came to its end.
+TEST(CompactionRun, FinishesALogThatIsLargerThanTheFreeSpace) {
+  World world(1, quick_cleaner());
+  world.options().reserve_bytes = 1'000'000;
+  world.start();
+  LogOptions options = compacted();
+  options.segment_bytes = 40'000;
+  options.file_delete_delay = 1min;
+  Log* log = world.open("t", 0, options);
+  for (int i = 0; i < 40; ++i) put(world, *log, std::to_string(i), std::string(10'000, 'v'));
+  ASSERT_TRUE(world.durable(*log).has_value());
+  world.simulation.run_for(1s);
+  const auto space = world.run(0, world.node->disk().space(std::string(kPath))).value();
+  world.node->disk_options().capacity_bytes =
+      space.total_bytes - space.free_bytes + 2 * world.options().reserve_bytes + 150'000;
+  world.simulation.run_for(6s);
+  log->set_high_watermark(log->durable_end());
+  world.simulation.run_for(20s);
+  EXPECT_GT(world.storage->store(0).stats().cleaner_runs, 0U);
+  EXPECT_EQ(records_of(world, *log).size(), 40U);
+}
+
+TEST(RemovedLog, LeavesNeitherItsIndexesNorItsNameInMemory) {
+  World world(1, quick_cleaner());
+  world.start();
+  LogStore& store = world.storage->store(0);
+  Log* log = world.open("t", 0, compacted());
+  for (int i = 0; i < 60; ++i) put(world, *log, std::to_string(i), std::string(100, 'v'));
+  put_rounds(world, *log, 1);
+  world.simulation.run_for(2s);
+  ASSERT_TRUE(world.run(0, log->offset_for_timestamp(base::Timestamp(0), log->end_offset())));
+  ASSERT_GT(store.stats().index_bytes, 0U);
+  ASSERT_TRUE(world.run(0, store.remove(*log)).has_value());
+  world.simulation.run_for(61s);
+  EXPECT_EQ(store.stats().index_bytes, 0U);
+  // Only for a name that it remembers does the store look for files.
+  sim::DiskFaults& faults = world.node->disk_faults();
+  faults.error_path = "/t-0";
+  faults.open_errors = faults.info_errors = faults.list_errors = 1'000'000;
+  const LogSpec spec{.partition = {base::TopicName("t"), base::PartitionIndex(0)},
+                     .topic_id = base::TopicId(uuid(101))};
+  EXPECT_TRUE(world.run(0, store.open(**world.storage->place(spec), spec, nullptr)).has_value());
+}
+
 TEST(CompactionRun, KeepsWhatCountsThroughCrashes) {
   std::map<std::string, std::uint64_t> marks;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {

@@ -104,14 +104,13 @@ void StoreState::forget_pages() {
 }
 
 void StoreState::keep_index(const SegmentRef& segment) {
-  loaded_indexes.push_back(segment);
-  loaded_index_bytes += segment->index.memory_bytes();
+  loaded_index_bytes += loaded_indexes.emplace_back(segment, segment->index.memory_bytes()).second;
   while (loaded_index_bytes > options.index_cache_bytes_max && loaded_indexes.size() > 1) {
-    if (const SegmentRef oldest = loaded_indexes.front().lock(); oldest != nullptr) {
-      loaded_index_bytes -= std::min(loaded_index_bytes, oldest->index.memory_bytes());
+    if (const SegmentRef oldest = loaded_indexes.front().first.lock(); oldest != nullptr) {
       // An index that was rebuilt and not saved is worth its memory.
       if (oldest->index_loaded && !oldest->index_dirty) oldest->unload_index();
     }
+    loaded_index_bytes -= loaded_indexes.front().second;
     loaded_indexes.pop_front();
   }
 }
@@ -516,7 +515,11 @@ rt::Task<Result<void>> LogStore::remove(Log& log, bool as_stray) {
     if (!renamed) outcome = std::unexpected(renamed.error());
   }
   const base::Duration delay = internal::deletion_delay(state);
+  const auto key = state_->key_of(directory, state.partition);
+  const bool gone = outcome && (state.directory_exists || !state.failed());
   drop(log, outcome.has_value());
+  // Unless the start has found the name, its next log is like any new one.
+  if (gone && !directory.partitions().contains(key.second)) state_->opened_before.erase(key);
   --directory.log_count();
   // Checkpoints go by name: what they say of this log would be taken for the next one's.
   const auto forgotten = co_await state_->write_checkpoints(directory);
@@ -710,6 +713,10 @@ rt::Task<> LogStore::hurry_deletions() {
 
 rt::Task<> LogStore::close_idle_files() {
   state_->open_files.close_idle();
+  std::erase_if(state_->loaded_indexes, [this](const auto& loaded) {
+    if (loaded.first.expired()) state_->loaded_index_bytes -= loaded.second;
+    return loaded.first.expired();
+  });
   co_return;
 }
 

@@ -134,7 +134,8 @@ struct StoreState {
   ChecksAhead checks_ahead;
   DirectReads direct_reads{4 * options.span_bytes};
   bool forgetting = false;  // a task gives pages back
-  std::deque<std::weak_ptr<Segment>> loaded_indexes;
+  // With the bytes that were counted for each, which a segment that is gone cannot tell.
+  std::deque<std::pair<std::weak_ptr<Segment>, std::size_t>> loaded_indexes;
   std::size_t loaded_index_bytes = 0;
   CheckpointWriter* checkpoints = nullptr;
   const std::atomic<double>* move_bytes_per_second = nullptr;
@@ -176,7 +177,7 @@ struct StoreState {
   std::map<LogKey, std::unique_ptr<Log>> logs;
   std::vector<LogState*> being_opened;
   std::vector<std::pair<const DataDirectory*, LogOffsets>> closed;
-  // Closed, removed or set aside by this process.
+  // Closed, removed or set aside by this process. One that it has made and removed is forgotten.
   std::set<LogKey> opened_before;
   // An opening of them has failed.
   std::set<LogKey> opened_in_vain;

@@ -26,6 +26,9 @@ namespace moldau::storage::internal {
 
 namespace {
 
+// The budget learns of deleted files when the node looks at its disk, at least every 5 seconds.
+constexpr base::Duration kFreedSpacePatience = std::chrono::seconds(6);
+constexpr base::Duration kFreedSpaceLookEvery = std::chrono::milliseconds(100);
 // Written bytes that are sent on their way to the disk, so that the sync at the end is short.
 constexpr std::uint64_t kWrittenBackBytes = std::uint64_t{1} << 20;
 // Positions in an index have 31 bits.
@@ -179,6 +182,17 @@ Result<void> LogCleaner::check_space(std::uint64_t bytes) const {
   return space.refusal(log_->committer->directory().path());
 }
 
+// The segments that this run has replaced may hold the space. The next run would begin with the
+// same ones, and get no further.
+rt::Task<> LogCleaner::await_space(std::uint64_t bytes) {
+  rt::Loop& loop = *log_->store->loop;
+  const base::Instant end = loop.now() + kFreedSpacePatience;
+  while (!check_space(bytes) && !gives_up() && loop.now() < end) {
+    log_->store->hurry_deletions();
+    co_await rt::sleep_for(loop, kFreedSpaceLookEvery);
+  }
+}
+
 // A recovery takes a gap between segments for lost records unless it lies below the recovery point;
 // and a replay of the journal would write to the old segments' places.
 rt::Task<Result<void>> LogCleaner::settle_old_segments() {
@@ -277,6 +291,7 @@ rt::Task<Result<bool>> LogCleaner::clean_group(std::vector<SegmentRef> group) {
   const base::Offset base = group.front()->base_offset;
   std::uint64_t bytes = 0;
   for (const SegmentRef& segment : group) bytes += segment->size;
+  co_await await_space(bytes);
   CO_TRY(check_space(bytes));
   const std::string path = log_->file_path(base, kLogSuffix) + std::string(kCleanedSuffix);
   const auto file = co_await disk_of(*log_).open(path, rt::OpenMode::kCreateTruncate);

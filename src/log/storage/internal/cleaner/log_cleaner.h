@@ -59,6 +59,7 @@ class LogCleaner {
   [[nodiscard]] rt::Task<> pace(std::size_t bytes);
   [[nodiscard]] CompactionRules rules() const;
   [[nodiscard]] Result<void> check_space(std::uint64_t bytes) const;
+  rt::Task<> await_space(std::uint64_t bytes);
   [[nodiscard]] rt::Task<Result<void>> settle_old_segments();
   [[nodiscard]] rt::Task<Result<void>> find_keys();
   [[nodiscard]] rt::Task<Result<void>> add_aborted(base::Offset from, base::Offset upto);
