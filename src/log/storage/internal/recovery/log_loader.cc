@@ -193,12 +193,10 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
   }
   if (const auto base = offset_of_file(name, kLogSuffix); base.has_value()) {
     auto segment = std::make_shared<Segment>(*base);
-    segment->size = file.info.size;
-    segment->written = file.info.size;
+    segment->size = segment->written = file.info.size;
     segment->exists = true;
     segment->shared = file.info.shared;
-    segment->created = file.info.modified;
-    segment->modified = file.info.modified;
+    segment->created = segment->modified = file.info.modified;
     log.segments.push_back(std::move(segment));
   } else if (const auto offsets = offset_of_file(name, kOffsetIndexSuffix); offsets.has_value()) {
     offset_indexes_.push_back(*offsets);
