@@ -100,6 +100,19 @@ void print_health(const std::string& outage, const survey::Findings& findings) {
   }
 }
 
+void print_unchecked(const survey::CheckFacts& facts) {
+  const auto& brokers = facts.cluster.brokers;
+  const auto refused = std::ranges::find(brokers, true, &survey::BrokerFacts::refused);
+  if (refused != brokers.end())
+    std::cout << "Not checked: disks and clocks (" << refused->problem << ")\n";
+  if (brokers.size() > 1) return;
+  for (const survey::Finding& finding : survey::check_cluster(facts)) {
+    if (finding.rule != "single-view") continue;
+    std::cout << "Not checked: brokers and replicas, because " << finding.what << "; "
+              << finding.fix << "\n";
+  }
+}
+
 json::array findings_document(const survey::Findings& findings) {
   json::array documents;
   for (const survey::Finding& finding : findings) {
@@ -188,9 +201,7 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
   } else {
     print_overview(*facts);
     print_health(outage, findings);
-    const auto refused = std::ranges::find(facts->brokers, true, &survey::BrokerFacts::refused);
-    if (refused != facts->brokers.end())
-      std::cout << "Not checked: disks and clocks, for lack of " << refused->problem << "\n";
+    print_unchecked(all);
     // Nobody expects it of one node or two.
     if (loss.nodes > 2) print_node_loss(loss);
   }

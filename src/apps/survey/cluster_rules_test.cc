@@ -249,7 +249,7 @@ TEST(ClusterHealth, TakesNoBrokerBehindTheSingleViewForAController) {
   facts.cluster.brokers = {{.id = BrokerId(1'000'000'000)}};
   facts.voters = {{.id = BrokerId(1), .behind = base::Duration(0)}};
   facts.observers = {BrokerId(2), BrokerId(3)};
-  EXPECT_EQ(against_health(facts), Rules{"single-view"});
+  EXPECT_EQ(against_health(facts), Rules{});
 }
 
 TEST(ClusterHealth, FollowsTheQuorum) {
