@@ -33,11 +33,13 @@ void measure_tables(const broker::NodeSnapshot& node, Levels::Sample& sample) {
   }
 }
 
-// By names without their numbers, so that no large file hides the growth of a small one.
+// By topic, without the numbers in its name, so that no large one hides the growth of a small one.
 void measure_files(Node& machine, Levels::Sample& sample) {
   sample["open files"] += machine.open_files();
   for (const std::string& path : machine.files(kDataDirectory)) {
-    std::string kind = path.contains("-delete/") ? "deleted topics" : path;
+    std::string kind = path.contains("-delete/")
+                           ? "deleted topics"
+                           : path.substr(0, path.find('/', kDataDirectory.size() + 1));
     std::erase_if(kind, [](char letter) { return letter >= '0' && letter <= '9'; });
     ++sample["files of " + kind];
     sample["bytes of " + kind] += (*machine.file_system().find(path))->content.size();

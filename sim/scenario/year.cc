@@ -173,7 +173,6 @@ class YearWorld {
       archive.records.push_back(
           {.key = std::to_string(i), .value = std::string(kArchiveValueBytes, 'a')});
     }
-    archive.records.push_back({.key = archive.records.back().key});
     const bool well = world_.heal() && create("events", kEventPartitions) &&
                       create("table", 1, {{"cleanup.policy", "compact"}}) &&
                       create("archive", 1,
@@ -211,7 +210,6 @@ class YearWorld {
       leap(nodes_, kWeekendLeap);
       if (!world_.run_for(5s)) return false;
     }
-    world_.loop().mark("back after a weekend");
     return (world_.recover() || world_.fail(finding())) && audit_table("archive");
   }
 

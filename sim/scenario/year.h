@@ -10,7 +10,7 @@
 namespace moldau::sim {
 
 inline constexpr std::array<std::string_view, 4> kYearMarks = {
-    "back after a weekend", "clock drifts ahead", "clock drifts behind", "quiet rule kept"};
+    "follower copies afresh", "clock drifts ahead", "clock drifts behind", "quiet rule kept"};
 
 [[nodiscard]] WorldReport run_year(const WorldOptions& options);
 
