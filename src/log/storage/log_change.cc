@@ -168,7 +168,7 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     const bool too_old = !held && kept_ms >= 0 && now - newest_of(log, *segment) > kept_ms;
     const bool too_much = excess >= 0 && excess - size >= 0;
     if (!too_old && !too_much && upper > log.log_start) break;
-    if (too_much) excess -= size;
+    excess -= size;
     // Followers on full disks hold the high watermark within the segment. They get the space for
     // its rest only when the committed part goes.
     expired = std::max(expired, std::min(upper, log.high_watermark));

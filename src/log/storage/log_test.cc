@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/internal/world_test.h"
+#include "storage/table_test.h"
 
 namespace moldau::storage {
 namespace {
@@ -219,6 +220,26 @@ TEST(Log, RefusesNewProducersAtTheLimitOfItsLoopUntilOthersExpire) {
   EXPECT_TRUE(world.append(*second, {}).has_value()) << "it has no producer id";
   world.simulation.run_for(6s);
   EXPECT_TRUE(send(second, 4, 0).has_value());
+}
+
+TEST(Retention, WhatExpiresByTimeCountsTowardsTheSizeLimit) {
+  World world(1);
+  world.start();
+  LogOptions options;
+  options.retention_time = base::Milliseconds64(60'000);
+  options.retention_bytes = 4'000;
+  Log& log = *world.open("t", 0, options);
+  const base::Timestamp now(now_of(world));
+  for (const bool old : {true, false, false}) {
+    auto batch = table_write("key", std::string(old ? 5'000 : 500, 'v'), old ? now - 90'000 : now);
+    batch.assign(log.end_offset(), LeaderEpoch(0));
+    ASSERT_TRUE(log.append_as_follower(one(std::move(batch))));
+    ASSERT_TRUE(world.durable(log));
+    ASSERT_TRUE(log.roll());
+  }
+  log.set_high_watermark(log.end_offset());
+  ASSERT_TRUE(world.run(0, log.apply_retention()));
+  EXPECT_EQ(log.log_start_offset(), Offset(1));
 }
 
 }  // namespace
