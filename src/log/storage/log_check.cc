@@ -188,7 +188,7 @@ class LogCheck {
         .ends_there = exact() && !is_metadata_,
         .compacted_upto = noted_.cleaned_upto.value_or(base::kNoOffset)};
     const auto stale = CO_TRY(co_await internal::find_stale_segments(loop_, listed));
-    for (const internal::SegmentRef& segment : stale) {
+    for (const auto& [segment, overlaps] : stale) {
       std::erase(segments_, segment);
       log_.findings.push_back(
           {.kind = FindingKind::kLeftover,

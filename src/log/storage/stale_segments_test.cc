@@ -1,4 +1,6 @@
 // A log's directory that was copied in two passes, the second of which deleted nothing.
+#include <functional>
+
 #include <gtest/gtest.h>
 
 #include "storage/internal/file_names.h"
@@ -14,6 +16,8 @@ using namespace testing;
 class TwoPasses : public ::testing::TestWithParam<bool> {
  protected:
   using Files = std::map<std::string, std::string>;
+  static constexpr const char* kSegment3 = "/data/t-0/00000000000000000003.log";
+  static constexpr const char* kOld = "/data/old";
 
   TwoPasses() { start(); }
   void start() {
@@ -59,6 +63,36 @@ class TwoPasses : public ::testing::TestWithParam<bool> {
     world_.simulation.run_for(1s);
   }
   void expect_same_log_over(const Files& first_pass) {
+    expect_same_log_after([&] {
+      const Files second_pass = files();
+      write(first_pass);
+      write(second_pass);
+      ASSERT_GT(files().size(), second_pass.size());
+    });
+  }
+  // Leaves segment 0 without a record from offset 3 on. Segment 3 lies at kOld, with its time.
+  void compact_a_segment_away() {
+    options_.segment_bytes = 1'000;
+    log_->set_options(options_);
+    put_segments(1);
+    put("erased", "secret");
+    put("erased", "secret");
+    roll();
+    ASSERT_TRUE(world_.run(0, world_.node->disk().link(kSegment3, kOld)));
+    put("too large to be merged", std::string(850, 'v'));
+    put("erased", std::nullopt);
+    compact();
+    for (const auto& [name, content] : files()) ASSERT_FALSE(content.contains("secret")) << name;
+  }
+  void put_back() { ASSERT_TRUE(world_.run(0, world_.node->disk().rename(kOld, kSegment3))); }
+  void expect_segment_3_served() {
+    start();
+    ASSERT_NE(log_, nullptr);
+    const auto read = world_.run(0, log_->read({.from = Offset(3), .upto = Offset(4)})).value();
+    EXPECT_EQ(read.next_offset, Offset(4));
+    for (const auto& [name, content] : files()) EXPECT_FALSE(name.ends_with(".damaged"));
+  }
+  void expect_same_log_after(const std::function<void()>& copy) {
     const auto values = world_.read_all(*log_);
     const auto producers = log_->producers().producers().size();
     const Offset end = log_->end_offset();
@@ -67,10 +101,7 @@ class TwoPasses : public ::testing::TestWithParam<bool> {
     } else {
       ASSERT_TRUE(world_.stop());
     }
-    const Files second_pass = files();
-    write(first_pass);
-    write(second_pass);
-    ASSERT_GT(files().size(), second_pass.size());
+    copy();
     start();
     ASSERT_NE(log_, nullptr);
     EXPECT_EQ(log_->end_offset(), end);
@@ -114,6 +145,14 @@ TEST_P(TwoPasses, ADeletedKeyBesideTheLastOneOfAMergedSegmentDoesNotReturn) {
   // KafkaJS and kafka-go never get past a response that is one empty batch.
   const auto read = world_.run(0, log_->read({.from = Offset(5), .upto = Offset(7)})).value();
   EXPECT_EQ(read.next_offset, Offset(7));
+}
+
+TEST_P(TwoPasses, ADeletedKeyAtTheEndOfAMergedSegmentDoesNotReturn) {
+  compact_a_segment_away();
+  expect_same_log_after([&] { put_back(); });
+  for (const auto& [name, content] : files()) {
+    EXPECT_EQ(content.contains("secret"), name.ends_with(".damaged")) << name;
+  }
 }
 
 TEST_P(TwoPasses, TheLogMayStartWhereAStaleSegmentDoes) {
@@ -168,6 +207,23 @@ TEST_P(TwoPassesAndAStop, AnOldReplacementDoesNotTakeTheNewOnesPlace) {
   const Files first_pass{{name + ".swap", files()[name]}};
   compact();
   expect_same_log_over(first_pass);
+}
+
+TEST_P(TwoPassesAndAStop, ANotedEndDoesNotCountForASegmentThatWasWrittenAgain) {
+  compact_a_segment_away();
+  ASSERT_TRUE(world_.stop());
+  put_back();
+  world_.simulation.run_for(1s);
+  const std::string name = internal::file_name(Offset(0), internal::kLogSuffix);
+  write({{name, files()[name]}});
+  expect_segment_3_served();
+}
+
+TEST_P(TwoPassesAndAStop, ANotedEndDoesNotCountAgainstANewerSegment) {
+  compact_a_segment_away();
+  ASSERT_TRUE(world_.stop());
+  write({{kSegment3, world_.file("old")}}, "");
+  expect_segment_3_served();
 }
 
 TEST_P(TwoPassesAndAStop, SegmentsThatBothHaveRecordsOfTheirOwnAreRefused) {

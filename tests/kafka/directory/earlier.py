@@ -32,6 +32,7 @@ NEW = {
     "quorum-state ['crc32c', 'data_version', 'leaderEpoch', 'leaderId', 'votedDirectoryId', "
     "'votedId']": "it passes over fields that it does not know",
     "file N.purged": "it passes over files that it does not know",
+    "file moldau.ends": "it passes over files that it does not know",
     f"file {RESERVE}": "it passes over files that it does not know",
     "file moldau.committed": "it passes over files that it does not know",
     **dict.fromkeys(

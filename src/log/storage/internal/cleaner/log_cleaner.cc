@@ -20,6 +20,7 @@
 #include "storage/internal/log/log_reader.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/pace.h"
+#include "storage/internal/recovery/stale_segments.h"
 #include "storage/internal/store_state.h"
 
 namespace moldau::storage::internal {
@@ -78,6 +79,27 @@ rt::Task<Result<void>> sync_with_segment_at(LogState* log, base::Offset base) {
   co_return co_await sync_log(*log);
 }
 
+// Only a copy of the directory needs the note, so a run does not fail for it.
+rt::Task<Result<void>> note_segment_ends(LogState* log, base::Offset upto) {
+  const std::uint64_t truncations = log->truncations;
+  const auto files = co_await disk_of(*log).list_files(log->path);
+  if (!files) co_return io_error("list", log->path, files.error());
+  if (log->changing_past() || log->truncations != truncations) co_return Result<void>();
+  std::string note;
+  for (const rt::FileEntry& file : *files) {
+    const auto base = offset_of_file(file.name, kLogSuffix);
+    if (!base || *base >= upto) continue;
+    const auto next = std::ranges::upper_bound(log->segments, *base, {}, &Segment::base_offset);
+    if (next == log->segments.begin() || next == log->segments.end()) continue;
+    note += line_of_end(*base, (*next)->base_offset, file.info.size, file.info.modified);
+  }
+  const std::string path = log->path + "/" + std::string(kEndsNoteName);
+  const auto written =
+      co_await rt::replace_file(disk_of(*log), path, base::SharedBytes::copy_of(note));
+  if (!written) co_return io_error("write", path, written.error());
+  co_return Result<void>();
+}
+
 }  // namespace
 
 LogCleaner::LogCleaner(LogState& log, CleanerShare share, DirtyRange range)
@@ -117,7 +139,12 @@ rt::Task<Result<bool>> LogCleaner::run() {
   log_->store->stats.cleaner_left_bytes += left_;
   const std::size_t map_bytes = compaction_->map_bytes();
   log_->store->stats.cleaner_map_bytes += map_bytes;
+  const auto replacements = log_->replacements;
   auto outcome = co_await clean();
+  if (log_->replacements != replacements && !log_->failed()) {
+    const auto noted = co_await note_segment_ends(log_, range_.upto);
+    if (!noted) log_->outage().report(noted.error());
+  }
   if (!outcome && compaction_->unlisted_abort()) outcome = co_await mend_txn_index(outcome.error());
   log_->store->stats.cleaner_left_bytes -= left_;
   // The map may be large: giving its memory back takes time.

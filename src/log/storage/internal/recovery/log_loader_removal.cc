@@ -54,11 +54,12 @@ rt::Task<Result<void>> LogLoader::remove_stale_segments() {
       .ends_there = found_.end.has_value(),
       .compacted_upto = std::max(found_.cleaned_upto.value_or(base::kNoOffset), log.cleaning_upto)};
   const auto stale = CO_TRY(co_await find_stale_segments(log.store->loop, listed));
-  for (const SegmentRef& segment : stale) {
+  for (const auto& [segment, overlaps] : stale) {
     const base::Offset base = segment->base_offset;
-    // What compaction has erased must not stay. What a truncation took may be nowhere else.
+    // What compaction has erased must not stay. What a truncation took may be nowhere else, and so
+    // may a segment that was away while the cleaner noted its neighbours.
     std::string kept;
-    if (base >= listed.compacted_upto) kept = CO_TRY(co_await keep_segment(segment));
+    if (!overlaps || base >= listed.compacted_upto) kept = CO_TRY(co_await keep_segment(segment));
     LOG_WARN(log.store->loop->log(), "storage",
              "{path} is no part of its log, which is whole without it, and is {fate}. A copy by "
              "rsync without --delete leaves such files",

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
+#include <ranges>
 
+#include "base/crc32c.h"
 #include "base/result.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/segment_scan.h"
@@ -58,6 +61,23 @@ rt::Task<Result<base::Offset>> proven_end(rt::Loop* loop, std::string directory,
   co_return find.end();
 }
 
+// The base of the segment that followed this one after its compaction, or else its own.
+base::Offset end_by_note(std::string_view note, const ListedLog& log, std::size_t index) {
+  const Segment& segment = *log.segments[index];
+  const std::size_t line = note.find(file_name(segment.base_offset, kLogSuffix));
+  if (line == std::string_view::npos) return segment.base_offset;
+  for (std::size_t i = index + 1; i < log.segments.size(); ++i) {
+    const Segment& next = *log.segments[i];
+    if (note.substr(line).starts_with(
+            line_of_end(segment.base_offset, next.base_offset, segment.size, segment.modified))) {
+      return next.base_offset;
+    }
+    // After a truncation the log may have filled the gap with new segments.
+    if (next.modified >= segment.modified || next.base_offset >= log.compacted_upto) break;
+  }
+  return segment.base_offset;
+}
+
 // A log may have thousands of segments, and a start does not read them all.
 bool may_overlap_next(const ListedLog& log, std::size_t index) {
   constexpr std::size_t kNewestRead = 4;
@@ -72,12 +92,26 @@ bool may_overlap_next(const ListedLog& log, std::size_t index) {
 
 }  // namespace
 
-rt::Task<Result<std::vector<SegmentRef>>> find_stale_segments(rt::Loop* loop, ListedLog log) {
-  std::vector<SegmentRef> stale;
+std::string line_of_end(base::Offset base, base::Offset end, std::uint64_t size,
+                        base::Timestamp modified) {
+  // Some ways to copy keep only whole seconds.
+  const std::string text = file_name(base, kLogSuffix) + " " + std::to_string(end.value()) + " " +
+                           std::to_string(size) + " " + std::to_string(modified.value() / 1000);
+  return text + " " + std::to_string(base::crc32c(base::as_bytes(text))) + "\n";
+}
+
+rt::Task<Result<std::vector<StaleSegment>>> find_stale_segments(rt::Loop* loop, ListedLog log) {
+  std::vector<StaleSegment> stale;
+  std::optional<base::SharedBytes> note;
   std::vector<SegmentRef>& segments = log.segments;
   for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
     if (!may_overlap_next(log, i)) continue;
-    const base::Offset end = CO_TRY(co_await proven_end(loop, log.path, segments[i]));
+    const base::Offset proven = CO_TRY(co_await proven_end(loop, log.path, segments[i]));
+    if (!note && segments[i]->modified > segments[i + 1]->modified) {
+      const std::string path = log.path + "/" + std::string(kEndsNoteName);
+      note = (co_await read_own_file(loop->disk(), path)).value_or(base::SharedBytes());
+    }
+    const base::Offset end = note ? std::max(proven, end_by_note(note->text(), log, i)) : proven;
     const auto next = segments.begin() + static_cast<std::ptrdiff_t>(i) + 1;
     auto kept = std::ranges::lower_bound(next, segments.end(), end, {}, &Segment::base_offset);
     const bool follows = kept != segments.end() && (*kept)->base_offset == end;
@@ -92,7 +126,9 @@ rt::Task<Result<std::vector<SegmentRef>>> find_stale_segments(rt::Loop* loop, Li
               ", and does not replace it. If the directory is a copy, make it again with rsync "
               "--delete; otherwise move the file that does not belong to the log away");
     }
-    stale.insert(stale.end(), next, kept);
+    for (const SegmentRef& segment : std::ranges::subrange(next, kept)) {
+      stale.push_back({.segment = segment, .overlaps = segment->base_offset < proven});
+    }
     segments.erase(next, kept);
   }
   co_return stale;

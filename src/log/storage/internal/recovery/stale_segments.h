@@ -1,9 +1,12 @@
 // A directory that was copied over an earlier copy of itself has all files of its log, and also
 // segments that compaction or a truncation had removed in between. Such a segment begins within the
-// offsets of the one before it, or behind the log's end. Nothing is changed. Any loop.
+// offsets of the one before it, or behind the log's end. The batches of a compacted segment do not
+// show where its offsets end, so the cleaner notes that. Nothing is changed. Any loop.
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -13,6 +16,18 @@
 #include "storage/internal/log/segment.h"
 
 namespace moldau::storage::internal {
+
+inline constexpr std::string_view kEndsNoteName = "moldau.ends";
+
+// A line of that note. It counts only while the segment's file has this size and time, because
+// Apache Kafka and older releases change segments and leave the note.
+[[nodiscard]] std::string line_of_end(base::Offset base, base::Offset end, std::uint64_t size,
+                                      base::Timestamp modified);
+
+struct StaleSegment {
+  SegmentRef segment;
+  bool overlaps = false;  // with the batches of the one before it
+};
 
 struct ListedLog {
   std::string path;
@@ -24,7 +39,7 @@ struct ListedLog {
 };
 
 // In order. An error when segments overlap, and the log would lack records without the later one.
-[[nodiscard]] rt::Task<Result<std::vector<SegmentRef>>> find_stale_segments(rt::Loop* loop,
-                                                                            ListedLog log);
+[[nodiscard]] rt::Task<Result<std::vector<StaleSegment>>> find_stale_segments(rt::Loop* loop,
+                                                                              ListedLog log);
 
 }  // namespace moldau::storage::internal
