@@ -6,6 +6,8 @@ find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 set(schema_dir ${PROJECT_SOURCE_DIR}/schema)
 set(wire_dir ${PROJECT_BINARY_DIR}/generated/wire)
+# ccache spells an include path differently while it does not exist, and would then miss.
+file(MAKE_DIRECTORY ${wire_dir})
 file(GLOB_RECURSE schemas CONFIGURE_DEPENDS ${schema_dir}/*.schema)
 file(GLOB generator CONFIGURE_DEPENDS ${schema_dir}/generate.py ${schema_dir}/generator/*.py)
 
