@@ -16,11 +16,10 @@ struct Moment {
   base::Instant now;
   base::Timestamp wall;           // for records
   base::Milliseconds64 doubt{0};  // how far `wall` may be ahead
+  bool confirmed = true;          // by most nodes; otherwise `wall` may be far behind
 
   // See rt::TimeBounds. What is old by this time expires.
   [[nodiscard]] base::Timestamp earliest() const { return wall - doubt.count(); }
-  // False: nothing is old, and `wall` may be far behind.
-  [[nodiscard]] bool knows_time() const { return earliest() > base::Timestamp(0); }
 };
 
 // The driver's name for a request that waits.

@@ -74,10 +74,12 @@ wire::ErrorCode CoordinatorRuntime::refusal_error() const {
 }
 
 coord::Moment CoordinatorRuntime::moment() const {
-  const rt::TimeBounds time = loop().time_bounds();
+  const rt::ClusterTime known = loop().cluster_time();
+  const rt::TimeBounds time = known.at(loop().read_clocks());
   return {.now = loop().now(),
           .wall = time.stamp,
-          .doubt = base::Milliseconds64(time.stamp - time.earliest)};
+          .doubt = base::Milliseconds64(time.stamp - time.earliest),
+          .confirmed = known.low == known.high};
 }
 
 void CoordinatorRuntime::partition_changed() {

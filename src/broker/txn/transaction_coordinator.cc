@@ -525,7 +525,7 @@ void TransactionCoordinator::expire_ids(Step& step) {
   }
   expire_from_ = {};
   expire_at_ = id_count() == 0 ? base::kNever : moment.now + settings_.expiration_check_interval;
-  step.output.expiry_due = stored_.size() > 0 && moment.knows_time();
+  step.output.expiry_due = stored_.size() > 0;
 }
 
 Output TransactionCoordinator::expire(coord::Token token, std::span<const StoredRecord> records,

@@ -98,8 +98,9 @@ class CoordinatorTest : public testing::Test {
   Moment moment() const {
     const base::Timestamp wall(1'000'000 + now_.since_start / milliseconds(1));
     if (clock_is_behind_)
-      return {.now = now_, .wall = base::Timestamp(1), .doubt = milliseconds(1)};
-    return {.now = now_, .wall = wall, .doubt = doubt_};
+      return {
+          .now = now_, .wall = base::Timestamp(1), .doubt = milliseconds(1), .confirmed = false};
+    return {.now = now_, .wall = wall, .doubt = doubt_, .confirmed = has_majority_};
   }
   void take(Output output) {
     for (Answer& answer : output.answers) {
@@ -339,7 +340,8 @@ class CoordinatorTest : public testing::Test {
   GroupSettings settings_;
   base::Instant now_{seconds(1'000)};
   bool clock_is_behind_ = false;  // and no majority has agreed on a time
-  milliseconds doubt_{0};         // by how much another clock is behind
+  bool has_majority_ = true;
+  milliseconds doubt_{0};  // by how much another clock is behind
   std::unique_ptr<GroupCoordinator> coordinator_;
   std::vector<LoadedRecord> log_;
   std::vector<std::pair<std::size_t, TxnMarker>> markers_;  // each before that record of the log

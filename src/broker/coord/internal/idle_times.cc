@@ -52,7 +52,7 @@ wire::UnknownTags tags_with(const IdleTimes& times) {
 IdleTimes advanced(const IdleTimes& before, const GroupEntry& entry, const GroupStatus& status,
                    const Moment& moment) {
   const base::Timestamp now = moment.wall;
-  IdleTimes next{.written_at = moment.knows_time() ? now : kUnconfirmedTime, .unsubscribed = {}};
+  IdleTimes next{.written_at = moment.confirmed ? now : kUnconfirmedTime, .unsubscribed = {}};
   const bool empty = status.is_empty();
   if (empty && before.unsubscribed.empty()) return next;
   std::vector<std::uint64_t> added;
@@ -60,7 +60,7 @@ IdleTimes advanced(const IdleTimes& before, const GroupEntry& entry, const Group
     if (!empty && (!status.knows_topics() || status.is_subscribed_to(topic))) continue;
     if (const auto since = before.unsubscribed_since(topic)) {
       next.unsubscribed.emplace(hash_of_name(topic), *since);
-    } else if (!empty && moment.knows_time()) {
+    } else if (!empty && moment.confirmed) {
       added.push_back(hash_of_name(topic));
     }
   }
@@ -102,14 +102,14 @@ wire::UnknownTags next_idle_times(const Shard& shard, const base::GroupId& id,
       advanced(stored_idle_times(shard, id), *shard.durable.entry(id), status, moment);
   // A classic group's record has its own time, and without a tag keeps the version of Kafka's.
   if (status.type == GroupType::kClassic && next.unsubscribed.empty() &&
-      (moment.knows_time() || !status.is_empty())) {
+      (moment.confirmed || !status.is_empty())) {
     return {};
   }
   return tags_with(next);
 }
 
 wire::UnknownTags idle_times_of_new_group(const Moment& moment) {
-  if (moment.knows_time()) return {};
+  if (moment.confirmed) return {};
   return tags_with({.written_at = kUnconfirmedTime, .unsubscribed = {}});
 }
 

@@ -168,6 +168,19 @@ TEST_P(IdleGroups, KeepACommitOfAClockThatWasBehind) {
   }
 }
 
+// Guards: wrong-clock
+TEST_P(IdleGroups, LoseOnlyConfirmedCommitsWithoutAMajority) {
+  has_majority_ = false;
+  commit_offset("", -1, 7);
+  advance(minutes(30));
+  EXPECT_EQ(offset("old"), -1);
+  has_majority_ = true;
+  advance(minutes(9));
+  EXPECT_EQ(offset(), 7);
+  advance(minutes(2));
+  EXPECT_EQ(offset(), -1);
+}
+
 TEST_P(IdleGroups, LoseATopicThatNobodyReadsHoweverOftenTheyRestart) {
   advance(minutes(9));
   for (int restart = 0; restart < 3; ++restart) {

@@ -217,7 +217,7 @@ wire::UnknownTags commit_tags(Upkeep& upkeep, const Moment& moment, bool copied,
   // The only version of the record that has such a time has no tagged fields.
   if (expires != base::kNoTimestamp) return {};
   wire::UnknownTags tags = wire::copied_offset_tags(copied);
-  if (!moment.knows_time()) {
+  if (!moment.confirmed) {
     tags.push_back({.tag = kUnconfirmedCommitTag, .bytes = {}});
     upkeep.confirmed_since.reset();
   }

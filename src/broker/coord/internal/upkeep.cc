@@ -96,7 +96,7 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
   if (!status.exists) return Progress::kDone;
   // A share group never expires: the next member would skip what has come meanwhile.
   if (status.shares != nullptr) return clean_share_group(shard, step, id, budget);
-  const bool expires = step.moment.knows_time() && tells_its_topics(status);
+  const bool expires = tells_its_topics(status);
   const IdleTimes times = stored_idle_times(shard, id);
   bool kept = false;
   const std::size_t before = step.records.size();
@@ -104,6 +104,7 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
     if (!expires || !offsets.committed || !offsets.transactional.empty()) return false;
     std::optional<base::Timestamp> unread = unread_since(status, times, topic);
     if (unread && offsets.committed->unconfirmed) {
+      if (!shard.upkeep.confirmed_since) return false;
       unread = std::max(*unread, *shard.upkeep.confirmed_since);
     }
     return unread && has_expired(*offsets.committed, *unread, step.moment.earliest(),
@@ -113,7 +114,7 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
   if (progress != Progress::kDone) return progress;
   if (!kept && status.is_empty()) {
     remove_group(shard, step, id, budget);
-  } else if (kept && expires && step.records.size() == before) {
+  } else if (kept && expires && step.moment.confirmed && step.records.size() == before) {
     // Such a record may be large, so it ends the slice.
     if (complete_idle_times(shard, step, id)) budget.tombstones = 0;
   }
@@ -175,8 +176,7 @@ void run_upkeep(Shard& shard, Step& step) {
     upkeep.asked.erase(upkeep.asked.begin());
     upkeep.cursor.emplace();
   }
-  if (!upkeep.confirmed_since && step.moment.knows_time())
-    upkeep.confirmed_since = step.moment.wall;
+  if (!upkeep.confirmed_since && step.moment.confirmed) upkeep.confirmed_since = step.moment.wall;
   const std::size_t before = step.records.size();
   run_slice(shard, step);
   if (step.records.size() > before) {
