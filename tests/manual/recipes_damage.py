@@ -13,6 +13,7 @@ from recipes_cluster import (
     start_together,
     write_orders,
 )
+import segments
 
 DATA, FIRST_SEGMENT = "/var/lib/moldau", f"{0:020}.log"
 BATCH_HEADER_BYTES = 61
@@ -23,6 +24,12 @@ def damage(host, log, position):
     content = bytearray(segment.read_bytes())
     content[position] ^= 0xFF
     segment.write_bytes(content)
+
+
+def batches_of(host, log):
+    """A replica rolls its segment when it fills a hole, however much it has fetched by then."""
+    return b"".join(path.read_bytes()[:sum(batch.size for batch in segments.batches(path))]
+                    for path in sorted(host.path(f"{DATA}/{log}").glob("*.log")))
 
 
 def recipe_damaged_files_of_one_node(site):
@@ -105,9 +112,8 @@ def give_up_damaged_records(site, command):
     b.launch().wait_until_started()
     eventually(lambda: c.health()["healthy"])
     c.run("moldau cluster replicate --execute")
-    # Broker 2 has brought the damaged record back. Zeros follow the batches of a last segment.
-    eventually(lambda: len({host.path(f"{DATA}/orders-0/{FIRST_SEGMENT}").read_bytes().rstrip(b"\0")
-                            for host in hosts}), 1)
+    # Broker 2 has brought the damaged record back.
+    eventually(lambda: len({batches_of(host, "orders-0") for host in hosts}), 1)
     expect_whole(hosts, lost=a, more=["damaged"])
 
 
