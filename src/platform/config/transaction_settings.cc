@@ -27,10 +27,10 @@ void read_transactions(ValuesReader& values, BrokerConfig& config) {
     config.layers.derived[min_isr] = std::to_string(settings.topic_min_isr);
   }
   // The key allows less than a topic's segment.bytes does.
-  const std::string segment = "transaction.state.log.segment.bytes";
-  settings.topic_segment_bytes = std::max(values.int32(segment), 1 << 20);
+  settings.topic_segment_bytes =
+      std::max(values.int32("transaction.state.log.segment.bytes"), 1 << 20);
   // A start replays the newest segments, which are never compacted. Kafka's would hold 5 GB.
-  if (!values.is_set(segment)) settings.topic_segment_bytes = 4 << 20;
+  if (!values.is_set("transaction.state.log.segment.bytes")) settings.topic_segment_bytes = 4 << 20;
   settings.load_bytes = values.int32("transaction.state.log.load.buffer.size");
   settings.timeout_max = values.milliseconds("transaction.max.timeout.ms");
   settings.id_expiration = values.milliseconds("transactional.id.expiration.ms");
