@@ -28,7 +28,7 @@ KAFKA_NAMES = re.compile("|".join([
     PARTITION, PARTITION + r"\d{20}\.(log|index|timeindex|txnindex|snapshot)",
     PARTITION + r"(leader-epoch-checkpoint|partition\.metadata)",
     # Ours, and Apache Kafka passes over them (forks.py).
-    METADATA + r"/moldau\.committed",
+    METADATA + r"/moldau\.committed", PARTITION + r"moldau\.ends",
     PARTITION + r"(\d{20}\.(compacting|purged)|[\da-f-]+\.keys)", r"[\w.-]+-fork-stray/.*",
     METADATA + r"/(quorum-state|\d{20}-\d{10}\.checkpoint)",
 ]), re.ASCII)
