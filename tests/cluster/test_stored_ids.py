@@ -1,5 +1,7 @@
 """Transactional ids that only __transaction_state has, through its compaction and a failover."""
 
+import contextlib
+
 from flink_wire import STARTING, TOPIC, ResponseError, Sink, id_of, string
 from harness import Cluster, Failure, expect, guards
 
@@ -28,7 +30,10 @@ def expect_fenced(sink, producers):
 def test_old_ids_make_way_and_keep_their_commits_and_epochs(folder):
     def is_compacted(node):
         first = node.data / f"{STATE}-0" / f"{0:020}.log"
-        return first.read_bytes().count(string(id_of(AT_ONCE))) == 1
+        # The name is free for a moment while the cleaner swaps the segments.
+        with contextlib.suppress(FileNotFoundError):
+            return first.read_bytes().count(string(id_of(AT_ONCE))) == 1
+        return False
 
     with Cluster(folder, settings=SETTINGS) as cluster:
         cluster.create_topic(TOPIC, 1)
