@@ -1,6 +1,4 @@
 // Which producers make way at the limit of a loop, and which never do.
-#include "storage/internal/log/producer_room.h"
-
 #include <gtest/gtest.h>
 
 #include "logstate/producer_snapshot.h"
@@ -23,7 +21,8 @@ class ProducerRoom : public ::testing::Test {
   void start() {
     world_.options().store.producer_bytes_max = kRoom * logstate::ProducerState::entry_bytes();
     world_.start();
-    const LogOptions options{.retention_time = base::Milliseconds64(-1)};
+    const LogOptions options{.retention_time = base::Milliseconds64(-1),
+                             .producer_id_expiration = 1h};
     first_ = world_.open("t", 0, options);
     second_ = world_.open("t", 1, options);
   }
@@ -64,7 +63,18 @@ class ProducerRoom : public ::testing::Test {
     return first_->producers().producers().size() + second_->producers().producers().size();
   }
   base::LimitUse use() { return world_.storage->store(0).producer_limit_use(); }
-  void outlast_retries() { world_.simulation.run_for(internal::kRetriesEndAfter + 2min); }
+  // One batch of a producer without transactions, whose record has that age.
+  void fetch_aged(Log* log, int producer, base::Milliseconds64 age) {
+    fetch(log, make_batch({.timestamp = now_of(world_) - age.count(),
+                           .producer = base::ProducerId(producer),
+                           .sequence = base::Sequence(0)}));
+  }
+  void expect_retries_recognised(Log* log, int from, int upto) {
+    for (int producer = from; producer < upto; ++producer) {
+      const auto retry = send(log, producer);
+      ASSERT_TRUE(retry && retry->duplicate) << producer;
+    }
+  }
 
   World world_{1, {}, 1};
   Log* first_ = nullptr;
@@ -74,7 +84,7 @@ class ProducerRoom : public ::testing::Test {
 TEST_F(ProducerRoom, NobodyIsForgottenWhileThereIsRoom) {
   ASSERT_TRUE(send(first_, 1));
   transact(first_, 100, 140);
-  outlast_retries();
+  world_.simulation.run_for(20min);
   EXPECT_EQ(known(), 41U);
   EXPECT_FALSE(first_->producers().has_forgotten());
 }
@@ -84,7 +94,7 @@ TEST_F(ProducerRoom, EndedTransactionsMakeWayBeforeAnyOtherProducer) {
   ASSERT_TRUE(send(first_, 1));
   ASSERT_TRUE(begin(first_, 2));
   transact(first_, 100, 140);
-  outlast_retries();
+  world_.simulation.run_for(20min);
   transact(second_, 200, 500);
   EXPECT_EQ(first_->producers().producers().size(), 3U) << "the idle log keeps its newest";
   for (int round = 0; round < 2; ++round) {
@@ -94,6 +104,20 @@ TEST_F(ProducerRoom, EndedTransactionsMakeWayBeforeAnyOtherProducer) {
     EXPECT_TRUE(send(first_, 1).value().duplicate);
     EXPECT_TRUE(begin(first_, 2).value().duplicate);
     EXPECT_EQ(begin(second_, 200, false).error().code, ErrorCode::kInvalidTxnState);
+    world_.crash(sim::CrashKind::kPower);
+    start();
+  }
+}
+
+// Guards: crash
+TEST_F(ProducerRoom, EachRetryIsRecognisedWhileNoProducerLacksRoom) {
+  for (int producer = 0; std::cmp_less(producer, kRoom); ++producer) {
+    ASSERT_TRUE(send(first_, producer));
+  }
+  commit(first_);
+  for (int round = 0; round < 2; ++round) {
+    world_.simulation.run_for(28min);
+    expect_retries_recognised(first_, 0, kRoom);
     world_.crash(sim::CrashKind::kPower);
     start();
   }
@@ -130,6 +154,62 @@ TEST_F(ProducerRoom, TheLastWriterOfAnOfflinePartitionOutlastsShortLivedProducer
   EXPECT_TRUE(send(second_, 1).value().duplicate);
 }
 
+TEST_F(ProducerRoom, ShortLivedProducersOfUsersAreNotRefusedAndKeepTheAlertOn) {
+  for (int producer = 0; producer < 200; ++producer) {
+    world_.simulation.run_for(30s);
+    ASSERT_TRUE(first_->append_as_leader(
+        make_batch({.producer = base::ProducerId(producer), .sequence = base::Sequence(0)}),
+        LeaderEpoch(0), logstate::AppendOrigin::kClient, false,
+        producer % 7 == 0 ? base::PoolOwner{2} : base::PoolOwner{3}))
+        << producer;
+    commit(first_);
+    if (std::cmp_less(producer, kRoom)) continue;
+    ASSERT_GT(use().used, use().max * 8 / 10);
+    expect_retries_recognised(first_, producer - 50, producer);
+  }
+}
+
+TEST_F(ProducerRoom, AFollowerOfTooManyProducersTakesNewOnesOnceItLeads) {
+  for (int producer = 0; producer < 120; ++producer) {
+    fetch_aged(second_, producer, (120 - producer) * 25s);
+    ASSERT_LE(known(), kRoom + 2);
+  }
+  commit(second_);
+  expect_retries_recognised(second_, 70, 120);
+  for (int producer = 200; producer < 215; ++producer) {
+    ASSERT_TRUE(second_->append_as_leader(
+        make_batch({.producer = base::ProducerId(producer), .sequence = base::Sequence(0)}),
+        LeaderEpoch(1), logstate::AppendOrigin::kClient, false))
+        << producer;
+  }
+}
+
+// Guards: crash
+TEST_F(ProducerRoom, AFollowerAboveTheLimitRecognisesRetriesOfOldRecords) {
+  // Old records come before young ones, between them, and in a log that has no others.
+  for (int producer = 0; producer < 80; ++producer) {
+    fetch_aged(first_, producer, producer % 2 == 0 ? 48h : 1min);
+    fetch_aged(second_, producer, 48h);
+  }
+  commit(first_);
+  commit(second_);
+  world_.simulation.run_for(10min);
+  for (int round = 0; round < 2; ++round) {
+    expect_retries_recognised(first_, 0, 80);
+    expect_retries_recognised(second_, 0, 80);
+    world_.crash(sim::CrashKind::kPower);
+    start();
+  }
+}
+
+TEST_F(ProducerRoom, TransactionsAreNotRefusedBesideManyIdleProducers) {
+  for (int producer = 0; producer < 50; ++producer) ASSERT_TRUE(send(first_, producer));
+  commit(first_);
+  world_.simulation.run_for(20min);
+  transact(second_, 100, 400);
+  expect_retries_recognised(first_, 0, 50);
+}
+
 TEST_F(ProducerRoom, RefusalsEndWithTheOpenTransactions) {
   int open = 0;
   while (begin(first_, open)) ++open;
@@ -143,12 +223,12 @@ TEST_F(ProducerRoom, AFollowerThatCatchesUpStaysWithinTheLimit) {
   ASSERT_TRUE(send(first_, 1));
   commit(first_);
   for (int producer = 100; producer < 400; ++producer) {
-    fetch(second_, make_batch({.timestamp = producer == 100 ? now_of(world_) : 1'000,
-                               .producer = base::ProducerId(producer),
-                               .sequence = base::Sequence(0)}));
+    fetch_aged(second_, producer, (400 - producer) * 2min);
     ASSERT_LE(known(), kRoom + 2);
   }
-  EXPECT_TRUE(knows(first_, 1) && knows(second_, 100) && knows(second_, 399));
+  EXPECT_LT(use().used, use().max * 8 / 10) << "the level of the alert";
+  EXPECT_TRUE(knows(first_, 1));
+  expect_retries_recognised(second_, 370, 400);
   EXPECT_TRUE(send(first_, 2));
 }
 

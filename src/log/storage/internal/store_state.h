@@ -150,6 +150,7 @@ struct StoreState {
   std::size_t producer_search_above = 0;
   base::Instant producer_search_at{};
   base::Instant producers_flooded_until{};  // they have exceeded the limit lately
+  base::Instant producers_warning_at{};     // not before: that idle ones were forgotten
   // A snapshot may have more producers than all logs together may keep.
   rt::Mutex large_snapshot{*loop};
   bool told_producers_full = false;  // since the last look for expired records

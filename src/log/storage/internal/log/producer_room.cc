@@ -1,6 +1,7 @@
 #include "storage/internal/log/producer_room.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -12,13 +13,19 @@ namespace moldau::storage::internal {
 namespace {
 
 // In 32nds of the limit. A search reads all entries, so it frees many, and one that frees too few
-// is not repeated at once. It begins below the level of the alert, which finished producers
+// is not repeated at once. It begins below the level of the alert, which ended transactions
 // therefore never reach.
 constexpr std::size_t kProducerParts = 32;
 constexpr std::size_t kSearchFromParts = 22;
-constexpr std::size_t kEndedGoDownToParts = 18;
-constexpr std::size_t kIdleGoDownToParts = 20;
-constexpr std::size_t kEndedKeptParts = 2;
+constexpr std::size_t kGoDownToParts = 18;
+constexpr std::size_t kNewestKeptParts = 2;
+// The owners' reserve begins here, so each of them has room again.
+constexpr std::size_t kFullGoesDownToParts = 28;
+// Three times the default delivery timeout of librdkafka, and over seven times that of Java.
+constexpr base::Milliseconds64 kRetriesEndAfter = std::chrono::minutes(15);
+constexpr base::Duration kIdleWarningPause = std::chrono::hours(1);
+// By then the producers that a replica has caught up on are idle by its own clock.
+constexpr base::Duration kFloodLasts = 2 * kRetriesEndAfter;
 // Searches for refused producers take about a hundredth of the loop's time at most.
 constexpr base::Duration kSearchPauseAnEntry = std::chrono::microseconds(10);
 
@@ -28,94 +35,135 @@ struct FinishedProducer {
   logstate::ProducerState* of;
 };
 
-struct FinishedProducers {
-  std::vector<FinishedProducer> ended;
-  std::vector<FinishedProducer> idle;
-  // Their partition has been idle too, perhaps offline, so a retry may not have got through.
-  std::vector<FinishedProducer> last_writers;
-  std::vector<FinishedProducer> replayed;
-};
-
 std::size_t producers_in_parts(const StoreState& store, std::size_t parts) {
   return store.options.producer_bytes_max * parts / kProducerParts /
          logstate::ProducerState::entry_bytes();
 }
 
-void find_finished(LogState& log, FinishedProducers& found) {
-  rt::Loop& loop = *log.store->loop;
-  const base::Timestamp old = loop.time_bounds().earliest - kRetriesEndAfter.count();
-  const bool flooded = loop.now() < log.store->producers_flooded_until;
-  logstate::ProducerState* state = log.producers.get();
-  const base::Offset end = state->end_offset();
-  const base::Offset committed = log.prepared ? log.high_watermark : end;
-  const base::Offset replayed = log.prepared && !log.follows ? log.recovered_end : end;
-  const auto others = std::ssize(found.ended);
-  std::vector<FinishedProducer> idle;
-  base::Timestamp written(0);
-  for (const auto& [id, entry] : state->producers()) {
-    written = std::max(written, entry.idle_since);
-    if (!entry.may_be_forgotten()) continue;
-    const std::int64_t time = entry.last_timestamp.value();
-    const logstate::BatchMetadata* batch = entry.last_batch();
-    const base::Offset last = batch == nullptr ? end - 1 : batch->last_offset;
-    if (entry.has_ended()) {
-      found.ended.push_back({{time, id.value()}, id, state});
-    } else if (last >= committed) {
-      continue;
-    } else if (entry.idle_since >= base::Timestamp(0) && entry.idle_since <= old) {
-      idle.push_back({{entry.idle_since.value(), time}, id, state});
-    } else if (flooded && last < replayed && entry.last_timestamp <= old) {
-      // A live producer may send old timestamps, but what it sends again is near the log's end.
-      found.replayed.push_back({{last - end, time}, id, state});
-    }
-  }
-  for (const FinishedProducer& one : idle) {
-    const bool outlived = written.value() - one.order.first >= kRetriesEndAfter.count();
-    (outlived ? found.idle : found.last_writers).push_back(one);
+void find_ended(LogState& log, std::vector<FinishedProducer>& found) {
+  const auto others = std::ssize(found);
+  for (const auto& [id, entry] : log.producers->producers()) {
+    if (!entry.may_be_forgotten() || !entry.has_ended()) continue;
+    found.push_back({{entry.last_timestamp.value(), id.value()}, id, log.producers.get()});
   }
   // One stays: it alone shows a truncation and the next start that the log has transactions.
-  const auto newest = std::ranges::max_element(found.ended.begin() + others, found.ended.end(), {},
-                                               &FinishedProducer::order);
-  if (newest != found.ended.end()) found.ended.erase(newest);
+  const auto newest =
+      std::ranges::max_element(found.begin() + others, found.end(), {}, &FinishedProducer::order);
+  if (newest != found.end()) found.erase(newest);
 }
 
-// Returns how many it has forgotten.
-std::size_t forget_oldest(std::vector<FinishedProducer>& finished, std::size_t wanted,
-                          std::size_t kept = 0) {
-  const std::size_t count = std::min(wanted, std::max(finished.size(), kept) - kept);
-  const auto end = finished.begin() + static_cast<std::ptrdiff_t>(count);
-  std::ranges::nth_element(finished, end, {}, &FinishedProducer::order);
-  for (auto at = finished.begin(); at != end; ++at) at->of->forget(at->id);
-  return count;
+// A live producer may send old timestamps. So age counts from the log's newest timestamp, and a
+// batch behind a young one is young.
+void find_replayed(LogState& log, base::Milliseconds64 age, std::vector<FinishedProducer>& found) {
+  logstate::ProducerState* state = log.producers.get();
+  base::Timestamp newest(0);
+  for (const auto& [id, entry] : state->producers())
+    newest = std::max(newest, entry.last_timestamp);
+  const base::Timestamp old =
+      std::min(newest, log.store->loop->time_bounds().earliest) - age.count();
+  const base::Offset end = state->end_offset();
+  const auto epoch = log.epochs.latest();
+  const base::Offset own_from =
+      log.follows || !epoch ? end : std::max(log.recovered_end, epoch->start_offset);
+  base::Offset upto = log.prepared ? std::min(log.high_watermark, own_from) : end;
+  for (const auto& [id, entry] : state->producers()) {
+    const logstate::BatchMetadata* last = entry.last_batch();
+    if (last != nullptr && last->timestamp > old) upto = std::min(upto, last->last_offset);
+  }
+  for (const auto& [id, entry] : state->producers()) {
+    const logstate::BatchMetadata* last = entry.last_batch();
+    if (last == nullptr || !entry.may_be_forgotten() || entry.has_ended()) continue;
+    if (last->last_offset < upto)
+      found.push_back({{last->last_offset - end, id.value()}, id, state});
+  }
+}
+
+// The second part of their order says since when they are idle.
+void find_idle(LogState& log, base::Timestamp old, std::vector<FinishedProducer>& found) {
+  logstate::ProducerState* state = log.producers.get();
+  base::Timestamp written(0);
+  for (const auto& [id, entry] : state->producers()) written = std::max(written, entry.idle_since);
+  for (const auto& [id, entry] : state->producers()) {
+    if (!entry.may_be_forgotten() || entry.has_ended()) continue;
+    if (entry.idle_since < base::Timestamp(0) || entry.idle_since > old) continue;
+    const logstate::BatchMetadata* batch = entry.last_batch();
+    const base::Offset last = batch == nullptr ? state->end_offset() - 1 : batch->last_offset;
+    if (log.prepared && last >= log.high_watermark) continue;
+    // Its partition has been idle too, perhaps offline, so a retry may not have got through.
+    const bool goes_last = written - entry.idle_since < kRetriesEndAfter.count();
+    found.push_back({{goes_last ? 1 : 0, entry.idle_since.value()}, id, state});
+  }
+}
+
+// Returns those that it has forgotten. `find` adds the candidates of a log, of which the newest
+// `kept_parts` stay.
+std::vector<FinishedProducer> forget_down_to(StoreState& store, std::size_t parts,
+                                             std::size_t kept_parts, auto find) {
+  const std::size_t bytes = logstate::ProducerState::entry_bytes();
+  const std::size_t count = store.stats.producer_bytes / bytes;
+  if (count <= producers_in_parts(store, std::max(parts, kSearchFromParts))) return {};
+  std::vector<FinishedProducer> found;
+  for (LogState* log : store.logs_with_producers()) find(*log, found);
+  const std::size_t kept = std::min(found.size(), producers_in_parts(store, kept_parts));
+  const std::size_t going = std::min(count - producers_in_parts(store, parts), found.size() - kept);
+  const auto end = found.begin() + static_cast<std::ptrdiff_t>(going);
+  std::ranges::nth_element(found, end, {}, &FinishedProducer::order);
+  found.erase(end, found.end());
+  for (const FinishedProducer& one : found) one.of->forget(one.id);
+  store.stats.producer_bytes -= going * bytes;
+  return found;
+}
+
+void forget_unexpired(StoreState& store) {
+  rt::Loop& loop = *store.loop;
+  const base::Timestamp now = loop.time_bounds().earliest;
+  const base::Timestamp old = now - kRetriesEndAfter.count();
+  const auto idle = [old](LogState& log, auto& found) { find_idle(log, old, found); };
+  const auto replayed = [](LogState& log, auto& found) {
+    find_replayed(log, kRetriesEndAfter, found);
+  };
+  base::Timestamp youngest = base::kNoTimestamp;
+  for (const FinishedProducer& one : forget_down_to(store, kFullGoesDownToParts, 0, idle))
+    youngest = std::max(youngest, base::Timestamp(one.order.second));
+  if (loop.now() < store.producers_flooded_until &&
+      !forget_down_to(store, kFullGoesDownToParts, kNewestKeptParts, replayed).empty()) {
+    youngest = old;
+  }
+  if (youngest == base::kNoTimestamp || loop.now() < store.producers_warning_at) return;
+  store.producers_warning_at = loop.now() + kIdleWarningPause;
+  LOG_WARN(loop.log(), "storage",
+           "the table of producers is full, so the node forgets producers that have been idle for "
+           "{minutes} minutes or more. A later retry of theirs would be stored twice. Reuse "
+           "producers, or raise moldau.producer.state.bytes",
+           base::Milliseconds64(now - youngest) / std::chrono::minutes(1));
+}
+
+void search_producers(StoreState& store, bool would_refuse) {
+  const base::Instant now = store.loop->now();
+  auto& used = store.stats.producer_bytes;
+  used = 0;
+  for (const LogState* log : store.logs_with_producers()) used += log->producers->memory_bytes();
+  if (used > store.options.producer_bytes_max) store.producers_flooded_until = now + kFloodLasts;
+  forget_down_to(store, kGoDownToParts, kNewestKeptParts, find_ended);
+  if (now < store.producers_flooded_until) {
+    forget_down_to(store, kGoDownToParts, kNewestKeptParts, [](LogState& log, auto& found) {
+      find_replayed(log, log.options->producer_id_expiration, found);
+    });
+  }
+  if (would_refuse || used > store.options.producer_bytes_max) forget_unexpired(store);
+  const std::size_t bytes = logstate::ProducerState::entry_bytes();
+  const std::size_t count = used / bytes;
+  store.producer_search_above =
+      std::max(producers_in_parts(store, kSearchFromParts), count + (count / kProducerParts)) *
+      bytes;
+  // After any other search, a pause would refuse producers for which idle ones can make way.
+  if (would_refuse && count > producers_in_parts(store, kFullGoesDownToParts))
+    store.producer_search_at = now + (kSearchPauseAnEntry * static_cast<std::int64_t>(count));
 }
 
 }  // namespace
 
-void make_room_for_producers(StoreState& store) {
-  const std::vector<LogState*> logs = store.logs_with_producers();
-  const base::Instant now = store.loop->now();
-  std::size_t count = 0;
-  for (const LogState* log : logs) count += log->producers->producers().size();
-  if (count > producers_in_parts(store, kProducerParts)) {
-    store.producers_flooded_until = now + kRetriesEndAfter;
-  }
-  const std::size_t search_from = producers_in_parts(store, kSearchFromParts);
-  if (count > search_from) {
-    FinishedProducers found;
-    for (LogState* log : logs) find_finished(*log, found);
-    count -= forget_oldest(found.ended, count - producers_in_parts(store, kEndedGoDownToParts),
-                           producers_in_parts(store, kEndedKeptParts));
-    // A client may retry without end, so each of these goes only if those before were too few.
-    for (auto* finished : {&found.idle, &found.last_writers, &found.replayed}) {
-      if (count <= search_from) break;
-      count -= forget_oldest(*finished, count - producers_in_parts(store, kIdleGoDownToParts));
-    }
-  }
-  const std::size_t bytes = logstate::ProducerState::entry_bytes();
-  store.stats.producer_bytes = count * bytes;
-  store.producer_search_above = std::max(search_from, count + (count / kProducerParts)) * bytes;
-  store.producer_search_at = now + (kSearchPauseAnEntry * static_cast<std::int64_t>(count));
-}
+void make_room_for_producers(StoreState& store) { search_producers(store, false); }
 
 void count_producers(LogState& log, std::size_t bytes_before) {
   const std::size_t bytes = log.producers->memory_bytes();
@@ -134,7 +182,7 @@ Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& h
   };
   if (fits() || !header.has_producer_id()) return {};
   if (log.producer_state().find(header.producer_id) != nullptr) return {};
-  if (store.loop->now() >= store.producer_search_at) make_room_for_producers(store);
+  if (store.loop->now() >= store.producer_search_at) search_producers(store, true);
   if (fits()) return {};
   store.producer_reserve.note_refusal(store.loop->now());
   auto refusal = error(
