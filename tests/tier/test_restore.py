@@ -35,11 +35,14 @@ def test_a_restore_only_adds_and_can_be_repeated(folder):
         expect(found(old.tier("sync"), "not-tiered", "plain"), "sync names what is not tiered")
         backup = old.objects("0001-*")[-1]
         kept = backup.read_bytes()
+        # Other topics may have orphans, because a change of settings interrupts uploads.
+        segments = old.query("topic", "describe", "deleted")[0]["id"] + "/0/*.log"
+        expect(old.objects(segments), "the store lacks the topic before its deletion")
         old.run("topic", "delete", "deleted")
         old.tiered("newer", 2)
         old.write("newer", NUMBERS, "-p", 1)
         old.tier("sync")
-        old.wait("the deletion is in the store", lambda: len(old.objects("*.log")) == 4)
+        old.wait("the deletion is in the store", lambda: not old.objects(segments))
         quotas = old.query("quota", "list")
         old.lose()
     # As if the later backups had not been written.
