@@ -1,5 +1,6 @@
 // Fetch against a whole simulated node with two loops: long polls, min_bytes and the byte limits
 // over partitions of both loops.
+#include "config/residency.h"
 #include "node/api_tests/node_test.h"
 
 namespace moldau::broker::testing {
@@ -351,6 +352,94 @@ TEST_F(FetchBeyondTheLimit, ItWaitsAgainWhenOthersHaveEnded) {
   ASSERT_TRUE(answered(1s));
   EXPECT_EQ(polled.response->throttle_time_ms.count(), 0);
   node.broker->shard(0).request_began(true);
+}
+
+// Compaction has left the headers of a producer's batches at the offsets 1 to 5, which end the
+// first segment, and of another producer's at 7 to 11.
+class FetchOfEmptyBatches : public FetchTest {
+ protected:
+  using Offsets = std::vector<std::int64_t>;
+
+  void SetUp() override {
+    node.node->disk_options().maps_cached = true;
+    node.create("t", 1,
+                {{"cleanup.policy", "compact"},
+                 {"segment.bytes", "1048576"},
+                 {"min.cleanable.dirty.ratio", "0"}});
+    for (const std::int64_t producer : {1, 2}) {
+      produce_large(std::to_string(producer));
+      for (std::int32_t sequence = 0; sequence < 5; ++sequence) {
+        node.produce("t", 0, batch_of({.producer_id = producer, .sequence = sequence}));
+      }
+    }
+    node.produce("t", 0, batch_of({}));
+    produce_large("active");
+    ASSERT_TRUE(node.world.run_until(
+        [this] { return node.partition("t", 0)->log()->cleaned_upto() == base::Offset(13); },
+        5min));
+  }
+  // Two of them do not fit into a segment.
+  void produce_large(const std::string& key) {
+    record::BatchBuilder builder({.size_max = std::size_t{1} << 20});
+    const std::string value(600'000, 'v');
+    ASSERT_TRUE(builder
+                    .add({.timestamp = BatchSpec().timestamp,
+                          .key = base::as_bytes(key),
+                          .value = base::as_bytes(value)})
+                    .has_value());
+    record::CodecContexts contexts;
+    ASSERT_EQ(node.produce("t", 0, builder.finish(contexts)->flatten()).error_code,
+              ErrorCode::kNone);
+  }
+  static wire::FetchRequest from(std::int64_t offset, std::int32_t bytes = 1 << 20) {
+    auto request = TestNode::fetch_request("t", {{0, offset}});
+    request.topics[0].partitions[0].partition_max_bytes = bytes;
+    return request;
+  }
+};
+
+TEST_F(FetchOfEmptyBatches, AConsumerGetsOneOnlyAtTheEndAndBehindRecords) {
+  const std::map<std::int64_t, Offsets> expected{
+      {0, {0, 5}}, {1, {6, 12}}, {5, {6, 12}}, {7, {12}}};
+  for (const bool committed : {false, true}) {
+    for (const auto& [offset, batches] : expected) {
+      auto request = from(offset);
+      request.isolation_level = committed ? 1 : 0;
+      EXPECT_EQ(offsets_of(node.fetch(request), 0), batches) << "from " << offset;
+    }
+  }
+  EXPECT_EQ(offsets_of(node.fetch(from(1, 1)), 0), Offsets{6});
+}
+
+TEST_F(FetchOfEmptyBatches, OtherBatchesAreMappedAndTheCheckAheadStopsAtThem) {
+  const auto records = part_of(node.fetch(from(6, 600'100)), 0).records.value_or(base::ByteChain());
+  ASSERT_FALSE(records.empty());
+  EXPECT_NE(records.parts().front().mapping(), nullptr);
+  node.world.run_for(100ms);
+  EXPECT_EQ(offsets_of(node.fetch(from(6)), 0), Offsets{6});
+  EXPECT_EQ(offsets_of(node.fetch(from(7)), 0), Offsets{12});
+}
+
+TEST_F(FetchOfEmptyBatches, AConsumerAdvancesWhenTheNextRecordsDoNotFit) {
+  node.create("first", 2);
+  const std::int32_t beside =
+      node.loop_of_partition("first", 0) == node.loop_of_partition("t", 0) ? 0 : 1;
+  node.produce("first", beside, batch_of({}));
+  auto request = TestNode::fetch_request("first", {{beside, 0}});
+  request.topics.push_back(from(1, 1'000).topics[0]);
+  auto response = node.fetch(request);
+  ASSERT_EQ(response.responses.size(), 2U);
+  response.responses.erase(response.responses.begin());
+  EXPECT_EQ(offsets_of(response, 0), Offsets{5});
+}
+
+// A promoted mirror recognises a producer's retry by these headers.
+TEST_F(FetchOfEmptyBatches, ALinkGetsThemAll) {
+  RequestContext context = node.context(wire::ApiKey::kFetch, kTestedFetchVersion);
+  const std::string link = config::LinkCaller{.link = "copy"}.client_id();
+  context.client_id = link;
+  const auto response = node.run(handle_fetch(node.broker->shard(0), context, from(1)));
+  EXPECT_EQ(offsets_of(response, 0), (Offsets{1, 2, 3, 4, 5}));
 }
 
 }  // namespace

@@ -13,6 +13,9 @@
 namespace moldau::broker {
 namespace {
 
+// For one partition of a fetch. A read ends with its segment, or at the consumer's limit of bytes.
+constexpr int kReadsPastEmptyMax = 64;
+
 std::size_t most_asked(const std::vector<FetchItem>& items) {
   std::size_t most = 0;
   for (const FetchItem& item : items) most = std::max(most, item.bytes_left);
@@ -34,6 +37,33 @@ void end_before_wanted(const Partition* partition, ReadOutcome& outcome) {
     if (outcome.records.empty()) outcome = {.error = wire::ErrorCode::kReplicaNotAvailable};
     return;
   }
+}
+
+// Copies nothing. The log maps no range that has an empty batch.
+bool has_empty_batch(const base::ByteChain& records) {
+  std::size_t at = 0;
+  for (const base::SharedBytes& part : records.parts()) {
+    if (part.mapping() != nullptr) return false;
+    while (at < part.size()) {
+      const auto header = record::parse_header(part.span().subspan(at));
+      if (!header) return false;
+      if (header->record_count == 0) return true;
+      at += header->size();
+    }
+    at -= part.size();
+  }
+  return false;
+}
+
+// The last batch always stays, because it tells the consumer where to continue.
+void remove_empty_batches(base::ByteChain& records) {
+  if (!has_empty_batch(records)) return;
+  base::ByteChain kept;
+  record::BatchIterator batches(records.flatten());
+  while (const std::optional<record::BatchView> batch = batches.next().value_or(std::nullopt)) {
+    if (batch->header().record_count > 0 || batches.remaining() == 0) kept.append(batch->bytes());
+  }
+  if (batches.remaining() == 0) records = base::ByteChain(kept.flatten());
 }
 
 // The reads of one poll on one loop.
@@ -77,17 +107,19 @@ class LoopReads {
       const bool turned = !terms_.for_link && may_be_turned(shard_, *partition, terms.position);
       auto outcome = turned ? std::nullopt : partition->try_read(terms);
       if (!outcome) {
-        const std::size_t batch = terms.at_least_one_batch
-                                      ? std::min(first_bytes_max_, AnswerBudget::kBatchBytesUsual)
-                                      : 0;
-        hold_.set(weight_.bytes() + std::max(terms.bytes_max, batch));
+        hold_memory_for(terms);
         outcome = co_await (turned ? read_across_terms(&shard_, partition, &terms)
                                    : partition->read(terms));
+        partition = shard_.partitions().find(item.id);
       }
       if (outcome->withheld_bytes > 0 && hold_.try_batch(outcome->withheld_bytes)) [[unlikely]] {
         outcome = co_await read_withheld(item.id, terms, outcome->withheld_bytes);
+        partition = shard_.partitions().find(item.id);
       }
-      if (terms_.for_link) end_before_wanted(shard_.partitions().find(item.id), *outcome);
+      if (terms_.for_link) end_before_wanted(partition, *outcome);
+      if (hides_empty_batches(partition, item, *outcome)) [[unlikely]] {
+        co_await read_past_empty(item.id, terms, &*outcome);
+      }
       item.awaits_tier = outcome->awaits_tier ? std::optional(arrivals) : std::nullopt;
       found += take(item, terms, *outcome);
     }
@@ -136,6 +168,43 @@ class LoopReads {
     terms.bytes_max = 0;
     terms.first_bytes_max = bytes;
     co_return co_await partition->read(terms);
+  }
+
+  // Compaction keeps more empty batches than Kafka's does, for the producers' sequences. kafka-go
+  // panics at two in a row, and neither it nor KafkaJS gets past a response that has no others.
+  [[nodiscard]] bool hides_empty_batches(const Partition* partition, const FetchItem& item,
+                                         const ReadOutcome& outcome) const {
+    if (terms_.for_link || terms_.debugging || outcome.records.empty()) return false;
+    const storage::Log* log = partition == nullptr ? nullptr : partition->log();
+    return log != nullptr && item.next_offset < log->compacted_upto() &&
+           has_empty_batch(outcome.records);
+  }
+
+  // Each further read stands for the consumer's next fetch. At the log's end, an error or a
+  // download the consumer gets the last empty batch, so it never advances less than without these
+  // reads.
+  rt::Task<> read_past_empty(base::TopicIdPartition id, ReadTerms terms, ReadOutcome* outcome) {
+    terms.position.last_fetched_epoch = base::kNoLeaderEpoch;
+    remove_empty_batches(outcome->records);
+    for (int reads = 0; reads < kReadsPastEmptyMax; ++reads) {
+      Partition* partition = shard_.partitions().find(id);
+      if (partition == nullptr || outcome->records.size() != record::kBatchHeaderBytes) break;
+      terms.position.fetch_offset = outcome->next_offset;
+      hold_memory_for(terms);
+      ReadOutcome next = co_await partition->read(terms);
+      if (next.withheld_bytes > 0 && hold_.try_batch(next.withheld_bytes)) {
+        next = co_await read_withheld(id, terms, next.withheld_bytes);
+      }
+      if (next.records.empty() && next.withheld_bytes == 0) break;
+      *outcome = std::move(next);
+      remove_empty_batches(outcome->records);
+    }
+  }
+
+  void hold_memory_for(const ReadTerms& terms) {
+    const std::size_t batch =
+        terms.at_least_one_batch ? std::min(first_bytes_max_, AnswerBudget::kBatchBytesUsual) : 0;
+    hold_.set(weight_.bytes() + std::max(terms.bytes_max, batch));
   }
 
   // Who has begun to read may go on while memory lasts; who has the turn, to the end of its bytes.

@@ -78,7 +78,9 @@ struct Slice {
   bool reached_end = false;    // every batch that was read lies before the wanted offset
   bool after_gap = false;      // the first batch begins above the wanted offset
   std::optional<record::LostOffsets> lost;  // `batches` is one placeholder without its record
-  std::vector<CheckedSpan> spans;           // of `batches`, unless they were read directly
+  std::vector<CheckedSpan> spans;           // of `batches`, if they may be mapped
+  // A consumer's fetch removes empty batches, and cannot look into a mapping.
+  bool has_empty = false;
 };
 
 struct SliceFault {
@@ -159,6 +161,7 @@ class SliceCut {
       return found_ ? std::string() : whole.error().message;
     }
     add_to_spans(header, at);
+    if (header.record_count == 0) slice_.has_empty = true;
     if (!found_) {
       from_ = at;
       slice_.after_gap = header.base_offset > request_.from;
@@ -313,7 +316,7 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
       co_return note_damage(log, segment, slice.error().position, slice.error().text);
     }
     // The check says nothing of what the page cache has, or will read.
-    if (direct) slice->spans.clear();
+    if (direct || slice->has_empty) slice->spans.clear();
     const bool too_large = slice->unread && slice->wanted > request.bytes_max;
     if (std::exchange(probes, false) && !too_large) continue;
     // If the index names the very offset that is missing, the batch there has a damaged base
@@ -371,7 +374,7 @@ rt::Task<> check_ahead(LogState* log, AheadPlan plan) {
     if (!bytes || bytes->size() < size || !log->is_open() || segment->deleted) break;
     if (plan.truncations != log->truncations || plan.checked_as != segment->checked_as) break;
     const auto slice = SliceCut(*bytes, start, limit_of(*log, segment), piece, span_bytes).run();
-    if (!slice || slice->lost || (slice->batches.empty() && piece.bytes_max > 0)) break;
+    if (!slice || slice->has_empty || (slice->batches.empty() && piece.bytes_max > 0)) break;
     if (!find_doubted_epochs(*log, slice->batches).empty()) break;
     store.stats.bytes_checked += slice->batches.size();
     store.checked_spans.add(*segment, slice->spans, store.loop->now());
