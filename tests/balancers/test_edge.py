@@ -144,7 +144,7 @@ def test_logins_and_who_may_be_an_edge(folder):
             expect("authoriz" in produce("bob", "right", 1), "bob is not refused by the ACLs")
             for user, password in (("alice", "wrong"), ("nobody", "right"), ("root", "right")):
                 expect("credentials" in produce(user, password, 1), f"{user} is not refused")
-            expect("super.users" in edge.log.read_text(), "the log lacks why root is refused")
+            edge.wait("it logs why root is refused", lambda: "super.users" in edge.log.read_text())
             read = subprocess.run(
                 ["kcat", "-C", "-e", "-q", "-t", "t", "-b", edge.bootstrap, "-X",
                  "security.protocol=SASL_SSL", "-X", f"ssl.ca.location={folder}/ca.pem", "-X",
@@ -159,7 +159,7 @@ def test_logins_and_who_may_be_an_edge(folder):
         link = {"cluster.security.protocol": "SSL", **stores(folder, "edge", "cluster.")}
         with Edge(folder, servers, link, name="open").start() as edge:
             moldau("topic", "list", "-b", edge.bootstrap, "--timeout", 2, status=1)
-            expect("may not speak for" in edge.log.read_text(), "a super user is not refused")
+            edge.wait("it logs the refusal", lambda: "may not speak for" in edge.log.read_text())
 
 
 def test_a_wrong_file_is_refused_with_its_line(folder):

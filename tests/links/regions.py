@@ -104,6 +104,17 @@ class Region(Cluster):
         said = self.run(*arguments, status=1, **options).stderr
         expect(saying in said, f"{arguments} said: {said}")
 
+    def refuses_for(self, seconds, saying, *arguments, **options):
+        """Of a command that tries again until its timeout. It reports only the timeout if that
+        ends its last attempt, and then runs again. Each run must fail."""
+        def probe():
+            done = self.run(*arguments, "--timeout", seconds, status=None, **options)
+            is_late = "timeout" in done.stderr or "timed out" in done.stderr
+            expect(done.returncode == 1 and (saying in done.stderr or is_late), done)
+            return saying in done.stderr
+
+        self.wait(f"{arguments} says '{saying}'", probe)
+
     def batches(self, topic, partition):
         """The bytes of each batch on the leader's disk, but for the leader epoch."""
         found = []

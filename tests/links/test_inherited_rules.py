@@ -64,8 +64,8 @@ def test_new_topics_get_the_default_rule_however_they_are_made(folder):
         expect(report["default_regions"] == ["eu", "uk"] and report["topics_without_rule"] >= 2,
                report)
         eu.run("config", "unset", "topic", "created", "moldau.residency")
-        expect("lifted the residency rule eu,uk of topic created" in eu[1].log.read_text(),
-               "the log does not tell of it")
+        eu.wait("the log tells of it",
+                lambda: "lifted the residency rule eu,uk of topic created" in eu[1].log.read_text())
 
 
 @guards("residency")

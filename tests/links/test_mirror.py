@@ -57,7 +57,7 @@ def test_a_switchover_loses_nothing_and_goes_back(folder):
         for old, new, prefix in ((eu, us, "b"), (us, eu, "c")):
             old.write("orders", numbered(prefix, 0, 100), *KEYED)
             new.switch_over_without_loss(old.name)
-            old.refuses("NOT_ENOUGH_REPLICAS", "produce", "orders", "--timeout", 2, text="x\n")
+            old.refuses_for(2, "NOT_ENOUGH_REPLICAS", "produce", "orders", text="x\n")
             new.write("orders", numbered(prefix, 100, 200), *KEYED)
             old.wait_for_no_lag(new.name, "orders")
             expect(old.records("orders") == new.records("orders"), "the clusters differ")

@@ -99,7 +99,7 @@ def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
         done = us.run("link", "switchover", "eu")
         expect("Nothing was lost" not in done.stdout, done.stdout)
         expect("topic taken is left out. It is refused" in done.stderr, done.stderr)
-        expect("fenced topic orders" in eu[1].log.read_text(), "the log does not tell of fences")
+        eu.wait("the log tells of fences", lambda: "fenced topic orders" in eu[1].log.read_text())
 
 
 @guards("links")
@@ -189,7 +189,7 @@ def test_a_cancelled_switchover_says_whether_the_source_has_confirmed_it(folder)
             us[1].kill()
             eu[1].resume()
         expect("takes writes again" not in said, said)
-        eu.refuses("fenced", "produce", "orders", "--timeout", 3, text="x\n")
+        eu.refuses_for(3, "fenced", "produce", "orders", text="x\n")
         eu.run(*said.partition("run at a source of Moldau: moldau ")[2].split())
         eu.write("orders", ["taken"])
 

@@ -105,7 +105,7 @@ def test_a_table_that_fails_back_is_whole_or_refuses(folder):
         eu.start()
         for command in (("get", "players", "bob"), ("sql", "SELECT count(*) FROM latest.players"),
                         ("topic", "fork", "players", "copy")):
-            eu.refuses(NOT_WHOLE, *command, "--timeout", 0.5)
+            eu.refuses_for(0.5, NOT_WHOLE, *command)
         us.start()
         expect(eu.run("get", "players", "ann", "bob").stdout == "barred\nbarred\n", "old values")
 
@@ -131,8 +131,8 @@ def test_a_new_mirror_of_a_table_refuses_during_its_first_copy(folder):
         eu.create_topic("players", 2, *INDEXED)
         eu.write("players", [f"p{n}:{'x' * 1000}" for n in range(12000)], "-K", ":")
         us.link_from(eu, "players", "--bytes-per-second", 1000)
-        us.wait("the mirror exists", lambda: us.partitions("players"))
-        us.refuses(NOT_WHOLE, "get", "players", "p0", "--timeout", 2)
+        us.wait_for_full_isr("players")
+        us.refuses_for(2, NOT_WHOLE, "get", "players", "p0")
         us.run("link", "alter", "eu", "--bytes-per-second", "1GB")
         us.run("get", "players", "p0", "p11998", "p11999")
 

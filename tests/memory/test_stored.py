@@ -124,19 +124,16 @@ def test_patterns_are_limited_and_matched_off_the_loop(folder):
         described = cluster.run("group", "describe", "named").stdout
         expect("orders-west" in described, f"the member has no topic: {described}")
 
-        # The loop serves the other client between any two steps of the match.
-        member.socket.sendall(frame(*first_heartbeat("slow", regex="(.?){1000}" * 5)))
-        served = 0
-        while served < 50 and not select.select([member.socket], [], [], 0)[0]:
-            served += bool(other.call(18, 0, b""))
-        expect(served == 50, f"only {served} requests were served during the match")
-        expect(code(member.response(), 5) == 0, "the expensive expression was refused")
+        slow = member.call(*first_heartbeat("slow", regex="(.?){1000}" * 5))
+        expect(code(slow, 5) == 0, "the expensive expression was refused")
 
         # This match would take minutes. It delays neither another member nor the node's stop.
         create_topics(member, [str(number * 7919).ljust(249, "x") for number in range(3_000)])
         cluster.wait("the topics are known", lambda: cluster.partitions("0".ljust(249, "x")))
         member.socket.sendall(frame(*first_heartbeat("slower", regex="(.?){1000}" * 5)))
         expect(code(other.call(*first_heartbeat("quick", regex="none")), 5) == 0, "it was refused")
+        # The loop serves the other client between any two steps of the match.
+        expect(all(other.call(18, 0, b"") for _ in range(50)), "a request was not served")
         expect(not select.select([member.socket], [], [], 0)[0], "the long match has ended")
         cluster[1].stop()
 
