@@ -559,8 +559,10 @@ void Replica::expire_parked(base::Instant now, Output& out) {
 void Replica::expand_isr(const Peer& peer, Output& out) {
   if (pending_ || contains(isr_, peer.id) || !eligible(peer)) return;
   // It would hold up the next record. But below the minimum the high watermark stands still, and
-  // with it the retention that frees the disks.
-  if (peer.lacks_space && !under_min_isr()) return;
+  // with it the retention that frees the disks. One that lags and cannot raise it would only be
+  // removed again.
+  const bool helps = peer.log_end > high_watermark_ || peer.log_end == log_end_;
+  if (peer.lacks_space && !(under_min_isr() && helps)) return;
   // A larger ISR ends the ELR, and may complete a move that removes the replica with more records.
   if (may_yield()) return;
   const base::Offset may_be_committed =
@@ -574,10 +576,14 @@ void Replica::expand_isr(const Peer& peer, Output& out) {
 
 void Replica::shrink_isr(base::Instant now, Output& out) {
   if (pending_) return;
+  const auto stays = [&](const Peer& peer) {
+    const bool would_rejoin = peer.lacks_space && under_min_isr() && peer.log_end > high_watermark_;
+    return caught_up(peer, now) || would_rejoin;
+  };
   std::vector<base::BrokerId> isr;
   for (const base::BrokerId id : isr_) {
     const Peer* peer = find_peer(id);
-    if (id == options_.self || (peer != nullptr && caught_up(*peer, now))) isr.push_back(id);
+    if (id == options_.self || (peer != nullptr && stays(*peer))) isr.push_back(id);
   }
   if (isr.size() == isr_.size()) return;
   // Until the controller agrees the old members count: they may be elected.
