@@ -121,7 +121,8 @@ TEST_F(ReturningReplica, BringsBackNothingThatWasDeletedOrAborted) {
   cluster_.world.run_for(3s);
   const Health health =
       sim::run_task(cluster_.world, cluster_.machine(3).loop(0), cluster_.broker(3).health());
-  EXPECT_EQ(health.of(HealthKind::kRecordsUnconfirmed).count, 0U) << "its former log";
+  EXPECT_GT(health.of(HealthKind::kRecordsUnconfirmed).count, 0U) << "a purge is no proof";
+  EXPECT_EQ(health.of(HealthKind::kRecordsDropped).count, 0U);
 }
 
 TEST_F(ReturningReplica, GivesNoOlderValueForAPastThatItNeverHad) {

@@ -1,6 +1,7 @@
 // Three whole nodes on disks that are full, or have no room for a second copy of a log.
 #include "node/cluster_test.h"
 #include "sim_runtime/file_system.h"
+#include "storage/aside_file.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
 #include "wire/delete_records_request.h"
@@ -25,7 +26,7 @@ class TightDisk : public ::testing::Test {
     ASSERT_TRUE(cluster_.eventually([&] { return cluster_.isr(leader, "t") == isr; }, 25s));
   }
   // Without bytes it is a tombstone.
-  void put(const std::string& key, std::size_t bytes) {
+  void put(const std::string& key, std::size_t bytes, int leader = 1) {
     record::BatchBuilder builder({.size_max = 1 << 20});
     const std::string value(bytes, 'v');
     ASSERT_TRUE(
@@ -34,7 +35,8 @@ class TightDisk : public ::testing::Test {
                      .value = bytes == 0 ? std::nullopt : std::optional(base::as_bytes(value))}));
     record::CodecContexts contexts;
     auto request = TestNode::produce_request("t", {{0, builder.finish(contexts)->flatten()}}, -1);
-    const auto response = cluster_.ask<wire::ProduceResponse>(1, request, kTestedProduceVersion);
+    const auto response =
+        cluster_.ask<wire::ProduceResponse>(leader, request, kTestedProduceVersion);
     ASSERT_EQ(response.responses.at(0).partition_responses.at(0).error_code, kOk);
   }
   void fill_and_stop_third(TestCluster::Settings configs) {
@@ -59,6 +61,20 @@ class TightDisk : public ::testing::Test {
     request.topics.back().partitions.emplace_back().replicas = {base::BrokerId(2),
                                                                 base::BrokerId(3)};
     cluster_.ask<wire::AlterPartitionReassignmentsResponse>(2, request);
+  }
+  void expect_isr_to_rest() {
+    cluster_.world.run_for(6s);
+    ASSERT_NE(cluster_.produce(1, "t", {.value_bytes = kValueBytes}, -1, 3s), kOk);
+    cluster_.world.run_for(50s);
+    const auto epoch = [&] {
+      return cluster_.partition(1, "t")->replica()->partition_epoch().value();
+    };
+    const int before = epoch();
+    cluster_.world.run_for(50s);
+    EXPECT_EQ(epoch(), before);
+    EXPECT_EQ(cluster_.produce(1, "t"), wire::ErrorCode::kNotEnoughReplicas);
+    for (const int id : {2, 3}) leave_free(id, 3 * kReserve);
+    await_isr(1, {1, 2, 3});
   }
   std::string finding(int id, HealthKind kind) {
     return sim::run_task(cluster_.world, cluster_.machine(id).loop(0), cluster_.broker(id).health())
@@ -129,6 +145,74 @@ TEST_F(TightDisk, WhatOnlyAStrayHasStaysOnAFullDiskAndIsNamed) {
       << said;
 }
 
+// Broker 1 is down with a table that has a segment for each key, and returns after a move.
+class StrayTable : public TightDisk {
+ protected:
+  using Kinds = std::vector<storage::AsideFile::Kind>;
+
+  void SetUp() override {
+    cluster_.create("t", {1, 2},
+                    {{"cleanup.policy", "compact"},
+                     {"min.insync.replicas", "1"},
+                     {"internal.segment.bytes", "300"},
+                     {"min.cleanable.dirty.ratio", "0"},
+                     {"delete.retention.ms", "1000"}});
+    for (const char* key : {"a", "b", "c", "d"}) put(key, 200);
+    cluster_.world.run_for(2s);
+    cluster_.stop(1);
+  }
+  void put_and_compact(const std::string& key, std::size_t bytes) {
+    ASSERT_TRUE(cluster_.eventually([&] { return cluster_.leads(2, "t"); }));
+    put(key, bytes, 2);
+    for (int i = 0; i < 4; ++i) {
+      put("other", 200, 2);
+      cluster_.world.run_for(2s);
+    }
+  }
+  void move_and_return() {
+    keep_replicas_2_and_3();
+    await_isr(2, {2, 3});
+    cluster_.restart(1);
+    ASSERT_TRUE(cluster_.eventually(
+        [&] { return cluster_.world.marks().contains("directory set aside"); }));
+  }
+  Kinds kept() {
+    cluster_.world.run_for(15s);
+    Kinds kinds;
+    for (const auto& file : cluster_.broker(1).storage().aside_files()) kinds.push_back(file->kind);
+    return kinds;
+  }
+};
+
+// Guards: set-aside
+TEST_F(StrayTable, KeepsASegmentThatWasRemovedFromTheOtherReplica) {
+  cluster_.stop(2);
+  cluster_.restart(2, "/data/t-0/00000000000000000001.log");
+  put_and_compact("c", 200);
+  move_and_return();
+  EXPECT_EQ(kept(), Kinds{storage::AsideFile::Kind::kDropped});
+  put_and_compact("d", 0);
+  leave_free(1, kReserve);
+  EXPECT_EQ(kept(), Kinds{storage::AsideFile::Kind::kDropped});
+  EXPECT_TRUE(finding(1, HealthKind::kRecordsDropped).contains("t-0.1-1."));
+}
+
+TEST_F(StrayTable, LosesWhatWasOverwritten) {
+  put_and_compact("b", 200);
+  put_and_compact("never written", 0);
+  move_and_return();
+  EXPECT_EQ(kept(), Kinds{});
+}
+
+// Guards: set-aside
+TEST_F(StrayTable, KeepsWhatMayHaveBeenDeletedInAFileThatExpiresOrMakesWay) {
+  put_and_compact("b", 0);
+  move_and_return();
+  EXPECT_EQ(kept(), Kinds{storage::AsideFile::Kind::kUnconfirmed});
+  leave_free(1, kReserve);
+  EXPECT_EQ(kept(), Kinds{});
+}
+
 TEST_F(TightDisk, AFullLeaderStaysOutsideAndReturnsWithoutAWrite) {
   cluster_.create("t", {1, 2, 3});
   put("key", 1);
@@ -169,6 +253,23 @@ TEST_F(TightDisk, RetentionFreesTheFollowersThatHoldTheHighWatermarkBack) {
   EXPECT_TRUE(cluster_.bytes(2, "t").contains("key"));
   await_isr(1, {1, 2, 3});
   EXPECT_EQ(cluster_.produce(1, "t"), kOk);
+}
+
+TEST_F(TightDisk, TheIsrRestsWhileTheFollowersAreFull) {
+  cluster_.create("t", {1, 2, 3}, {{"min.insync.replicas", "2"}});
+  put("key", 1);
+  for (const int id : {2, 3}) leave_free(id, kReserve / 2);
+  expect_isr_to_rest();
+}
+
+TEST_F(TightDisk, TheIsrRestsWhileOneFullFollowerIsAheadOfTheOther) {
+  cluster_.create("t", {1, 2, 3}, {{"min.insync.replicas", "3"}});
+  put("key", 1);
+  leave_free(3, kReserve / 2);
+  cluster_.world.run_for(6s);
+  ASSERT_NE(cluster_.produce(1, "t", {.value_bytes = kValueBytes}, -1, 3s), kOk);
+  leave_free(2, kReserve / 2);
+  expect_isr_to_rest();
 }
 
 TEST_F(TightDisk, TheLeadershipRestsWhileAllDisksAreFull) {

@@ -3,15 +3,20 @@
 #include <algorithm>
 #include <chrono>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
+#include "base/result.h"
 #include "metadata/deletion_debts.h"
 #include "record/placeholder.h"
+#include "replication/absent_keys.h"
 #include "replication/hole_filler.h"
 #include "replication/replica_manager.h"
 #include "replication/reused_epoch.h"
 #include "rt/sleep.h"
+#include "rt/work.h"
 #include "storage/aside_file.h"
 
 namespace moldau::broker {
@@ -25,6 +30,10 @@ constexpr int kQuickAttemptsMax = 30;
 // The other replica may get lost records back. The pause doubles, up to 17 hours.
 constexpr base::Duration kCompareAgainAfter = std::chrono::minutes(1);
 constexpr int kCompareDoublingsMax = 10;
+// About 12 MiB. A file with more takes several passes over the other log.
+constexpr std::size_t kAbsentKeysMax = 200'000;
+// A search for keys that may have been deleted is often in vain, and only spares a week's wait.
+constexpr int kReadsInDoubtMax = 64;
 
 // Not this broker, which sets records aside before it takes them out of its log.
 base::BrokerId in_sync_witness(const metadata::Partition& registration, base::BrokerId self) {
@@ -37,14 +46,18 @@ base::BrokerId in_sync_witness(const metadata::Partition& registration, base::Br
 
 class AsideComparison {
  public:
-  enum class Verdict : std::uint8_t { kNeedless, kStays, kUnknown };
+  enum class Verdict : std::uint8_t { kNeedless, kStays, kOnlyCopy, kUnknown };
 
   AsideComparison(ReplicaManager& replicas, storage::AsideFile file)
       : replicas_(&replicas), file_(std::move(file)) {}
 
   rt::Task<Verdict> run() {
     if (const std::optional<Verdict> verdict = read_metadata()) co_return *verdict;
-    const Verdict verdict = co_await compare_all();
+    Verdict verdict = co_await compare_all();
+    if (verdict == Verdict::kNeedless ||
+        (verdict == Verdict::kStays && file_.kind == AsideKind::kStray)) {
+      verdict = (co_await explain_absent()).value_or(verdict);
+    }
     const ImagePtr image = replicas_->image();
     const metadata::Partition* present = image->partition(id_);
     if (present == nullptr || present->leader_epoch != leader_epoch_ ||
@@ -61,6 +74,9 @@ class AsideComparison {
   [[nodiscard]] base::BrokerId witness() const { return witness_; }
   // At the start of the file.
   [[nodiscard]] std::uint64_t needless_bytes() const { return needless_bytes_; }
+  // Those have a value whose key the other log lacks. A tombstone that is purged leaves the same
+  // gap as a file that is removed.
+  [[nodiscard]] bool is_in_doubt() const { return is_in_doubt_; }
 
  private:
   // Nothing when the batches have to decide.
@@ -86,6 +102,7 @@ class AsideComparison {
     follows_compaction_ = is_stray || expires ||
                           (file_.kind == AsideKind::kDropped && file_.crowds && !has_other_source);
     follows_deletion_ = is_stray || (expires && file_.crowds);
+    follows_purges_ = is_stray || expires;
     return std::nullopt;
   }
 
@@ -94,27 +111,69 @@ class AsideComparison {
       const auto read =
           co_await storage::read_aside(&replicas_->loop(), file_.path, needless_bytes_);
       if (!read) co_return Verdict::kStays;
-      if (read->headers.empty()) co_return Verdict::kNeedless;
-      for (const record::BatchHeader& own : read->headers) {
-        if (own.magic != record::kMagic2) co_return Verdict::kStays;
-        while (!theirs_.empty() && theirs_.front().next_offset() <= own.base_offset) {
-          theirs_.pop_front();
-        }
-        if (theirs_.empty() || own.partition_leader_epoch != asked_epoch_) {
-          if (const std::optional<Verdict> verdict = co_await ask_from(own)) co_return *verdict;
-        }
-        if (!is_needless(own)) co_return Verdict::kStays;
-        needless_bytes_ += own.size();
-      }
+      if (read->batches.empty()) co_return Verdict::kNeedless;
+      std::optional<Verdict> verdict = co_await compare(read->batches);
+      co_await rt::run_work(replicas_->loop(),
+                            [keys = absent_, batches = std::exchange(to_explain_, {}),
+                             purged = response_.purged_upto] {
+                              for (const record::BatchView& batch : batches)
+                                keys->add(batch, purged);
+                              return true;
+                            });
+      if (!verdict && absent_->size() >= kAbsentKeysMax) verdict = co_await explain_absent();
+      if (verdict) co_return *verdict;
       ASSERT(needless_bytes_ == read->end);
     }
   }
 
-  // Nothing when the comparison can go on.
-  rt::Task<std::optional<Verdict>> ask_from(record::BatchHeader own) {
-    asked_epoch_ = own.partition_leader_epoch;
-    auto response = co_await ask_replica(
-        replicas_, witness_, {.partition = id_, .from = own.base_offset, .epoch = asked_epoch_});
+  // This and the next two yield nothing when the comparison can go on.
+  rt::Task<std::optional<Verdict>> compare(std::vector<record::BatchView> batches) {
+    for (const record::BatchView& batch : batches) {
+      const record::BatchHeader& own = batch.header();
+      if (own.magic != record::kMagic2) co_return Verdict::kStays;
+      while (!theirs_.empty() && theirs_.front().header().next_offset() <= own.base_offset) {
+        theirs_.pop_front();
+      }
+      if (theirs_.empty() || own.partition_leader_epoch != asked_epoch_) {
+        asked_epoch_ = own.partition_leader_epoch;
+        if (const auto verdict = co_await ask_from(own.base_offset)) co_return verdict;
+      }
+      if (!may_be_needless(batch)) co_return Verdict::kStays;
+      needless_bytes_ += own.size();
+    }
+    co_return std::nullopt;
+  }
+
+  // Reads the other log for the records that have replaced the absent ones.
+  rt::Task<std::optional<Verdict>> explain_absent() {
+    const auto keys = std::exchange(absent_, std::make_shared<AbsentKeys>());
+    base::Offset from = std::exchange(absent_from_, base::Offset(INT64_MAX));
+    const auto may_be_deleted = [this](base::Offset offset) {
+      return follows_purges_ && offset < std::max(response_.purged_upto, response_.log_start);
+    };
+    const base::Offset last = keys->last_offset();
+    while (keys->size() > 0 && from < response_.compacted_upto) {
+      if (may_be_deleted(last) && (file_.crowds || ++reads_in_doubt_ > kReadsInDoubtMax)) break;
+      if (co_await ask_from(from)) co_return Verdict::kUnknown;
+      if (theirs_.empty()) break;
+      from = theirs_.back().header().next_offset();
+      co_await rt::run_work(replicas_->loop(), [keys, batches = std::exchange(theirs_, {}),
+                                                upto = response_.compacted_upto] {
+        for (const record::BatchView& batch : batches) {
+          if (batch.header().base_offset < upto) keys->explain_by(batch);
+        }
+        return true;
+      });
+    }
+    if (keys->size() == 0) co_return std::nullopt;
+    if (!may_be_deleted(keys->last_offset())) co_return Verdict::kOnlyCopy;
+    is_in_doubt_ = !file_.crowds;
+    co_return std::nullopt;
+  }
+
+  rt::Task<std::optional<Verdict>> ask_from(base::Offset from) {
+    auto response = co_await ask_replica(replicas_, witness_,
+                                         {.partition = id_, .from = from, .epoch = asked_epoch_});
     if (!response) {
       const bool is_kafka = response.error() == FillOutcome::Kind::kUnsupported;
       co_return is_kafka ? Verdict::kStays : Verdict::kUnknown;
@@ -124,20 +183,28 @@ class AsideComparison {
     record::BatchIterator batches(response_.batches);
     while (const auto batch = batches.next().value_or(std::nullopt)) {
       if (!batch->check_crc()) co_return Verdict::kStays;
-      theirs_.push_back(batch->header());
+      theirs_.push_back(*batch);
     }
     if (batches.remaining() > 0) co_return Verdict::kStays;
     co_return std::nullopt;
   }
 
-  bool is_needless(const record::BatchHeader& own) {
+  bool may_be_needless(const record::BatchView& batch) {
+    const record::BatchHeader& own = batch.header();
     if (record::is_placeholder(own)) return true;
-    const BatchFate fate = fate_of(own, theirs_.empty() ? nullptr : &theirs_.front(), response_);
+    const BatchFate fate =
+        fate_of(own, theirs_.empty() ? nullptr : &theirs_.front().header(), response_);
+    if (own.attributes.control()) to_explain_.push_back(batch);
     if (fate == BatchFate::kHeld) return true;
     all_held_ = false;
     if (may_be_reused(own.partition_leader_epoch, leader_epoch_, true)) return false;
-    return (fate == BatchFate::kCompacted && follows_compaction_) ||
-           (fate == BatchFate::kDeleted && follows_deletion_);
+    if (fate == BatchFate::kDeleted) return follows_deletion_;
+    if (fate == BatchFate::kLacking || !follows_compaction_) return false;
+    if (fate == BatchFate::kAbsent && !own.attributes.control()) {
+      to_explain_.push_back(batch);
+      absent_from_ = std::min(absent_from_, own.base_offset);
+    }
+    return true;
   }
 
   ReplicaManager* replicas_;
@@ -148,9 +215,15 @@ class AsideComparison {
   // Whether the file gives up the records that the topic has given up in these ways.
   bool follows_compaction_ = false;
   bool follows_deletion_ = false;
+  bool follows_purges_ = false;
   base::LeaderEpoch asked_epoch_{-1};
   HoleResponse response_;
-  std::deque<record::BatchHeader> theirs_;
+  std::deque<record::BatchView> theirs_;
+  std::vector<record::BatchView> to_explain_;  // not yet in `absent_`
+  std::shared_ptr<AbsentKeys> absent_ = std::make_shared<AbsentKeys>();
+  base::Offset absent_from_{INT64_MAX};
+  int reads_in_doubt_ = 0;
+  bool is_in_doubt_ = false;
   std::uint64_t needless_bytes_ = 0;
   bool all_held_ = true;
 };
@@ -166,6 +239,36 @@ void put_off(storage::AsideFile::Standing& standing, bool was_compared, base::In
   standing.due = now + kCompareAgainAfter * (1 << std::min(doublings, kCompareDoublingsMax));
 }
 
+// A stray's segment that is not proven needless lives on under a name that says for how long. A
+// later comparison could not tell: the next purge puts every absent record in doubt.
+rt::Task<storage::Result<void>> give_up_aside(rt::Loop* loop, storage::AsideFile file,
+                                              const AsideComparison* comparison,
+                                              AsideComparison::Verdict verdict) {
+  const bool is_only_copy = verdict == AsideComparison::Verdict::kOnlyCopy;
+  const std::uint64_t needless = comparison->needless_bytes();
+  std::string kept;
+  if (is_only_copy || comparison->is_in_doubt()) {
+    const auto keep = is_only_copy ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed;
+    kept = CO_TRY(co_await storage::keep_stray_as(loop, file, keep));
+  }
+  const bool is_cut = verdict == AsideComparison::Verdict::kStays;
+  CO_TRY(co_await (is_cut ? storage::cut_stray_before(&loop->disk(), file, needless)
+                          : storage::remove_aside(&loop->disk(), file)));
+  if (kept.empty()) {
+    LOG_INFO(loop->log(), "replication",
+             "removed {bytes} bytes of {path}: the in-sync replica on broker {broker} has those "
+             "records, or has compacted or deleted them",
+             needless, file.path, comparison->witness());
+    loop->mark("needless copy removed");
+  } else {
+    LOG_INFO(loop->log(), "replication",
+             "{path} is kept as {files}: it has records of which no copy or successor was found on "
+             "broker {broker}",
+             file.path, kept, comparison->witness());
+  }
+  co_return storage::Result<void>();
+}
+
 rt::Task<> sweep_file(ReplicaManager* replicas, std::shared_ptr<storage::AsideFile> file) {
   using enum AsideComparison::Verdict;
   rt::Loop& loop = replicas->loop();
@@ -173,25 +276,25 @@ rt::Task<> sweep_file(ReplicaManager* replicas, std::shared_ptr<storage::AsideFi
   AsideComparison comparison(*replicas, *file);
   const AsideComparison::Verdict verdict = co_await comparison.run();
   const std::uint64_t needless = comparison.needless_bytes();
+  const bool is_stray = file->kind == AsideKind::kStray;
+  if (verdict == kNeedless && comparison.is_in_doubt() && !is_stray) {
+    // The file expires, and is compared again only if it crowds the disk before that.
+    if (!file->crowds) file->standing = {.stays = true, .due = base::kNever};
+    co_return;
+  }
   // A leader that has crashed leaves a short tail of its own behind a long shared segment.
   const bool is_cut =
-      verdict == kStays && file->kind == AsideKind::kStray && needless > 0 &&
+      verdict == kStays && is_stray && needless > 0 &&
       std::cmp_less(file->bytes - needless, replicas->node().config().log.disk_reserve_bytes / 2);
-  if (verdict == kNeedless || is_cut) {
-    const auto done = co_await (is_cut ? storage::cut_stray_before(&loop.disk(), *file, needless)
-                                       : storage::remove_aside(&loop.disk(), *file));
+  if (verdict == kNeedless || is_cut || (verdict == kOnlyCopy && is_stray)) {
+    const auto done = co_await give_up_aside(&loop, *file, &comparison, verdict);
     if (done) {
-      LOG_INFO(loop.log(), "replication",
-               "removed {bytes} bytes of {path}: the in-sync replica on broker {broker} has those "
-               "records, or has compacted or deleted them",
-               needless, file->path, comparison.witness());
-      loop.mark("needless copy removed");
       replicas->node().storage().aside_files_changed();
       // Replicas wait on until the next listing, with which storage sees the free space.
       file->standing.due = loop.now() + 2 * kSweepPause;
       co_return;
     }
-    LOG_WARN(loop.log(), "replication", "a needless copy of records stays for now: {error}",
+    LOG_WARN(loop.log(), "replication", "a file that is set aside stays for now: {error}",
              done.error().message);
   }
   if (crowded == file->crowds) put_off(file->standing, verdict != kUnknown, loop.now());
@@ -211,7 +314,8 @@ BatchFate fate_of(const record::BatchHeader& own, const record::BatchHeader* the
   const bool is_compacted =
       overlaps ? !record::is_placeholder(*theirs) && !are_different_writes(own, *theirs)
                : own.base_offset < other.compacted_upto;
-  return same_history && is_compacted ? BatchFate::kCompacted : BatchFate::kLacking;
+  if (!same_history || !is_compacted) return BatchFate::kLacking;
+  return overlaps ? BatchFate::kCompacted : BatchFate::kAbsent;
 }
 
 rt::Task<> sweep_aside_files(ReplicaManager* replicas, rt::StopToken token) {

@@ -17,7 +17,8 @@ class ReplicaManager;
 // What has become of a batch in the other log.
 enum class BatchFate : std::uint8_t {
   kHeld,
-  kCompacted,  // in whole or in part, and in the same history
+  kCompacted,  // the cleaner has rewritten it, in the same history
+  kAbsent,     // by compaction, or with a file that somebody has removed
   kDeleted,    // its offsets lie below the log start
   kLacking,
 };

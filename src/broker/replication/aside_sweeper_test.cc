@@ -34,8 +34,8 @@ TEST_F(FateOfABatch, AnotherWriteOrAPlaceholderAtItsOffsetsIsNoCopy) {
 }
 
 // Guards: set-aside
-TEST_F(FateOfABatch, OnlyAWholeLogOfTheSameHistoryExplainsAGap) {
-  EXPECT_EQ(fate_of(own_, nullptr, other_), BatchFate::kCompacted);
+TEST_F(FateOfABatch, OnlyAWholeLogOfTheSameHistoryMayExplainAGap) {
+  EXPECT_EQ(fate_of(own_, nullptr, other_), BatchFate::kAbsent);
   std::vector<HoleResponse> others(4, other_);
   others[0].whole = false;
   others[1].epoch_end.epoch = base::LeaderEpoch(2);

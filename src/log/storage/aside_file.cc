@@ -14,19 +14,26 @@
 namespace moldau::storage {
 namespace {
 
-constexpr std::size_t kAsideHeadersMax = 8192;
+constexpr std::uint64_t kAsideReadBytes = std::uint64_t{1} << 20;
 // More than an append writes behind itself.
 constexpr std::uint64_t kAsideZerosMax = std::uint64_t{64} << 10;
 
-class CollectAsideHeaders final : public internal::BatchVisitor {
+// Visits the batches that begin before a position.
+class AsideSpan final : public internal::BatchVisitor {
  public:
+  explicit AsideSpan(std::uint64_t upto) : upto_(upto) {}
   bool visit(const internal::ScannedBatch& batch) override {
-    if (headers.size() == kAsideHeadersMax) return false;
-    headers.push_back(batch.header);
+    if (batch.position >= upto_) return false;
+    if (batch.position == 0) first = batch.header;
+    last = batch.header;
     return true;
   }
 
-  std::vector<record::BatchHeader> headers;
+  record::BatchHeader first;
+  record::BatchHeader last;
+
+ private:
+  std::uint64_t upto_;
 };
 
 rt::Task<Result<void>> remove_stray_indexes(rt::Disk* disk, std::string segment) {
@@ -52,18 +59,49 @@ rt::Task<Result<AsideBatches>> read_aside(rt::Loop* loop, std::string path,
   const auto size = co_await loop->disk().size(*file);
   if (!size) co_return io_error("look at", path, size.error());
   if (position >= *size) co_return AsideBatches{.end = position};
-  CollectAsideHeaders collect;
+  AsideSpan span(position + kAsideReadBytes);
   const internal::ScanEnd end = CO_TRY(co_await internal::scan_segment(
-      *loop, *file, {.from = position, .upto = *size, .crc_from = internal::kNoCrc}, collect));
-  if (collect.headers.empty()) {
-    std::vector<std::byte> rest(std::min(*size - position, kAsideZerosMax));
-    const auto count = co_await loop->disk().read_at(*file, position, rest);
-    if (!count) co_return io_error("read", path, count.error());
-    if (std::cmp_not_equal(std::ranges::count(rest, std::byte{0}), *size - position)) {
-      co_return error(ErrorCode::kCorruptMessage, path + ": " + end.fault);
-    }
+      *loop, *file, {.from = position, .upto = *size, .crc_from = internal::kNoCrc}, span));
+  const bool is_rest = end.position == position;
+  const std::size_t wanted =
+      is_rest ? std::min(*size - position, kAsideZerosMax) : end.position - position;
+  base::ByteBuffer buffer(wanted);
+  const auto count = co_await loop->disk().read_at(*file, position, buffer.extend(wanted));
+  if (!count) co_return io_error("read", path, count.error());
+  buffer.shrink(*count);
+  AsideBatches read{.end = end.position};
+  if (is_rest &&
+      std::cmp_equal(std::ranges::count(buffer.span(), std::byte{0}), *size - position)) {
+    co_return read;
   }
-  co_return AsideBatches{.headers = std::move(collect.headers), .end = end.position};
+  record::BatchIterator batches(buffer.freeze());
+  while (const auto batch = batches.next().value_or(std::nullopt)) read.batches.push_back(*batch);
+  if (is_rest || batches.position() != wanted) {
+    co_return error(ErrorCode::kCorruptMessage, path + ": " + end.fault);
+  }
+  co_return read;
+}
+
+rt::Task<Result<std::string>> keep_stray_as(rt::Loop* loop, AsideFile file, Keep keep) {
+  rt::Disk& disk = loop->disk();
+  const auto opened = co_await disk.open(file.path, rt::OpenMode::kRead);
+  if (!opened) co_return io_error("open", file.path, opened.error());
+  AsideSpan span(file.bytes);
+  const internal::ScanEnd end = CO_TRY(co_await internal::scan_segment(
+      *loop, *opened, {.upto = file.bytes, .crc_from = internal::kNoCrc}, span));
+  const DroppedRecords records{.partition = file.partition.to_string(),
+                               .first = span.first.base_offset,
+                               .last = span.last.last_offset(),
+                               .keep = keep};
+  const auto history =
+      dropped_history(file.topic_id, span.last.partition_leader_epoch, end.position);
+  const std::string directory = file.path.substr(0, file.path.rfind('/', file.path.rfind('/') - 1));
+  const std::string path = directory + "/" + dropped_file_name(records, history);
+  const auto linked = co_await disk.link(file.path, path);
+  if (!linked && !co_await disk.info(path)) co_return io_error("link", path, linked.error());
+  const auto synced = co_await disk.sync_directory(directory);
+  if (!synced) co_return io_error("sync", directory, synced.error());
+  co_return path;
 }
 
 // Nothing is synced: a file that a crash brings back is compared again.

@@ -12,6 +12,7 @@
 #include "record/batch.h"
 #include "rt/loop.h"
 #include "rt/task.h"
+#include "storage/dropped_files.h"
 #include "storage/error.h"
 
 namespace moldau::storage {
@@ -36,8 +37,8 @@ struct AsideFile {
 };
 
 struct AsideBatches {
-  std::vector<record::BatchHeader> headers;  // none: the file ends here, but for zeros
-  std::uint64_t end = 0;                     // the position behind them
+  std::vector<record::BatchView> batches;  // none: the file ends here, but for zeros
+  std::uint64_t end = 0;                   // the position behind them
 };
 
 // The next batches from this position on. kCorruptMessage when no batch begins there.
@@ -45,6 +46,9 @@ struct AsideBatches {
                                                         std::uint64_t position);
 // A stray directory goes with its last records.
 [[nodiscard]] rt::Task<Result<void>> remove_aside(rt::Disk* disk, AsideFile file);
+// Gives a stray's segment a second, durable name as a file of dropped records, and yields its path.
+[[nodiscard]] rt::Task<Result<std::string>> keep_stray_as(rt::Loop* loop, AsideFile file,
+                                                          Keep keep);
 // Leaves of a stray's segment only what lies from this position on, which it copies.
 [[nodiscard]] rt::Task<Result<void>> cut_stray_before(rt::Disk* disk, AsideFile file,
                                                       std::uint64_t position);
