@@ -1,5 +1,6 @@
 """The recipes of docs/operating/damage.md, and that of recovery.md for one replica."""
 
+import contextlib
 import shutil
 import signal
 
@@ -27,9 +28,12 @@ def damage(host, log, position):
 
 
 def batches_of(host, log):
-    """A replica rolls its segment when it fills a hole, however much it has fetched by then."""
-    return b"".join(path.read_bytes()[:sum(batch.size for batch in segments.batches(path))]
-                    for path in sorted(host.path(f"{DATA}/{log}").glob("*.log")))
+    """A replica rolls its segment when it fills a hole, however much it has fetched by then.
+    It then swaps the old one, so a file that was listed may be gone."""
+    while True:
+        with contextlib.suppress(FileNotFoundError):
+            return b"".join(path.read_bytes()[:sum(batch.size for batch in segments.batches(path))]
+                            for path in sorted(host.path(f"{DATA}/{log}").glob("*.log")))
 
 
 def recipe_damaged_files_of_one_node(site):
@@ -106,6 +110,8 @@ def give_up_damaged_records(site, command):
     eventually(lambda: "orders-0 has no leader" in a.node.err.read_text())
     reader.stop(signal.SIGKILL)
     expect(not c.health()["healthy"], "healthy while a replica waits")
+    # With older metadata from broker 3, the command would find no partition to elect.
+    eventually(lambda: c.query("topic describe orders")[0]["partitions"][0]["leader"] < 0)
     c.run(command)
     eventually(lambda: c.query("topic describe orders")[0]["partitions"][0]["leader"], 1)
     c.run("moldau config set topic orders unclean.leader.election.enable=false")

@@ -50,6 +50,10 @@ class Site(Cluster):
         if arguments == ("sync",) and status == 0:
             arguments += ("--timeout", WAIT_SECONDS_MAX)
         done = self.run("tier", *arguments, "--json", status=None)
+        # A short --timeout also limits the wait for each response, and the command then has no
+        # findings to print. So a broker that has stalled once is asked again.
+        if "--timeout" in arguments and status != 0 and "within the timeout" in done.stderr:
+            done = self.run("tier", *arguments, "--json", status=None)
         expect(status in (None, done.returncode), f"tier {arguments}: {done.stdout}{done.stderr}")
         return json.loads(done.stdout or "null")
 

@@ -131,11 +131,13 @@ def test_topics_that_were_deleted_before_a_sync_stay_deleted(folder):
         old.write("plain", range(10))
         old.run("group", "reset", "g", "-t", "plain", "--to", 5, "--execute")
         old.tier("sync")
-        backups, before = set(old.objects("0001-*")), set(old.objects("*.log"))
+        backups = set(old.objects("0001-*"))
         for topic in ("gone", "again"):
             old.tiered(topic)
             old.write(topic, ["deleted"])
-        old.wait("both are in the store", lambda: len(set(old.objects("*.log")) - before) == 2)
+        old.wait("both are in the store", lambda: {
+            each["topic"] for each in old.tier("status", status=None)["partitions"]
+            if each["copied"] == 1} == {"gone", "again"})
         objects = {path: path.read_bytes() for path in old.objects() if path.parent.name == "0"}
         for topic in ("gone", "again"):
             old.run("topic", "delete", topic)
@@ -216,8 +218,12 @@ def test_a_backup_above_64_mib(folder):
         return old.objects("0001-*-*")
 
     with Site(folder, "old", 1, settings) as old:
-        old.tiered("orders", 60)
+        old.create_topic("orders", 60)
         old.run("group", "reset", "small", "-t", "orders", "--to", 0, "--execute")
+        old.tier("sync")
+        # This change comes last. After a later one, the broker would write a backup of its own in
+        # ten seconds, which would hide the loss of the newest object.
+        old.run("config", "set", "topic", "orders", "remote.storage.enable=true")
         old.tier("sync")
         for group in groups:
             for first in (0, 20, 40):

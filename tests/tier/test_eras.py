@@ -1,8 +1,10 @@
 """Copies of the disks leave the store alone, and a cluster that goes back begins an era."""
 
+import os
 import shutil
 import time
 
+import cold
 from harness import expect, guards
 from sites import Site, found, moved_away
 from test_restore import open_transaction
@@ -29,7 +31,8 @@ def twin(folder, site, roles=1):
 
 def snapshot(site, other):
     site[1].pause()
-    time.sleep(0.2)
+    # A thread stops only after its system call, which may rename or remove a file.
+    os.waitid(os.P_PID, site[1].process.pid, os.WSTOPPED)
     copy_disks(site, other)
     site[1].resume()
 
@@ -86,6 +89,7 @@ def test_a_copy_of_a_stopped_cluster_changes_no_object(folder):
 
 @guards("one-owner")
 def test_a_copy_beside_its_original_writes_only_after_a_take_over(folder):
+    cold.mount(folder)
     with Site(folder, "main", 3) as main, twin(folder, main, 3) as copy:
         fill(main, "orders", "spare")
         for node in main:
@@ -94,7 +98,8 @@ def test_a_copy_beside_its_original_writes_only_after_a_take_over(folder):
         main.start()
         main.write("orders", ["later"])
         main.tier("sync")
-        with moved_away(main.store):
+        # A write that the original has begun would recreate a store that was only renamed.
+        with cold.unmounted(main.store):
             copy.start()
             copy.run("topic", "delete", "spare")
         wait_until_read_only(copy)

@@ -10,6 +10,8 @@ TIER = "remote.log.storage.system.enable"
 
 
 def is_held(site):
+    # A sync tells what its broker knows at its beginning, which may precede any look at the store.
+    site.tier("sync")
     return "--take-over" in "".join(found(site.tier("sync"), "owed"))
 
 

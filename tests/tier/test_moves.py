@@ -4,7 +4,7 @@ import cold
 from cold import ALL, COUNT
 from harness import expect, guards
 from sites import Site
-from test_tiered_topics import EARLIEST, client, committed, first_local, local_bytes
+from test_tiered_topics import EARLIEST, LATEST, client, committed, first_local, local_bytes, offset
 
 ROLES = ["broker,controller", "broker", "broker"]
 ONE_REPLICA = {"default.replication.factor": 1, "min.insync.replicas": 1}
@@ -86,6 +86,9 @@ def test_a_log_moves_to_another_directory_with_both_its_starts(folder):
             cold.move_to_directory(node, "t", places[1])
             client(site, "write", "t", count, 450)
             site.wait("it has moved", lambda: not (places[0] / "t-0").exists())
+            end = (count + 450) // 50 * 51
+            site.wait("the last marker is written",
+                      lambda end=end: offset(site, "t", LATEST) == end)
             for _ in range(2):
                 expect(start_of(node, "t") == 10, "the log start")
                 expect(client(site, "read", "t", 10) == committed(count + 450)[10:], "the records")

@@ -146,5 +146,9 @@ def test_deleted_records_that_the_store_has_again_are_named(folder):
         expect(found(old.tier("check"), "owed", "trimmed-0"), "the check names the trim")
         expect(found(old.tier("sync", status=1), "behind", "trimmed-0"), "the sync names it")
         old.lose()
+        # If the older manifest has failed the deletion's last commit, the broker has deleted again.
+        for path, content in before.items():
+            if not path.exists():
+                path.write_bytes(content)
         result = new.restore(old, "--take-over")
         expect(len(found(result, "owed")) == 1, result)

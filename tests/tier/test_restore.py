@@ -283,6 +283,8 @@ def test_a_transaction_without_its_marker_is_aborted_and_named(folder):
         expect(found(result, "changed", "group g") and committed(new, "g") == {("orders", 0): 2},
                result)
         new.write("orders", ["new"], "--transactional-id", "first")
+        new.wait("the marker is written",
+                 lambda: "new" in new.read("orders", "--isolation", "read_committed"))
         expect(new.read("orders", "--isolation", "read_committed") == ["plain", "new"], "aborted")
         records = [json.loads(line) for line in new.read("orders", "--json")]
         expect([each["offset"] for each in records] == [0, 1, 3], records)

@@ -137,6 +137,9 @@ def test_a_topic_lives_in_a_directory_from_its_creation_to_its_deletion(folder):
         cluster.start()
         expect_all(cluster, "t", 1500)
         expect(client(cluster, "search", "t", 30) == [30], "the search by time")
+        # Readers do not wait for the probe of the store, and the leader's own visit does.
+        cluster.wait("the leader has its manifest",
+                     lambda: offset(cluster, "t", LATEST_TIERED) == 1529)
         expect(node.metric('moldau_tier_stored_bytes{topic="t"}') > 6e6, "the stored bytes")
         told = set(re.findall(r"^\| `(moldau_tier_\w+)`", METRICS.read_text(), re.MULTILINE))
         cluster.wait("/metrics has the tier's metrics of the manual, and no other", lambda: told
@@ -167,6 +170,7 @@ def test_an_s3_server_that_fails_delays_only_the_readers_of_its_records(folder):
             local_start = offset(cluster, "t", EARLIEST_LOCAL)
             reader = start_client(cluster, "read", "t", 0)
             client(cluster, "write", "t", 900, 600)
+            cluster.wait("the last marker is written", lambda: offset(cluster, "t", LATEST) == 1530)
             expect(client(cluster, "read", "t", 918) == committed(1500)[600:], "local records")
             cluster.wait("the lag shows", lambda: findings(node, "tier-lag") == 1)
             expect(node.metric('moldau_tier_lag_bytes{topic="t"}') > 1e6, "the bytes of the lag")
