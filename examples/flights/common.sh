@@ -19,7 +19,7 @@ die() {
 
 # The comment at the top of the example.
 usage() {
-  sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0" >&2
+  sed -n '/^# shellcheck/d; 2,/^[^#]/s/^# \{0,1\}//p' "$0" >&2
   exit 2
 }
 
@@ -28,11 +28,17 @@ step() { printf '\n== %s\n' "$*"; }
 # Each run begins with nothing. A folder that an example has not made is never emptied.
 enter_folder() {
   [ -x "$moldau" ] || die "there is no $moldau: build it first, with ./run"
-  [ ! -f "$folder/.example" ] || rm -rf "$folder"
+  if [ -f "$folder/.example" ]; then
+    flock -n "$folder/.example" true ||
+      die "an example still runs in $folder: stop it, or name another --folder and --port"
+    rm -rf "$folder"
+  fi
   mkdir -p "$folder"
   [ -z "$(ls -A "$folder")" ] || die "$folder is not empty: name another with --folder"
   cd "$folder"
-  touch .example
+  # Each process of the run inherits the lock.
+  exec 8>.example
+  flock 8
 }
 
 # Prints a folder with flights-20k.json and airports.csv of the npm package vega-datasets, and with
