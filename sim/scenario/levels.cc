@@ -46,6 +46,13 @@ void measure_files(Node& machine, Levels::Sample& sample) {
   }
 }
 
+// A leak of one entry for each topic is small beside the hundred partitions of the coordinators.
+bool mostly_rises(std::span<const std::uint64_t> sizes) {
+  std::size_t rises = 0;
+  for (std::size_t i = 1; i < sizes.size(); ++i) rises += sizes[i] > sizes[i - 1] ? 1U : 0U;
+  return 4 * rises > 3 * sizes.size();
+}
+
 }  // namespace
 
 Levels::Sample Levels::measure(const ClusterNodes& nodes) {
@@ -66,7 +73,8 @@ std::vector<std::string> Levels::growing() const {
     std::vector<std::uint64_t> sizes;
     for (const Sample& one : samples_) sizes.push_back(one.contains(name) ? one.at(name) : 0);
     const std::uint64_t peak = std::ranges::max(std::span(sizes).first(sizes.size() / 3));
-    if (std::ranges::min(std::span(sizes).last(sizes.size() / 6)) <= peak + peak / 4) continue;
+    const std::uint64_t margin = mostly_rises(sizes) ? 0 : peak / 4;
+    if (std::ranges::min(std::span(sizes).last(sizes.size() / 6)) <= peak + margin) continue;
     std::string& text = found.emplace_back("not level: " + name + ":");
     for (const std::uint64_t size : sizes) text += fmt::format(" {}", size);
   }

@@ -21,7 +21,8 @@ class Levels {
   // At even intervals. A size that a sample lacks is 0.
   void add(Sample sample) { samples_.push_back(std::move(sample)); }
   // A sentence for each size that stays, for all of the last sixth of the time, more than a quarter
-  // above its peak in the first third.
+  // above its peak in the first third. For one that rises in over three of four samples, any amount
+  // above that peak counts.
   [[nodiscard]] std::vector<std::string> growing() const;
 
  private:

@@ -20,6 +20,14 @@ TEST(Levels, FindsALeakAndShowsItsCourse) {
 
 TEST(Levels, FindsWhatCameLateAndStays) { EXPECT_EQ(growth_in({0, 0, 0, 1, 1, 1}).size(), 1U); }
 
+TEST(Levels, FindsASmallLeakInALargeTableAcrossARestart) {
+  EXPECT_EQ(growth_in({321, 324, 327, 330, 333, 336, 333, 336, 339, 342, 345, 348}).size(), 1U);
+}
+
+TEST(Levels, PassesOverOffsetsThatGainDigits) {
+  EXPECT_TRUE(growth_in({600, 638, 640, 645, 648, 648, 651, 651, 650, 654, 654, 654}).empty());
+}
+
 TEST(Levels, PassesOverAPeakThatEnds) {
   EXPECT_TRUE(growth_in({1, 4, 8, 4, 8, 90, 4, 8, 4, 8, 9, 30}).empty());
 }
