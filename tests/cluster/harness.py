@@ -120,6 +120,8 @@ class ClusterNode(Node):
     def pause(self):
         self.check_alive()
         self.process.send_signal(signal.SIGSTOP)
+        # The other threads run on until the one that takes the signal has had a core.
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         self.is_paused = True
 
     def resume(self):
