@@ -109,6 +109,7 @@ def everything_else_goes_on(machine):
 
 def a_deleted_topic_makes_room(machine):
     """The producer that was refused comes to its end, and never knew."""
+    machine.orders.finishing = True  # It would fill the room within two seconds.
     machine.run("topic", "delete", "old")
     machine.orders.finish()
     expect(not machine.is_full(), "it says that it is full")
