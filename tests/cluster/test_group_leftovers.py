@@ -23,6 +23,17 @@ def test_a_topic_that_is_replaced_while_the_coordinator_is_down_has_no_offsets(f
 
 def test_idle_share_partitions_make_way_and_keep_their_progress(folder):
     """Each of the two cores may load 576 in this memory."""
+    def held():
+        """Unlike moldau_share_partitions, this counts those that are still loading."""
+        return sum(node.metric(f'moldau_limit_used{{limit="share.partitions",loop="{loop}"}}')
+                   for loop in range(2))
+
+    def use_the_others():
+        Member(queue, port_of(node), "other").send(
+            "ShareFetch", (), range(1, 700), max_wait_ms=0, min_bytes=1, max_records=1,
+            batch_size=1, share_acquire_mode=0, forgotten_topics_data=[])
+        return held()
+
     with Cluster(folder, 1, FAST | {"moldau.memory.limit.bytes": 32 << 20}) as cluster:
         node = cluster[1]
         queue = Queue(cluster, "jobs", 700)
@@ -30,8 +41,8 @@ def test_idle_share_partitions_make_way_and_keep_their_progress(folder):
         member = Member(queue, port_of(node), "m")
         expect(member.fetch(1, strict=True) == [(0, 0, 1)], f"the fetch got {member.response}")
         member.send("ShareAcknowledge", [(0, 0, ACCEPT)], epoch=-1)
+        cluster.wait("the one with progress has gone", lambda: use_the_others() == 699)
         # All would go together after a minute.
-        left = cluster.wait("some have gone", lambda: [
-            count for count in [node.metric("moldau_share_partitions")] if count <= 576])
+        left = cluster.wait("some have gone", lambda: [count for count in [held()] if count <= 576])
         expect(left == [576], f"{left} stay, where half of the limit has room")
         expect(member.fetch() == [(1, 1, 1)], f"the next fetch got {member.response}")
