@@ -92,6 +92,9 @@ def test_a_sole_voter_that_starts_alone_expires_by_the_last_agreed_time(folder):
         cluster.create_topic("brief", 1, "--config", "retention.ms=2000")
         cluster.run("produce", "a", text="kept\n")
         see_a_record_expire()
+        end = cluster.query("quorum")["high_watermark"]
+        cluster.wait("a NoOpRecord has stored the agreed time",
+                     lambda: cluster.query("quorum")["high_watermark"] > end + 1)
         other.stop()
         voter.stop()
         switch.touch()

@@ -32,6 +32,12 @@ class HidingCluster(Cluster):
         for topic in "orders", "patients":
             self.create_topic(topic, 4, "--replication-factor", replicas)
 
+    def stop_broker(self, node_id):
+        """A command takes its verdict from any broker, so each has to know of the stop."""
+        self[node_id].stop()
+        self.wait(f"no broker lists broker {node_id}", lambda: all(
+            node_id not in self.brokers(node) for node in self if node.is_up))
+
     def run_as(self, user, *arguments, status=0):
         return self.run(*arguments, "--bootstrap", self.doors[0], "--sasl-mechanism", "PLAIN",
                         "--sasl-user", user, "--sasl-password-file", self.folder / "password",
@@ -56,7 +62,7 @@ def test_no_command_overlooks_a_hidden_replica(folder):
         expect(any("one replica: (hidden" in risk["what"] for risk in risks), f"{risks}")
 
         cluster.run("topic", "delete", "orders")
-        cluster[3].stop()
+        cluster.stop_broker(3)
         for user in "ops", "app":
             cluster.wait(f"a partition without a leader for {user}", lambda user=user:
                          cluster.overview_for(user)["partitions_without_leader"] == 1)
@@ -77,8 +83,8 @@ def test_replicate_neither_stops_nor_overlooks_a_hidden_topic(folder):
         cluster.run("config", "unset", "topic", "patients", "min.insync.replicas")
         cluster.run("config", "set", "broker", "all", "min.insync.replicas=1")
         cluster.run("acl", "deny", "ops", "all", "topic:*")
-        cluster[2].stop()
-        cluster[3].stop()
+        cluster.stop_broker(2)
+        cluster.stop_broker(3)
         done = cluster.run_as("ops", "cluster", "replicate", "--execute", status=1)
         expect("too few replicas in sync" in done.stderr, f"{done}")
         cluster.run("produce", "patients", text="still taken\n")

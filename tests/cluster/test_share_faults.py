@@ -23,6 +23,13 @@ def fetch_until_records(member):
     return member.queue.cluster.wait("records come", lambda: member.fetch(wait=500))
 
 
+def set_on_each_broker(cluster, *words):
+    """Only the broker that forwards a change has applied it when the command ends."""
+    for node in cluster:
+        if node.is_up:
+            cluster.run("config", "set", *words, via=node)
+
+
 def half_closable(member):
     """Gives the member a connection whose socket the caller has."""
     own = socket.create_connection(("127.0.0.1", member.connection.port), WAIT_SECONDS_MAX)
@@ -46,7 +53,6 @@ def test_a_fetch_that_waits_for_the_state_is_no_delivery(folder):
                 assignments=[{"broker_ids": [leader.id, entry.id]}], configs=[])
             cluster.wait_for_full_isr(name)
             queues.append(Queue(cluster, name, is_new=False))
-        queues[0].set("share.record.lock.duration.ms=1000")
         ways = port_of(leader), port_of(leader), ports[leader.id], ports[entry.id]
         waiter, *leavers = (Member(queue, port, "ann") for queue, port in
                             zip(queues, ways, strict=True))
@@ -56,8 +62,8 @@ def test_a_fetch_that_waits_for_the_state_is_no_delivery(folder):
             member.queue.produce(1)
             same(fetch_until_records(member), [(0, 0, 1)])
             same(member.acknowledge([(0, 0, ACCEPT)]), 0)
-        cluster.run("config", "set", "topic", "__share_group_state", "min.insync.replicas=3")
-        time.sleep(0.5)
+        queues[0].set("share.record.lock.duration.ms=1000")
+        set_on_each_broker(cluster, "topic", "__share_group_state", "min.insync.replicas=3")
         for queue in queues:
             queue.produce(3)
         waits = [pool.submit(member.fetch) for member in (waiter, *leavers)]
@@ -65,6 +71,8 @@ def test_a_fetch_that_waits_for_the_state_is_no_delivery(folder):
         time.sleep(1.5)  # longer than the lock of the first queue
         for one in sockets:
             one.shutdown(socket.SHUT_WR)  # All that a leader sees of a client that has closed.
+        # The lock that begins with the delivery has to outlast the look at the metric.
+        queues[0].set("share.record.lock.duration.ms=30000")
         cluster.run("config", "set", "topic", "__share_group_state", "min.insync.replicas=2")
         same(waits[0].result() or fetch_until_records(waiter), [(1, 3, 1)])
         same(leader.metric("moldau_share_locks_expired_total"), 0)
@@ -143,7 +151,7 @@ def test_letters_that_wait_hold_up_no_other_record(folder):
         ann = Member(queue, port_of(cluster[1]), "ann")
         for first in 0, 100, 200:
             queue.produce(100)
-            same(ann.fetch(wait=2000), [(first, first + 99, 1)])
+            same(ann.fetch(), [(first, first + 99, 1)])
             same(ann.acknowledge([(first, first, REJECT), (first + 1, first + 99, ACCEPT)]), 0)
         same(queue.start_offset(), 0)
         cluster.create_topic("dlq.work", 1, "--config", "errors.deadletterqueue.group.enable=true")

@@ -43,6 +43,7 @@ def check_locks(cluster):
     same(bob.acknowledge([(10, 10, ACCEPT)], epoch=2), SESSION_NOT_FOUND)
     queue.set("share.record.lock.duration.ms=1000")
     same(ann.acknowledge([(10, 12, RENEW)], is_renew_ack=True), 0)
+    queue.set("share.record.lock.duration.ms=30000")  # Only the renewed locks shall expire.
     same(bob.fetch(), [(10, 12, 3)])
     same(bob.acknowledge([(10, 12, ACCEPT)], epoch=-1), 0)
     same(ann.acknowledge([(13, 21, ACCEPT)], epoch=-1), 0)
@@ -123,10 +124,12 @@ def check_starts_and_limits(cluster):
     queue.produce(3)
     ann, *others = members(queue, cluster[1], "ann", "b", "c", "d")
     same(ann.fetch_all(wait=0), {})
+    # Such a fetch waits only half a second for the states to load.
+    cluster.wait("each partition has its start", lambda: queue.start_offset() >= 0 and cluster.run(
+        "group", "describe", "starts").stdout.count("starts ") == 5)
     same(queue.start_offset(), 3)
     # As in Kafka a partition that has never had a record has no start offset. Our commands know it.
     same(queue.start_offset(1), -1)
-    same(cluster.run("group", "describe", "starts").stdout.count("starts "), 5)
     for partition in range(4):
         queue.produce(3, partition, size=10_000)
     same(sum(last - first + 1 for ranges in ann.fetch_all(7, strict=True).values()

@@ -48,6 +48,8 @@ def test_old_ids_make_way_and_keep_their_commits_and_epochs(folder):
                 producers = sink.init(range(number, number + AT_ONCE))
                 sink.add(producers)
                 sink.commit(producers)
+                # The repeat waits for the markers. Until then these ids cannot make way.
+                sink.commit(producers)
                 committed |= producers
             cluster.run("config", "set", "topic", STATE, "max.compaction.lag.ms=1000")
             cluster.wait("the log is compacted", lambda: is_compacted(first))

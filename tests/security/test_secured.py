@@ -87,9 +87,11 @@ def test_one_command_starts_a_secured_cluster(folder):
         anybody = ["-b", f"127.0.0.1:{port}", "--tls-ca", secrets / "ca.pem"]
         alice = [*anybody, "--sasl-user", "alice"]
         (folder / "password").write_bytes(b"\xef\xbb\xbfalice secret\r\n")
-        command("topic", "create", "orders", *admin)
         command("user", "set", "alice", *admin, text="alice secret\n")
         command("acl", "allow", "alice", "write", "topic:orders", *admin)
+        # A leader that serves the topic has the user and the ACL before it.
+        command("topic", "create", "orders", *admin)
+        command("consume", "orders", "--from", "beginning", "--exit", *admin)
         command(
             "produce", "orders", *alice, "--sasl-password-file", folder / "password", text="a\n"
         )
@@ -112,7 +114,10 @@ def test_one_command_starts_a_secured_cluster(folder):
                said)
         password = (secrets / "admin-password").read_text().strip()
         for path in (folder / "c").rglob("*"):
-            content = path.read_bytes() if path.is_file() and path.stat().st_size < 1e6 else b""
+            try:
+                content = path.read_bytes() if path.is_file() and path.stat().st_size < 1e6 else b""
+            except FileNotFoundError:  # A node has renamed the new version of a checkpoint.
+                continue
             if password.encode() in content or b"PRIVATE KEY" in content:
                 expect(
                     path.suffix != ".log" and path.stat().st_mode & 0o77 == 0, f"secret in {path}"

@@ -21,7 +21,7 @@ from authority import (
     serial,
     tool,
 )
-from harness import MOLDAU, expect, guards
+from harness import MOLDAU, QUERY_SECONDS, expect, guards
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
@@ -236,7 +236,7 @@ def test_certificates_of_clients_are_checked_and_named(folder):
 def test_wrong_protocols_are_named_and_silence_blocks_nobody(folder):
     with TlsCluster(folder) as cluster:
         node = cluster[1]
-        failed = cluster.run("cluster", "--timeout", 1, flags=[], status=1)
+        failed = cluster.run("cluster", "--timeout", QUERY_SECONDS, flags=[], status=1)
         expect("TLS" in failed.stderr, failed.stderr)
         cluster.wait_for_line(node, "speaks Kafka's protocol without TLS")
         halves = [socket.create_connection(endpoint(node.bootstrap)) for _ in range(100)]
