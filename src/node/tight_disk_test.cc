@@ -30,7 +30,7 @@ class TightDisk : public ::testing::Test {
     record::BatchBuilder builder({.size_max = 1 << 20});
     const std::string value(bytes, 'v');
     ASSERT_TRUE(
-        builder.add({.timestamp = cluster_.machine(1).loop(0).wall_now(),
+        builder.add({.timestamp = cluster_.machine(leader).loop(0).wall_now(),
                      .key = base::as_bytes(key),
                      .value = bytes == 0 ? std::nullopt : std::optional(base::as_bytes(value))}));
     record::CodecContexts contexts;
