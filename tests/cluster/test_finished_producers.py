@@ -78,6 +78,7 @@ def test_nothing_is_stored_twice_and_idle_producers_continue(folder):
 
         described = connection.ask("DescribeProducers", 0, name="out")["topics"][0]["partitions"]
         known = {each["producer_id"] for each in described[0]["active_producers"]}
+        expect(plain.id in known, "the producer that may retry has gone")
         expect(not known & {old.id, new.id, zombie.id}, "the oldest have not made way")
         expect(plain.send() == first == (0, 0), "a retry is not recognised")
         late = old.send()[0], new.send(epoch=0)[0], zombie.send(1)[0]

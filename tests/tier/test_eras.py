@@ -1,6 +1,5 @@
 """Copies of the disks leave the store alone, and a cluster that goes back begins an era."""
 
-import os
 import shutil
 import time
 
@@ -31,8 +30,6 @@ def twin(folder, site, roles=1):
 
 def snapshot(site, other):
     site[1].pause()
-    # A thread stops only after its system call, which may rename or remove a file.
-    os.waitid(os.P_PID, site[1].process.pid, os.WSTOPPED)
     copy_disks(site, other)
     site[1].resume()
 
