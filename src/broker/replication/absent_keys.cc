@@ -1,6 +1,7 @@
 #include "replication/absent_keys.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/result.h"
 #include "base/sip_hash.h"
@@ -45,12 +46,12 @@ void AbsentKeys::add(const record::BatchView& own, base::Offset purged_upto) {
 void AbsentKeys::explain_by(const record::BatchView& theirs) {
   if (theirs.header().attributes.control()) return end_transaction(theirs);
   // What cannot be read explains nothing.
-  static_cast<void>(for_each_keyed(theirs, contexts_, [&](std::uint64_t key, const auto& one) {
+  std::ignore = for_each_keyed(theirs, contexts_, [&](std::uint64_t key, const auto& one) {
     for (auto& [owner, offsets] : keys_) {
       const auto found = offsets.find(key);
       if (found != offsets.end() && found->second < one.offset) offsets.erase(found);
     }
-  }));
+  });
 }
 
 void AbsentKeys::end_transaction(const record::BatchView& control) {
