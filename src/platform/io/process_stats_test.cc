@@ -19,15 +19,24 @@ TEST(ProcessStats, KnowThisProcess) {
   EXPECT_GE(before.open_files, 3U);
   EXPECT_GT(before.open_files_max, before.open_files);
   const internal::Descriptor one(::dup(0));
-  // Not from the heap, which may hand out pages that are resident already.
-  constexpr std::size_t kTouchedBytes = std::size_t{32} << 20;
-  void* const touched = ::mmap(nullptr, kTouchedBytes, PROT_READ | PROT_WRITE,
-                               MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
-  ASSERT_NE(touched, MAP_FAILED);
-  const rt::ProcessStats after = process_stats();
-  ::munmap(touched, kTouchedBytes);
-  EXPECT_EQ(after.open_files, before.open_files + 1);
-  EXPECT_GT(after.resident_bytes, before.resident_bytes + (std::size_t{16} << 20));
+  EXPECT_EQ(process_stats().open_files, before.open_files + 1);
+}
+
+// The difference of two readings proves nothing, because other pages can leave between them. For
+// example, ThreadSanitizer's mmap() frees what it had noted about the same addresses.
+TEST(ProcessStats, CountTouchedPagesAsResidentAndReservedOnesNot) {
+  constexpr std::size_t kTouchedBytes = std::size_t{64} << 20;
+  constexpr std::size_t kReservedBytes = std::size_t{2} << 30;
+  void* const reserved =
+      ::mmap(nullptr, kReservedBytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  ASSERT_NE(reserved, MAP_FAILED);
+  ASSERT_EQ(::mmap(reserved, kTouchedBytes, PROT_READ | PROT_WRITE,
+                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | MAP_POPULATE, -1, 0),
+            reserved);
+  const rt::ProcessStats stats = process_stats();
+  ::munmap(reserved, kReservedBytes);
+  EXPECT_GE(stats.resident_bytes, kTouchedBytes);
+  EXPECT_LT(stats.resident_bytes, kReservedBytes);
 }
 
 }  // namespace
