@@ -230,13 +230,16 @@ Decision<wire::UnregisterControllerResponse> Controller::decide(
 Decision<wire::CreateTopicsResponse> Controller::decide(
     const Context& context, const wire::CreateTopicsRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(), create_topics(view(), context, request));
+  return with_own_level(view(),
+                        create_topics(view().dry_run_if(request.validate_only), context, request));
 }
 Decision<wire::ChangeLinksResponse> Controller::decide(
     const Context& context, const wire::ChangeLinksRequest& request) const {
   ASSERT(active_);
+  const View deciding = view().dry_run_if(std::ranges::all_of(
+      request.changes, [](const auto& change) { return change.validate_only; }));
   return with_own_level(view(),
-                        with_debt_notes(view(), context, change_links(view(), context, request)));
+                        with_debt_notes(view(), context, change_links(deciding, context, request)));
 }
 Decision<wire::DeleteTopicsResponse> Controller::decide(
     const Context& context, const wire::DeleteTopicsRequest& request) const {
@@ -247,20 +250,23 @@ Decision<wire::DeleteTopicsResponse> Controller::decide(
 Decision<wire::CreatePartitionsResponse> Controller::decide(
     const Context& context, const wire::CreatePartitionsRequest& request) const {
   ASSERT(active_);
-  return create_partitions(view(), context, request);
+  return create_partitions(view().dry_run_if(request.validate_only), context, request);
 }
 Decision<wire::IncrementalAlterConfigsResponse> Controller::decide(
     const Context& context, const wire::IncrementalAlterConfigsRequest& request) const {
   ASSERT(active_);
   return with_own_level(
-      view(),
-      with_debt_notes(view(), context, incremental_alter_configs(view(), context, request)));
+      view(), with_debt_notes(view(), context,
+                              incremental_alter_configs(view().dry_run_if(request.validate_only),
+                                                        context, request)));
 }
 Decision<wire::AlterConfigsResponse> Controller::decide(
     const Context& context, const wire::AlterConfigsRequest& request) const {
   ASSERT(active_);
-  return with_own_level(view(),
-                        with_debt_notes(view(), context, alter_configs(view(), context, request)));
+  return with_own_level(
+      view(),
+      with_debt_notes(view(), context,
+                      alter_configs(view().dry_run_if(request.validate_only), context, request)));
 }
 Decision<wire::AlterUserScramCredentialsResponse> Controller::decide(
     const Context&, const wire::AlterUserScramCredentialsRequest& request) const {
@@ -320,7 +326,7 @@ Decision<wire::ListPartitionReassignmentsResponse> Controller::decide(
 Decision<wire::AlterClientQuotasResponse> Controller::decide(
     const Context&, const wire::AlterClientQuotasRequest& request) const {
   ASSERT(active_);
-  return alter_client_quotas(view(), request);
+  return alter_client_quotas(view().dry_run_if(request.validate_only), request);
 }
 Decision<wire::AllocateProducerIdsResponse> Controller::decide(
     const Context& context, const wire::AllocateProducerIdsRequest& request) const {

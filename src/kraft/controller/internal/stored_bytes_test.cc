@@ -31,8 +31,14 @@ class MetadataLimit : public ControllerTest {
 
   static std::string long_name(int n) { return std::to_string(n) + std::string(200, 'x'); }
 
+  ErrorCode add_topic(int n) {
+    wire::CreateTopicsRequest request{.validate_only = validate_only_};
+    request.topics.push_back(
+        {.name = base::TopicName(long_name(n)), .num_partitions = 1, .replication_factor = 1});
+    return serve(request).topics.at(0).error_code;
+  }
   ErrorCode add_partition(int n) {
-    wire::CreatePartitionsRequest request;
+    wire::CreatePartitionsRequest request{.validate_only = validate_only_};
     auto& topic = request.topics.emplace_back();
     topic.name = base::TopicName("t");
     topic.count = n + 2;
@@ -41,7 +47,7 @@ class MetadataLimit : public ControllerTest {
   }
   template <class Request>
   ErrorCode set_group_setting(int n) {
-    Request request;
+    Request request{.validate_only = validate_only_};
     auto& resource = request.resources.emplace_back();
     resource.resource_type = std::to_underlying(metadata::ResourceType::kGroup);
     resource.resource_name = long_name(n);
@@ -60,7 +66,7 @@ class MetadataLimit : public ControllerTest {
     return serve(request).results.at(0).error_code;
   }
   ErrorCode set_quota(int n, bool remove = false) {
-    wire::AlterClientQuotasRequest request;
+    wire::AlterClientQuotasRequest request{.validate_only = validate_only_};
     auto& entry = request.entries.emplace_back();
     entry.entity.push_back({.entity_type = "user", .entity_name = long_name(n)});
     entry.ops.push_back({.key = "producer_byte_rate", .value = 1024, .remove = remove});
@@ -84,6 +90,7 @@ class MetadataLimit : public ControllerTest {
     wire::ChangeLinksRequest request;
     auto& change = request.changes.emplace_back();
     change.of_link = true;
+    change.validate_only = validate_only_;
     change.name = "link" + std::to_string(n);
     change.settings.push_back({.name = "source", .value = std::string(4'000, 's')});
     return serve(request).results.at(0).error_code;
@@ -98,7 +105,7 @@ class MetadataLimit : public ControllerTest {
         {"CreateAcls", [this](int n) { return add_acl(n); }},
         {"CreateDelegationToken", [this](int n) { return add_token(n); }},
         {"CreatePartitions", [this](int n) { return add_partition(n); }},
-        {"CreateTopics", [this](int n) { return create(long_name(n), 1).topics.at(0).error_code; }},
+        {"CreateTopics", [this](int n) { return add_topic(n); }},
         {"IncrementalAlterConfigs",
          [this](int n) { return set_group_setting<wire::IncrementalAlterConfigsRequest>(n); }}};
   }
@@ -118,6 +125,8 @@ class MetadataLimit : public ControllerTest {
   void expect_counted_as_in_snapshot() {
     EXPECT_EQ(controller_.stored_bytes(), state_of(controller_.image(), next_).used_bytes());
   }
+
+  bool validate_only_ = false;
 };
 
 // They read, delete, replace what is there, or change what only nodes and operators own.
@@ -155,6 +164,21 @@ TEST_F(MetadataLimit, EachApiOfTheControllerStoresNothingOrIsRefusedAtTheLimit) 
     activate();
   }
   EXPECT_EQ(filled, storing.size());
+}
+
+TEST_F(MetadataLimit, ARequestThatOnlyValidatesGetsTheErrorButCountsAsNoRefusal) {
+  for (const std::string_view api :
+       {"CreateTopics", "CreatePartitions", "AlterConfigs", "IncrementalAlterConfigs",
+        "AlterClientQuotas", "ChangeLinks"}) {
+    SCOPED_TRACE(api);
+    const Store store = stores().at(api);
+    validate_only_ = false;
+    const int stored = fill(store);
+    EXPECT_TRUE(controller_.take_full_limits().bytes);
+    validate_only_ = true;
+    EXPECT_EQ(store(stored), ErrorCode::kPolicyViolation);
+    EXPECT_FALSE(controller_.take_full_limits().bytes);
+  }
 }
 
 TEST_F(MetadataLimit, TopicsLeaveRoomToAdministratorsAndDeletingGivesItBack) {

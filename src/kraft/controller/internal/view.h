@@ -82,6 +82,10 @@ class View {
   void note_full(bool FullLimits::* limit) const {
     if (full_ != nullptr) full_->*limit = true;
   }
+  // A request that only validates loses nothing at a limit, so it counts as no refusal.
+  [[nodiscard]] View dry_run_if(bool validate_only) const {
+    return {state, settings, sessions, room_, validate_only ? nullptr : full_};
+  }
   // What one response may list beside what it must.
   [[nodiscard]] std::size_t response_bytes_max() const {
     return static_cast<std::size_t>(settings.controller.metadata_bytes_max / 4);
