@@ -106,7 +106,7 @@ class Region(Cluster):
 
     def refuses_for(self, seconds, saying, *arguments, **options):
         """Of a command that tries again until its timeout. It reports only the timeout if that
-        ends its last attempt, and then runs again. Each run must fail."""
+        ends its first attempt, and then runs again. Each run must fail."""
         def probe():
             done = self.run(*arguments, "--timeout", seconds, status=None, **options)
             is_late = "timeout" in done.stderr or "timed out" in done.stderr

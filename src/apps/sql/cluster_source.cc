@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "client/admin.h"
 #include "client/consumer.h"
+#include "client/last_reason.h"
 #include "client/settings_admin.h"
 #include "sql/internal/log_watch.h"
 
@@ -228,9 +229,10 @@ rt::Task<ClientResult<Extent>> ClusterSource::watch(base::TopicName topic) {
   std::unique_ptr<internal::LogWatch>& log = watches_[topic];
   if (log == nullptr) log = std::make_unique<internal::LogWatch>(*cluster);
   const base::Instant deadline = cluster->loop().now() + cluster->options().patience;
+  client::LastReason reason;
   for (client::Backoff delays = cluster->backoff();;) {
-    client::TopicInfo info = CO_TRY(co_await same_topic(topic));
-    ClientResult<Extent> extent = co_await log->look(std::move(info));
+    client::TopicInfo info = CO_TRY(reason.track(co_await same_topic(topic)));
+    ClientResult<Extent> extent = reason.track(co_await log->look(std::move(info)));
     if (extent) {
       CO_TRY(co_await same_topic(topic));
       co_return extent;

@@ -5,6 +5,7 @@
 
 #include "client/internal/offset_lookup.h"
 #include "client/internal/refusal.h"
+#include "client/last_reason.h"
 #include "wire/create_partitions_request.h"
 #include "wire/create_partitions_response.h"
 #include "wire/create_topics_request.h"
@@ -53,12 +54,13 @@ rt::Task<ClientResult<Response>> ask_controller(Cluster* cluster, Request reques
                                                 Results Response::* results) {
   const base::Instant deadline = cluster->default_deadline();
   Backoff delays = cluster->backoff();
-  for (;;) {
-    auto answer = CO_TRY(co_await cluster->call_any<Response>(request, deadline));
+  for (LastReason reason;;) {
+    auto answer = CO_TRY(reason.track(co_await cluster->call_any<Response>(request, deadline)));
     if (!lost_controller(answer.*results) ||
         !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
       co_return answer;
     }
+    reason.note(wire::to_string(wire::ErrorCode::kNotController));
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/last_reason.h"
 #include "rt/sleep.h"
 #include "wire/metadata_request.h"
 
@@ -128,8 +129,8 @@ rt::Task<ClientResult<TopicInfo>> Cluster::topic(base::TopicName name) {
   const base::Instant deadline = default_deadline();
   const base::Instant patience_ends = loop_->now() + options_.patience;
   Backoff delays = backoff();
-  for (;;) {
-    const wire::ErrorCode code = CO_TRY(co_await ask_topic(name, deadline));
+  for (LastReason reason;;) {
+    const wire::ErrorCode code = CO_TRY(reason.track(co_await ask_topic(name, deadline)));
     if (code == wire::ErrorCode::kNone) {
       const TopicInfo* info = cached_topic(name);
       if (info != nullptr) co_return *info;
@@ -142,6 +143,8 @@ rt::Task<ClientResult<TopicInfo>> Cluster::topic(base::TopicName name) {
                      "topic " + name.value() + ": " + wire::to_string(code) +
                          (unknown ? "; create it first: moldau topic create " + name.value() : ""));
     }
+    if (code != wire::ErrorCode::kNone)
+      reason.note("topic " + name.value() + ": " + wire::to_string(code));
   }
 }
 

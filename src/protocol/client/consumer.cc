@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/internal/offset_lookup.h"
+#include "client/last_reason.h"
 #include "record/control.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
@@ -38,8 +39,8 @@ rt::Task<ClientResult<base::Offset>> Consumer::offset_at(base::TopicPartition pa
                                                          base::Timestamp timestamp) {
   const base::Instant deadline = cluster_->default_deadline();
   Backoff delays = cluster_->backoff();
-  for (;;) {
-    const TopicInfo info = CO_TRY(co_await cluster_->topic(partition.topic));
+  for (LastReason reason;;) {
+    const TopicInfo info = CO_TRY(reason.track(co_await cluster_->topic(partition.topic)));
     const auto index = static_cast<std::size_t>(partition.partition.value());
     if (partition.partition.value() < 0 || index >= info.partitions.size()) {
       co_return fail(ClientErrorKind::kUsage, "topic " + partition.topic.value() + " has " +
@@ -67,6 +68,7 @@ rt::Task<ClientResult<base::Offset>> Consumer::offset_at(base::TopicPartition pa
                .code = said.error_code,
                .message = partition.to_string() + ": " + wire::to_string(said.error_code)};
     }
+    error = reason.track(std::move(error));
     if (!Cluster::worth_retrying(error)) co_return std::unexpected(error);
     cluster_->mark_stale(partition.topic);
     if (!co_await cluster_->pause(delays.next(loop_->rng()), deadline)) {

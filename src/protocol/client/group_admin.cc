@@ -7,6 +7,7 @@
 
 #include "client/find_coordinator.h"
 #include "client/internal/refusal.h"
+#include "client/last_reason.h"
 #include "rt/call_all.h"
 #include "wire/alter_share_group_offsets_request.h"
 #include "wire/alter_share_group_offsets_response.h"
@@ -220,9 +221,9 @@ std::vector<base::TopicPartition> partitions_of_tasks(const TaskLists& lists,
 rt::Task<ClientResult<base::BrokerId>> GroupAdmin::coordinator(base::GroupId group) {
   const base::Instant deadline = cluster_->default_deadline();
   Backoff delays = cluster_->backoff();
-  for (;;) {
-    const auto answer = CO_TRY(co_await find_coordinator(cluster_, CoordinatorOf::kGroup,
-                                                         std::vector(1, group.value()), deadline));
+  for (LastReason reason;;) {
+    const auto answer = CO_TRY(reason.track(co_await find_coordinator(
+        cluster_, CoordinatorOf::kGroup, std::vector(1, group.value()), deadline)));
     if (answer.coordinators.size() != 1) {
       co_return fail(ClientErrorKind::kMalformed, "FindCoordinator: not one coordinator in it");
     }
@@ -233,6 +234,7 @@ rt::Task<ClientResult<base::BrokerId>> GroupAdmin::coordinator(base::GroupId gro
       co_return said.node_id;
     }
     const ClientError error = internal::refusal(named(group), said.error_code, said.error_message);
+    reason.note(error.message);
     if (!Cluster::worth_retrying(error) ||
         !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
       co_return std::unexpected(error);
@@ -245,14 +247,16 @@ rt::Task<ClientResult<Response>> GroupAdmin::ask(base::GroupId group, Request re
                                                  std::int16_t version_max) {
   const base::Instant deadline = cluster_->default_deadline();
   Backoff delays = cluster_->backoff();
-  for (;;) {
-    const base::BrokerId broker = CO_TRY(co_await coordinator(group));
-    auto answer = co_await cluster_->call_broker<Response>(broker, request, version_max);
+  for (LastReason reason;;) {
+    const base::BrokerId broker = CO_TRY(reason.track(co_await coordinator(group)));
+    auto answer =
+        reason.track(co_await cluster_->call_broker<Response>(broker, request, version_max));
     const ErrorCode code = answer ? first_error(*answer) : ErrorCode::kNone;
     const bool again = answer ? wire::is_retriable(code) : Cluster::worth_retrying(answer.error());
     if (!again || !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
       co_return answer;
     }
+    if (answer) reason.note(wire::to_string(code));
   }
 }
 
@@ -260,8 +264,8 @@ rt::Task<ClientResult<Response>> GroupAdmin::ask(base::GroupId group, Request re
 rt::Task<ClientResult<std::vector<ListedGroup>>> GroupAdmin::list() {
   const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
   Backoff delays = cluster_->backoff();
-  for (;;) {
-    auto groups = co_await list_once();
+  for (LastReason reason;;) {
+    auto groups = reason.track(co_await list_once());
     if (groups || !Cluster::worth_retrying(groups.error()) || cluster_->brokers().empty() ||
         !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
       co_return groups;

@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "client/internal/coordinator_link.h"
+#include "client/last_reason.h"
 #include "rt/sleep.h"
 #include "wire/consumer_protocol_assignment.h"
 #include "wire/heartbeat_request.h"
@@ -218,8 +219,9 @@ rt::Task<ClientResult<void>> GroupMember::join(rt::StopToken token) {
   }
   base::Instant deadline = cluster_->default_deadline();
   Backoff delays = cluster_->backoff();
+  LastReason reason;
   while (!fenced_by_) {
-    const ClientResult<void> joined = co_await join_once();
+    const ClientResult<void> joined = reason.track(co_await join_once());
     if (joined) co_return joined;
     if (token.stop_requested()) co_return std::unexpected(Cluster::stopped());
     const ClientError& error = joined.error();
@@ -372,8 +374,8 @@ rt::Task<ClientResult<std::vector<GroupOffset>>> GroupMember::committed(
     std::vector<base::TopicPartition> partitions) {
   const base::Instant deadline = cluster_->default_deadline();
   Backoff delays = cluster_->backoff();
-  for (;;) {
-    auto answer = co_await ask_committed(partitions);
+  for (LastReason reason;;) {
+    auto answer = reason.track(co_await ask_committed(partitions));
     if (answer || !Cluster::worth_retrying(answer.error())) co_return answer;
     if (answer.error().code == ErrorCode::kNotCoordinator) calls_->forget();
     if (!co_await cluster_->pause(delays.next(loop_->rng()), deadline)) co_return answer;

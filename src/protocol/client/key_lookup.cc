@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/internal/refusal.h"
+#include "client/last_reason.h"
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
 
@@ -49,6 +50,7 @@ class KeyLookup {
   std::vector<KeyAnswer> answers_;
   base::TopicId topic_id_;
   std::vector<std::size_t> done_;  // keys, by partition
+  LastReason reason_;
   // Of the round under way.
   bool got_on_ = false;
   std::optional<ClientError> failure_;
@@ -82,7 +84,7 @@ KeyLookup::Parts KeyLookup::next_parts(const TopicInfo& topic) {
 }
 
 void KeyLookup::note(ClientError error) {
-  if (!failure_ || Cluster::worth_retrying(*failure_)) failure_ = std::move(error);
+  if (!failure_ || Cluster::worth_retrying(*failure_)) failure_ = reason_.track(std::move(error));
 }
 
 void KeyLookup::take(wire::LookUpKeysResponse::Partition& said, std::size_t first) {
@@ -161,7 +163,8 @@ rt::Task<> KeyLookup::ask(base::BrokerId leader, std::size_t first,
 rt::Task<ClientResult<std::vector<KeyAnswer>>> KeyLookup::run() {
   Backoff delays = cluster_->backoff();
   for (;;) {
-    if (cluster_->fresh_topic(query_.topic) == nullptr) CO_TRY(co_await learn_topic());
+    if (cluster_->fresh_topic(query_.topic) == nullptr)
+      CO_TRY(reason_.track(co_await learn_topic()));
     Parts parts = next_parts(*cluster_->cached_topic(query_.topic));
     if (parts.empty()) break;
     got_on_ = false;

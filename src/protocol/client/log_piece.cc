@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "client/internal/fetch_error.h"
+#include "client/last_reason.h"
 #include "wire/fetch_request.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
@@ -87,8 +88,9 @@ rt::Task<ClientResult<LogPiece>> fetch_piece(Cluster* cluster, PieceWanted wante
   const base::Instant deadline = cluster->default_deadline();
   const base::TopicName name = wanted.partition.topic;
   const auto index = static_cast<std::size_t>(wanted.partition.partition.value());
+  LastReason reason;
   for (Backoff delays = cluster->backoff();;) {
-    const TopicInfo info = CO_TRY(co_await cluster->topic(name));
+    const TopicInfo info = CO_TRY(reason.track(co_await cluster->topic(name)));
     if (info.id != wanted.topic_id) {
       cluster->mark_stale(name);
       co_return fail(wire::ErrorCode::kInconsistentTopicId,
@@ -104,6 +106,7 @@ rt::Task<ClientResult<LogPiece>> fetch_piece(Cluster* cluster, PieceWanted wante
       piece->partitions = info.partitions.size();
       co_return piece;
     }
+    piece = reason.track(std::move(piece));
     // The start has moved once more.
     const bool passes = piece.error().code == wire::ErrorCode::kOffsetOutOfRange;
     if (!passes && !Cluster::worth_retrying(piece.error())) co_return piece;

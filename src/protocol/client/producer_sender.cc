@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "client/internal/producer_state.h"
 #include "client/internal/txn_session.h"
+#include "client/last_reason.h"
 #include "wire/init_producer_id_request.h"
 #include "wire/init_producer_id_response.h"
 #include "wire/produce_request.h"
@@ -114,6 +115,7 @@ rt::Task<bool> Producer::ensure_identity() {
   request.transaction_timeout_ms = base::Milliseconds32::max();
   Backoff delays = cluster_->backoff();
   const base::Instant began = loop_->now();
+  LastReason reason;
   while (!scope_.stop_requested()) {
     const auto answer = co_await cluster_->call_any<wire::InitProducerIdResponse>(
         request, loop_->now() + options_.request_timeout);
@@ -121,11 +123,11 @@ rt::Task<bool> Producer::ensure_identity() {
       identity_ = {.id = answer->producer_id, .epoch = answer->producer_epoch};
       co_return true;
     }
-    const ClientError error =
+    const ClientError error = reason.track(
         answer ? ClientError{.kind = ClientErrorKind::kBroker,
                              .code = answer->error_code,
                              .message = "no producer id: " + wire::to_string(answer->error_code)}
-               : answer.error();
+               : answer.error());
     // Without an id nothing can be sent: what waits fails now, or at its delivery timeout.
     const bool hopeless = !Cluster::worth_retrying(error);
     const auto late = [&](const Batch& batch) {
@@ -261,7 +263,9 @@ void Producer::send_ready() {
     }
     if (expired(*partition, *batch, leader)) {
       complete(*partition, *batch,
-               fail(ClientErrorKind::kTimeout, "not delivered within the delivery timeout"));
+               partition->expiry_of(*batch,
+                                    {.kind = ClientErrorKind::kTimeout,
+                                     .message = "not acknowledged within the delivery timeout"}));
       later.push_back(partition);
       woken_ = true;
       continue;
@@ -398,6 +402,7 @@ void Producer::settle(Item& item) {
   if (!error || error->code == wire::ErrorCode::kDuplicateSequenceNumber) {
     took_[item.leader] = loop_->now();
     item.partition->stalled_since.reset();
+    item.partition->reason = {};
   }
   if (!error) {
     item.partition->backoff.reset();
@@ -422,8 +427,11 @@ void Producer::retry(Item& item) {
   Batch& batch = *item.batch;
   const ClientError& error = *item.outcome.error;
   if (!partition.stalled_since) partition.stalled_since = took_.at(item.leader);
+  if (error.kind == ClientErrorKind::kBroker) partition.reason.note(error.message);
+  // Other errors can follow the append, even NOT_LEADER_OR_FOLLOWER.
+  if (error.code != wire::ErrorCode::kNotEnoughReplicas) batch.may_be_stored = true;
   if (expired(partition, batch, item.leader)) {
-    complete(partition, batch, std::unexpected(error));
+    complete(partition, batch, partition.expiry_of(batch, error));
     return;
   }
   if (needs_new_number(error.code)) {
@@ -436,12 +444,12 @@ void Producer::retry(Item& item) {
   }
   ask_metadata(partition.topic->name);
   postpone(partition);
-  // The time runs out during the pause, and a bare timeout would hide the leader's reason.
+  // The time runs out during the pause, and a timeout would lack the leader's error code.
   if (error.code == wire::ErrorCode::kNotEnoughReplicas &&
       std::max(batch.opened, partition.stalled_since.value_or(batch.opened)) +
               options_.delivery_timeout <=
           partition.not_before) {
-    complete(partition, batch, std::unexpected(error));
+    complete(partition, batch, partition.expiry_of(batch, error));
   }
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "client/internal/refusal.h"
+#include "client/last_reason.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
 #include "wire/elect_leaders_request.h"
@@ -23,9 +24,10 @@ template <class Response, class Request>
 rt::Task<ClientResult<Response>> call_controller(Cluster* cluster, Request request) {
   const base::Instant deadline = cluster->default_deadline();
   Backoff delays = cluster->backoff();
-  for (;;) {
-    auto response = CO_TRY(co_await cluster->call_any<Response>(request, deadline));
+  for (LastReason reason;;) {
+    auto response = CO_TRY(reason.track(co_await cluster->call_any<Response>(request, deadline)));
     if (response.error_code == wire::ErrorCode::kNone) co_return response;
+    reason.note(wire::to_string(response.error_code));
     if (!wire::is_retriable(response.error_code) ||
         !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
       co_return std::unexpected(

@@ -7,6 +7,7 @@
 
 #include "base/endian.h"
 #include "base/result.h"
+#include "client/last_reason.h"
 
 namespace moldau::client {
 namespace {
@@ -62,12 +63,14 @@ rt::Task<ClientResult<wire::ManageTierResponse>> run_tier_job(Cluster* cluster,
   base::Instant deadline = cluster->default_deadline();
   CO_TRY(co_await cluster->refresh(std::nullopt, deadline));
   Backoff delays = cluster->backoff();
+  LastReason reason;
   for (int failures = 0;;) {
     request.cancel = options.token.stop_requested();
-    auto response = co_await ask_about_tier_job(cluster, request);
+    auto response = reason.track(co_await ask_about_tier_job(cluster, request));
     if (request.cancel) co_return std::unexpected(Cluster::stopped());
     if (response) {
       if (response->done) co_return response;
+      reason.note(response->phase);
       if (options.progress) options.progress(*response);
       request.broker_id = response->broker_id;
       deadline = cluster->default_deadline();

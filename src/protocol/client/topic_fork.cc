@@ -10,6 +10,7 @@
 #include "client/admin.h"
 #include "client/group_admin.h"
 #include "client/internal/refusal.h"
+#include "client/last_reason.h"
 #include "client/tier_admin.h"
 #include "security/fork_ticket.h"
 #include "wire/create_topics_request.h"
@@ -137,11 +138,12 @@ rt::Task<ClientResult<void>> TopicFork::plan_once() {
 
 rt::Task<ClientResult<void>> TopicFork::plan() {
   const base::Instant deadline = cluster_->default_deadline();
+  LastReason reason;
   for (Backoff delays = cluster_->backoff();;) {
-    auto planned = co_await plan_once();
+    auto planned = reason.track(co_await plan_once());
     if (planned) {
       CO_TRY(settle_plan());
-      planned = co_await create(true);
+      planned = reason.track(co_await create(true));
       // A later plan may find more replicas in sync.
       if (planned || planned.error().code != wire::ErrorCode::kNotEnoughReplicas) co_return planned;
     }
@@ -381,6 +383,7 @@ rt::Task<ClientResult<void>> TopicFork::create(bool validate_only) {
   // Well within the time for which the replicas keep what they have staged.
   const base::Instant deadline =
       std::min(cluster_->default_deadline(), cluster_->loop().now() + std::chrono::minutes(5));
+  LastReason reason;
   for (Backoff delays = cluster_->backoff();;) {
     ClientResult<wire::CreateTopicsResponse> response;
     if (auto channel = co_await cluster_->any_channel()) {
@@ -397,6 +400,7 @@ rt::Task<ClientResult<void>> TopicFork::create(bool validate_only) {
       error =
           internal::refusal("topic " + options_.name.value(), said.error_code, said.error_message);
     }
+    error = reason.track(std::move(error));
     // Only a new plan, or new receipts, would change that.
     if (error.code == wire::ErrorCode::kNotEnoughReplicas)
       co_return std::unexpected(std::move(error));

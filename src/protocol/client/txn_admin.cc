@@ -9,6 +9,7 @@
 #include "client/internal/coordinator_link.h"
 #include "client/internal/offset_lookup.h"
 #include "client/internal/refusal.h"
+#include "client/last_reason.h"
 #include "wire/describe_producers_request.h"
 #include "wire/describe_producers_response.h"
 #include "wire/describe_transactions_request.h"
@@ -166,8 +167,8 @@ rt::Task<> drop_ended(Cluster* cluster, OpenTransactions* open) {
 rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list(TxnFilter filter) {
   const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
   Backoff delays = cluster_->backoff();
-  for (;;) {
-    auto listed = co_await list_once(filter);
+  for (LastReason reason;;) {
+    auto listed = reason.track(co_await list_once(filter));
     if (listed || cluster_->brokers().empty() ||
         !co_await pause_for_coordinator(cluster_, listed.error(), &delays, deadline)) {
       co_return listed;
@@ -222,6 +223,7 @@ rt::Task<ClientResult<TxnDescription>> TxnAdmin::describe(base::TransactionalId 
   wire::DescribeTransactionsRequest request;
   request.transactional_ids.push_back(std::move(id));
   ClientResult<TxnDescription> txn;
+  LastReason reason;
   do {
     link.forget();
     const auto response = co_await link.call<wire::DescribeTransactionsResponse>(request);
@@ -232,6 +234,7 @@ rt::Task<ClientResult<TxnDescription>> TxnAdmin::describe(base::TransactionalId 
     } else {
       txn = txn_description(response->transaction_states[0], link.broker());
     }
+    txn = reason.track(std::move(txn));
   } while (!txn && co_await pause_for_coordinator(cluster_, txn.error(), &delays, deadline));
   co_await link.close();
   co_return txn;

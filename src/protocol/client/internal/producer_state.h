@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "client/last_reason.h"
 #include "client/producer.h"
 
 namespace moldau::client {
@@ -28,10 +29,18 @@ struct Producer::Batch {
   base::Instant opened;
   Identity identity;  // under which it was numbered
   bool attempted = false;
+  bool may_be_stored = false;  // by an attempt that failed
   bool in_flight = false;
 };
 
 struct Producer::Partition {
+  // The result of a batch whose time has run out.
+  [[nodiscard]] std::unexpected<ClientError> expiry_of(const Batch& batch, ClientError error) {
+    error = reason.track(std::move(error));
+    if (batch.may_be_stored) error.message += "; the records may have been stored";
+    return std::unexpected(std::move(error));
+  }
+
   Topic* topic = nullptr;
   base::PartitionIndex index;
   std::unique_ptr<Batch> open;                // being filled
@@ -48,6 +57,7 @@ struct Producer::Partition {
   // The time of the last delivery before its batches began to fail; none while they do not.
   std::optional<base::Instant> stalled_since;
   std::optional<Backoff> backoff;
+  LastReason reason;  // since the last delivery
   base::Instant not_before{};
   bool listed = false;  // in ready_ or postponed_
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/internal/refusal.h"
+#include "client/last_reason.h"
 #include "wire/add_offsets_to_txn_request.h"
 #include "wire/add_offsets_to_txn_response.h"
 #include "wire/add_partitions_to_txn_request.h"
@@ -91,11 +92,13 @@ rt::Task<ClientResult<Response>> TxnSession::ask(CoordinatorLink* link, Request 
                                                  std::int16_t version_max, bool* repeated) {
   const base::Instant deadline = cluster_->default_deadline();
   Backoff delays(kFirstTxnPause, cluster_->options().backoff_max);
+  LastReason reason;
   while (!stopped_) {
     auto response = co_await link->call<Response>(request, version_max);
     const wire::ErrorCode code = response ? txn_error_of(*response) : wire::ErrorCode::kNone;
     if (response && code == wire::ErrorCode::kNone) co_return response;
-    const ClientError error = response ? txn_refusal(options_.id, code) : response.error();
+    const ClientError error =
+        reason.track(response ? txn_refusal(options_.id, code) : response.error());
     const bool again =
         Cluster::worth_retrying(error) || code == wire::ErrorCode::kConcurrentTransactions;
     const bool effect_open = again || !response || code == wire::ErrorCode::kUnknownServerError;

@@ -15,6 +15,7 @@
 #include "wire/init_producer_id_response.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
+#include "wire/look_up_keys_response.h"
 #include "wire/metadata_request.h"
 #include "wire/metadata_response.h"
 #include "wire/produce_request.h"
@@ -136,6 +137,12 @@ rt::Task<FakeBroker::Answer> FakeBroker::answer(wire::RequestHeader header, base
       co_return delete_records(header, frame, body);
     case wire::ApiKey::kFetch:
       co_return co_await fetch(header, frame, body);
+    case wire::ApiKey::kLookUpKeys: {
+      // It has no key index, and refuses in a way that clients retry.
+      wire::LookUpKeysResponse response;
+      response.partitions.push_back({.error_code = wire::ErrorCode::kNotLeaderOrFollower});
+      co_return framed(response, header);
+    }
     default:
       co_return std::nullopt;
   }
@@ -174,6 +181,7 @@ FakeBroker::Answer FakeBroker::api_versions(const wire::RequestHeader& header,
   serve_api(wire::ApiKey::kListOffsets, 9);
   serve_api(wire::ApiKey::kDeleteRecords, wire::DeleteRecordsRequest::kStableVersion);
   serve_api(wire::ApiKey::kFetch, 17);
+  serve_api(wire::ApiKey::kLookUpKeys, 0);
   return framed(response, header);
 }
 

@@ -1,0 +1,35 @@
+// LastReason keeps a broker's last error through the attempts of one call, because an attempt that
+// gets no response would hide it. Only the message gains the reason. The kind and the code stay
+// those of the last attempt, which may have taken effect.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "client/client_error.h"
+
+namespace moldau::client {
+
+class LastReason {
+ public:
+  void note(std::string reason) { reason_ = std::move(reason); }
+
+  // Notes a broker's error, and adds the noted one to a timeout or a connection's error.
+  [[nodiscard]] ClientError track(ClientError error) {
+    if (error.kind == ClientErrorKind::kBroker) note(error.message);
+    const bool no_response =
+        error.kind == ClientErrorKind::kTimeout || error.kind == ClientErrorKind::kConnection;
+    if (no_response && !reason_.empty()) error.message += "; an earlier response said: " + reason_;
+    return error;
+  }
+  template <class T>
+  [[nodiscard]] ClientResult<T> track(ClientResult<T> result) {
+    if (!result) result.error() = track(std::move(result.error()));
+    return result;
+  }
+
+ private:
+  std::string reason_;
+};
+
+}  // namespace moldau::client
