@@ -186,6 +186,12 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
                       .log_start_offset = internal::first_offset(log),
                       .duplicate = true};
   }
+  // Only an owner has room beside what other leaders have put above the limit.
+  constexpr base::PoolOwner kWithoutLogin{2};
+  if (owner == base::PoolOwner::kNobody &&
+      log.store->stats.producer_bytes > log.store->options.producer_bytes_max) {
+    owner = kWithoutLogin;
+  }
   if (origin == logstate::AppendOrigin::kClient)
     TRY(internal::check_room_for_producer(log, batch.header, owner));
   if (std::cmp_greater(batch.size(), log.options->segment_bytes)) {

@@ -232,6 +232,61 @@ TEST_F(ProducerRoom, AFollowerThatCatchesUpStaysWithinTheLimit) {
   EXPECT_TRUE(send(first_, 2));
 }
 
+TEST_F(ProducerRoom, ATimestampFarAheadKeepsOnlyItsOwnProducer) {
+  fetch_aged(second_, 99, -48h);
+  for (int producer = 100; producer < 400; ++producer) {
+    fetch_aged(second_, producer, (400 - producer) * 2min);
+    ASSERT_LE(known(), kRoom + 2);
+  }
+  expect_retries_recognised(second_, 99, 100);
+  expect_retries_recognised(second_, 370, 400);
+}
+
+TEST_F(ProducerRoom, AFollowerThatHasFallenBehindStaysWithinTheLimit) {
+  fetch_aged(second_, 99, 0min);
+  world_.simulation.run_for(100min);
+  for (int producer = 100; producer < 300; ++producer) {
+    fetch_aged(second_, producer, (300 - producer) * 30s);
+    ASSERT_LE(known(), kRoom + 2);
+  }
+  expect_retries_recognised(second_, 270, 300);
+}
+
+// Guards: crash
+TEST_F(ProducerRoom, OldRecordsBehindAYoungOneKeepTheirProducersAndLeaveRoomForNewOnes) {
+  for (int producer = 100; producer < 400; ++producer) {
+    fetch_aged(second_, producer, producer == 100 ? 0h : 48h);
+  }
+  commit(second_);
+  int taken = 0;
+  while (taken < 100 && send(first_, taken)) ++taken;
+  EXPECT_EQ(taken, 2) << "a 32nd of the limit";
+  expect_retries_recognised(second_, 100, 400);
+  world_.simulation.run_for(17min);
+  EXPECT_LT(known(), kRoom);
+  EXPECT_TRUE(send(first_, taken));
+}
+
+// Guards: crash
+TEST_F(ProducerRoom, OldRecordsBetweenThoseOfABusyProducerKeepTheirProducers) {
+  for (int producer = 100; producer < 200; ++producer) {
+    fetch(second_, make_batch({.timestamp = now_of(world_),
+                               .producer = base::ProducerId(1),
+                               .sequence = base::Sequence(producer)}));
+    fetch_aged(second_, producer, 48h);
+    world_.simulation.run_for(1s);
+  }
+  commit(second_);
+  expect_retries_recognised(second_, 100, 200);
+  world_.crash(sim::CrashKind::kPower);
+  start();
+  commit(second_);
+  expect_retries_recognised(second_, 100, 200);
+  ASSERT_TRUE(world_.stop());
+  start();
+  expect_retries_recognised(second_, 100, 200);
+}
+
 TEST_F(ProducerRoom, ALargeSnapshotOfKafkaLeavesRoom) {
   ASSERT_TRUE(send(first_, 1));
   std::vector<logstate::ProducerEntry> entries(6'000);

@@ -97,6 +97,7 @@ void append_one(LogState& log, record::StoredBatch batch) {
     if (latest && fields.partition_leader_epoch < latest->epoch) log.end_doubted = true;
   }
   forget_inherited_producers(log, fields);
+  note_batch_time(log, fields.base_offset, fields.max_timestamp);
   logstate::ProducerState& producers = log.producer_state();
   const std::size_t producer_bytes = producers.memory_bytes();
   if (fields.attributes.control()) {

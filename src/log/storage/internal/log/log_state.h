@@ -148,6 +148,9 @@ struct LogState : TailOwner {
   base::Offset durable_end{0};
   base::Offset recovery_point{0};
   base::Offset high_watermark{0};
+  // Since this offset the log has kept up with the clock, until about that time: note_batch_time().
+  base::Offset timely_from{0};
+  base::Timestamp timely_until{-1};
   base::Offset recovered_end{0};  // what is below was there at start
   base::Offset cleaned_upto{-1};  // what compaction has seen; -1: nothing
   // What compaction may have seen beyond that, here or on a leader: see compaction_note.h.

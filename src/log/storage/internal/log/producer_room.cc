@@ -23,6 +23,9 @@ constexpr std::size_t kNewestKeptParts = 2;
 constexpr std::size_t kFullGoesDownToParts = 28;
 // Three times the default delivery timeout of librdkafka, and over seven times that of Java.
 constexpr base::Milliseconds64 kRetriesEndAfter = std::chrono::minutes(15);
+// The default of message.timestamp.after.max.ms. A later timestamp says nothing about the time.
+constexpr base::Milliseconds64 kCredibleAhead = std::chrono::hours(1);
+constexpr base::Milliseconds64 kTimelyStep = std::chrono::seconds(1);
 constexpr base::Duration kIdleWarningPause = std::chrono::hours(1);
 // By then the producers that a replica has caught up on are idle by its own clock.
 constexpr base::Duration kFloodLasts = 2 * kRetriesEndAfter;
@@ -38,6 +41,10 @@ struct FinishedProducer {
 std::size_t producers_in_parts(const StoreState& store, std::size_t parts) {
   return store.options.producer_bytes_max * parts / kProducerParts /
          logstate::ProducerState::entry_bytes();
+}
+
+bool is_credible(base::Timestamp timestamp, const rt::TimeBounds& time) {
+  return timestamp <= time.latest || timestamp - time.latest <= kCredibleAhead.count();
 }
 
 void find_ended(LogState& log, std::vector<FinishedProducer>& found) {
@@ -56,24 +63,28 @@ void find_ended(LogState& log, std::vector<FinishedProducer>& found) {
 // batch behind a young one is young.
 void find_replayed(LogState& log, base::Milliseconds64 age, std::vector<FinishedProducer>& found) {
   logstate::ProducerState* state = log.producers.get();
+  const rt::TimeBounds time = log.store->loop->time_bounds();
   base::Timestamp newest(0);
-  for (const auto& [id, entry] : state->producers())
-    newest = std::max(newest, entry.last_timestamp);
-  const base::Timestamp old =
-      std::min(newest, log.store->loop->time_bounds().earliest) - age.count();
+  for (const auto& [id, entry] : state->producers()) {
+    if (is_credible(entry.last_timestamp, time)) newest = std::max(newest, entry.last_timestamp);
+  }
+  const base::Timestamp old = std::min(newest, time.earliest) - age.count();
   const base::Offset end = state->end_offset();
   const auto epoch = log.epochs.latest();
   const base::Offset own_from =
       log.follows || !epoch ? end : std::max(log.recovered_end, epoch->start_offset);
   base::Offset upto = log.prepared ? std::min(log.high_watermark, own_from) : end;
+  // The entries alone would miss a young batch whose producer has written again.
+  if (log.timely_until > time.earliest - age.count()) upto = std::min(upto, log.timely_from);
   for (const auto& [id, entry] : state->producers()) {
     const logstate::BatchMetadata* last = entry.last_batch();
-    if (last != nullptr && last->timestamp > old) upto = std::min(upto, last->last_offset);
+    if (last != nullptr && last->timestamp > old && is_credible(last->timestamp, time))
+      upto = std::min(upto, last->last_offset);
   }
   for (const auto& [id, entry] : state->producers()) {
     const logstate::BatchMetadata* last = entry.last_batch();
     if (last == nullptr || !entry.may_be_forgotten() || entry.has_ended()) continue;
-    if (last->last_offset < upto)
+    if (last->last_offset < upto && last->timestamp <= old)
       found.push_back({{last->last_offset - end, id.value()}, id, state});
   }
 }
@@ -171,6 +182,18 @@ void count_producers(LogState& log, std::size_t bytes_before) {
   StoreState& store = *log.store;
   store.stats.producer_bytes += bytes - bytes_before;
   if (store.stats.producer_bytes > store.producer_search_above) make_room_for_producers(store);
+}
+
+void note_batch_time(LogState& log, base::Offset offset, base::Timestamp timestamp) {
+  log.timely_from = std::min(log.timely_from, offset);  // after a truncation
+  // Most appends need not read the clock.
+  if (timestamp <= log.timely_until + kTimelyStep.count()) return;
+  const rt::TimeBounds time = log.store->loop->time_bounds();
+  const base::Timestamp now = time.is_known() ? time.earliest : time.latest;
+  const base::Timestamp old = now - kRetriesEndAfter.count();
+  if (timestamp <= old || !is_credible(timestamp, time)) return;
+  if (log.timely_until <= old) log.timely_from = offset;
+  log.timely_until = timestamp;
 }
 
 Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& header,

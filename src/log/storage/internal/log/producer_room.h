@@ -26,6 +26,9 @@ namespace moldau::storage::internal {
 void make_room_for_producers(StoreState& store);
 // After a change of the log's producers, which took `bytes_before`. May forget those of any log.
 void count_producers(LogState& log, std::size_t bytes_before);
+// For each appended or recovered batch. A recent timestamp shows that all from `offset` on are
+// recent, whatever their own timestamps say, so 2 and 4 spare their producers.
+void note_batch_time(LogState& log, base::Offset offset, base::Timestamp timestamp);
 // Refuses a producer that is new to the log while its owner has no room.
 [[nodiscard]] Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& header,
                                                    base::PoolOwner owner);

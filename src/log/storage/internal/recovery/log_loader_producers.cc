@@ -20,6 +20,7 @@ rt::Task<Result<void>> LogLoader::load_producers(base::Offset upto) {
   LogState& log = *log_;
   const base::Offset first = log.segments.front()->base_offset;
   log.producer_state().clear(first);
+  log.timely_until = base::kNoTimestamp;
   const auto snapshots = log.producer_snapshots;
   for (auto at = snapshots.rbegin(); at != snapshots.rend() && *at >= first; ++at) {
     if (*at <= upto && CO_TRY(co_await load_snapshot(*at))) break;
@@ -56,6 +57,10 @@ rt::Task<Result<bool>> LogLoader::load_snapshot(base::Offset offset) {
     for (logstate::ProducerEntry& entry : *entries) {
       if (lacks_time(entry)) entry.idle_since = std::max(info->modified, entry.last_timestamp);
     }
+  } else {
+    // A node has had room for all of them, and knew since when they are idle.
+    for (const logstate::ProducerEntry& entry : *entries)
+      note_batch_time(log, base::Offset(0), entry.last_timestamp);
   }
   log.producers->load(*entries, offset);
   count_producers(log, 0);
@@ -105,6 +110,7 @@ void LogLoader::take_producer(const ScannedBatch& batch) {
   const record::BatchHeader& header = batch.header;
   if (header.base_offset < log.producers->end_offset()) return;
   forget_inherited_producers(log, header);
+  note_batch_time(log, header.base_offset, header.max_timestamp);
   const std::size_t bytes = log.producers->memory_bytes();
   if (header.attributes.control() && header.magic == record::kMagic2) {
     log.producers->replay_control(header, batch.marker);
