@@ -150,6 +150,7 @@ rt::Task<> map_what_is_cached(Runtime& runtime, std::string folder) {
   CO_ASSERT(file != nullptr);
   const std::vector<std::byte> all = pattern(100'000);
   EXPECT_TRUE((co_await disk.write_at(file, 0, base::Bytes(all))).has_value());
+  const internal::PinnedFile pinned(file->path());
   const base::SharedBytes mapped = disk.map_cached({file, 5'001, 90'000});
   CO_ASSERT(mapped.mapping() != nullptr);
   EXPECT_TRUE(std::ranges::equal(mapped.span(), base::Bytes(all).subspan(5'001, 90'000)));
@@ -341,6 +342,7 @@ rt::Task<> rewrite_cached(Runtime& runtime, std::string folder) {
   CO_ASSERT(file != nullptr);
   EXPECT_TRUE((co_await loop.disk().write_at(file, 0, all)).has_value());
   EXPECT_TRUE((co_await loop.disk().sync(file)).has_value());
+  const internal::PinnedFile pinned(path);
   const std::array<timespec, 2> long_ago{timespec{.tv_sec = 1, .tv_nsec = 0},
                                          timespec{.tv_sec = 1, .tv_nsec = 0}};
   EXPECT_EQ(::utimensat(AT_FDCWD, path.c_str(), long_ago.data(), 0), 0);

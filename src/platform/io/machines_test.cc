@@ -43,6 +43,7 @@ namespace {
 }
 
 TEST(Machines, ASandboxMayRefuseTheNewerWaitWithEperm) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(wait_in_a_sandbox(), testing::ExitedWithCode(0), "");
 }
 
@@ -97,6 +98,8 @@ TEST(Machines, AnOpenWaitsAMomentForADescriptor) {
 }
 
 TEST(Machines, AStopThatHangsEndsAtItsDeadline) {
+  // Earlier tests leave threads behind, and a copy of such a process must not start one.
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(hang_in_a_stop(), testing::ExitedWithCode(7), "it hangs");
 }
 

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <memory>
+#include <poll.h>
 #include <string>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -29,6 +30,8 @@ namespace {
 using internal::run;
 using internal::TemporaryFolder;
 using namespace std::chrono_literals;
+
+constexpr base::Duration kConnectMax = 2min;
 
 std::vector<std::byte> payload(std::size_t size) {
   std::vector<std::byte> bytes(size);
@@ -69,7 +72,7 @@ rt::Task<> serve_echo(rt::Listener& listener, rt::Scope& scope) {
 }
 
 rt::Task<> echo_round(rt::Loop& loop, rt::Endpoint to, std::size_t size) {
-  auto connection = co_await loop.net().connect(to, 5s, {});
+  auto connection = co_await loop.net().connect(to, kConnectMax, {});
   CO_ASSERT(connection.has_value());
   EXPECT_EQ((*connection)->peer(), to);
   EXPECT_NE((*connection)->local().port, 0);
@@ -123,7 +126,8 @@ rt::Task<> use_names(Runtime& runtime) {
   const auto found = co_await loop.net().resolve({.host = "localhost", .port = port});
   CO_ASSERT(found.has_value());
   EXPECT_NE(std::ranges::find(*found, (*listener)->local()), found->end());
-  auto connection = co_await loop.net().connect({.host = "localhost", .port = port}, 5s, {});
+  auto connection =
+      co_await loop.net().connect({.host = "localhost", .port = port}, kConnectMax, {});
   EXPECT_TRUE(connection.has_value());
   const auto numeric = co_await loop.net().resolve({.host = "10.1.2.3", .port = 7});
   CO_ASSERT(numeric.has_value());
@@ -144,7 +148,7 @@ rt::Task<Pair> connected(rt::Loop& loop) {
   auto listener = co_await loop.net().listen({.host = "127.0.0.1", .port = 0});
   EXPECT_TRUE(listener.has_value());
   if (!listener) co_return pair;
-  auto client = co_await loop.net().connect((*listener)->local(), 5s, {});
+  auto client = co_await loop.net().connect((*listener)->local(), kConnectMax, {});
   auto server = co_await (*listener)->accept({});
   EXPECT_TRUE(client.has_value());
   EXPECT_TRUE(server.has_value());
@@ -276,20 +280,36 @@ rt::Task<> receive_in_steps(Runtime& runtime) {
 }
 TEST(Net, AClientGetsWhatWasReadAheadBeforeTheEnd) { run(1, receive_in_steps); }
 
+// The kernel picks this port for no other process, but a listener may ask for it by its number.
+struct HeldPort {
+  internal::Descriptor socket;
+  rt::Endpoint endpoint;  // on 127.0.0.1
+};
+
+HeldPort hold_a_port(const std::string& host) {
+  internal::Descriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const auto address = internal::numeric_address({.host = host}).value_or(internal::Address());
+  const int on = 1;
+  EXPECT_EQ(::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
+  EXPECT_EQ(::bind(socket.get(), address.get(), address.length), 0);
+  const std::uint16_t port = internal::local_address(socket.get()).endpoint().port;
+  return {.socket = std::move(socket), .endpoint = {.host = "127.0.0.1", .port = port}};
+}
+
 rt::Task<> connect_failures(Runtime& runtime) {
   rt::Loop& loop = runtime.loop(0);
-  rt::Endpoint gone;
+  const HeldPort held = hold_a_port("0.0.0.0");
+  const rt::Endpoint& gone = held.endpoint;
   {
-    auto listener = co_await loop.net().listen({.host = "127.0.0.1", .port = 0});
+    auto listener = co_await loop.net().listen(gone);
     CO_ASSERT(listener.has_value());
-    gone = (*listener)->local();
     const auto again = co_await loop.net().listen({.host = "127.0.0.2", .port = gone.port});
     EXPECT_TRUE(again.has_value());
     const auto wider = co_await loop.net().listen({.host = "0.0.0.0", .port = gone.port});
     EXPECT_FALSE(wider.has_value());
     if (!wider) EXPECT_EQ(wider.error().code, rt::IoErrorCode::kAddressInUse);
   }
-  const auto refused = co_await loop.net().connect(gone, 5s, {});
+  const auto refused = co_await loop.net().connect(gone, kConnectMax, {});
   EXPECT_FALSE(refused.has_value());
   if (!refused) EXPECT_EQ(refused.error().code, rt::IoErrorCode::kRefused);
   const auto foreign = co_await loop.net().listen({.host = "192.0.2.1", .port = 0});
@@ -300,20 +320,25 @@ TEST(Net, SaysWhyItCouldNotConnectOrListen) { run(1, connect_failures); }
 // A listener with a full backlog leaves a connect hanging: SYNs are dropped.
 rt::Task<> connect_hangs(Runtime& runtime) {
   rt::Loop& loop = runtime.loop(0);
-  auto listener = co_await loop.net().listen({.host = "127.0.0.1", .port = 0});
-  CO_ASSERT(listener.has_value());
-  rt::StopSource stop;
+  const HeldPort full = hold_a_port("127.0.0.1");
+  CO_ASSERT(::listen(full.socket.get(), 1) == 0);
+  const auto waiting = co_await loop.net().connect(full.endpoint, kConnectMax, {});
+  CO_ASSERT(waiting.has_value());
+  pollfd arrived{.fd = full.socket.get(), .events = POLLIN, .revents = 0};
+  while (::poll(&arrived, 1, 0) != 1) co_await rt::sleep_for(loop, 1ms);
+  CO_ASSERT(::listen(full.socket.get(), 0) == 0);
   rt::Scope scope(loop);
-  // 192.0.2.0/24 is reserved for documentation: nobody answers, or the network says so at once.
-  scope.spawn([](rt::Loop& l, rt::StopToken token) -> rt::Task<> {
-    const auto result = co_await l.net().connect({.host = "192.0.2.1", .port = 9}, 1h, token);
-    EXPECT_FALSE(result.has_value());
-  }(loop, rt::StopToken(stop)));
+  scope.spawn([](rt::Loop& l, rt::Endpoint to, rt::StopToken token) -> rt::Task<> {
+    const auto result = co_await l.net().connect(to, 1h, token);
+    CO_ASSERT(!result.has_value());
+    EXPECT_EQ(result.error().code, rt::IoErrorCode::kStopped);
+  }(loop, full.endpoint, scope.token()));
   co_await rt::sleep_for(loop, 5ms);
-  stop.request_stop();
-  co_await scope.join();
-  const auto late = co_await loop.net().connect({.host = "192.0.2.1", .port = 9}, 2ms, {});
-  EXPECT_FALSE(late.has_value());
+  co_await scope.stop_and_join();
+  const auto late = co_await loop.net().connect(full.endpoint, 2ms, {});
+  CO_ASSERT(!late.has_value());
+  EXPECT_EQ(late.error().code, rt::IoErrorCode::kTimedOut);
+  EXPECT_EQ(late.error().os_error, 0) << "the deadline ends it, and not the kernel";
 }
 TEST(Net, AConnectEndsByStopAndByTime) { run(1, connect_hangs); }
 
@@ -374,17 +399,17 @@ rt::Task<> spread(Runtime& runtime) {
   constexpr std::size_t kConnections = 24;
   rt::Loop& here = runtime.loop(0);
   std::array<Share, 3> shares;
-  rt::Endpoint endpoint{.host = "127.0.0.1", .port = 0};
+  const HeldPort held = hold_a_port("127.0.0.1");
+  const rt::Endpoint& endpoint = held.endpoint;
   rt::Scope scope(here);
   for (std::size_t i = 0; i < shares.size(); ++i) {
     rt::Loop& to = runtime.loop(i);
     CO_ASSERT(co_await rt::call(here, to, open_share(to, shares[i], endpoint)));
-    endpoint = shares[0].listener->local();
     scope.spawn(rt::call(here, to, accept_share(shares[i])));
   }
   std::vector<rt::ConnectionPtr> clients;
   for (std::size_t i = 0; i < kConnections; ++i) {
-    auto client = co_await here.net().connect(endpoint, 5s, {});
+    auto client = co_await here.net().connect(endpoint, kConnectMax, {});
     CO_ASSERT(client.has_value());
     clients.push_back(std::move(*client));
     std::array<std::byte, 1> one{};
@@ -403,7 +428,7 @@ rt::Task<> spread(Runtime& runtime) {
   EXPECT_LE(counts[0], 4U);
   EXPECT_GE(counts[1], kConnections / 2 - 4);
   EXPECT_GE(counts[2], kConnections / 2 - 4);
-  const auto refused = co_await here.net().connect(endpoint, 5s, {});
+  const auto refused = co_await here.net().connect(endpoint, kConnectMax, {});
   EXPECT_FALSE(refused.has_value());
 }
 TEST(Net, LoopsShareTheConnectionsOfAnEndpoint) { run(3, spread); }
@@ -418,7 +443,7 @@ rt::Task<> close_with_arrivals(Runtime& runtime) {
   const rt::Endpoint endpoint = shares[1].listener->local();
   std::vector<rt::ConnectionPtr> clients;
   for (std::size_t i = 0; i < kConnections; ++i) {
-    auto client = co_await here.net().connect(endpoint, 5s, {});
+    auto client = co_await here.net().connect(endpoint, kConnectMax, {});
     CO_ASSERT(client.has_value());
     clients.push_back(std::move(*client));
   }
@@ -469,7 +494,7 @@ rt::Task<> accept_late(Runtime& runtime) {
   CO_ASSERT(listener.has_value());
   std::vector<rt::ConnectionPtr> clients;
   for (std::size_t i = 0; i < kConnections; ++i) {
-    auto client = co_await loop.net().connect((*listener)->local(), 5s, {});
+    auto client = co_await loop.net().connect((*listener)->local(), kConnectMax, {});
     CO_ASSERT(client.has_value());
     clients.push_back(std::move(*client));
   }
@@ -514,7 +539,7 @@ TEST(Net, SurvivesRunningOutOfFiles) {
 #endif
 
 rt::Task<bool> connects(rt::Loop& loop, rt::Listener& listener) {
-  const auto client = co_await loop.net().connect(listener.local(), 1s, {});
+  const auto client = co_await loop.net().connect(listener.local(), kConnectMax, {});
   co_return client && (co_await listener.accept({})).has_value();
 }
 

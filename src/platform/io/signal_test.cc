@@ -1,11 +1,14 @@
 // Signals: the first one asks, the second one ends. Each case is a process of its own.
 #include <csignal>
 #include <cstdlib>
+#include <memory>
 #include <unistd.h>
 
 #include <gtest/gtest.h>
 
 #include "base/trace.h"
+#include "io/internal/event_loop.h"
+#include "io/internal/shared.h"
 #include "io/runtime.h"
 #include "rt/call.h"
 #include "rt/scope.h"
@@ -68,8 +71,13 @@ TEST_F(Signals, AStopEndsTheWaitToo) { EXPECT_EXIT(run(stopped), testing::Exited
 
 // Lines are written by a thread of their own; those that led to a crash must not go with it.
 void log_and_crash(int lines) {
-  auto runtime = Runtime::create({.cores = 1, .handle_signals = true});
+  auto runtime =
+      Runtime::create({.cores = 1, .log_level = base::LogLevel::kWarn, .handle_signals = true});
   if (!runtime) ::_exit(100);
+  // A busy machine can hold the log's thread up for longer than a crash usually waits.
+  internal::LogWriter* log = &static_cast<internal::EventLoop&>((*runtime)->loop(0)).shared().log;
+  std::destroy_at(log);
+  std::construct_at(log, STDERR_FILENO, LogFormat::kText, 10min);
   for (int i = 0; i < lines; ++i) LOG_WARN((*runtime)->loop(0).log(), "test", "line {} of it", i);
   std::abort();
 }

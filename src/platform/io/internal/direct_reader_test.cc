@@ -16,7 +16,10 @@ rt::Task<> read_past_the_cache(Runtime* runtime, std::string path) {
   const std::size_t size = all.size();
   EXPECT_TRUE(co_await rt::replace_file(disk, path, base::SharedBytes::copy_of(all)));
   const rt::FileRef file = (co_await disk.open(path, rt::OpenMode::kRead)).value();
-  EXPECT_TRUE((co_await disk.read_directly({file, 0, size})).empty()) << "it is cached";
+  {
+    const PinnedFile pinned(path);
+    EXPECT_TRUE((co_await disk.read_directly({file, 0, size})).empty()) << "it is cached";
+  }
   co_await disk.forget(file, 0, 2 * size);
   if (!disk.map_cached({file, size - 1, 1}).empty()) co_return;  // The folder is in memory.
   for (const std::size_t from : {0UL, 4'097UL, 2'000'000UL, size - 1}) {

@@ -189,9 +189,12 @@ void LogWriter::write(base::LogLevel level, std::string_view module, const base:
 }
 
 void LogWriter::flush_before_death() const {
-  constexpr int kTriesMax = 200;
+  // Shorter than in a stop, because the other threads run on meanwhile.
+  const std::int64_t tries = flush_max_ / 5 / std::chrono::milliseconds(1);
   const timespec pause{.tv_sec = 0, .tv_nsec = 1'000'000};
-  for (int i = 0; i < kTriesMax && state_->unwritten.load() > 0; ++i) ::nanosleep(&pause, nullptr);
+  for (std::int64_t i = 0; i < tries && state_->unwritten.load() > 0; ++i) {
+    ::nanosleep(&pause, nullptr);
+  }
 }
 
 }  // namespace moldau::io::internal

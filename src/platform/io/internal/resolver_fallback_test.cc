@@ -18,6 +18,7 @@ constexpr int kServerFails = -1;
 constexpr int kNoSuchName = -2;
 std::atomic<int> served_octet = 0;
 std::counting_semaphore<> lookup_permits(0);
+std::atomic<int> permits_taken = 0;
 
 Resolver::Addresses prompt_lookup(const rt::Endpoint&) {
   const int octet = served_octet;
@@ -31,6 +32,7 @@ Resolver::Addresses prompt_lookup(const rt::Endpoint&) {
 
 Resolver::Addresses permitted_lookup(const rt::Endpoint& endpoint) {
   lookup_permits.acquire();
+  ++permits_taken;
   return prompt_lookup(endpoint);
 }
 
@@ -61,6 +63,7 @@ void with_name_client(rt::Task<> (*body)(NameClient*)) {
 }
 
 rt::Task<> late_result(NameClient* client) {
+  permits_taken = 0;
   client->resolver.set_lookup(&permitted_lookup, 1ms);
   EXPECT_EQ(co_await client->ask(1, 1ms), "");
   lookup_permits.release();
@@ -76,7 +79,10 @@ rt::Task<> late_result(NameClient* client) {
     moved = co_await client->ask(2);
   }
   EXPECT_EQ(moved, "127.0.0.2:8");
+  // The last call may have begun a lookup. After this one, no permit and no lookup is left.
+  client->resolver.refresh("node");
   lookup_permits.release();
+  while (permits_taken < 3) co_await rt::sleep_for(*client->loop, 1ms);
 }
 TEST(ResolverFallback, ALateResultServesTheNextAttempt) { with_name_client(late_result); }
 

@@ -22,7 +22,8 @@ std::atomic<int> lookups = 0;
 
 // A lookup that hangs as long as the name servers are silent, but for one name.
 Resolver::Addresses silent_lookup(const rt::Endpoint& endpoint) {
-  lookups.fetch_add(1);
+  // A thread that an earlier test has left behind may get here late, with another name.
+  if (endpoint.host.starts_with("counted")) lookups.fetch_add(1);
   if (endpoint.host != "known") name_servers_answer.wait(false);
   return std::vector{*numeric_address({.host = "127.0.0.1", .port = endpoint.port})};
 }
@@ -78,12 +79,12 @@ rt::Task<> many_silent_names(Runtime& runtime) {
   const SilentNameServers silent(runtime);
   rt::Loop& loop = runtime.loop(0);
   for (int i = 0; i < 40; ++i) {
-    const rt::Endpoint name{.host = "silent" + std::to_string(i % 10), .port = 1};
+    const rt::Endpoint name{.host = "counted" + std::to_string(i % 10), .port = 1};
     CO_ASSERT(!co_await loop.net().connect(name, 1ms, {}));
   }
   const auto known = co_await loop.net().resolve({.host = "known", .port = 7});
   EXPECT_TRUE(known.has_value());
-  EXPECT_LE(lookups.load(), 11);
+  EXPECT_LE(lookups.load(), 10);
 }
 TEST(Resolver, CallersShareTheLookupOfAName) { run(1, many_silent_names); }
 

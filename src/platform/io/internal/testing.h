@@ -1,17 +1,20 @@
-// What the tests of io share: a log that only counts, a temporary folder and a runtime that runs
-// one task. Tests only.
+// What the tests of io share: a log that only counts, a temporary folder, pages that stay cached
+// and a runtime that runs one task. Tests only.
 #pragma once
 
 #include <cstdlib>
+#include <fcntl.h>
 #include <filesystem>
 #include <memory>
 #include <stdlib.h>
 #include <string>
+#include <sys/mman.h>
 #include <unistd.h>
 #include <utility>
 
 #include <gtest/gtest.h>
 
+#include "io/internal/descriptor.h"
 #include "io/runtime.h"
 
 namespace moldau::io::internal {
@@ -39,6 +42,26 @@ class TemporaryFolder {
 
  private:
   std::string path_;
+};
+
+// Keeps a file in the page cache, from which other processes could push it. Beyond the limit on
+// locked memory it does nothing.
+class PinnedFile {
+ public:
+  explicit PinnedFile(const std::string& path) : size_(std::filesystem::file_size(path)) {
+    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    // The sanitizers ignore mlock().
+    pages_ = ::mmap(nullptr, size_, PROT_READ, MAP_SHARED | MAP_LOCKED, file.get(), 0);
+  }
+  PinnedFile(const PinnedFile&) = delete;
+  PinnedFile& operator=(const PinnedFile&) = delete;
+  ~PinnedFile() {
+    if (pages_ != MAP_FAILED) ::munmap(pages_, size_);
+  }
+
+ private:
+  std::size_t size_;
+  void* pages_ = nullptr;
 };
 
 [[nodiscard]] inline std::unique_ptr<Runtime> make_runtime(std::size_t cores,

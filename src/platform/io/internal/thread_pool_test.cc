@@ -98,7 +98,12 @@ TEST(ThreadPool, GoesOnWithTheThreadsItHasWhenMoreAreRefused) {
   {
     ThreadPool pool("test", 4, log, Waking::kAll, &start_if_allowed);
     ASSERT_TRUE(pool.start());
-    for (int i = 0; i < 1000; ++i) pool.submit(tasks.emplace_back(count));
+    // In pairs: a thread that keeps up with single tasks never needs another one.
+    for (int i = 0; i < 500; ++i) {
+      PoolChain pair;
+      for (int k = 0; k < 2; ++k) pair.push(tasks.emplace_back(count));
+      pool.submit(pair);
+    }
     EXPECT_EQ(pool.threads(), 1U);
   }
   EXPECT_EQ(count.load(), 1000);
