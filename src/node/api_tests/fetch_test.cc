@@ -1,5 +1,6 @@
 // Fetch against a whole simulated node with two loops: long polls, min_bytes and the byte limits
 // over partitions of both loops.
+#include "base/endian.h"
 #include "config/residency.h"
 #include "node/api_tests/node_test.h"
 
@@ -431,6 +432,28 @@ TEST_F(FetchOfEmptyBatches, AConsumerAdvancesWhenTheNextRecordsDoNotFit) {
   ASSERT_EQ(response.responses.size(), 2U);
   response.responses.erase(response.responses.begin());
   EXPECT_EQ(offsets_of(response, 0), Offsets{5});
+}
+
+// Kafka leaves such a log if a topic's message.format.version was lowered.
+TEST_F(FetchOfEmptyBatches, AMessageOfAnOldFormatIsNotTakenForOne) {
+  const auto overwrite = [](rt::Disk* disk, std::int64_t offset) -> rt::Task<bool> {
+    record::HeaderBytes message{};  // of format 0, and as long as an empty batch
+    base::store_be(message.data(), offset);
+    base::store_be(&message[8], std::int32_t{49});
+    base::store_be(&message[12], std::uint32_t{0x91bb16c1});  // CRC-32
+    message[17] = std::byte{1};                               // gzip
+    message[25] = std::byte{35};                              // the value's length
+    const auto file =
+        (co_await disk->open("/data/t-0/00000000000000000000.log", rt::OpenMode::kReadWrite))
+            .value();
+    const std::uint64_t size = (co_await disk->size(file)).value();
+    const std::uint64_t at = size - (static_cast<std::uint64_t>(6 - offset) * message.size());
+    co_return (co_await disk->write_at(file, at, message)).has_value();
+  };
+  for (const int offset : {3, 5})
+    ASSERT_TRUE(node.run(overwrite(&node.node->loop(0).disk(), offset)));
+  EXPECT_EQ(offsets_of(node.fetch(from(1)), 0), (Offsets{3, 5}));
+  EXPECT_EQ(offsets_of(node.fetch(from(4)), 0), Offsets{5});
 }
 
 // A promoted mirror recognises a producer's retry by these headers.

@@ -61,7 +61,9 @@ void remove_empty_batches(base::ByteChain& records) {
   base::ByteChain kept;
   record::BatchIterator batches(records.flatten());
   while (const std::optional<record::BatchView> batch = batches.next().value_or(std::nullopt)) {
-    if (batch->header().record_count > 0 || batches.remaining() == 0) kept.append(batch->bytes());
+    // A compressed message of the old formats has no count.
+    const bool is_empty = batch->magic() == record::kMagic2 && batch->header().record_count == 0;
+    if (!is_empty || batches.remaining() == 0) kept.append(batch->bytes());
   }
   if (batches.remaining() == 0) records = base::ByteChain(kept.flatten());
 }
@@ -188,7 +190,8 @@ class LoopReads {
     remove_empty_batches(outcome->records);
     for (int reads = 0; reads < kReadsPastEmptyMax; ++reads) {
       Partition* partition = shard_.partitions().find(id);
-      if (partition == nullptr || outcome->records.size() != record::kBatchHeaderBytes) break;
+      const bool is_alone = outcome->records.size() == record::kBatchHeaderBytes;
+      if (partition == nullptr || !is_alone || !has_empty_batch(outcome->records)) break;
       terms.position.fetch_offset = outcome->next_offset;
       hold_memory_for(terms);
       ReadOutcome next = co_await partition->read(terms);
