@@ -27,7 +27,7 @@ class TightDisk : public ::testing::Test {
   }
   // Without bytes it is a tombstone.
   void put(const std::string& key, std::size_t bytes, int leader = 1) {
-    record::BatchBuilder builder({.size_max = 1 << 20});
+    record::BatchBuilder builder({.size_max = 2 << 20});
     const std::string value(bytes, 'v');
     ASSERT_TRUE(
         builder.add({.timestamp = cluster_.machine(leader).loop(0).wall_now(),
@@ -123,6 +123,17 @@ TEST_F(TightDisk, AReplicaThatWasMovedAwayLeavesNoStray) {
   cluster_.world.run_for(15s);
   ASSERT_TRUE(cluster_.world.marks().contains("directory set aside"));
   EXPECT_EQ(finding(1, HealthKind::kDeletionOwed), "");
+}
+
+TEST_F(TightDisk, AStrayIsComparedAcrossBatchesThatExceedOneRead) {
+  cluster_.create("t", {1, 2, 3}, {{"max.message.bytes", "2000000"}});
+  for (const std::size_t bytes : {1U, 1'100'000U, 1U}) put("shared", bytes);
+  cluster_.stop(1);
+  keep_replicas_2_and_3();
+  cluster_.restart(1);
+  cluster_.world.run_for(15s);
+  ASSERT_TRUE(cluster_.world.marks().contains("directory set aside"));
+  EXPECT_TRUE(cluster_.broker(1).storage().aside_files().empty());
 }
 
 // Guards: set-aside

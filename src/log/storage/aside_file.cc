@@ -18,12 +18,9 @@ constexpr std::uint64_t kAsideReadBytes = std::uint64_t{1} << 20;
 // More than an append writes behind itself.
 constexpr std::uint64_t kAsideZerosMax = std::uint64_t{64} << 10;
 
-// Visits the batches that begin before a position.
 class AsideSpan final : public internal::BatchVisitor {
  public:
-  explicit AsideSpan(std::uint64_t upto) : upto_(upto) {}
   bool visit(const internal::ScannedBatch& batch) override {
-    if (batch.position >= upto_) return false;
     if (batch.position == 0) first = batch.header;
     last = batch.header;
     return true;
@@ -31,10 +28,16 @@ class AsideSpan final : public internal::BatchVisitor {
 
   record::BatchHeader first;
   record::BatchHeader last;
-
- private:
-  std::uint64_t upto_;
 };
+
+rt::Task<Result<base::SharedBytes>> read_aside_bytes(rt::Disk* disk, rt::FileRef file,
+                                                     std::uint64_t position, std::size_t size) {
+  base::ByteBuffer buffer(size);
+  const auto count = co_await disk->read_at(file, position, buffer.extend(size));
+  if (!count) co_return io_error("read", file->path(), count.error());
+  buffer.shrink(*count);
+  co_return buffer.freeze();
+}
 
 rt::Task<Result<void>> remove_stray_indexes(rt::Disk* disk, std::string segment) {
   segment.resize(segment.size() - internal::kLogSuffix.size());
@@ -59,34 +62,32 @@ rt::Task<Result<AsideBatches>> read_aside(rt::Loop* loop, std::string path,
   const auto size = co_await loop->disk().size(*file);
   if (!size) co_return io_error("look at", path, size.error());
   if (position >= *size) co_return AsideBatches{.end = position};
-  AsideSpan span(position + kAsideReadBytes);
-  const internal::ScanEnd end = CO_TRY(co_await internal::scan_segment(
-      *loop, *file, {.from = position, .upto = *size, .crc_from = internal::kNoCrc}, span));
-  const bool is_rest = end.position == position;
-  const std::size_t wanted =
-      is_rest ? std::min(*size - position, kAsideZerosMax) : end.position - position;
-  base::ByteBuffer buffer(wanted);
-  const auto count = co_await loop->disk().read_at(*file, position, buffer.extend(wanted));
-  if (!count) co_return io_error("read", path, count.error());
-  buffer.shrink(*count);
-  AsideBatches read{.end = end.position};
-  if (is_rest &&
-      std::cmp_equal(std::ranges::count(buffer.span(), std::byte{0}), *size - position)) {
+  const std::uint64_t rest = *size - position;
+  base::SharedBytes bytes = CO_TRY(
+      co_await read_aside_bytes(&loop->disk(), *file, position, std::min(rest, kAsideReadBytes)));
+  const std::size_t first =
+      record::peek_batch_size(bytes.span()).value_or(std::nullopt).value_or(0);
+  if (first > bytes.size() && first <= rest) {
+    bytes = CO_TRY(co_await read_aside_bytes(&loop->disk(), *file, position, first));
+  }
+  AsideBatches read{.end = position};
+  record::BatchIterator batches(bytes);
+  while (const auto batch = batches.next().value_or(std::nullopt)) read.batches.push_back(*batch);
+  read.end += batches.position();
+  if (!read.batches.empty() ||
+      (rest <= kAsideZerosMax &&
+       std::cmp_equal(std::ranges::count(bytes.span(), std::byte{0}), rest))) {
     co_return read;
   }
-  record::BatchIterator batches(buffer.freeze());
-  while (const auto batch = batches.next().value_or(std::nullopt)) read.batches.push_back(*batch);
-  if (is_rest || batches.position() != wanted) {
-    co_return error(ErrorCode::kCorruptMessage, path + ": " + end.fault);
-  }
-  co_return read;
+  co_return error(ErrorCode::kCorruptMessage,
+                  path + " has no whole batch at byte " + std::to_string(position));
 }
 
 rt::Task<Result<std::string>> keep_stray_as(rt::Loop* loop, AsideFile file, Keep keep) {
   rt::Disk& disk = loop->disk();
   const auto opened = co_await disk.open(file.path, rt::OpenMode::kRead);
   if (!opened) co_return io_error("open", file.path, opened.error());
-  AsideSpan span(file.bytes);
+  AsideSpan span;
   const internal::ScanEnd end = CO_TRY(co_await internal::scan_segment(
       *loop, *opened, {.upto = file.bytes, .crc_from = internal::kNoCrc}, span));
   const DroppedRecords records{.partition = file.partition.to_string(),
