@@ -1,6 +1,8 @@
 // A replica of a compacted topic is away while the others compact, catches up and leads.
 #include "node/cluster_test.h"
 #include "storage/table_test.h"
+#include "wire/alter_partition_reassignments_request.h"
+#include "wire/alter_partition_reassignments_response.h"
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
 
@@ -123,6 +125,27 @@ TEST_F(ReturningReplica, BringsBackNothingThatWasDeletedOrAborted) {
       sim::run_task(cluster_.world, cluster_.machine(3).loop(0), cluster_.broker(3).health());
   EXPECT_GT(health.of(HealthKind::kRecordsUnconfirmed).count, 0U) << "a purge is no proof";
   EXPECT_EQ(health.of(HealthKind::kRecordsDropped).count, 0U);
+}
+
+// Guards: set-aside
+TEST_F(ReturningReplica, KeepsNoAbortedRecordWhoseMarkerCompactionHasNotReached) {
+  create({});
+  put_in_transaction("aborted", 7);
+  put_in_transaction("aborted too", 7);
+  put("kept", "x");
+  cluster_.stop(3);
+  age(2);
+  end_transaction(7, false);
+  ASSERT_TRUE(cluster_.eventually([&] { return !cluster_.bytes(1, "t").contains("aborted"); }));
+  wire::AlterPartitionReassignmentsRequest request;
+  request.timeout_ms = 20s;
+  request.topics.emplace_back().name = base::TopicName("t");
+  request.topics.back().partitions.emplace_back().replicas = {base::BrokerId(1), base::BrokerId(2)};
+  cluster_.ask<wire::AlterPartitionReassignmentsResponse>(1, request);
+  cluster_.restart(3);
+  cluster_.world.run_for(15s);
+  ASSERT_TRUE(cluster_.world.marks().contains("directory set aside"));
+  EXPECT_TRUE(cluster_.broker(3).storage().aside_files().empty());
 }
 
 TEST_F(ReturningReplica, GivesNoOlderValueForAPastThatItNeverHad) {

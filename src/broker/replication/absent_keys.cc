@@ -12,6 +12,7 @@ namespace moldau::broker {
 namespace {
 
 constexpr std::uint64_t kHashOfUnreadableKeys = 0;
+constexpr std::size_t kKeyFilterBits = std::size_t{1} << 22;
 
 // Compaction removes every record without a key. The hash needs no secret: whoever can write a
 // key that collides can also overwrite the other one.
@@ -34,8 +35,10 @@ void AbsentKeys::add(const record::BatchView& own, base::Offset purged_upto) {
   const record::BatchHeader& header = own.header();
   if (header.attributes.control()) return end_transaction(own);
   if (header.record_count == 0) return;
+  filter_.resize(kKeyFilterBits);
   const auto owner = header.attributes.transactional() ? header.producer_id : base::kNoProducerId;
   const auto read = for_each_keyed(own, contexts_, [&](std::uint64_t key, const auto& one) {
+    filter_[key % kKeyFilterBits] = true;
     // A purged tombstone needs no successor, and explains the values before it.
     keys_[owner][key] = one.offset;
     if (!one.value && one.offset < purged_upto) keys_[owner].erase(key);
@@ -47,6 +50,7 @@ void AbsentKeys::explain_by(const record::BatchView& theirs) {
   if (theirs.header().attributes.control()) return end_transaction(theirs);
   // What cannot be read explains nothing.
   std::ignore = for_each_keyed(theirs, contexts_, [&](std::uint64_t key, const auto& one) {
+    if (filter_.empty() || !filter_[key % kKeyFilterBits]) return;
     for (auto& [owner, offsets] : keys_) {
       const auto found = offsets.find(key);
       if (found != offsets.end() && found->second < one.offset) offsets.erase(found);
@@ -74,6 +78,8 @@ std::size_t AbsentKeys::size() const {
   for (const auto& [owner, offsets] : keys_) count += offsets.size();
   return count;
 }
+
+bool AbsentKeys::awaits_marker() const { return keys_.size() > keys_.count(base::kNoProducerId); }
 
 base::Offset AbsentKeys::last_offset() const {
   base::Offset last = base::kNoOffset;

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <vector>
 
 #include "base/ids.h"
 #include "record/batch.h"
@@ -17,10 +18,11 @@ class AbsentKeys {
  public:
   // In the order of their offsets: the batches that the other log lacks, and all markers.
   void add(const record::BatchView& own, base::Offset purged_upto);
-  // In the order of their offsets: batches of the other log that its compaction has passed.
+  // In the order of their offsets: the other log's markers, and what its compaction has passed.
   void explain_by(const record::BatchView& theirs);
 
   [[nodiscard]] std::size_t size() const;
+  [[nodiscard]] bool awaits_marker() const;
   // Of the records that are not explained; kNoOffset if there is none.
   [[nodiscard]] base::Offset last_offset() const;
 
@@ -31,6 +33,8 @@ class AbsentKeys {
 
   // Each open transaction has its own, and kNoProducerId has all other records.
   std::map<base::ProducerId, Offsets> keys_;
+  // A bit for each hash that was added. It spares most lookups, which miss the CPU's caches.
+  std::vector<bool> filter_;
   record::CodecContexts contexts_;
 };
 

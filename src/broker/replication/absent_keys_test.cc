@@ -51,7 +51,9 @@ TEST_F(AbsentKeysTest, AnAbortExplainsOnlyItsOwnTransaction) {
        value(5, "b", 7)});
   keys_.explain_by(marker(4, 7, false));
   EXPECT_EQ(keys_.last_offset(), base::Offset(5));
+  EXPECT_TRUE(keys_.awaits_marker());
   keys_.explain_by(marker(6, 7, false));
+  EXPECT_FALSE(keys_.awaits_marker());
   EXPECT_EQ(keys_.last_offset(), base::Offset(1));
 }
 

@@ -34,6 +34,7 @@ constexpr int kCompareDoublingsMax = 10;
 constexpr std::size_t kAbsentKeysMax = 200'000;
 // A search for keys that may have been deleted is often in vain, and only spares a week's wait.
 constexpr int kReadsInDoubtMax = 64;
+constexpr base::Offset kNoneAbsent{INT64_MAX};
 
 // Not this broker, which sets records aside before it takes them out of its log.
 base::BrokerId in_sync_witness(const metadata::Partition& registration, base::BrokerId self) {
@@ -113,17 +114,20 @@ class AsideComparison {
       if (!read) co_return Verdict::kStays;
       if (read->batches.empty()) co_return Verdict::kNeedless;
       std::optional<Verdict> verdict = co_await compare(read->batches);
-      co_await rt::run_work(replicas_->loop(),
-                            [keys = absent_, batches = std::exchange(to_explain_, {}),
-                             purged = response_.purged_upto] {
-                              for (const record::BatchView& batch : batches)
-                                keys->add(batch, purged);
-                              return true;
-                            });
+      if (!to_explain_.empty()) co_await collect_absent();
       if (!verdict && absent_->size() >= kAbsentKeysMax) verdict = co_await explain_absent();
       if (verdict) co_return *verdict;
       ASSERT(needless_bytes_ == read->end);
     }
+  }
+
+  rt::Task<> collect_absent() {
+    co_await rt::run_work(
+        replicas_->loop(),
+        [keys = absent_, batches = std::exchange(to_explain_, {}), purged = response_.purged_upto] {
+          for (const record::BatchView& batch : batches) keys->add(batch, purged);
+          return true;
+        });
   }
 
   // This and the next two yield nothing when the comparison can go on.
@@ -147,12 +151,18 @@ class AsideComparison {
   // Reads the other log for the records that have replaced the absent ones.
   rt::Task<std::optional<Verdict>> explain_absent() {
     const auto keys = std::exchange(absent_, std::make_shared<AbsentKeys>());
-    base::Offset from = std::exchange(absent_from_, base::Offset(INT64_MAX));
+    base::Offset from = std::exchange(absent_from_, kNoneAbsent);
+    if (keys->size() == 0) co_return std::nullopt;
     const auto may_be_deleted = [this](base::Offset offset) {
       return follows_purges_ && offset < std::max(response_.purged_upto, response_.log_start);
     };
-    const base::Offset last = keys->last_offset();
-    while (keys->size() > 0 && from < response_.compacted_upto) {
+    // A walk over all keys, or their release, would hold up the loop's requests.
+    base::Offset last =
+        co_await rt::run_work(replicas_->loop(), [keys] { return keys->last_offset(); });
+    // Compaction removes aborted records before it reaches their marker.
+    const base::Offset end = response_.end.offset;
+    while (keys->size() > 0 &&
+           (from < response_.compacted_upto || (from < end && keys->awaits_marker()))) {
       if (may_be_deleted(last) && (file_.crowds || ++reads_in_doubt_ > kReadsInDoubtMax)) break;
       if (co_await ask_from(from)) co_return Verdict::kUnknown;
       if (theirs_.empty()) break;
@@ -160,13 +170,16 @@ class AsideComparison {
       co_await rt::run_work(replicas_->loop(), [keys, batches = std::exchange(theirs_, {}),
                                                 upto = response_.compacted_upto] {
         for (const record::BatchView& batch : batches) {
-          if (batch.header().base_offset < upto) keys->explain_by(batch);
+          const record::BatchHeader& header = batch.header();
+          if (header.base_offset < upto || header.attributes.control()) keys->explain_by(batch);
         }
         return true;
       });
     }
     if (keys->size() == 0) co_return std::nullopt;
-    if (!may_be_deleted(keys->last_offset())) co_return Verdict::kOnlyCopy;
+    last = co_await rt::run_work(replicas_->loop(),
+                                 [keys] { return std::exchange(*keys, {}).last_offset(); });
+    if (!may_be_deleted(last)) co_return Verdict::kOnlyCopy;
     is_in_doubt_ = !file_.crowds;
     co_return std::nullopt;
   }
@@ -194,7 +207,7 @@ class AsideComparison {
     if (record::is_placeholder(own)) return true;
     const BatchFate fate =
         fate_of(own, theirs_.empty() ? nullptr : &theirs_.front().header(), response_);
-    if (own.attributes.control()) to_explain_.push_back(batch);
+    if (own.attributes.control() && absent_from_ != kNoneAbsent) to_explain_.push_back(batch);
     if (fate == BatchFate::kHeld) return true;
     all_held_ = false;
     if (may_be_reused(own.partition_leader_epoch, leader_epoch_, true)) return false;
@@ -221,7 +234,7 @@ class AsideComparison {
   std::deque<record::BatchView> theirs_;
   std::vector<record::BatchView> to_explain_;  // not yet in `absent_`
   std::shared_ptr<AbsentKeys> absent_ = std::make_shared<AbsentKeys>();
-  base::Offset absent_from_{INT64_MAX};
+  base::Offset absent_from_ = kNoneAbsent;
   int reads_in_doubt_ = 0;
   bool is_in_doubt_ = false;
   std::uint64_t needless_bytes_ = 0;
