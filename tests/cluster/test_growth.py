@@ -13,6 +13,8 @@ UNREPLICATED = {"default.replication.factor": 1, "min.insync.replicas": 1,
 ORDERS = sorted(f"{partition} {number} order {partition}-{number}"
                 for partition, count in ((0, 60), (1, 50)) for number in range(count))
 BILLING = {0: 50, 1: 50}
+# The stored records and offsets grow older with every day.
+FOR_EVER = {"log.retention.ms": -1, "offsets.retention.minutes": 100_000_000}
 
 
 def voters(cluster):
@@ -66,7 +68,7 @@ def grow_quorum(cluster, stored):
 
 
 def grow(folder, stored):
-    with Cluster(folder, 1, dynamic=stored == "standalone", start=False) as cluster:
+    with Cluster(folder, 1, FOR_EVER, dynamic=stored == "standalone", start=False) as cluster:
         grow_quorum(cluster, stored)
         cluster.run("cluster", "replicate", "--execute")
         cluster.wait_for_full_isr("orders", "__consumer_offsets")

@@ -11,11 +11,13 @@ import time
 from client import COMMAND_SECONDS_MAX, expect
 
 BEGINNING = ("--from", "beginning", "--exit")
+# For records with fixed dates, which the node's next pass of retention would delete.
+FOR_EVER = ("-c", "retention.ms=-1")
 
 
 def json_lines_and_back(client):
     """A topic saved as JSON and written again is the same: bytes, nulls, headers, times, places."""
-    client.run("topic", "create", "source", "copy", "-p", "3")
+    client.run("topic", "create", "source", "copy", "-p", "3", *FOR_EVER)
     values = ["", "plain", "\"quoted\" \\ \n\t\x1b\x7f\x9b", "žluťoučký \U0001f600", None]
     records = [{"partition": i % 3, "timestamp": 1_700_000_000_000 + i, "key": values[-i % 5],
                 "value": values[i % 5], "headers": [{"name": f"h{i}", "value": values[i // 2 % 5]}]}
@@ -44,7 +46,7 @@ def json_lines_and_back(client):
 
 
 def files_and_times(client):
-    client.run("topic", "create", "files", "-p", "1")
+    client.run("topic", "create", "files", "-p", "1", *FOR_EVER)
     paths = []
     for name, content in ("one", b"1\n2\n"), ("two", b"3\n4"):
         paths.append(str(client.folder / name))
@@ -61,7 +63,7 @@ def files_and_times(client):
 
 
 def where_to_stop(client):
-    client.run("topic", "create", "until", "-p", "1")
+    client.run("topic", "create", "until", "-p", "1", *FOR_EVER)
     client.run("produce", "until", "-J", text=b"".join(
         b'{"value":"%d","timestamp":%d}\n' % (i, 1_700_000_000_000 + i) for i in range(20)))
 
@@ -224,7 +226,7 @@ def interrupted_while_joining(client):
 
 def resetting_a_group(client):
     """The modes of Kafka's tool that run.py's groups() leaves out, and the dry run."""
-    client.run("topic", "create", "reset", "-p", "1")
+    client.run("topic", "create", "reset", "-p", "1", *FOR_EVER)
     client.run("produce", "reset", "--timestamp", "2026-01-01", text=b"x\n" * 10)
     client.run("produce", "reset", text=b"x\n" * 10)
 
@@ -273,7 +275,7 @@ def forgetting_a_topic(client):
 
 
 def trimming_a_topic(client):
-    client.run("topic", "create", "trimmed", "-p", "2")
+    client.run("topic", "create", "trimmed", "-p", "2", *FOR_EVER)
     for partition in "0", "1":
         client.run("produce", "trimmed", "-p", partition, "--timestamp", "2026-01-01",
                    text=b"old\n" * 10)
