@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the examples on flights share: their options, their data and their nodes. Sourced.
+# What the examples share: their options, their folder, their nodes and the flights. Sourced.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=/dev/null
