@@ -1,6 +1,7 @@
 """The record batches of a segment file, by their headers alone."""
 
 import collections
+import contextlib
 import os
 import struct
 
@@ -31,3 +32,13 @@ def batches(path):
             yield Batch(position, base_offset, size, CODECS[attributes & 7],
                         bool(attributes & CONTROL))
             position += size
+
+
+def log_bytes(folder):
+    """All whole batches of a replica, wherever its segments were rolled. A running node swaps
+    segments, so a file that was listed may be gone."""
+    while True:
+        with contextlib.suppress(FileNotFoundError):
+            sizes = {path: sum(batch.size for batch in batches(path))
+                     for path in sorted(folder.glob("*.log"))}
+            return b"".join(path.read_bytes()[:size] for path, size in sizes.items())

@@ -159,12 +159,8 @@ class ClusterNode(Node):
 
     def digest(self, topic, partition):
         """Size and hash of all batches of its replica, wherever its segments were rolled."""
-        digest, size = hashlib.sha256(), 0
-        for path in sorted((self.data / f"{topic}-{partition}").glob("*.log")):
-            whole = sum(batch.size for batch in segments.batches(path))
-            digest.update(path.read_bytes()[:whole])
-            size += whole
-        return size, digest.hexdigest()
+        content = segments.log_bytes(self.data / f"{topic}-{partition}")
+        return len(content), hashlib.sha256(content).hexdigest()
 
 
 class Cluster:
@@ -280,6 +276,11 @@ class Cluster:
             expect(waited < seconds, f"not within {seconds:g} s: {what}; last: {last}")
             time.sleep(min(max(POLL_SECONDS, waited / 5), POLL_SECONDS_MAX))
 
+    def wait_for_line(self, node, pattern):
+        """A thread of its own writes the log, so a response can overtake its line."""
+        self.wait(f"node {node.id} logs {pattern}",
+                  lambda: re.search(pattern, node.log.read_text(errors="replace")))
+
     @property
     def bootstrap(self):
         """All brokers, for clients that outlive a node."""
@@ -319,6 +320,14 @@ class Cluster:
         self.run("topic", "create", topic, "--partitions", partitions, "--timeout",
                  WAIT_SECONDS_MAX, *options)
         self.wait_for_full_isr(topic)
+
+    def set_on_all_brokers(self, kind, name, key, value):
+        """The command alone waits only for the broker that it has asked."""
+        self.run("config", "set", kind, name, f"{key}={value}")
+        self.wait(f"all brokers that are up have {key}", lambda: all(
+            (key, value) in [(each["key"], each["value"])
+                             for each in self.query("config", "describe", kind, name, via=node)]
+            for node in self if node.is_up and "broker" in node.roles))
 
     def partitions(self, topic, via=None):
         """For each partition a dict with leader, leader_epoch, replicas and isr."""

@@ -23,13 +23,6 @@ def fetch_until_records(member):
     return member.queue.cluster.wait("records come", lambda: member.fetch(wait=500))
 
 
-def set_on_each_broker(cluster, *words):
-    """Only the broker that forwards a change has applied it when the command ends."""
-    for node in cluster:
-        if node.is_up:
-            cluster.run("config", "set", *words, via=node)
-
-
 def half_closable(member):
     """Gives the member a connection whose socket the caller has."""
     own = socket.create_connection(("127.0.0.1", member.connection.port), WAIT_SECONDS_MAX)
@@ -63,7 +56,7 @@ def test_a_fetch_that_waits_for_the_state_is_no_delivery(folder):
             same(fetch_until_records(member), [(0, 0, 1)])
             same(member.acknowledge([(0, 0, ACCEPT)]), 0)
         queues[0].set("share.record.lock.duration.ms=1000")
-        set_on_each_broker(cluster, "topic", "__share_group_state", "min.insync.replicas=3")
+        cluster.set_on_all_brokers("topic", "__share_group_state", "min.insync.replicas", "3")
         for queue in queues:
             queue.produce(3)
         waits = [pool.submit(member.fetch) for member in (waiter, *leavers)]

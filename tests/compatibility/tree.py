@@ -7,15 +7,15 @@ usage: tests/compatibility/tree.py                  unpacks it, and writes tests
 
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
 
 sys.dont_write_bytecode = True
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tools"))
+sys.path += [str(ROOT / "tools"), str(ROOT / "tests/tiers")]
 
+from steps import releases
 from tidylib import claims
 
 TREE = ROOT / "build/compatibility"
@@ -45,8 +45,7 @@ def find_tests():
 
 
 def unpack():
-    version, commit = re.search(r"^([\d.]+) (\w+)$",
-                                (ROOT / "tests/upgrade/releases.txt").read_text(), re.M).groups()
+    version, commit = releases()[0]
     archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE,
                              check=False)
     if archive.returncode != 0:

@@ -9,15 +9,6 @@ IN_EU = ("--config", "moldau.residency=eu,uk")
 RULE = "moldau.residency=eu,uk of topic patients"
 
 
-def set_on_all_brokers(region, kind, name, key, value):
-    """The command waits only for the broker that it has asked."""
-    region.run("config", "set", kind, name, f"{key}={value}")
-    region.wait(f"all brokers have {key}", lambda: all(
-        (key, value) in [(each["key"], each["value"])
-                         for each in region.query("config", "describe", kind, name, via=node)]
-        for node in region))
-
-
 @guards("residency", short=True)
 def test_replicas_entry_nodes_and_edges_obey(folder):
     with Region(folder, "world", 3, start=False, racks=["eu/a", "uk/a", "us/a"]) as world:
@@ -49,7 +40,7 @@ def test_replicas_entry_nodes_and_edges_obey(folder):
         read = balancers.moldau("consume", "patients", "-b", abroad, "--from", "beginning", "-e",
                                 status=1)
         expect(read.stdout == "" and "POLICY_VIOLATION" in read.stderr, read)
-        set_on_all_brokers(world, "topic", "patients", "moldau.lookup", "true")
+        world.set_on_all_brokers("topic", "patients", "moldau.lookup", "true")
         world.write("patients", ["ann:well"], "-K", ":")
         expect(world.run("get", "patients", "ann").stdout.strip() == "well", "no key is found")
         read = balancers.moldau("get", "patients", "ann", "-b", abroad, status=None)
@@ -57,8 +48,8 @@ def test_replicas_entry_nodes_and_edges_obey(folder):
         with balancers.Edge(folder, [for_edges[1]]).start() as edge:
             said = produce("patients", edge.bootstrap, 1)
             expect(RULE in said and "moldau.residency.principals" in said, said)
-            set_on_all_brokers(world, "broker", "all", "moldau.residency.principals",
-                               "User:ANONYMOUS=uk")
+            world.set_on_all_brokers("broker", "all", "moldau.residency.principals",
+                                     "User:ANONYMOUS=uk")
             world.wait("the edge is in uk",
                        lambda: RULE not in produce("patients", edge.bootstrap, None))
             produce("patients", edge.bootstrap, 0)

@@ -1,6 +1,5 @@
 """The recipes of docs/operating/damage.md, and that of recovery.md for one replica."""
 
-import contextlib
 import shutil
 import signal
 
@@ -25,15 +24,6 @@ def damage(host, log, position):
     content = bytearray(segment.read_bytes())
     content[position] ^= 0xFF
     segment.write_bytes(content)
-
-
-def batches_of(host, log):
-    """A replica rolls its segment when it fills a hole, however much it has fetched by then.
-    It then swaps the old one, so a file that was listed may be gone."""
-    while True:
-        with contextlib.suppress(FileNotFoundError):
-            return b"".join(path.read_bytes()[:sum(batch.size for batch in segments.batches(path))]
-                            for path in sorted(host.path(f"{DATA}/{log}").glob("*.log")))
 
 
 def recipe_damaged_files_of_one_node(site):
@@ -119,7 +109,8 @@ def give_up_damaged_records(site, command):
     eventually(lambda: c.health()["healthy"])
     c.run("moldau cluster replicate --execute")
     # Broker 2 has brought the damaged record back.
-    eventually(lambda: len({batches_of(host, "orders-0") for host in hosts}), 1)
+    folders = [host.path(f"{DATA}/orders-0") for host in hosts]
+    eventually(lambda: len({segments.log_bytes(folder) for folder in folders}), 1)
     expect_whole(hosts, lost=a, more=["damaged"])
 
 

@@ -55,9 +55,6 @@ class Containers(Cluster):
     def run(self, *arguments, flags=None, **options):
         return super().run(*arguments, *(self.flags if flags is None else flags), **options)
 
-    def wait_for_line(self, node, text):
-        self.wait(f"node {node.id} logs {text!r}", lambda: text in node.log.read_text())
-
     def registry_of(self, node):
         return self.address(next(f"{host}:8081" for host, each in self.by_host.items()
                                  if each is node))

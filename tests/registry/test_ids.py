@@ -18,11 +18,6 @@ def add(node, number):
     return register(node, f"s{number}", {"type": "fixed", "name": "F", "size": number})
 
 
-def wait_for_line(cluster, node, words):
-    """A thread of its own writes the log, so a response can overtake its line."""
-    cluster.wait(f"node {node.id} logs '{words}'", lambda: words in node.log.read_text())
-
-
 def restore(node, backup, part=""):
     """Puts a copy in the place of the node's data directory, or of a part of it."""
     shutil.rmtree(node.data / part)
@@ -49,7 +44,7 @@ def test_a_kill_keeps_the_ids_and_a_restore_is_followed_by_a_skip(folder):
         cluster.start()
         new = add(node, 4)
         expect(new > SKIPPED_MIN, new)
-        wait_for_line(cluster, node, "look restored or copied")
+        cluster.wait_for_line(node, "look restored or copied")
         node.stop()
         cluster.start()
         expect_equal(add(node, 5), new + 1)
@@ -79,7 +74,7 @@ def test_a_backup_from_before_the_first_schema_and_a_lost_tail_skip_ids(folder):
         restore(node, folder / "short", "_schemas-0")
         cluster.start()
         expect(add(node, 4) > lost + SKIPPED_MIN, "it has not skipped")
-        wait_for_line(cluster, node, "ends below an id that this broker has seen")
+        cluster.wait_for_line(node, "ends below an id that this broker has seen")
 
 
 @guards("schema-ids")
@@ -150,7 +145,7 @@ def test_a_mirror_is_read_only_until_a_failover_which_skips_ids(folder):
         us.wait("it is writable", lambda: ok(us[1], "GET", "/mode") == {"mode": "READWRITE"})
         new = add(us[1], 4)
         expect(new > SKIPPED_MIN, new)
-        wait_for_line(us, us[1], "promoted from a mirror")
+        us.wait_for_line(us[1], "promoted from a mirror")
         us[1].stop()
         us.start()
         expect_equal(add(us[1], 5), new + 1)
@@ -206,7 +201,7 @@ def test_an_unclean_election_skips_ids(folder):
         cluster.leader("_schemas")
         new = add(other, 3)
         expect(new > SKIPPED_MIN, new)
-        wait_for_line(cluster, other, "had an unclean election")
+        cluster.wait_for_line(other, "had an unclean election")
         cluster.start(leader)
         cluster.wait_for_full_isr("_schemas")
         other.stop()

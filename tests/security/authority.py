@@ -1,6 +1,5 @@
 """Certificates and stores made by openssl and keytool, and nodes that use them."""
 
-import re
 import socket
 import ssl
 import struct
@@ -126,10 +125,6 @@ class TlsCluster(Cluster):
             node.settings["listener.security.protocol.map"] += f",{name}:SSL"
             node.settings |= {f"listener.name.{name}.ssl.{key}": keys[key] for key in keys}
         return addresses
-
-    def wait_for_line(self, node, pattern):
-        self.wait(f"node {node.id} logs {pattern}",
-                  lambda: re.search(pattern, node.log.read_text(errors="replace")))
 
 
 def endpoint(address):
