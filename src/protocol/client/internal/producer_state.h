@@ -37,6 +37,7 @@ struct Producer::Partition {
   // The result of a batch whose time has run out.
   [[nodiscard]] std::unexpected<ClientError> expiry_of(const Batch& batch, ClientError error) {
     error = reason.track(std::move(error));
+    if (error.message.ends_with('.')) error.message.pop_back();
     if (batch.may_be_stored) error.message += "; the records may have been stored";
     return std::unexpected(std::move(error));
   }
