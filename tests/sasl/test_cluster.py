@@ -17,16 +17,16 @@ def start_all(nodes):
         raise NodeError(f"{error}\n{nodes[0].tail()}") from None
 
 
-def controller_login(password):
+def controller_login(user, password):
     return ("listener.name.controller.scram-sha-512.sasl.jaas.config="
-            f'{SCRAM} username="node" password="{password}";')
+            f'{SCRAM} username="{user}" password="{password}";')
 
 
 @guards("access")
 def test_nodes_log_in_to_each_other(place):
     place.provider.lifetime = 8
     nodes = [place.node(f"node{number}", [
-        f"node.id={number}", "moldau.cores=1", controller_login("node-secret"),
+        f"node.id={number}", "moldau.cores=1", controller_login("first", "first-secret"),
         "listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512",
         "listener.name.controller.connections.max.reauth.ms=3000",
         "sasl.mechanism.controller.protocol=SCRAM-SHA-512",
@@ -38,7 +38,7 @@ def test_nodes_log_in_to_each_other(place):
     for node in nodes:
         node.overrides += [f"controller.quorum.voters={voters}",
                            "controller.quorum.bootstrap.servers="]
-        format_node(node, ("node", "former"))
+        format_node(node, ("first", "node", "former"))
     start_all(nodes)
     where = ("-b", nodes[0].open)
     moldau("topic", "create", "kept", "--partitions", "3", "--replication-factor", "3",
@@ -52,14 +52,15 @@ def test_nodes_log_in_to_each_other(place):
         log = node.log.read_text(encoding="utf-8")
         expect("has not logged in again" not in log, f"a session has ended: {node.log}")
 
-    # No quorum is there to say what is committed, and yet the new password holds.
+    # No quorum is there to say what is committed, and yet the new password holds. The running
+    # nodes log in as another user, because a change of theirs would lock them out within 3 s.
     moldau("user", "set", "node", *where, given="new-secret\n")
     moldau("user", "delete", "former", *where)
     for node in nodes:
         until(lambda n=node: "former" not in moldau("user", "list", "-b", n.open), "it is deleted")
     for node in nodes:
         node.kill()
-        node.overrides.append(controller_login("new-secret"))
+        node.overrides.append(controller_login("node", "new-secret"))
     nodes[0].launch()
     until(lambda: accepts(nodes[0].controller), "the controller listens")
     Connection(nodes[0].controller).scram("node", "new-secret", 512)
