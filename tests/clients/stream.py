@@ -69,9 +69,9 @@ def load_input(pages=False):
 class Client:
     """A client process; its lines come through a queue, so that a wait has an end."""
 
-    def __init__(self, command):
+    def __init__(self, command, stdin=subprocess.DEVNULL):
         self.name = " ".join(pathlib.Path(word).name for word in command[:3])
-        self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        self.process = subprocess.Popen(command, stdin=stdin, stdout=subprocess.PIPE,
                                         stderr=subprocess.STDOUT, text=True, errors="replace",
                                         start_new_session=True)
         self.lines = queue.Queue()

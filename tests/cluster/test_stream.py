@@ -4,6 +4,7 @@ The clients compare key, value, offset and timestamp of every record (tests/clie
 """
 
 import contextlib
+import subprocess
 import time
 
 from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
@@ -21,13 +22,14 @@ def stored_bytes(node, topic):
 
 def kill_in_mid_stream(cluster, node, topic, producer, size):
     deadline = time.monotonic() + WAIT_SECONDS_MAX
-    # No cluster.wait(): the whole stream may take less than its interval.
+    # No cluster.wait(): the kill should meet requests in flight.
     while stored_bytes(node, topic) < KILL_AT * size:
         cluster.check_alive()
         expect(time.monotonic() < deadline and producer.process.poll() in (None, 0),
                f"{topic} does not grow: {producer.lines_until_now()}")
         time.sleep(0.002)
     node.kill()
+    producer.process.stdin.close()  # Until then it holds the second half back.
     return stored_bytes(node, topic)
 
 
@@ -43,7 +45,7 @@ def transfer(cluster, node, clients, megabytes):
     with contextlib.ExitStack() as running:
         reading = stream.Client(reader + verify)
         running.callback(reading.end)
-        writing = stream.Client([*producer, "produce", *common, "none"])
+        writing = stream.Client([*producer, "produce", *common, "none"], subprocess.PIPE)
         running.callback(writing.end)
         at_kill = kill_in_mid_stream(cluster, node, topic, writing, megabytes * 1e6)
         lines = [writing.wait_for("acked"), reading.wait_for("compared")]

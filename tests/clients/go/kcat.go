@@ -16,6 +16,9 @@ import (
 // partition at a time, cannot set timestamps, and delivers everything before it ends.
 func (s *stream) kcatProduce(codec string) error {
 	for partition := range s.partitions {
+		if partition == s.partitions/2 {
+			awaitEndOfInput()
+		}
 		kcat := exec.Command("kcat", "-b", s.bootstrap, "-P", "-t", s.topics[0],
 			"-p", strconv.FormatInt(partition, 10), "-K", "\t", "-z", codec,
 			"-X", "enable.idempotence=true", "-X", "linger.ms=20", "-X", "batch.num.messages=100000")

@@ -5,6 +5,8 @@
 //	verify  BOOTSTRAP TOPIC,TOPIC... PARTITIONS COUNT LINES       compares record by record
 //	ends    BOOTSTRAP TOPIC,TOPIC... PARTITIONS COUNT LINES       compares offsets only
 //	kcat    produce | verify ...                                  the same two with kcat, one topic
+//
+// A producer sends the second half of its records only after its standard input has ended.
 package main
 
 import (

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strconv"
 	"strings"
@@ -106,6 +107,11 @@ func (s *stream) produce(codecs []string) error {
 	return nil
 }
 
+// awaitEndOfInput holds a producer back in the middle of a topic, so that a fault cannot come late.
+func awaitEndOfInput() {
+	_, _ = io.Copy(io.Discard, os.Stdin)
+}
+
 // onAcked says at once when the last record is acknowledged: whoever listens then kills the broker.
 func (s *stream) onAcked() {
 	if total := s.count * int64(len(s.topics)); s.acked.Add(1) == total {
@@ -131,6 +137,9 @@ func (s *stream) produceTopic(topic, codec string) error {
 	before := s.acked.Load()
 	var wrong atomic.Pointer[error]
 	for seq := range s.count {
+		if seq == s.count/2 {
+			awaitEndOfInput()
+		}
 		record := &kgo.Record{
 			Topic: topic, Partition: int32(seq % s.partitions),
 			Key:       strconv.AppendInt(nil, seq, 10),

@@ -27,6 +27,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * Record seq of a topic: key = seq in decimal, value = line seq % lines, partition = seq %
  * partitions, timestamp = FIRST_TIMESTAMP + seq (not compared with any-time).
+ * A producer sends the second half of its records only after its standard input has ended.
  */
 public final class Stream {
   private static final long FIRST_TIMESTAMP = 1_700_000_000_000L;
@@ -90,7 +91,7 @@ public final class Stream {
   }
 
   private void produceTopic(String topic, String codec, Runnable onAcked,
-      AtomicReference<String> wrong) {
+      AtomicReference<String> wrong) throws Exception {
     Map<String, Object> config = new HashMap<>();
     config.put("bootstrap.servers", bootstrap);
     config.put("acks", "all");
@@ -102,6 +103,7 @@ public final class Stream {
     try (var producer = new KafkaProducer<>(config, new ByteArraySerializer(),
         new ByteArraySerializer())) {
       for (long seq = 0; seq < count; seq++) {
+        if (seq == count / 2) System.in.readAllBytes();
         long due = seq / partitions;
         long at = seq;
         producer.send(new ProducerRecord<>(topic, (int) (seq % partitions), FIRST_TIMESTAMP + seq,
