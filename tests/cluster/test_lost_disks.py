@@ -132,6 +132,12 @@ def test_a_broker_follows_a_restored_controller_only_when_told(folder):
         expect("newer" not in topics(cluster, broker), "the backup cannot have this topic")
 
 
+def times_set_aside(partition, *nodes):
+    """By their logs, because a node soon removes a file whose records another replica has."""
+    return sum(node.log.read_text(errors="replace").count(f"/{partition} drops the offsets")
+               for node in nodes)
+
+
 def dump_of(cluster, files):
     return "".join(cluster.run("log", "dump", file, "--records").stdout for file in files)
 
@@ -177,7 +183,9 @@ def test_what_a_broker_takes_beside_a_restored_controller_is_kept_or_named(folde
                "the topic that the backup lacks is not set aside")
         read = cluster.run("consume", "waiting", "--from", "beginning", "--exit").stdout
         expect(read == "kept\nmeanwhile\n", f"waiting holds {read!r}")
-        expect(not list(older.data.glob("waiting-0.*")), "equal records were set aside")
+        expect(times_set_aside("orders-0", newer), "the log does not tell what was set aside")
+        expect(not list(older.data.glob("waiting-0.*")) and not times_set_aside("waiting-0", older),
+               "equal records were set aside")
         for name in ("orders-0.", "unknown-0."):
             cluster.wait(f"`moldau check` names {name}",
                          lambda name=name: name in cluster.run("check", status=None).stdout)
@@ -205,6 +213,7 @@ def test_an_epoch_that_the_leader_has_compacted_away_is_set_aside_at_a_leap(fold
         cluster.wait_for_full_isr("table")
         aside = set(away.data.glob("table-0.*"))
         expect("doubtful" in dump_of(cluster, aside), f"set aside: {aside}")
+        before = times_set_aside("table-0", away, leader)
 
         cluster.run("produce", "table", "-K", ":", text="other:after the leap\n")
         for node in (away, leader):
@@ -212,4 +221,5 @@ def test_an_epoch_that_the_leader_has_compacted_away_is_set_aside_at_a_leap(fold
             cluster.start(node)
             cluster.wait_for_full_isr("table")
         found = {file for node in (away, leader) for file in node.data.glob("table-0.*")}
-        expect(found == aside, f"equal records were set aside: {found}")
+        expect(found == aside and times_set_aside("table-0", away, leader) == before,
+               f"equal records were set aside: {found}")
