@@ -26,6 +26,7 @@ DISK_MB = 96
 RESERVE_BYTES = 8 << 20
 OLD_MB = 32  # of the topic that is deleted then
 FAST = {"size": 20_000, "step": 40}
+LATE_RECORDS_MAX = 1600  # 16 MB, which fit into what the deleted topic has left
 WAIT_SECONDS_MAX = 60
 # Between two looks at the disk another program may leave nothing for the metadata log: then nobody
 # writes to it.
@@ -81,7 +82,7 @@ def operators_are_told(machine):
     expect(status == 200 and f"{folder} has only " in text, f"/readyz: {status} {text}")
     expect(f'moldau_disk_full{{directory="{folder}"}} 1\n' in get(machine.node, "/metrics")[1],
            "no metric says that it is full")
-    expect(f"{folder} has only " in machine.node.log.read_text(), "nor does the log")
+    machine.wait("the log says so", lambda: f"{folder} has only " in machine.node.log.read_text())
 
 
 def a_producer_may_try_again(machine):
@@ -126,7 +127,7 @@ def another_program_takes_the_rest(machine):
     held = machine.node.data / "moldau.reserve"
     machine.wait("space is held back", held.exists)
     machine.run("topic", "create", "late")
-    late = Producer(machine.node, "late", 0, **FAST)
+    late = Producer(machine.node, "late", 0, **FAST, count_max=LATE_RECORDS_MAX)
     time.sleep(0.5)
     greedy = machine.node.data / "greedy"
     with open(greedy, "wb", buffering=0) as file:

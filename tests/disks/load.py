@@ -3,6 +3,7 @@ beforehand, and a group whose offsets must not go back."""
 
 import atexit
 import contextlib
+import math
 import subprocess
 import threading
 import time
@@ -31,11 +32,12 @@ def record(number, size):
 
 
 class Producer:
-    """A kcat that writes the records 0, 1, ... to one partition until it is told to finish."""
+    """A kcat that writes the records 0, 1, ... to one partition until it is told to finish, or
+    has written `count_max`."""
 
-    def __init__(self, node, topic, partition, size, step):
+    def __init__(self, node, topic, partition, size, step, count_max=math.inf):
         self.topic, self.partition, self.size, self.step = topic, partition, size, step
-        self.count = 0
+        self.count, self.count_max = 0, count_max
         self.finishing = False
         self.process = kcat(node, "-P", "-t", topic, "-p", str(partition), "-X",
                             "enable.idempotence=true", "-X", "queue.buffering.max.kbytes=8192",
@@ -45,7 +47,7 @@ class Producer:
 
     def feed(self):
         with contextlib.suppress(BrokenPipeError):  # finish() says why it has ended.
-            while not self.finishing:
+            while not self.finishing and self.count < self.count_max:
                 lines = range(self.count, self.count + self.step)
                 self.process.stdin.write(b"".join(record(number, self.size) for number in lines))
                 self.process.stdin.flush()

@@ -26,6 +26,7 @@ from forgetful import Disk
 from load import Group, LARGE, Producer, READ_SECONDS_MAX, SMALL, kcat
 from node import Node, NodeError
 from nodes import get
+from polling import wait_for
 
 LOSSES = 10
 LOAD_SECONDS = (0.2, 2)  # between a start and the next loss
@@ -42,6 +43,7 @@ HEAVY = ["--spread", "round-robin", "--batch-bytes", "8192", "--in-flight", "1",
 HEAVY_PARTITIONS = 64
 HEAVY_TRIES = 20  # until the journal is ready
 FORGOTTEN_TRIES = 20
+FORGOTTEN_WRITES = 12  # each outlasts a loss of power once in three times
 HALF = 4096
 LOST_METADATA = re.compile(r"cannot start: .*__cluster_metadata.* was on (the )?disk")
 
@@ -152,7 +154,14 @@ def a_disk_that_lies_is_found_out(machine):
     machine.run("topic", "create", "forgotten")
     machine.disk.forget_syncs()
     producer = Producer(machine.node, "forgotten", 0, **SMALL)
-    time.sleep(LOAD_SECONDS[0])
+    ends = {0}
+
+    def has_enough_writes():
+        topic, = machine.document("topic", "describe", "forgotten", "--offsets")
+        ends.add(topic["partitions"][0]["latest"])
+        return len(ends) > FORGOTTEN_WRITES
+
+    wait_for("the records arrive in many writes", has_enough_writes)
     producer.finish()
     expect(producer.difference(machine.node) is None, "it is wrong before the power goes")
     machine.lose_power()
