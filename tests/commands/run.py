@@ -220,7 +220,7 @@ def usage(commands):
     commands.run("topic", "list", "--bootstrap", "nowhere:", status=2)
     nobody = commands.run("topic", "list", "--bootstrap", "127.0.0.1:1", "--timeout", "1", status=1)
     expect(b"127.0.0.1:1" in nobody.stderr, "the failure does not name the address")
-    unknown = commands.run("consume", "nothing", "--exit", "--timeout", "1", status=1)
+    unknown = commands.run("consume", "nothing", "--exit", status=1)
     expect(b"nothing" in unknown.stderr, "the failure does not name the topic")
     commands.run("consume", "nothing", "--group", "g", "--exit", "--timeout", "1", status=1)
     strict = commands.run("start", "--strict", "--override", "num.partition=3",

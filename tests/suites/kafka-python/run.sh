@@ -22,6 +22,11 @@ make_tree() {
 # The package leaves out the module that starts brokers.
 cp "$here/service.py" src/test/
 cd src
+# These tests give a response 0.5 to 2 s, which one slow sync of a shared disk can take.
+sed -i -E 's/\.get\(timeout=1\)/.get(timeout=30)/; s/TIMEOUT_MS = 500$/TIMEOUT_MS = 6000/
+           s/((bootstrap|position|delete_records)\(.*timeout_ms=)(500|1000)\)/\130000)/
+           s/(poll\(.*timeout_ms=)2000\)/\130000)/' \
+  test/integration/test_{admin,consumer,producer}_integration.py
 # Their Kafka installation is looked for, and used only without KAFKA_URI.
 export KAFKA_URI=kafka://$broker KAFKA_ROOT=$PWD KAFKA_VERSION=4.3.0
 venv/bin/python3 -m pytest -v --color=no -p no:cacheprovider "${tests[@]/#/test/integration/}"
