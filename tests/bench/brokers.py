@@ -99,10 +99,12 @@ class Broker:
 
     def cpu_seconds(self):
         """User and system time of all its threads so far, those that have ended too."""
-        fields = self.status()
-        if not fields:
-            raise self.error("it died")
-        return (int(fields[11]) + int(fields[12])) / machine.TICKS
+        self.check_alive()
+        # The clock of clock_getcpuclockid(3). In the ticks of /proc a whole start can count as 0.
+        try:
+            return time.clock_gettime(~self.pid << 3 | 2)
+        except OSError:
+            raise self.error("it died") from None
 
     def polled_seconds(self):
         """Of cpu_seconds(), what was not work."""

@@ -49,7 +49,8 @@ QUICK_OF_KAFKA = {"start": "start", "produce 1 KiB on 16": "1k-16", "end to end"
                   "restart after kill -9": "restart"}
 # Figures of another process than the broker (a shell around it, say) are far below these.
 IDLE_MEMORY_MB_MIN = {"Kafka": 100, "Moldau": 3}
-BROKER_CORE_MIN = 0.05
+# Not a share of a core, which falls while the broker waits for the disk or for other programs.
+BROKER_CPU_BY_CLIENT_CPU_MIN = 0.05
 
 
 def start(moldau, logs, system, quick):
@@ -77,10 +78,10 @@ def implausible(found, system, rows):
     for row in rows:
         if not row.startswith("produce"):
             continue
-        core = (found.get((row, "broker CPU, us a record", system), 0) / 1e6 *
-                found.get((row, "records/s", system), 0))
-        if core < BROKER_CORE_MIN:
-            yield f"{row} on {system}: the broker took {core:.3f} of a core"
+        broker, client = (found.get((row, f"{who} CPU, us a record", system), 0)
+                          for who in ("broker", "client"))
+        if broker <= BROKER_CPU_BY_CLIENT_CPU_MIN * client:
+            yield f"{row} on {system}: the broker took {broker} us a record, the client {client}"
 
 
 def main():
