@@ -7,6 +7,9 @@ from node import NodeError
 from place import BEARER, SCRAM, expect, format_node, moldau, refusal, until
 from raw import Connection
 
+# A node logs in again at 85 % of a session. A stall must be shorter than the rest.
+SESSION_SECONDS = 35
+
 
 def start_all(nodes):
     for node in nodes:
@@ -24,11 +27,11 @@ def controller_login(user, password):
 
 @guards("access")
 def test_nodes_log_in_to_each_other(place):
-    place.provider.lifetime = 8
+    place.provider.lifetime = SESSION_SECONDS
     nodes = [place.node(f"node{number}", [
         f"node.id={number}", "moldau.cores=1", controller_login("first", "first-secret"),
         "listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512",
-        "listener.name.controller.connections.max.reauth.ms=3000",
+        f"listener.name.controller.connections.max.reauth.ms={SESSION_SECONDS * 1000}",
         "sasl.mechanism.controller.protocol=SCRAM-SHA-512",
         "sasl.mechanism.inter.broker.protocol=OAUTHBEARER", "inter.broker.listener.name=SECURE",
         f"sasl.oauthbearer.token.endpoint.url={place.provider.url}/token",
@@ -43,7 +46,7 @@ def test_nodes_log_in_to_each_other(place):
     where = ("-b", nodes[0].open)
     moldau("topic", "create", "kept", "--partitions", "3", "--replication-factor", "3",
            "--config", "min.insync.replicas=3", *where)
-    sent, end = 0, time.monotonic() + 9
+    sent, end = 0, time.monotonic() + SESSION_SECONDS + 3
     while time.monotonic() < end:
         moldau("produce", "kept", *where, given="record\n")
         sent += 1
@@ -53,7 +56,7 @@ def test_nodes_log_in_to_each_other(place):
         expect("has not logged in again" not in log, f"a session has ended: {node.log}")
 
     # No quorum is there to say what is committed, and yet the new password holds. The running
-    # nodes log in as another user, because a change of theirs would lock them out within 3 s.
+    # nodes log in as another user, because a change of theirs would lock them out.
     moldau("user", "set", "node", *where, given="new-secret\n")
     moldau("user", "delete", "former", *where)
     for node in nodes:

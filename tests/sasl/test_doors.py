@@ -222,6 +222,7 @@ def test_a_deleted_user_gets_nothing_from_requests_under_way(place):
                for _ in range(4)]
     for thread in threads:
         thread.start()
+    until(lambda: tokens, "the first token")
     moldau("user", "delete", "carol", "-b", node.open)
     for thread in threads:
         thread.join()

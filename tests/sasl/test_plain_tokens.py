@@ -94,6 +94,7 @@ def check_unregistered_broker(voters, third):
 def start_three(place):
     nodes = [place.node(f"tokens{number}", [
         f"node.id={number}", "moldau.cores=1", "moldau.audit.enable=false",
+        "controller.quorum.fetch.timeout.ms=60000",  # A stall must not elect the third.
         "controller.quorum.bootstrap.servers="]) for number in (1, 2, 3)]
     third = nodes[2]
     third.id = 3

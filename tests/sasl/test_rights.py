@@ -3,6 +3,7 @@
 import base64
 import concurrent.futures
 import contextlib
+import os
 import re
 import shutil
 import signal
@@ -86,6 +87,8 @@ def shakes_hands(node, tls):
 def paused(nodes):
     for node in nodes:
         node.process.send_signal(signal.SIGSTOP)
+        # The other threads run on until the one that takes the signal has had a core.
+        os.waitid(os.P_PID, node.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
     try:
         yield
     finally:
