@@ -29,7 +29,6 @@ share_headers(protocol_pch
 # Nothing here may include base/planted.h, which sim_planted_test reads with another definition.
 share_headers(broker_pch
   HEADERS <apis/api.h> <apis/feature.h> <client/cluster.h> <coordinator/transaction_host.h>
-          <link_state/linked_topic.h>
   FOR quorum replication sim)
 if(TARGET sim_planted_test)
   use_pch(sim_planted_test broker_pch)
