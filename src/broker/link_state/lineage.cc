@@ -85,16 +85,16 @@ base::TopicId Term::topic_id() const {
 }
 
 Lineage Lineage::of(const base::TopicId& id, const TopicState& state, std::string_view cluster_id) {
-  Lineage lineage(Term{.id = state.term.empty() ? id.to_string() : state.term});
-  if (!state.parent.empty() && state.parent != lineage.last().id) {
-    lineage.terms_[0].starts = state.ends;
-    lineage.terms_.insert(lineage.terms_.begin(), Term{.id = state.parent});
+  Lineage lineage(Term{.id = state.history.term.empty() ? id.to_string() : state.history.term});
+  if (!state.history.parent.empty() && state.history.parent != lineage.last().id) {
+    lineage.terms_[0].starts = state.history.ends;
+    lineage.terms_.insert(lineage.terms_.begin(), Term{.id = state.history.parent});
   }
-  if (const std::optional<Lineage>& stored = state.lineage) {
+  if (const std::optional<Lineage>& stored = state.history.lineage) {
     const bool current = stored->last().id == lineage.last().id;
     lineage = current ? *stored : lineage.completed_by(*stored);
   }
-  if (state.restored) lineage = lineage.completed_by(*state.restored);
+  if (state.history.restored) lineage = lineage.completed_by(*state.history.restored);
   for (Term& one : lineage.terms_) {
     if (one.writer.empty() && one.topic_id() == id && is_term_word(cluster_id)) {
       one.writer = cluster_id;
@@ -220,10 +220,10 @@ void Lineage::fit_limits() {
 }
 
 void Lineage::store(TopicState& state, bool whole) const {
-  state.term = last().id;
-  state.parent = terms_.size() > 1 ? terms_[terms_.size() - 2].id : "";
-  state.ends = last().starts;
-  if (whole) state.lineage = *this;
+  state.history.term = last().id;
+  state.history.parent = terms_.size() > 1 ? terms_[terms_.size() - 2].id : "";
+  state.history.ends = last().starts;
+  if (whole) state.history.lineage = *this;
 }
 
 bool keeps_lineages(const metadata::Image& image) {

@@ -12,7 +12,7 @@ namespace {
 
 // Side topics and terms are named by steps, and no name may come twice.
 std::int64_t last_step_named(const metadata::Image& image, const LocalTopic& topic) {
-  std::int64_t last = topic.stored().notes_from;
+  std::int64_t last = topic.stored().mirror.notes_from;
   const auto see = [&](std::string_view name, char before_step) {
     std::int64_t step = 0;
     if (texts::parse(name.substr(name.rfind(before_step) + 1), step)) last = std::max(last, step);
@@ -52,7 +52,7 @@ const TopicState& LocalTopic::stored() const {
 }
 
 std::string LocalTopic::term() const {
-  return stored().term.empty() ? id().to_string() : stored().term;
+  return stored().history.term.empty() ? id().to_string() : stored().history.term;
 }
 
 std::optional<Peer> LocalTopic::peer(std::string_view link) const {

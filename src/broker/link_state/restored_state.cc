@@ -17,19 +17,20 @@ void note_restore(config::Values& settings, const config::Values& old, const Res
         before.kind() == config::LinkState::kOpen || before.kind() == config::LinkState::kFenced;
     lineage = lineage.restored_as({.id = restore.id.to_string(), .starts = restore.ends},
                                   wrote && restore.takes_over);
-    next.term.clear();
-    next.parent.clear();
-    next.ends.clear();
-    next.lineage.reset();
-    next.forked_ids = before.forked_ids;
-    next.forked_peers = before.forked_peers;
-    next.forked_at = before.forked_at;
-    if (next.forked_at.empty() && can_store(restore.forked_at)) next.forked_at = restore.forked_at;
-    next.compacted = before.compacted;
-    next.committers = restore.committers;
+    next.history.term.clear();
+    next.history.parent.clear();
+    next.history.ends.clear();
+    next.history.lineage.reset();
+    next.history.forked_ids = before.history.forked_ids;
+    next.history.forked_peers = before.history.forked_peers;
+    next.history.forked_at = before.history.forked_at;
+    if (next.history.forked_at.empty() && can_store(restore.forked_at))
+      next.history.forked_at = restore.forked_at;
+    next.history.compacted = before.history.compacted;
+    next.history.committers = restore.committers;
     take_disputes(next, before);
   }
-  next.restored = std::move(lineage);
+  next.history.restored = std::move(lineage);
   Change change;
   write_state(change, settings, kept, next);
   settings = settings_after(std::move(settings), change);

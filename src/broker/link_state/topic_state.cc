@@ -17,55 +17,55 @@ namespace moldau::links {
 namespace {
 
 // The settings that mean the same in every phase.
-template <class Row>
-void for_each_field(Row row) {
-  row(config::kLinkStepKey, &TopicState::step);
-  row(config::kLinkNameKey, &TopicState::link);
-  row(config::kLinkSourceKey, &TopicState::source);
-  row(config::kLineageChainKey, &TopicState::chain);
-  row(config::kLinkSyncedKey, &TopicState::synced);
-  row(config::kLinkSinceKey, &TopicState::since);
-  row(config::kLinkFillingKey, &TopicState::filling);
-  row(texts::kNotesFromKey, &TopicState::notes_from);
-  row(texts::kOwnSettingsKey, &TopicState::own_settings);
-  row(texts::kKeptSettingsKey, &TopicState::kept_settings);
-  row(texts::kTombstonesKey, &TopicState::tombstones_ms);
-  row(texts::kBeganKey, &TopicState::began);
-  row(config::kLinkTermKey, &TopicState::term);
-  row(config::kLinkParentKey, &TopicState::parent);
-  row(config::kLineageTermsKey, &TopicState::lineage);
-  row(config::kLineageRewoundKey, &TopicState::rewound);
-  row(config::kRewoundEpochKey, &TopicState::rewound_epoch);
-  row(config::kTermEpochsKey, &TopicState::term_epochs);
-  row(texts::kPromotionKey, &TopicState::promotion);
-  row(texts::kTrimKey, &TopicState::trim);
-  row(texts::kCommittersKey, &TopicState::committers);
-  row(texts::kTailPrefix, &TopicState::tails);
-  row(config::kLinkAbortedKey, &TopicState::aborted);
-  row(config::kRestoredIdsKey, &TopicState::restored_ids);
-  row(config::kRestoredPeersKey, &TopicState::restored_peers);
-  row(config::kRestoredTermsKey, &TopicState::restored);
-  row(config::kForkedIdsKey, &TopicState::forked_ids);
-  row(config::kForkedPeersKey, &TopicState::forked_peers);
-  row(texts::kForkedAtKey, &TopicState::forked_at);
-  row(config::kCompactedKey, &TopicState::compacted);
-  row(texts::kDisputedFromKey, &TopicState::disputed_from);
-  row(texts::kDisputedUptoKey, &TopicState::disputed_upto);
-  row(texts::kRetentionPauseKey, &TopicState::pause);
-  row(texts::kForkEpochPrefix, &TopicState::fork_epochs);
-  row(texts::kMergedForksKey, &TopicState::merged_forks);
-  row(config::kLinkMergedKey, &TopicState::merged);
-  row(config::kLinkPeerPrefix, &TopicState::peers);
-  row(config::kLinkSettledKey, &TopicState::settled);
-  row(config::kLineageImportedKey, &TopicState::imported);
-  row(config::kLineageClaimedKey, &TopicState::claimed);
-  row(texts::kInheritedPrefix, &TopicState::inherited);
-  row(texts::kKinPrefix, &TopicState::kin);
-  row(texts::kRejoinFloorPrefix, &TopicState::rejoin_floors);
-  row(config::kLinkReaderPrefix, &TopicState::readers);
-  row(config::kSourceRulePrefix, &TopicState::source_rules);
-  row(config::kLinkTailOfKey, &TopicState::tail_of);
-  row(config::kLinkConflictsOfKey, &TopicState::conflicts_of);
+template <class Row, class... States>
+void for_each_field(Row row, States&... states) {
+  row(config::kLinkStepKey, states.step...);
+  row(config::kLinkNameKey, states.link...);
+  row(config::kLinkSourceKey, states.source...);
+  row(config::kLineageChainKey, states.mirror.chain...);
+  row(config::kLinkSyncedKey, states.mirror.synced...);
+  row(config::kLinkSinceKey, states.mirror.since...);
+  row(config::kLinkFillingKey, states.mirror.filling...);
+  row(texts::kNotesFromKey, states.mirror.notes_from...);
+  row(texts::kOwnSettingsKey, states.mirror.own_settings...);
+  row(texts::kKeptSettingsKey, states.mirror.kept_settings...);
+  row(texts::kTombstonesKey, states.mirror.tombstones_ms...);
+  row(texts::kBeganKey, states.began...);
+  row(config::kLinkTermKey, states.history.term...);
+  row(config::kLinkParentKey, states.history.parent...);
+  row(config::kLineageTermsKey, states.history.lineage...);
+  row(config::kLineageRewoundKey, states.history.rewound...);
+  row(config::kRewoundEpochKey, states.history.rewound_epoch...);
+  row(config::kTermEpochsKey, states.history.term_epochs...);
+  row(texts::kPromotionKey, states.history.promotion...);
+  row(texts::kTrimKey, states.history.trim...);
+  row(texts::kCommittersKey, states.history.committers...);
+  row(texts::kTailPrefix, states.history.tails...);
+  row(config::kLinkAbortedKey, states.history.aborted...);
+  row(config::kRestoredIdsKey, states.history.restored_ids...);
+  row(config::kRestoredPeersKey, states.history.restored_peers...);
+  row(config::kRestoredTermsKey, states.history.restored...);
+  row(config::kForkedIdsKey, states.history.forked_ids...);
+  row(config::kForkedPeersKey, states.history.forked_peers...);
+  row(texts::kForkedAtKey, states.history.forked_at...);
+  row(config::kCompactedKey, states.history.compacted...);
+  row(texts::kDisputedFromKey, states.history.disputed_from...);
+  row(texts::kDisputedUptoKey, states.history.disputed_upto...);
+  row(texts::kRetentionPauseKey, states.history.pause...);
+  row(texts::kForkEpochPrefix, states.merge.fork_epochs...);
+  row(texts::kMergedForksKey, states.merge.merged_forks...);
+  row(config::kLinkMergedKey, states.merge.merged...);
+  row(config::kLinkPeerPrefix, states.merge.peers...);
+  row(config::kLinkSettledKey, states.merge.settled...);
+  row(config::kLineageImportedKey, states.merge.imported...);
+  row(config::kLineageClaimedKey, states.merge.claimed...);
+  row(texts::kInheritedPrefix, states.merge.inherited...);
+  row(texts::kKinPrefix, states.merge.kin...);
+  row(texts::kRejoinFloorPrefix, states.merge.rejoin_floors...);
+  row(config::kLinkReaderPrefix, states.readers...);
+  row(config::kSourceRulePrefix, states.source_rules...);
+  row(config::kLinkTailOfKey, states.tail_of...);
+  row(config::kLinkConflictsOfKey, states.conflicts_of...);
 }
 
 // A field keeps its default when its text is missing or damaged.
@@ -145,7 +145,7 @@ Phase read_phase(FieldReader& reader, TopicState& state) {
   const std::string_view word = reader.text(config::kLinkStateKey);
   reader.check(config::kLinkStateKey, word.empty() || word == to_string(kind));
   if (kind != kClosing && kind != kSaving && kind != kRewinding) {
-    reader.read(config::kLinkEndsKey, state.ends);
+    reader.read(config::kLinkEndsKey, state.history.ends);
   }
   switch (kind) {
     case kOpen:
@@ -163,10 +163,10 @@ Phase read_phase(FieldReader& reader, TopicState& state) {
     case kFenced:
       return Fenced{.by = reader.require<Fence>(config::kLinkFenceKey)};
     case kSaving:
-      return read_boundary(reader, state.ends,
+      return read_boundary(reader, state.history.ends,
                            Saving{.shown = reader.get<Offsets>(texts::kShownKey)});
     case kRewinding:
-      return read_boundary(reader, state.ends,
+      return read_boundary(reader, state.history.ends,
                            Rewinding{.cut = reader.require<Offsets>(config::kLinkCutKey)});
   }
   UNREACHABLE();
@@ -177,7 +177,7 @@ std::map<std::string_view, std::string> phase_texts(const TopicState& state) {
   using texts::print;
   std::map<std::string_view, std::string> all = {
       {config::kLinkStateKey, std::string(state.in<Open>() ? "" : to_string(state.kind()))},
-      {config::kLinkEndsKey, print(state.ends)},
+      {config::kLinkEndsKey, print(state.history.ends)},
       {config::kLinkCutKey, ""},
       {config::kLinkFenceKey, ""},
       {texts::kSwitchoverKey, ""},
@@ -185,7 +185,7 @@ std::map<std::string_view, std::string> phase_texts(const TopicState& state) {
       {texts::kEndsBeforeKey, ""}};
   const auto put_boundary = [&](const auto& tail) {
     all[config::kLinkEndsKey] = print(tail.boundary);
-    if (tail.rejoins) all[texts::kEndsBeforeKey] = "=" + print(state.ends);
+    if (tail.rejoins) all[texts::kEndsBeforeKey] = "=" + print(state.history.ends);
   };
   if (const auto* mirror = state.in<Mirror>()) {
     all[config::kLinkCutKey] = print(mirror->from);
@@ -230,8 +230,10 @@ struct FieldWriter {
     }
   }
   void write_all(const TopicState& from, const TopicState& to) const {
-    for_each_field([&](std::string_view key, auto field) { write(key, from.*field, to.*field); });
-    if (from.step == to.step && from.phase == to.phase && from.ends == to.ends) return;
+    for_each_field([&](std::string_view key, const auto&... both) { write(key, both...); }, from,
+                   to);
+    if (from.step == to.step && from.phase == to.phase && from.history.ends == to.history.ends)
+      return;
     const auto before = phase_texts(from);
     for (const auto& [key, text] : phase_texts(to)) {
       // A step clears what an older release has left behind, or the next phase would read it.
@@ -256,10 +258,10 @@ bool can_store(const Positions& positions) { return !texts::print(positions).emp
 TopicState read_state(const config::Values& settings) {
   TopicState state;
   FieldReader reader{.settings = &settings};
-  for_each_field([&](std::string_view key, auto field) { reader.read(key, state.*field); });
+  for_each_field([&](std::string_view key, auto& field) { reader.read(key, field); }, state);
   // These two become fields of other texts.
-  for (const auto& [key, id] : {std::pair(config::kLinkTermKey, &state.term),
-                                std::pair(config::kLinkParentKey, &state.parent)}) {
+  for (const auto& [key, id] : {std::pair(config::kLinkTermKey, &state.history.term),
+                                std::pair(config::kLinkParentKey, &state.history.parent)}) {
     if (is_term_word(*id)) continue;
     reader.unreadable.emplace_back(key);
     id->clear();

@@ -74,7 +74,7 @@ struct Saving {
   Offsets boundary;
   // Below these the source has shown the same log. A table saves all that lies behind them.
   Offsets shown;
-  bool rejoins = false;  // it stays in its term, and so keeps TopicState::ends
+  bool rejoins = false;  // it stays in its term, and so keeps HistoryState::ends
 
   friend bool operator==(const Saving&, const Saving&) = default;
 };
@@ -203,14 +203,8 @@ using Positions = std::map<std::int64_t, Offsets>;
 template <class Value>
 using Named = std::map<std::string, Value, std::less<>>;
 
-// A field with its default value is not stored.
-struct TopicState {
-  Phase phase;
-  std::int64_t step = 0;
-
-  // Of a mirror.
-  std::string link;  // stays after a promotion
-  std::optional<base::TopicId> source;
+// What a mirror knows of its copy.
+struct MirrorState {
   std::vector<base::TopicId> chain;       // from the source to the writer
   std::optional<base::Timestamp> synced;  // when it last had all that its writer had
   // When it became a mirror again. What its groups committed before belongs to an earlier term.
@@ -218,7 +212,6 @@ struct TopicState {
   Filling filling = Filling::kNo;
   // The step in which it last began to fail back. Older notes are of a log that is gone.
   std::int64_t notes_from = 0;
-  Offsets began;  // where it began to copy; told to other clusters, and never stored
   // Settings of this cluster, which do not travel back: "KEY", or "KEY=VALUE" of a broker's
   // default.
   std::vector<std::string> own_settings;
@@ -226,7 +219,11 @@ struct TopicState {
   // A compacted source's delete.retention.ms, while the topic's own settings may not tell it.
   std::optional<std::int64_t> tombstones_ms;
 
-  // Its history, which Lineage::of() puts together.
+  friend bool operator==(const MirrorState&, const MirrorState&) = default;
+};
+
+// Who has written the topic, which Lineage::of() puts together, and how each writer took over.
+struct HistoryState {
   std::string term;  // empty: the first
   std::string parent;
   Offsets ends;  // of the parent; empty: unknown
@@ -254,7 +251,11 @@ struct TopicState {
   Offsets disputed_upto;
   RetentionPause pause;
 
-  // Of a merged topic.
+  friend bool operator==(const HistoryState&, const HistoryState&) = default;
+};
+
+// What a merged topic knows of its peers.
+struct MergeState {
   Merged merged = Merged::kNo;
   std::vector<base::TopicId> merged_forks;  // the forks among its peers, and their forked_ids
   // By the id of a peer's topic, if both are forks of unknown topics: its first own leader epoch.
@@ -268,6 +269,19 @@ struct TopicState {
   // The same; the origins whose batches here have that peer's offsets, as its former writers' do.
   Named<std::vector<std::string>> kin;
 
+  friend bool operator==(const MergeState&, const MergeState&) = default;
+};
+
+// A field with its default value is not stored.
+struct TopicState {
+  Phase phase;
+  std::int64_t step = 0;
+  std::string link;  // stays after a promotion
+  std::optional<base::TopicId> source;
+  Offsets began;  // where it began to copy; told to other clusters, and never stored
+  MirrorState mirror;
+  HistoryState history;
+  MergeState merge;
   Named<Reader> readers;                  // by cluster id
   Named<config::Residency> source_rules;  // by link
   std::optional<TailOf> tail_of;

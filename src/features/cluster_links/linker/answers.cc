@@ -58,7 +58,7 @@ void tell_visit(Home& home, const broker::AdmittedVisit& visit,
                   (asked.copies ? " for a switchover to " : " after a failover, as told by ") + link
             : "lifted the fence of topic " + topic + " for " + link);
   }
-  if (announced || before.readers != after.readers || before.merged != after.merged) {
+  if (announced || before.readers != after.readers || before.merge.merged != after.merge.merged) {
     changes.add((reader.merges ? "began to merge topic " : "began to mirror topic ") + topic +
                 " by " + link + (reader.region.empty() ? "" : " in region " + reader.region));
   }

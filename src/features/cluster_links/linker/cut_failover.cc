@@ -31,7 +31,7 @@ using TopicsAtCut = std::map<base::TopicName, TopicAtCut>;
 // It cannot wait for the tails, since each topic of a failover goes on when its own are found.
 bool may_undo_commits(const links::Situation& situation, const std::string& link) {
   for (const links::LocalTopic& topic : links::topics_of_link(*situation.image, link)) {
-    if (!config::is_copying(topic.state()) && topic.stored().trim.has_tail) return true;
+    if (!config::is_copying(topic.state()) && topic.stored().history.trim.has_tail) return true;
     if (links::trim_stage(topic) != links::Trim::Stage::kFinding) continue;
     const std::optional<links::TopicCut> cut = links::cut_of(*situation.image, topic);
     for (std::size_t i = 0; cut && i < topic.partitions(); ++i) {
@@ -176,7 +176,7 @@ rt::Task<std::string> settle_link_at_cut(Home* home, links::Situation situation,
   for (const links::LocalTopic& topic : topics) {
     const std::optional<links::TopicState> next = links::with_tails_found(situation, topic);
     if (!next) continue;
-    for (std::size_t i = 0; next->trim.has_tail && i < topic.partitions(); ++i) {
+    for (std::size_t i = 0; next->history.trim.has_tail && i < topic.partitions(); ++i) {
       const links::Tail* tail = links::tail_at(*next, i);
       used[topic.topic().name].ends.push_back(tail == nullptr ? base::kNoOffset : tail->end);
     }

@@ -34,8 +34,8 @@ rt::Task<links::Offsets> ask_fork_point(client::Cluster* cluster, const links::S
   const std::int64_t first_own =
       base::parse_integer(config::text_at(topic->linked, links::kForkEpochKey)).value_or(0);
   // In a later term the source would tell where that term began.
-  if (first_own <= 0 || first_own > INT32_MAX || topic->state.restored ||
-      !topic->state.term.empty()) {
+  if (first_own <= 0 || first_own > INT32_MAX || topic->state.history.restored ||
+      !topic->state.history.term.empty()) {
     co_return links::Offsets();
   }
   const std::vector<base::TopicName> names = {topic->name};

@@ -164,13 +164,14 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
 // A fork knows its first batch by the leader epoch, which its mirror does not keep.
 rt::Task<> LinkManager::learn_fork_points(Round* round) {
   for (links::SourceTopic& topic : round->topics) {
-    if (!topic.linked.contains(links::kForkEpochKey) || !topic.state.forked_at.empty() ||
+    if (!topic.linked.contains(links::kForkEpochKey) || !topic.state.history.forked_at.empty() ||
         round->plans.contains(topic.name)) {
       continue;
     }
     const auto local = links::LocalTopic::find(*round->image, topic.name.view());
-    if (local && (!local->has_source(topic.id) || !local->stored().forked_at.empty())) continue;
-    topic.state.forked_at = co_await ask_fork_point(source_.get(), &topic);
+    if (local && (!local->has_source(topic.id) || !local->stored().history.forked_at.empty()))
+      continue;
+    topic.state.history.forked_at = co_await ask_fork_point(source_.get(), &topic);
   }
 }
 

@@ -48,7 +48,7 @@ bool is_promoted_again(const metadata::Image& image) {
   return std::ranges::any_of(links::linked_topics(image), [](const links::LocalTopic& topic) {
     return (topic.state() == config::LinkState::kSealing ||
             topic.state() == config::LinkState::kClosing) &&
-           topic.stored().since.has_value();
+           topic.stored().mirror.since.has_value();
   });
 }
 

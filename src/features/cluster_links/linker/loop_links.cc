@@ -186,13 +186,13 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
   const auto* mirror = state.in<links::Mirror>();
   for (PullTarget& target : led_of(topic)) {
     target.source_id = state.source.value_or(base::TopicId());
-    target.tombstones_ms = state.tombstones_ms;
-    target.synced = state.synced.value_or(base::Timestamp(0));
+    target.tombstones_ms = state.mirror.tombstones_ms;
+    target.synced = state.mirror.synced.value_or(base::Timestamp(0));
     if (state.link == links::kOwnCluster) {
       if (mirror == nullptr || !state.tail_of) return;
       target.source_name = base::TopicName(state.tail_of->name);
       const links::Tail* tail = links::tail_at(state, index_of(target));
-      if (tail == nullptr && !state.tails.empty() && mirror->from.empty()) continue;
+      if (tail == nullptr && !state.history.tails.empty() && mirror->from.empty()) continue;
       target.from = links::offset_at(mirror->from, index_of(target));
       if (tail != nullptr) {
         target.tail = *tail;
@@ -222,7 +222,7 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
     for (const links::Peer& peer : peers) {
       PullTarget target = led;
       target.source_id = peer.topic_id;
-      const auto& forks = topic.stored().fork_epochs;
+      const auto& forks = topic.stored().merge.fork_epochs;
       if (const auto fork = forks.find(peer.topic_id.to_string()); fork != forks.end()) {
         target.dispute.fork_epoch = fork->second;
       }
@@ -298,7 +298,8 @@ void LoopLinks::take_step(const links::LocalTopic& topic) {
     // The markers of a promotion need the epoch of its term.
     if (partition->replica()->leader_epoch() < led.epoch) continue;
     if (topic.state() == config::LinkState::kClosing)
-      end_transactions(*partition, links::offset_at(topic.stored().forked_at, index_of(led)));
+      end_transactions(*partition,
+                       links::offset_at(topic.stored().history.forked_at, index_of(led)));
     std::optional<base::Offset> end;
     if (rewinding != nullptr) end = rewinding->end_of(index_of(led));
     if (links::trim_stage(topic) == links::Trim::Stage::kRewinding) {

@@ -218,7 +218,7 @@ std::optional<links::Change> begin_failover(const metadata::Image& image,
   links::record_promotion(change, topic, wire::LinkCommand::kFailover);
   if (latest) return change;
   links::TopicState next = links::state_after(topic.settings(), change);
-  next.trim = links::first_trim(image, topic);
+  next.history.trim = links::first_trim(image, topic);
   return topic.change_to(next);
 }
 

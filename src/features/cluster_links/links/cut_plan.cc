@@ -516,7 +516,7 @@ void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situatio
     if (!topic || topic->link() != told.name) continue;
     if (note != nullptr && config::is_copying(topic->state())) told.cut_problem = note->cut_problem;
     if (topic->state() == config::LinkState::kOpen) {
-      const Trim& trim = topic->stored().trim;
+      const Trim& trim = topic->stored().history.trim;
       one.at_cut = trim.stage == Trim::Stage::kDone && trim.whole;
       one.beyond_cut = trim.stage == Trim::Stage::kDone && trim.has_tail;
     }

@@ -227,7 +227,7 @@ TEST_F(StoredCuts, ACutIsReadAsItWasStoredUntilItsTopicFailsBack) {
   EXPECT_EQ(cuts_in_ledger(delta_.image(), "eu"), cuts_);
   EXPECT_EQ(cut_of(delta_.image(), local("a"), 130), cut.at(130));
   TopicState next = local("a").stored();
-  next.since = base::Timestamp(5);
+  next.mirror.since = base::Timestamp(5);
   store(local("a").change_to(next));
   EXPECT_EQ(cut_of(delta_.image(), local("a")), std::nullopt);
 }

@@ -173,11 +173,12 @@ class LinkTeller {
   }
 
   static void tell_boundary(ToldTopic& told, const LocalTopic& topic) {
-    const Offsets& ends = topic.stored().ends;
+    const Offsets& ends = topic.stored().history.ends;
     for (std::size_t i = 0; i < ends.size() && i < told.partitions.size(); ++i) {
       told.partitions[i].position = ends[i];
     }
-    told.aborted_transactions = static_cast<std::int32_t>(topic.stored().aborted.value_or(0));
+    told.aborted_transactions =
+        static_cast<std::int32_t>(topic.stored().history.aborted.value_or(0));
   }
 
   const LinkSpec* link_;

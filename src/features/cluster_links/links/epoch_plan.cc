@@ -36,12 +36,12 @@ LeaderEpochs raised_to(LeaderEpochs own, const LeaderEpochs& other) {
 // A mirror may be far ahead of its source, as a rival that has failed back is. The source must not
 // take what consumers read here from now on for a rival's records.
 void pass_rivals(LeaderEpochs& epochs, const SourceTopic& source) {
-  if (source.state.term_epochs.empty()) return;
+  if (source.state.history.term_epochs.empty()) return;
   for (std::size_t i = 0; i < std::min(epochs.size(), source.leader_epochs.size()); ++i) {
     const base::LeaderEpoch theirs = source.leader_epochs[i];
     if (epochs[i].value() - config::kMirrorEpochsAheadMax <= theirs.value()) continue;
-    const base::LeaderEpoch first =
-        config::term_epoch_of({{std::string(config::kTermEpochsKey), source.state.term_epochs}});
+    const base::LeaderEpoch first = config::term_epoch_of(
+        {{std::string(config::kTermEpochsKey), source.state.history.term_epochs}});
     if (theirs >= first) epochs[i] = std::max(epochs[i], config::epoch_above_rivals(first));
   }
 }
@@ -64,12 +64,12 @@ void begin_epochs(Change& change, const Situation& situation, const LocalTopic& 
       situation.cluster_id);
   if (!first) return;
   change.leader_epochs.assign(topic.partitions(), *first);
-  change.term_epochs = config::with_term(topic.stored().term_epochs, *first, ends);
+  change.term_epochs = config::with_term(topic.stored().history.term_epochs, *first, ends);
 }
 
 void take_epochs(Change& change, const SourceTopic& source) {
   change.leader_epochs = source.leader_epochs;
-  change.term_epochs = source.state.term_epochs;
+  change.term_epochs = source.state.history.term_epochs;
 }
 
 void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mirror,
@@ -81,15 +81,15 @@ void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mir
   LeaderEpochs wanted = raised_to(
       own, source.leader_epochs.empty() ? copied_epochs_of(mirror) : source.leader_epochs);
   pass_rivals(wanted, source);
-  const std::string& known = mirror.stored().term_epochs;
+  const std::string& known = mirror.stored().history.term_epochs;
   // Another broker of the source may have told of a later term already.
-  const bool takes_terms = source.state.term_epochs != known &&
+  const bool takes_terms = source.state.history.term_epochs != known &&
                            verdict_on(lineage_of(situation, mirror), lineage_of(source)).action !=
                                Verdict::Action::kStandBy;
   if (wanted == own && !takes_terms) return;
   if (plan.changes.empty()) plan.changes.push_back(mirror.change());
   plan.changes.front().leader_epochs = std::move(wanted);
-  plan.changes.front().term_epochs = takes_terms ? source.state.term_epochs : known;
+  plan.changes.front().term_epochs = takes_terms ? source.state.history.term_epochs : known;
 }
 
 std::optional<Change> epochs_alone(Change refused) {

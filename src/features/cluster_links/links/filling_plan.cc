@@ -17,13 +17,13 @@ constexpr base::Duration kGoalKept = std::chrono::seconds(15);
 
 void mark_if_table(TopicState& next, const SourceTopic& source) {
   if (source.compacted() || config::text_at(source.settings, "moldau.lookup") == "true") {
-    next.filling = Filling::kCopiesWholeSource;
+    next.mirror.filling = Filling::kCopiesWholeSource;
   }
 }
 
 void note_source_filling(TopicState& next, const LocalTopic& topic, const SourceTopic& source) {
   if (!config::is_filling(topic.settings())) return;
-  next.filling =
+  next.mirror.filling =
       config::is_filling(source.linked) ? Filling::kAwaitsWholeSource : Filling::kCopiesWholeSource;
 }
 
@@ -31,7 +31,7 @@ std::vector<LocalTopic> filling_mirrors(const metadata::Image& image) {
   std::vector<LocalTopic> topics = linked_topics(image);
   std::erase_if(topics, [](const LocalTopic& topic) {
     return !config::is_copying(topic.state()) || !config::is_filling(topic.settings()) ||
-           topic.stored().filling != Filling::kCopiesWholeSource;
+           topic.stored().mirror.filling != Filling::kCopiesWholeSource;
   });
   return topics;
 }
@@ -68,7 +68,7 @@ std::vector<Change> FillingGoals::plan(const std::vector<LocalTopic>& topics,
     }
     if (!whole) continue;
     TopicState next = topic.stored();
-    next.filling = Filling::kNo;
+    next.mirror.filling = Filling::kNo;
     changes.push_back(topic.change_to(next));
   }
   return changes;

@@ -160,7 +160,7 @@ TEST_F(MirroredTable, IsNotFillingOnceItIsWritten) {
 TEST_F(MirroredTable, IsMarkedWhenItIsCreatedAndAStreamIsNot) {
   TopicState next = local().stored();
   mark_if_table(next, source_);
-  EXPECT_EQ(next.filling, Filling::kNo);
+  EXPECT_EQ(next.mirror.filling, Filling::kNo);
   source_.settings = {{"cleanup.policy", "compact,delete"}};
   mark_if_table(next, source_);
   store(local().change_to(next));

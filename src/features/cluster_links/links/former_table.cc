@@ -6,7 +6,7 @@
 namespace moldau::links {
 
 bool has_compacted_tail(const LocalTopic& topic, const Reports& reports, const Offsets& boundary) {
-  const std::optional<Compacted>& compacted = topic.stored().compacted;
+  const std::optional<Compacted>& compacted = topic.stored().history.compacted;
   for (std::size_t i = 0; i < topic.partitions(); ++i) {
     const PartitionReport* report = reports.of(topic, i);
     if (report != nullptr && report->end <= offset_at(boundary, i)) continue;
@@ -30,8 +30,8 @@ bool has_compacted_tail(const LocalTopic& topic, const Reports& reports, const P
 std::optional<Change> mark_compaction_by_default(const LocalTopic& compacted) {
   if (compacted.settings().contains("cleanup.policy")) return std::nullopt;
   TopicState next = compacted.stored();
-  if (next.compacted == Compacted() || !next.unreadable.empty()) return std::nullopt;
-  next.compacted = Compacted();
+  if (next.history.compacted == Compacted() || !next.unreadable.empty()) return std::nullopt;
+  next.history.compacted = Compacted();
   return compacted.change_to(next);
 }
 
@@ -44,13 +44,13 @@ Plan with_end_of_compaction(Plan plan, const LocalTopic& topic, const Situation&
     if (mark) plan.changes.push_back(std::move(*mark));
     return plan;
   }
-  if (topic.stored().compacted != Compacted()) return plan;
+  if (topic.stored().history.compacted != Compacted()) return plan;
   Offsets ends;
   for (const PartitionReport* report : situation.reports->all_of(topic))
     ends.push_back(report->end);
   if (ends.empty() || !can_store(ends)) return plan;
   TopicState next = topic.stored();
-  next.compacted = Compacted{.upto = ends};
+  next.history.compacted = Compacted{.upto = ends};
   plan.changes.push_back(topic.change_to(next));
   return plan;
 }

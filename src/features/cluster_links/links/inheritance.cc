@@ -22,21 +22,21 @@ Offsets within_term(Offsets offsets, const Lineage& lineage, std::size_t place) 
 
 void note_inherited(TopicState& next, const SourceTopic& source, const Offsets& checkpoint) {
   const Lineage theirs = lineage_of(source);
-  next.inherited.erase(source.id.to_string());
+  next.merge.inherited.erase(source.id.to_string());
   for (std::size_t place = 0; place < theirs.terms().size(); ++place) {
     const Term& term = theirs.terms()[place];
     // What the source has written itself is what it may lose, and write anew.
     if (term.topic_id() == source.id) break;
     const Offsets held = within_term(checkpoint, theirs, place);
-    if (!held.empty()) next.inherited[source.id.to_string()] = {term.id, held};
+    if (!held.empty()) next.merge.inherited[source.id.to_string()] = {term.id, held};
   }
 }
 
 void note_rejoin_floor(TopicState& next, const LocalTopic& local, const SourceTopic& source) {
   const std::string id = source.id.to_string();
-  next.rejoin_floors.erase(id);
-  const auto inherited = next.inherited.find(id);
-  if (inherited == next.inherited.end()) return;
+  next.merge.rejoin_floors.erase(id);
+  const auto inherited = next.merge.inherited.find(id);
+  if (inherited == next.merge.inherited.end()) return;
   bool lost = false;
   for (std::size_t i = 0; !lost && i < local.partitions(); ++i) {
     const std::optional<Stop> stop = note_of(local, source.id, i).note.stop;
@@ -46,7 +46,7 @@ void note_rejoin_floor(TopicState& next, const LocalTopic& local, const SourceTo
   const Lineage theirs = lineage_of(source);
   const std::optional<std::size_t> place = theirs.place_of(inherited->second.term);
   if (place && theirs.last().topic_id() == source.id) {
-    next.rejoin_floors[id] = within_term(inherited->second.held, theirs, *place);
+    next.merge.rejoin_floors[id] = within_term(inherited->second.held, theirs, *place);
   }
 }
 

@@ -58,17 +58,17 @@ bool have_id_in_common(const std::vector<base::TopicId>& some,
 // Whether a restored topic has records that the other one has written or merged too.
 bool is_restored_beside(const TopicState& restored, const TopicState& other,
                         const Lineage& of_other) {
-  std::vector<base::TopicId> held = other.restored_ids;
+  std::vector<base::TopicId> held = other.history.restored_ids;
   for (const Term& term : of_other.terms()) held.push_back(term.topic_id());
   // A merge does not pass on what it has imported, so a peer that both have had does no harm.
-  if (have_id_in_common(held, restored.restored_peers)) return true;
-  for (const auto& [link, peer] : other.peers) held.push_back(peer.topic_id);
-  return have_id_in_common(held, restored.restored_ids);
+  if (have_id_in_common(held, restored.history.restored_peers)) return true;
+  for (const auto& [link, peer] : other.merge.peers) held.push_back(peer.topic_id);
+  return have_id_in_common(held, restored.history.restored_ids);
 }
 
 // The topics whose clients have written a log's own batches.
 std::vector<base::TopicId> authors_of(const TopicState& state, const Lineage& lineage) {
-  std::vector<base::TopicId> ids = state.forked_ids;
+  std::vector<base::TopicId> ids = state.history.forked_ids;
   for (const Term& term : lineage.terms()) ids.push_back(term.topic_id());
   return ids;
 }
@@ -76,9 +76,9 @@ std::vector<base::TopicId> authors_of(const TopicState& state, const Lineage& li
 // As is_restored_beside(), for a fork.
 bool is_forked_beside(const TopicState& fork, const TopicState& other, const Lineage& of_other) {
   std::vector<base::TopicId> held = authors_of(other, of_other);
-  if (have_id_in_common(held, fork.forked_peers)) return true;
-  for (const auto& [link, peer] : other.peers) held.push_back(peer.topic_id);
-  return have_id_in_common(held, fork.forked_ids);
+  if (have_id_in_common(held, fork.history.forked_peers)) return true;
+  for (const auto& [link, peer] : other.merge.peers) held.push_back(peer.topic_id);
+  return have_id_in_common(held, fork.history.forked_ids);
 }
 
 // Whether a fork has brought the same records into both topics, at offsets that no lineage tells.
@@ -87,20 +87,20 @@ bool share_forked_records(const LocalTopic& local, const Lineage& own, const Sou
   const TopicState& here = local.stored();
   const TopicState& there = source.state;
   const Term& first = theirs.terms().front();
-  const bool merged_before =
-      !there.forked_ids.empty() && have_id_in_common(here.merged_forks, {first.topic_id()});
+  const bool merged_before = !there.history.forked_ids.empty() &&
+                             have_id_in_common(here.merge.merged_forks, {first.topic_id()});
   if (own.place_of(first.id) || merged_before) return false;
   // A fork has no notes if it was made before its source was linked.
-  const bool both_forks = local.settings().contains(kForkEpochKey) && !here.restored &&
-                          source.linked.contains(kForkEpochKey) && !there.restored;
-  return (both_forks && here.forked_ids.empty() != there.forked_ids.empty()) ||
+  const bool both_forks = local.settings().contains(kForkEpochKey) && !here.history.restored &&
+                          source.linked.contains(kForkEpochKey) && !there.history.restored;
+  return (both_forks && here.history.forked_ids.empty() != there.history.forked_ids.empty()) ||
          is_forked_beside(here, there, theirs) || is_forked_beside(there, here, own) ||
-         have_id_in_common(here.merged_forks, authors_of(there, theirs));
+         have_id_in_common(here.merge.merged_forks, authors_of(there, theirs));
 }
 
 void note_merged_fork(TopicState& next, const SourceTopic& source, const Lineage& theirs) {
-  if (source.state.forked_ids.empty()) return;
-  std::vector<base::TopicId>& known = next.merged_forks;
+  if (source.state.history.forked_ids.empty()) return;
+  std::vector<base::TopicId>& known = next.merge.merged_forks;
   for (const base::TopicId& id : authors_of(source.state, theirs)) {
     if (std::ranges::count(known, id) == 0) known.push_back(id);
     if (known.size() > kMergedForksMax) known.erase(known.begin());
@@ -109,23 +109,26 @@ void note_merged_fork(TopicState& next, const SourceTopic& source, const Lineage
 
 void drop_notes_of_former_peers(TopicState& next) {
   const auto is_gone = [&](const auto& one) {
-    return std::ranges::none_of(next.peers, [&](const auto& peer) {
+    return std::ranges::none_of(next.merge.peers, [&](const auto& peer) {
       return peer.second.topic_id.to_string() == one.first;
     });
   };
-  std::erase_if(next.fork_epochs, is_gone);
-  std::erase_if(next.kin, is_gone);
+  std::erase_if(next.merge.fork_epochs, is_gone);
+  std::erase_if(next.merge.kin, is_gone);
 }
 
 // Releases before 0.9.0 note nothing in a fork, so only their batches tell what two forks share.
 void note_unknown_fork(TopicState& next, const LocalTopic& local, const SourceTopic& source) {
   const auto epoch = base::parse_integer(config::text_at(source.linked, kForkEpochKey));
-  if (epoch && local.settings().contains(kForkEpochKey) && source.state.forked_ids.empty()) {
-    next.fork_epochs[source.id.to_string()] = std::clamp<std::int64_t>(*epoch, 0, INT32_MAX);
+  if (epoch && local.settings().contains(kForkEpochKey) &&
+      source.state.history.forked_ids.empty()) {
+    next.merge.fork_epochs[source.id.to_string()] = std::clamp<std::int64_t>(*epoch, 0, INT32_MAX);
   }
 }
 
-bool is_in_restored_term(const TopicState& state) { return state.restored && state.term.empty(); }
+bool is_in_restored_term(const TopicState& state) {
+  return state.history.restored && state.history.term.empty();
+}
 
 // What a topic has of the terms of its source.
 class Holdings {
@@ -134,8 +137,8 @@ class Holdings {
       : own_(lineage_of(situation, local)),
         theirs_(lineage_of(source)),
         peers_(peers_of(local.settings())),
-        positions_(local.stored().imported.value_or(Positions())) {
-    for (const auto& [origin, ends] : local.stored().claimed.value_or(Positions())) {
+        positions_(local.stored().merge.imported.value_or(Positions())) {
+    for (const auto& [origin, ends] : local.stored().merge.claimed.value_or(Positions())) {
       raise_to(positions_[origin], ends);
     }
   }
@@ -253,8 +256,8 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
            "empty topic.";
   }
   if (source.compacted()) {
-    const bool has_imports = !local.stored().imported.value_or(Positions()).empty() ||
-                             !source.state.imported.value_or(Positions()).empty();
+    const bool has_imports = !local.stored().merge.imported.value_or(Positions()).empty() ||
+                             !source.state.merge.imported.value_or(Positions()).empty();
     if (!source_succeeds && !local_succeeds && !has_imports) return std::nullopt;
     return "One side is a promoted mirror of a merged table. Its writes since the promotion have "
            "no "
@@ -266,7 +269,7 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
            "second time. Leave the fork out of the link's pattern, or replace it with an empty "
            "topic.";
   }
-  if (local_succeeds && !local.stored().imported) {
+  if (local_succeeds && !local.stored().merge.imported) {
     return "The topic is a promoted mirror of a region that merged with the source, and its "
            "promotion has not noted what it has from there: that needs moldau.version 3. Keep it "
            "with moldau topic fork, and replace it with an empty topic.";
@@ -288,7 +291,7 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
 
 // False when that is too much to store.
 bool claim_former_terms(TopicState& next, const SourceTopic& source, const Holdings& holdings) {
-  Positions claimed = next.claimed.value_or(Positions());
+  Positions claimed = next.merge.claimed.value_or(Positions());
   const std::vector<Term>& terms = holdings.theirs().terms();
   for (std::size_t place = 0; place + 1 < terms.size(); ++place) {
     if (terms[place].topic_id() == source.id) continue;
@@ -297,11 +300,11 @@ bool claim_former_terms(TopicState& next, const SourceTopic& source, const Holdi
     if (const Peer* known = holdings.peer_of(terms[place])) {
       Peer former = *known;
       raise_to(former.checkpoint, ends);
-      next.peers[known->link] = std::move(former);
+      next.merge.peers[known->link] = std::move(former);
     }
   }
   if (claimed.empty()) return true;
-  next.claimed = claimed;
+  next.merge.claimed = claimed;
   return can_store(claimed);
 }
 
@@ -312,8 +315,9 @@ void note_imports(TopicState& next, const Situation& situation, const LocalTopic
   if (!keeps_lineages(*situation.image)) return;
   const Lineage lineage = lineage_of(situation, topic);
   // Of the time before the last promotion only the source could have told.
-  const bool known = lineage.succession_of(0) != Succession::kPromoted || topic.stored().imported;
-  const Positions inherited = topic.stored().imported.value_or(Positions());
+  const bool known =
+      lineage.succession_of(0) != Succession::kPromoted || topic.stored().merge.imported;
+  const Positions inherited = topic.stored().merge.imported.value_or(Positions());
   Positions positions;
   for (std::size_t i = 0; i < reports.size(); ++i) {
     for (const auto& import : reports[i]->imports)
@@ -321,7 +325,7 @@ void note_imports(TopicState& next, const Situation& situation, const LocalTopic
     if (reports[i]->end <= offset_at(lineage.last().starts, i)) continue;
     for (const auto& [origin, ends] : inherited) raise_to(positions[origin], i, offset_at(ends, i));
   }
-  if (known || !positions.empty()) next.imported = std::move(positions);
+  if (known || !positions.empty()) next.merge.imported = std::move(positions);
 }
 
 std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation& situation,
@@ -353,7 +357,7 @@ std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation&
   }
   drop_notes_of_former_peers(next);
   if (auto kin = holdings.kin(origin_id(situation.cluster_id, local.id())); !kin.empty()) {
-    next.kin[source.id.to_string()] = std::move(kin);
+    next.merge.kin[source.id.to_string()] = std::move(kin);
   }
   note_merged_fork(next, source, holdings.theirs());
   note_unknown_fork(next, local, source);
@@ -365,8 +369,8 @@ std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation&
 
 std::vector<base::ProducerId> kin_of(const LocalTopic& topic, const Peer& peer) {
   std::vector<base::ProducerId> origins = {origin_id(peer.cluster_id, peer.topic_id)};
-  const auto noted = topic.stored().kin.find(peer.topic_id.to_string());
-  if (noted == topic.stored().kin.end()) return origins;
+  const auto noted = topic.stored().merge.kin.find(peer.topic_id.to_string());
+  if (noted == topic.stored().merge.kin.end()) return origins;
   for (const std::string& text : noted->second) {
     if (const auto origin = base::parse_integer(text)) origins.emplace_back(*origin);
   }

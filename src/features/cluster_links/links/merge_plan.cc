@@ -41,16 +41,16 @@ Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopi
   if (const auto former = std::ranges::find(peers, source.id, &Peer::topic_id);
       former != peers.end()) {
     peer.checkpoint = former->checkpoint;
-    next.peers.erase(former->link);
+    next.merge.peers.erase(former->link);
   } else {
     auto checkpoint = first_checkpoint(next, situation, link, local, source);
     if (!checkpoint) return std::move(checkpoint.error());
     peer.checkpoint = std::move(*checkpoint);
     note_inherited(next, source, peer.checkpoint);
   }
-  next.merged = merge_kind_of(source);
-  next.peers[link.name] = std::move(peer);
-  next.settled.clear();
+  next.merge.merged = merge_kind_of(source);
+  next.merge.peers[link.name] = std::move(peer);
+  next.merge.settled.clear();
   return merge_goes_on(local.change_to(next));
 }
 
@@ -62,7 +62,7 @@ Plan leave_own_mirror(const LinkSpec& link, const LocalTopic& local, const Sourc
                 "records back. Leave the topic out of the link's pattern."};
   if (const std::optional<Peer> peer = local.peer(link.name); peer && peer->topic_id == source.id) {
     TopicState next = local.next_step(Open{});
-    next.peers.erase(link.name);
+    next.merge.peers.erase(link.name);
     plan.changes.push_back(local.change_to(next));
   }
   return plan;
@@ -90,7 +90,7 @@ std::optional<Change> keep_conflict_topic(const metadata::Image& image, const Lo
 
 void hear_peer(Settlement& settlement, const LocalTopic& local, const SourceTopic& source) {
   if (source.ends.size() != local.partitions()) return;
-  for (const auto& [link, theirs] : source.state.peers) {
+  for (const auto& [link, theirs] : source.state.merge.peers) {
     if (theirs.topic_id == local.id()) settlement.hear(theirs.checkpoint, source.ends);
   }
 }
@@ -104,7 +104,7 @@ Offsets settled_with_all(const LocalTopic& local, const MergeMemory& memory) {
     }
   }
   Offsets settled(local.partitions(), base::Offset(std::numeric_limits<std::int64_t>::max()));
-  const Offsets& stored = local.stored().settled;
+  const Offsets& stored = local.stored().merge.settled;
   for (const Peer& peer : peers) {
     const auto heard = memory.settlements.find(peer.link);
     if (heard == memory.settlements.end()) return {};
@@ -134,10 +134,10 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
   }
   peer.checkpoint = advance_checkpoints(change, *situation.reports, local, peer);
   // Release 0.3.0 has not noted it.
-  next.merged = merge_kind_of(source);
-  next.peers[peer.link] = peer;
+  next.merge.merged = merge_kind_of(source);
+  next.merge.peers[peer.link] = peer;
   const Offsets settled = settled_with_all(local, memory);
-  if (!settled.empty() && can_store(settled)) next.settled = settled;
+  if (!settled.empty() && can_store(settled)) next.merge.settled = settled;
   local.write(change, next);
   if (change.settings.empty()) return {.state = wire::link_word::kMerging};
   last = situation.now;

@@ -41,7 +41,7 @@ bool is_at_rest(const SourceTopic& source) { return !is_in_transition(source.sta
 
 // A mirror that has all of another mirror is only as new as that one.
 base::Timestamp no_newer_than(const SourceTopic& source, base::Timestamp time) {
-  return std::min(time, source.state.synced.value_or(time));
+  return std::min(time, source.state.mirror.synced.value_or(time));
 }
 
 // The topic has missed all deletions of keys since the first term that it has not heard of.
@@ -55,7 +55,7 @@ void note_missed_terms(TopicState& next, const Situation& situation, const Local
     if (term.began > base::Timestamp(0)) since = term.began;
   }
   if (since == base::Timestamp(0)) return;
-  next.synced = std::min(since, next.synced.value_or(situation.now));
+  next.mirror.synced = std::min(since, next.mirror.synced.value_or(situation.now));
 }
 
 Plan create_mirror(const Situation& situation, const LinkSpec& link, const SourceTopic& source) {
@@ -78,7 +78,7 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
   TopicState next{.phase = Mirror{},
                   .link = link.name,
                   .source = source.id,
-                  .synced = no_newer_than(source, situation.now)};
+                  .mirror = {.synced = no_newer_than(source, situation.now)}};
   take_settings(change, next, situation, link, nullptr, source);
   mark_if_table(next, source);
   take_lineage(next, situation, nullptr, source);
@@ -95,15 +95,15 @@ Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopi
   take_lineage(next, situation, &local, source);
   take_chain(next, situation, &local, source);
   note_missed_terms(next, situation, local, source);
-  next.notes_from = next.step;
+  next.mirror.notes_from = next.step;
   next.link = link.name;
   next.source = source.id;
-  next.aborted.reset();
-  next.trim = {};
-  next.tails.clear();
+  next.history.aborted.reset();
+  next.history.trim = {};
+  next.history.tails.clear();
   for (std::size_t i = 0; i < boundary.size(); ++i) {
     const Tail* tail = tail_at(source.state, i);
-    if (tail != nullptr && tail->end == boundary[i]) next.tails[std::to_string(i)] = *tail;
+    if (tail != nullptr && tail->end == boundary[i]) next.history.tails[std::to_string(i)] = *tail;
   }
   Change change = local.change();
   keep_settings(change, next, situation, link, local, source);
@@ -198,9 +198,9 @@ void note_synced(TopicState& next, const Situation& situation, const LocalTopic&
   const std::int64_t retention =
       base::parse_integer(text_at(source.settings, "delete.retention.ms")).value_or(0);
   if (!source.compacted()) return;
-  const base::Timestamp synced = local.stored().synced.value_or(base::Timestamp(0));
+  const base::Timestamp synced = local.stored().mirror.synced.value_or(base::Timestamp(0));
   if (const base::Timestamp older = no_newer_than(source, synced); older < synced) {
-    next.synced = older;
+    next.mirror.synced = older;
     return;
   }
   const base::Timestamp then = no_newer_than(source, situation.now - kSyncedWithinMs);
@@ -211,7 +211,7 @@ void note_synced(TopicState& next, const Situation& situation, const LocalTopic&
     return pull != nullptr && !pull->unproved && pull->source_end >= base::Offset(0) &&
            pull->position >= pull->source_end && pull->behind_ms < kSyncedWithinMs;
   });
-  if (all) next.synced = then;
+  if (all) next.mirror.synced = then;
 }
 
 Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopic& source) {

@@ -23,8 +23,9 @@ constexpr base::Timestamp kTimeOfRestore(1);
 std::optional<base::Timestamp> time_of_promotion(const LocalTopic& topic) {
   const TopicState& state = topic.stored();
   const bool written = state.in<Open>() != nullptr || state.in<Fenced>() != nullptr;
-  if (written && state.term.empty() && has_restored_producers(topic)) return kTimeOfRestore;
-  if (!written || !state.promotion || state.promotion->term != state.parent) return std::nullopt;
+  if (written && state.history.term.empty() && has_restored_producers(topic)) return kTimeOfRestore;
+  if (!written || !state.history.promotion || state.history.promotion->term != state.history.parent)
+    return std::nullopt;
   return Lineage::of(topic.id(), state, "").last().began;
 }
 
@@ -35,8 +36,8 @@ bool has_had_other_writer(const LocalTopic& topic) {
 
 bool was_switched_over(const LocalTopic& topic) {
   const TopicState& state = topic.stored();
-  return state.promotion && state.promotion->term == state.parent &&
-         state.promotion->command == std::to_underlying(wire::LinkCommand::kSwitchover);
+  return state.history.promotion && state.history.promotion->term == state.history.parent &&
+         state.history.promotion->command == std::to_underlying(wire::LinkCommand::kSwitchover);
 }
 
 // A switchover that is under way counts before the last promotion.
@@ -67,7 +68,7 @@ void add_inherited(txn::Past& past, const PartitionReport& report) {
 
 WriterState::WriterState(const LocalTopic& topic)
     : state_(topic.state()),
-      mirror_since_(topic.stored().since),
+      mirror_since_(topic.stored().mirror.since),
       promoted_(time_of_promotion(topic)) {
   const auto* fenced = topic.stored().in<Fenced>();
   replaced_ = fenced != nullptr && fenced->by.attempt == std::numeric_limits<std::int64_t>::max();
@@ -123,7 +124,7 @@ void add_offsets(txn::Past& past, const metadata::Image& image, const txn::Produ
     // The input of a job may open a moment after its output.
     const std::optional<TopicCut> cut =
         topic.state() == config::LinkState::kSealing ? cut_of(image, topic) : std::nullopt;
-    const std::string& committers = cut ? cut->committers : topic.stored().committers;
+    const std::string& committers = cut ? cut->committers : topic.stored().history.committers;
     if (committers.contains(wanted)) past.has_offsets = true;
     if (committers.ends_with(wire::kMoreCommitters)) past.may_have_offsets = true;
   }
@@ -134,12 +135,12 @@ std::optional<TimeAway> last_time_away(const metadata::Image& image) {
   for (const LocalTopic& topic : linked_topics(image)) {
     if (topic.state() != config::LinkState::kOpen) continue;
     const TopicState& state = topic.stored();
-    if (!state.since || !was_switched_over(topic)) continue;
+    if (!state.mirror.since || !was_switched_over(topic)) continue;
     const std::vector<Term> terms = Lineage::of(topic.id(), state, "").terms();
-    if (terms.size() < 2 || (last && last->left >= *state.since)) continue;
+    if (terms.size() < 2 || (last && last->left >= *state.mirror.since)) continue;
     const base::Timestamp arrived = terms[terms.size() - 2].began;
     if (arrived > base::Timestamp(0))
-      last = {.link = state.link, .left = *state.since, .arrived = arrived};
+      last = {.link = state.link, .left = *state.mirror.since, .arrived = arrived};
   }
   return last;
 }

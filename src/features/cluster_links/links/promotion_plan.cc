@@ -38,19 +38,20 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
     open += report->open_transactions;
   }
   TopicState next = topic.next_step(Closing{.ends = ends});
-  next.aborted = open;
+  next.history.aborted = open;
   const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
-  next.committers = cut ? cut->committers : "";
-  next.tails.clear();
+  next.history.committers = cut ? cut->committers : "";
+  next.history.tails.clear();
   for (std::size_t i = 0; i < reports.size() && next.link != kOwnCluster; ++i) {
-    if (auto tail = Tail::parse(reports[i]->tail)) next.tails[std::to_string(i)] = std::move(*tail);
+    if (auto tail = Tail::parse(reports[i]->tail))
+      next.history.tails[std::to_string(i)] = std::move(*tail);
   }
   note_imports(next, situation, topic, reports);
   Change change = topic.change_to(next);
   begin_epochs(change, situation, topic, ends);
   if (!cut) return change;
-  bool pauses = cut->is_input && next.promotion &&
-                next.promotion->command == std::to_underlying(wire::LinkCommand::kFailover);
+  bool pauses = cut->is_input && next.history.promotion &&
+                next.history.promotion->command == std::to_underlying(wire::LinkCommand::kFailover);
   for (std::size_t i = 0; i < reports.size(); ++i) {
     pauses = pauses || reports[i]->commits_end > cut->at(i).end;
   }
@@ -62,10 +63,11 @@ Change begin_term(const Situation& situation, const LocalTopic& topic) {
   TopicState next = topic.next_step(Open{});
   note_new_term(next, situation, topic);
   // A mirror of this topic may have copied the tail.
-  if (next.trim.has_tail && !next.rewound.empty()) next.rewound = next.term;
+  if (next.history.trim.has_tail && !next.history.rewound.empty())
+    next.history.rewound = next.history.term;
   next.source.reset();
-  next.synced.reset();
-  next.filling = Filling::kNo;
+  next.mirror.synced.reset();
+  next.mirror.filling = Filling::kNo;
   next.source_rules.erase(next.link);
   if (next.link == kOwnCluster) next.link.clear();
   Change change = topic.change_to(next);
@@ -131,7 +133,7 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   TopicState next = topic.next_step(
       Rewinding{.boundary = boundary, .cut = std::move(cut), .rejoins = saving.rejoins});
   if (!with_tail.empty()) {
-    next.filling = Filling::kAwaitsWholeSource;
+    next.mirror.filling = Filling::kAwaitsWholeSource;
     note_rewind(next, situation, topic);
   }
   return {topic.change_to(next)};
@@ -158,9 +160,9 @@ std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& t
   }
   TopicState next = topic.next_step(Mirror{});
   // A partition that has kept its records still lacks what was deleted while it was away.
-  if (!next.synced) next.synced = situation.now;
-  next.since = situation.now;
-  next.tails.clear();
+  if (!next.mirror.synced) next.mirror.synced = situation.now;
+  next.mirror.since = situation.now;
+  next.history.tails.clear();
   Change change = topic.change_to(next);
   owe_from_cut(change, topic, rewinding);
   change.new_leader_epochs = true;
@@ -188,7 +190,7 @@ Change create_side_topic(const LocalTopic& topic, const Offsets& boundary) {
   write_first_state(change, {.phase = Mirror{.from = boundary},
                              .link = std::string(kOwnCluster),
                              .source = topic.id(),
-                             .tails = topic.stored().tails,
+                             .history = {.tails = topic.stored().history.tails},
                              .tail_of = tail_mark(topic)});
   return change;
 }

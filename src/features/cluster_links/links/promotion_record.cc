@@ -14,8 +14,8 @@ namespace {
 using DescribedTopic = wire::DescribeLinksResponse::Topic;
 
 void tell_record(DescribedTopic& told, const LocalTopic& topic) {
-  const std::optional<Promotion>& promotion = topic.stored().promotion;
-  if (!promotion || promotion->term != topic.stored().parent) return;
+  const std::optional<Promotion>& promotion = topic.stored().history.promotion;
+  if (!promotion || promotion->term != topic.stored().history.parent) return;
   told.promoted_by = promotion->command;
   if (told.promoted_by != std::to_underlying(wire::LinkCommand::kSwitchover)) return;
   told.groups_left_count = promotion->groups_left;
@@ -52,13 +52,13 @@ base::PartitionIndex first_damaged(const Reports& reports, const LocalTopic& top
 void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand command,
                       std::size_t groups_left, base::PartitionIndex damaged, bool saw_all_groups) {
   TopicState next = topic.stored();
-  next.promotion = {.command = std::to_underlying(command),
-                    .term = topic.term(),
-                    .groups_left = static_cast<std::int32_t>(groups_left),
-                    .damaged = damaged,
-                    .saw_all_groups = saw_all_groups};
-  next.trim = {};
-  next.tails.clear();
+  next.history.promotion = {.command = std::to_underlying(command),
+                            .term = topic.term(),
+                            .groups_left = static_cast<std::int32_t>(groups_left),
+                            .damaged = damaged,
+                            .saw_all_groups = saw_all_groups};
+  next.history.trim = {};
+  next.history.tails.clear();
   topic.write(change, next);
 }
 

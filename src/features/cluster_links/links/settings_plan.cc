@@ -84,7 +84,7 @@ bool keeps_less(std::string_view key, std::string_view value, std::string_view t
 
 // A default of its brokers is the cluster's only until somebody sets another value for the topic.
 bool is_of_source_cluster(const SourceTopic& source, std::string_view key) {
-  const SettingNames& own = source.state.own_settings;
+  const SettingNames& own = source.state.mirror.own_settings;
   return lists_setting(own, key) ||
          lists_setting(own, std::string(key) + "=" + setting_in(source.settings, key));
 }
@@ -107,11 +107,11 @@ bool gains_policy(const Situation& situation, const LinkSpec& link, const LocalT
 }
 
 void note_tombstones(TopicState& next, const SourceTopic& source, bool differs) {
-  next.tombstones_ms.reset();
+  next.mirror.tombstones_ms.reset();
   if (!differs || !source.compacted()) return;
   const auto told = base::parse_integer(setting_in(source.settings, "delete.retention.ms"));
   // The codec reads no higher number.
-  if (told) next.tombstones_ms = std::clamp<std::int64_t>(*told, 0, INT64_MAX / 4);
+  if (told) next.mirror.tombstones_ms = std::clamp<std::int64_t>(*told, 0, INT64_MAX / 4);
 }
 
 // They are ordinary settings, so they outlast a failover, and take_settings() replaces them as soon
@@ -120,7 +120,7 @@ Change keep_all_records(const LinkSpec& link, const LocalTopic& mirror) {
   Change change = mirror.change();
   const SettingNames own = own_settings_of(link);
   const auto follows = [&](std::string_view key) {
-    return !lists_setting(own, key) && !lists_setting(mirror.stored().kept_settings, key);
+    return !lists_setting(own, key) && !lists_setting(mirror.stored().mirror.kept_settings, key);
   };
   const auto hold = [&](std::string_view key, std::string_view value) {
     if (follows(key) && config::text_at(mirror.settings(), key) != value) set(change, key, value);
@@ -165,7 +165,7 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
   const config::Values none;
   const config::Values& stored = mirror == nullptr ? none : mirror->settings();
   const SettingNames own = own_settings_of(link);
-  SettingNames& kept = next.kept_settings;
+  SettingNames& kept = next.mirror.kept_settings;
   std::erase_if(kept, [&](const std::string& key) {
     return mirror == nullptr || !has_to_keep(situation, *mirror, source, key);
   });
@@ -176,13 +176,13 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
   note_tombstones(next, source, follows("cleanup.policy") && !follows("delete.retention.ms"));
 
   config::Values wanted = source.settings;
-  next.own_settings = own;
+  next.mirror.own_settings = own;
   for (const auto& [key, value] : situation.defaults) {
     if (wanted.contains(key) || value == setting_in({}, key)) continue;
     if (lists_setting(kSeenByClients, key)) {
       wanted[key] = setting_in({}, key);
     } else if (!lists_setting(kAlwaysMirrored, key)) {
-      next.own_settings.push_back(key + "=" + value);
+      next.mirror.own_settings.push_back(key + "=" + value);
     }
   }
 
@@ -223,7 +223,7 @@ void keep_settings(Change& change, TopicState& next, const Situation& situation,
     if (was_unlimited || was_never || has_to_keep(situation, topic, source, key))
       kept.emplace_back(key);
   }
-  next.kept_settings = std::move(kept);
+  next.mirror.kept_settings = std::move(kept);
 }
 
 std::vector<std::string> retention_remarks(const Situation& situation, const LinkSpec& link,
@@ -231,7 +231,7 @@ std::vector<std::string> retention_remarks(const Situation& situation, const Lin
   const SettingNames own = own_settings_of(link);
   std::vector<std::string> remarks;
   for (const std::string_view key : kRetentionLimits) {
-    const bool is_kept = lists_setting(mirror.stored().kept_settings, key);
+    const bool is_kept = lists_setting(mirror.stored().mirror.kept_settings, key);
     if (!is_kept && !lists_setting(own, key)) continue;
     const std::string here = setting_here(situation, mirror, key);
     const std::string there = setting_in(source.settings, key);

@@ -28,7 +28,7 @@ bool is_pulled_by(const LocalTopic& topic, std::string_view link) {
 Offsets rejoin_floor_of(const LocalTopic& topic, std::string_view link) {
   const std::optional<Peer> peer = topic.peer(link);
   if (!peer) return {};
-  const Named<Offsets>& floors = topic.stored().rejoin_floors;
+  const Named<Offsets>& floors = topic.stored().merge.rejoin_floors;
   const auto found = floors.find(peer->topic_id.to_string());
   return found == floors.end() ? Offsets() : found->second;
 }
@@ -75,7 +75,7 @@ std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::s
     if (merges) next.rejoined = {next.rejoined.count + 1, from, stop->own_end};
     stored.replace(change, next);
   }
-  if (topic.stored().merged == Merged::kAsUnion) {
+  if (topic.stored().merge.merged == Merged::kAsUnion) {
     TopicState next = topic.stored();
     note_disputes(next, topic, link);
     topic.write(change, next);

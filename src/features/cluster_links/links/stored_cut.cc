@@ -162,7 +162,7 @@ void replace_settings(Change& change, const config::Values& before, std::string_
 }  // namespace
 
 base::Timestamp mirror_since(const LocalTopic& topic) {
-  return topic.stored().since.value_or(base::Timestamp(0));
+  return topic.stored().mirror.since.value_or(base::Timestamp(0));
 }
 
 bool is_cut_of(const TopicCut& cut, const LocalTopic& topic) {
@@ -226,7 +226,7 @@ void end_retention_pause(Change& change, const metadata::Image& image, const Loc
                          base::Timestamp now) {
   if (const auto time = cut_time_of(image, topic)) {
     TopicState next = topic.stored();
-    next.pause = {.from = set_back(*time, next.pause), .until = now};
+    next.history.pause = {.from = set_back(*time, next.history.pause), .until = now};
     topic.write(change, next);
   }
 }
@@ -242,7 +242,7 @@ std::optional<Change> make_up_for_hold(const LocalTopic& topic, base::Millisecon
   if (covered - since <= slack && now - noted->until <= slack) return std::nullopt;
   const base::Timestamp lapses = now + std::min(retention.count(), INT64_MAX - now.value());
   TopicState next = topic.stored();
-  next.pause = {.from = std::min(since, covered), .until = now, .lapses = lapses};
+  next.history.pause = {.from = std::min(since, covered), .until = now, .lapses = lapses};
   return topic.change_to(next);
 }
 

@@ -41,7 +41,7 @@ std::vector<base::TopicId> chain_behind(const SourceTopic& source) {
   const TopicState& state = source.state;
   const bool fails_back = state.in<Saving>() || state.in<Rewinding>();
   if (!state.source || (!config::is_copying(state.kind()) && !fails_back)) return {};
-  std::vector<base::TopicId> chain = state.chain;
+  std::vector<base::TopicId> chain = state.mirror.chain;
   if (chain.empty() || chain.front() != *state.source) chain = {*state.source};
   chain.resize(std::min(chain.size(), kChainLengthMax));
   return chain;
@@ -52,18 +52,19 @@ bool leads_to(const SourceTopic& source, std::string_view topic_id) {
 }
 
 bool has_rewound(const SourceTopic& source, const Lineage& mirror) {
-  const std::string_view term = source.state.rewound;
+  const std::string_view term = source.state.history.rewound;
   return lineage_of(source).place_of(term) && !mirror.place_of(term);
 }
 
 void take_chain(TopicState& next, const Situation& situation, const LocalTopic* local,
                 const SourceTopic& source) {
   if (!keeps_lineages(*situation.image)) return;
-  next.chain = chain_behind(source);
+  next.mirror.chain = chain_behind(source);
   // In a circle the chain would grow for ever.
   if (local != nullptr)
-    next.chain.erase(std::ranges::find(next.chain, local->id()), next.chain.end());
-  if (!next.chain.empty()) next.chain.insert(next.chain.begin(), source.id);
+    next.mirror.chain.erase(std::ranges::find(next.mirror.chain, local->id()),
+                            next.mirror.chain.end());
+  if (!next.mirror.chain.empty()) next.mirror.chain.insert(next.mirror.chain.begin(), source.id);
 }
 
 void take_lineage(TopicState& next, const Situation& situation, const LocalTopic* local,
@@ -72,11 +73,12 @@ void take_lineage(TopicState& next, const Situation& situation, const LocalTopic
   if (local != nullptr) lineage = lineage.completed_by(lineage_of(situation, *local));
   const bool whole = keeps_lineages(*situation.image);
   lineage.store(next, whole);
-  next.forked_ids = source.state.forked_ids;
-  next.forked_peers = source.state.forked_peers;
-  if (!source.state.forked_at.empty()) next.forked_at = source.state.forked_at;
+  next.history.forked_ids = source.state.history.forked_ids;
+  next.history.forked_peers = source.state.history.forked_peers;
+  if (!source.state.history.forked_at.empty())
+    next.history.forked_at = source.state.history.forked_at;
   take_disputes(next, source.state);
-  if (whole) next.imported = source.state.imported;
+  if (whole) next.merge.imported = source.state.merge.imported;
 }
 
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic) {
@@ -98,14 +100,14 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
       .store(next, whole);
   note_disputes(next, topic, topic.link());
   // They go on telling where the mirror ended.
-  next.ends = ends;
-  next.chain.clear();
+  next.history.ends = ends;
+  next.mirror.chain.clear();
 }
 
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic) {
-  next.rewound_epoch = std::ranges::max(leader_epochs_of(topic)).value();
+  next.history.rewound_epoch = std::ranges::max(leader_epochs_of(topic)).value();
   if (!keeps_lineages(*situation.image)) return;
-  next.rewound = lineage_of(situation, topic).last().id;
+  next.history.rewound = lineage_of(situation, topic).last().id;
 }
 
 std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,

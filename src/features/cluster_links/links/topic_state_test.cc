@@ -78,7 +78,7 @@ TEST(LinkStateTexts, WhatOtherReleasesHaveLeftStaysAndStopsNothing) {
   const TopicState state = read_state(settings);
   EXPECT_TRUE(state.unreadable.empty() && unreadable_of_partitions(settings).empty());
   TopicState next = state;
-  next.synced = base::Timestamp(1);
+  next.mirror.synced = base::Timestamp(1);
   Change change;
   write_state(change, settings, state, next);
   EXPECT_EQ(change.settings.size(), 1U);

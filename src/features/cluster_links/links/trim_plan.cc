@@ -25,7 +25,7 @@ Change side_topic_for_tails(const LocalTopic& topic) {
 }  // namespace
 
 Trim::Stage trim_stage(const LocalTopic& topic) {
-  return topic.state() == config::LinkState::kSealing ? topic.stored().trim.stage
+  return topic.state() == config::LinkState::kSealing ? topic.stored().history.trim.stage
                                                       : Trim::Stage::kNone;
 }
 
@@ -34,8 +34,8 @@ bool is_trimming(const LocalTopic& topic) {
 }
 
 const Tail* tail_at(const TopicState& state, std::size_t partition) {
-  const auto found = state.tails.find(std::to_string(partition));
-  return found == state.tails.end() ? nullptr : &found->second;
+  const auto found = state.history.tails.find(std::to_string(partition));
+  return found == state.history.tails.end() ? nullptr : &found->second;
 }
 
 Trim first_trim(const metadata::Image& image, const LocalTopic& mirror) {
@@ -68,26 +68,26 @@ std::optional<TopicState> with_tails_found(const Situation& situation, const Loc
   const auto reports = situation.reports->all_of(topic);
   if (reports.empty() || !unreadable_problem(topic).empty()) return std::nullopt;
   TopicState next = topic.next_step(Sealing{});
-  next.trim = {};
-  next.tails.clear();
+  next.history.trim = {};
+  next.history.tails.clear();
   const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
   const auto is_old = [](const auto* report) { return report->commits_end == base::kNoOffset; };
   if (!cut || cut->kind == CutKind::kProvisional || std::ranges::any_of(reports, is_old))
     return next;
-  next.trim.whole = fits_other_mirrors(*situation.image, topic, *cut);
+  next.history.trim.whole = fits_other_mirrors(*situation.image, topic, *cut);
   for (std::size_t i = 0; i < reports.size(); ++i) {
     const PartitionReport& report = *reports[i];
     const base::Offset end = cut->at(i).end;
     if (report.high_watermark != report.end || report.tail_beyond != end) return std::nullopt;
     if (report.end < end && (cut->has_commits || report.commits_end > base::Offset(0))) {
-      next.trim.whole = false;
+      next.history.trim.whole = false;
     }
     if (std::optional<Tail> tail = Tail::parse(report.tail)) {
-      next.tails[std::to_string(i)] = std::move(*tail);
+      next.history.tails[std::to_string(i)] = std::move(*tail);
     }
   }
-  next.trim.has_tail = !next.tails.empty();
-  next.trim.stage = next.trim.has_tail ? Trim::Stage::kSaving : Trim::Stage::kDone;
+  next.history.trim.has_tail = !next.history.tails.empty();
+  next.history.trim.stage = next.history.trim.has_tail ? Trim::Stage::kSaving : Trim::Stage::kDone;
   return next;
 }
 
@@ -108,12 +108,12 @@ std::vector<Change> plan_trim(const Situation& situation, const LocalTopic& topi
     if (!side) return {side_topic_for_tails(topic)};
     if (auto steps = await_side_topic(situation, topic, *side, with_tail)) return std::move(*steps);
     ASSERT(is_tail_saved(*situation.image, topic));
-    next.trim.stage = Trim::Stage::kRewinding;
+    next.history.trim.stage = Trim::Stage::kRewinding;
     note_rewind(next, situation, topic);
     return {topic.change_to(next)};
   }
   if (!truncated) return {};
-  next.trim.stage = Trim::Stage::kDone;
+  next.history.trim.stage = Trim::Stage::kDone;
   Change change = topic.change_to(next);
   change.new_leader_epochs = true;
   return {std::move(change)};

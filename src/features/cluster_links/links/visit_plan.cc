@@ -30,7 +30,7 @@ VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor&
   }
   next.readers[reader.cluster_id] = reader_of(visitor);
   if (!reader.merges) {
-    if (compacted && mark_compaction_by_default(topic)) next.compacted = Compacted();
+    if (compacted && mark_compaction_by_default(topic)) next.history.compacted = Compacted();
     return topic.change_to(next);
   }
   if (topic.state() != config::LinkState::kOpen) {
@@ -44,8 +44,8 @@ VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor&
         "it there. Create the link in the other direction too.");
   }
   ++next.step;
-  if (compacted && !topic.merged()) next.merged = Merged::kAsTable;
-  next.settled.clear();
+  if (compacted && !topic.merged()) next.merge.merged = Merged::kAsTable;
+  next.merge.settled.clear();
   return topic.change_to(next);
 }
 
@@ -101,7 +101,7 @@ std::string fence_refusal(std::string_view name, const TopicState& state,
     return "The source is fenced for another mirror, of cluster " + fenced->by.cluster_id +
            ". If that is gone, run there: moldau link forget " + fenced->by.cluster_id;
   }
-  if ((!fenced && !state.in<Open>()) || !state.peers.empty()) {
+  if ((!fenced && !state.in<Open>()) || !state.merge.peers.empty()) {
     return "The source cannot be fenced, because a link writes the topic there. Use moldau link "
            "failover.";
   }
@@ -153,7 +153,8 @@ std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view 
   const bool lifts = fenced != nullptr && fenced->by.cluster_id == cluster_id;
   TopicState next = lifts ? topic.next_step(Open{}) : topic.stored();
   next.readers.erase(std::string(cluster_id));
-  std::erase_if(next.peers, [&](const auto& peer) { return peer.second.cluster_id == cluster_id; });
+  std::erase_if(next.merge.peers,
+                [&](const auto& peer) { return peer.second.cluster_id == cluster_id; });
   Change change = topic.change_to(next);
   if (change.settings.empty()) return std::nullopt;
   return change;

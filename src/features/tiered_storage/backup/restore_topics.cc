@@ -60,7 +60,7 @@ struct Restoration {
 void note_fork_point(links::Offsets& points, const OldTopic& old, std::size_t place,
                      const tier::Manifest& kept) {
   const auto epoch = base::parse_integer(config::text_at(old.settings, links::kForkEpochKey));
-  if (!epoch || links::read_state(old.settings).restored) return;
+  if (!epoch || links::read_state(old.settings).history.restored) return;
   const auto own = std::ranges::find_if(
       kept.epochs, [first = *epoch](const auto& one) { return one.epoch.value() >= first; });
   points.resize(std::max(points.size(), place + 1), base::Offset(0));
