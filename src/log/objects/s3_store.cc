@@ -30,6 +30,9 @@ constexpr std::uint64_t kS3PartsMax = 10'000;
 // An upload is aborted after a stop, too. sweep() finds it if this fails.
 constexpr base::Duration kAbortTimeout = std::chrono::seconds(1);
 constexpr base::Duration kAbsentTrialTimeout = std::chrono::seconds(2);
+constexpr const char* kVersioningRemedy =
+    ". The bucket has versioning, with which Ceph 16 keeps no conditions: move the store to a "
+    "bucket that has never had it";
 
 std::string crc32c_text(base::Bytes bytes) {
   const std::uint32_t crc = base::crc32c(bytes);
@@ -60,6 +63,7 @@ class S3Store final : public Store {
       : loop_(&loop), client_(loop, std::move(settings)), conditions_(std::move(conditions)) {}
 
   [[nodiscard]] const std::string& url() const override { return settings().url; }
+  [[nodiscard]] bool keeps_versions() const override { return client_.is_versioned(); }
   rt::Task<> close() override {
     client_.close_idle();
     co_return;
@@ -101,7 +105,12 @@ class S3Store final : public Store {
     if (etag_text(*expected, conditions_->etag) == tried) {
       const std::string top_folder = key.substr(0, key.find('/') + 1);
       auto learnt = co_await learn_conditions(probe_key(*loop_, top_folder + "probes/"), limit);
-      if (!learnt && is_unsafe(learnt.error())) co_return std::unexpected(learnt.error());
+      // A failed condition would pass for a race, and hide why the store takes no write.
+      const bool hides_cause = written.error().kind == Error::Kind::kConditionFailed;
+      if (!learnt && learnt.error().kind == Error::Kind::kRefused &&
+          (hides_cause || is_unsafe(learnt.error()))) {
+        co_return std::unexpected(learnt.error());
+      }
     }
     std::string etag = etag_text(*expected, conditions_->etag);
     if (etag == tried) co_return written;
@@ -179,34 +188,13 @@ class S3Store final : public Store {
     co_return got.total;
   }
 
+  // S3 responds with empty pages where it passes over many delete markers.
   rt::Task<Result<Page>> list(ListRequest wanted, Limit limit) override {
-    CO_TRY(internal::check_prefix(wanted.prefix));
-    const std::string prefix = settings().prefix + wanted.prefix;
-    S3Request request{
-        .method = "GET",
-        .key = "",
-        .query = {
-            {"list-type", "2"}, {"max-keys", std::to_string(kPageEntriesMax)}, {"prefix", prefix}}};
-    if (wanted.shallow) request.query["delimiter"] = "/";
-    if (!wanted.from.empty()) request.query["continuation-token"] = wanted.from;
-    const client::HttpReply reply = CO_TRY(co_await send(std::move(request), limit));
-    auto found = internal::parse_listing(reply.body.text());
-    if (!found || (!found->next.empty() && found->next == wanted.from)) {
-      co_return garbled(wanted.prefix, "with a malformed listing");
+    for (;;) {
+      Page page = CO_TRY(co_await list_once(wanted, limit));
+      if (!page.entries.empty() || !page.folders.empty() || page.next.empty()) co_return page;
+      wanted.from = std::move(page.next);
     }
-    // What others have put there under names that are no keys is left out.
-    Page page{.entries = {}, .folders = {}, .next = std::move(found->next)};
-    for (Entry& entry : found->entries) {
-      if (!entry.key.starts_with(prefix)) continue;
-      entry.key.erase(0, settings().prefix.size());
-      if (is_key(entry.key)) page.entries.push_back(std::move(entry));
-    }
-    for (std::string& folder : found->folders) {
-      if (!folder.starts_with(prefix) || folder == prefix) continue;
-      folder.erase(0, settings().prefix.size());
-      if (internal::check_prefix(folder)) page.folders.push_back(std::move(folder));
-    }
-    co_return page;
   }
 
   rt::Task<Result<std::size_t>> sweep(std::string prefix, base::Duration age,
@@ -244,6 +232,36 @@ class S3Store final : public Store {
     auto reply = co_await client_.send(std::move(request), limit);
     if (!reply) co_return std::unexpected(std::move(reply.error().error));
     co_return std::move(*reply);
+  }
+
+  rt::Task<Result<Page>> list_once(ListRequest wanted, Limit limit) {
+    CO_TRY(internal::check_prefix(wanted.prefix));
+    const std::string prefix = settings().prefix + wanted.prefix;
+    S3Request request{
+        .method = "GET",
+        .key = "",
+        .query = {
+            {"list-type", "2"}, {"max-keys", std::to_string(kPageEntriesMax)}, {"prefix", prefix}}};
+    if (wanted.shallow) request.query["delimiter"] = "/";
+    if (!wanted.from.empty()) request.query["continuation-token"] = wanted.from;
+    const client::HttpReply reply = CO_TRY(co_await send(std::move(request), limit));
+    auto found = internal::parse_listing(reply.body.text());
+    if (!found || (!found->next.empty() && found->next == wanted.from)) {
+      co_return garbled(wanted.prefix, "with a malformed listing");
+    }
+    // What others have put there under names that are no keys is left out.
+    Page page{.entries = {}, .folders = {}, .next = std::move(found->next)};
+    for (Entry& entry : found->entries) {
+      if (!entry.key.starts_with(prefix)) continue;
+      entry.key.erase(0, settings().prefix.size());
+      if (is_key(entry.key)) page.entries.push_back(std::move(entry));
+    }
+    for (std::string& folder : found->folders) {
+      if (!folder.starts_with(prefix) || folder == prefix) continue;
+      folder.erase(0, settings().prefix.size());
+      if (internal::check_prefix(folder)) page.folders.push_back(std::move(folder));
+    }
+    co_return page;
   }
 
   rt::Task<S3Request> put_request(std::string key, base::SharedBytes bytes) {
@@ -314,10 +332,10 @@ class S3Store final : public Store {
       error = std::move(written.error());
       if (!may_be_of_form(error)) co_return std::unexpected(std::move(error));
     }
-    co_return failure(Error::Kind::kRefused, url() +
-                                                 " cannot be used: it refused If-Match with the "
-                                                 "object's ETag, with and without quotes: " +
-                                                 error.message);
+    co_return failure(Error::Kind::kRefused,
+                      fmt::format("{} cannot be used: it refused If-Match with the object's ETag, "
+                                  "with and without quotes: {}{}",
+                                  url(), error.message, keeps_versions() ? kVersioningRemedy : ""));
   }
 
   rt::Task<Result<Swept>> abort_old(std::string prefix, bool server_filters, base::Duration age,

@@ -87,6 +87,7 @@ struct Entry {
   std::string key;
   std::uint64_t size = 0;
   base::Timestamp modified;  // by the store's clock; a copy may keep that of its original
+  bool is_archived = false;  // its storage class lets nobody read it until it is retrieved
 };
 
 struct ListRequest {
@@ -95,8 +96,8 @@ struct ListRequest {
   bool shallow = false;
   std::string from;  // Page::next of the page before
 };
-// A page may be empty and still have a next one. Each key that exists during the whole listing
-// comes once, in the order of its bytes.
+// Only the last page can be empty, but any may be short. Each key that exists during the whole
+// listing comes once, in the order of its bytes.
 struct Page {
   std::vector<Entry> entries;
   std::vector<std::string> folders;  // each with the prefix, and with '/' at its end
@@ -120,6 +121,8 @@ class Store {
 
   // moldau.tier.url, for messages.
   [[nodiscard]] virtual const std::string& url() const = 0;
+  // Whether a response has shown that a removed object stays in the store as an older version.
+  [[nodiscard]] virtual bool keeps_versions() const { return false; }
 
   // Without a condition: for keys that are written once. The source outlives the call.
   [[nodiscard]] virtual rt::Task<Result<void>> put(std::string key, Source* source,

@@ -38,7 +38,9 @@ rt::Task<objects::Result<std::optional<std::uint64_t>>> ListedSizes::of(std::str
     while (listing.at < entries.size() && entries[listing.at].key < key) ++listing.at;
     if (listing.at < entries.size()) {
       if (entries[listing.at].key != key) co_return std::nullopt;
-      co_return entries[listing.at].size;
+      if (!entries[listing.at].is_archived) co_return entries[listing.at].size;
+      // Only a read shows whether the object has been retrieved, and its error names the cause.
+      co_return CO_TRY(co_await job_->store()->size(key, job_->limit()));
     }
     if (listing.begun && listing.page.next.empty()) co_return std::nullopt;
     objects::Page page = CO_TRY(co_await job_->store()->list(

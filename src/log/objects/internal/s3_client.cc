@@ -177,6 +177,8 @@ rt::Task<std::expected<client::HttpReply, S3Client::Setback>> S3Client::attempt(
   }
   is_google_ = is_google_ || !reply->head.field("x-guploader-uploadid").empty() ||
                !reply->head.field("x-goog-generation").empty();
+  const std::string_view version = reply->head.field("x-amz-version-id");
+  is_versioned_ = is_versioned_ || (!version.empty() && version != "null");
   if (!is_success(*request, *reply)) co_return std::unexpected(judge(*reply));
   if (const auto crc = request->fields.find(kCrcField); crc != request->fields.end()) {
     checks_crc_ = reply->head.field(kCrcField) == crc->second;

@@ -55,6 +55,8 @@ class S3Client {
   [[nodiscard]] bool sends_crc() const { return sends_crc_; }
   // A response had a field of Google Cloud Storage.
   [[nodiscard]] bool is_google() const { return is_google_; }
+  // A response had the id of a version. Asking the bucket would need one more permission.
+  [[nodiscard]] bool is_versioned() const { return is_versioned_; }
 
   [[nodiscard]] rt::Task<S3Outcome> send(S3Request request, Limit limit);
   void close_idle() { pool_.close_idle(); }
@@ -77,6 +79,7 @@ class S3Client {
   bool checks_crc_ = false;
   bool sends_crc_ = true;
   bool is_google_ = false;
+  bool is_versioned_ = false;
   client::HttpPool pool_;
 };
 

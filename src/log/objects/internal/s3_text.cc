@@ -145,9 +145,11 @@ std::optional<Page> parse_listing(std::string_view xml) {
     const auto size = count_of(entry.child_value("Size"));
     const auto modified = parse_iso_time(entry.child_value("LastModified"));
     if (!size || !modified) return std::nullopt;
+    const std::string_view kind = entry.child_value("StorageClass");
     page.entries.push_back({.key = entry.child_value("Key"),
                             .size = static_cast<std::uint64_t>(*size),
-                            .modified = *modified});
+                            .modified = *modified,
+                            .is_archived = kind == "GLACIER" || kind == "DEEP_ARCHIVE"});
   }
   for (const pugi::xml_node folder : root.children("CommonPrefixes")) {
     page.folders.emplace_back(folder.child_value("Prefix"));
