@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "logstate/aborted_txn.h"
+#include "rt/stop.h"
 #include "rt/task.h"
 #include "storage/error.h"
 #include "storage/log.h"
@@ -40,6 +41,10 @@ class RemotePart {
       OffsetRange range, base::Timestamp time) = 0;
   // The first small part of the range with its largest timestamp.
   [[nodiscard]] virtual rt::Task<Result<std::optional<TimedRange>>> latest(OffsetRange range) = 0;
+  // After a read at the range's first offset has failed: the end of what the store has lost there.
+  // Nothing when no loss is proven, as when the store is away.
+  [[nodiscard]] virtual rt::Task<std::optional<base::Offset>> lost_upto(OffsetRange range,
+                                                                        rt::StopToken token) = 0;
 };
 
 }  // namespace moldau::storage

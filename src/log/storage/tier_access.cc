@@ -39,6 +39,10 @@ void TierAccess::attach(std::shared_ptr<RemotePart> remote) const {
   internal::tier_of(*log_->state_).remote = std::move(remote);
 }
 
+std::shared_ptr<RemotePart> TierAccess::remote() const {
+  return log_->state_->tier == nullptr ? nullptr : log_->state_->tier->remote;
+}
+
 Standing TierAccess::standing() const { return log_->state_->tier->note.standing; }
 bool TierAccess::relies_on_store() const { return log_->state_->tier->note.relies_on_store; }
 TierBasis TierAccess::basis(const Log& log) { return log.state_->tier->basis; }

@@ -49,6 +49,7 @@ class TierAccess {
   explicit TierAccess(Log& log) : log_(&log) {}
 
   void attach(std::shared_ptr<RemotePart> remote) const;
+  [[nodiscard]] std::shared_ptr<RemotePart> remote() const;  // null without one
 
   [[nodiscard]] Standing standing() const;
   // It has given up or passed over records because a manifest had them.

@@ -12,6 +12,7 @@
 #include "rt/scope.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
+#include "storage/tier_access.h"
 
 namespace moldau::lookup {
 namespace {
@@ -47,6 +48,7 @@ rt::Task<> KeyIndex::run() {
   rt::Scope tasks(*share_->loop);
   tasks.spawn(flush_tables());
   tasks.spawn(keep_runs());
+  tasks.spawn(watch_loss());
   co_await follow();
   co_await tasks.join();
   while (finders_ > 0) co_await changed_.wait();
@@ -79,6 +81,7 @@ void KeyIndex::forget() {
   drop_sealed(sealed_.size());
   table_ = std::make_shared<internal::KeyTable>();
   indexed_ = base::Offset(0);
+  lost_ = {};
   aborts_.clear();
   aborts_from_ = base::Offset(0);
   appended_.notify_all();
@@ -303,12 +306,42 @@ rt::Task<KeyIndex::Result<internal::ScannedKeys>> KeyIndex::read_keys(base::Offs
   co_return std::move(*scanned);
 }
 
+rt::Task<std::optional<base::Offset>> KeyIndex::end_of_loss(base::Offset from) {
+  const auto remote = storage::TierAccess(*log_).remote();
+  const base::Offset local = log_->local_log_start_offset();
+  if (remote == nullptr || from >= local) co_return std::nullopt;
+  co_return co_await remote->lost_upto({from, local}, rt::StopToken(stop_));
+}
+
+rt::Task<> KeyIndex::watch_loss() {
+  const rt::StopToken token(stop_);
+  while (!stopped()) {
+    if (!has_loss()) {
+      co_await runs_changed_.wait(token);
+      continue;
+    }
+    const std::uint64_t generation = generation_;
+    const auto read =
+        co_await read_keys(std::max(lost_.from, log_->log_start_offset()), lost_.upto);
+    if (read && !is_outdated(generation)) forget();
+    co_await rt::sleep_for(*share_->loop, kFailurePause, token);
+  }
+}
+
 rt::Task<KeyIndex::Result<void>> KeyIndex::index_next() {
   const std::uint64_t generation = generation_;
   const base::Offset cleaned = log_->cleaned_upto();
   const base::Offset from = indexed_;
-  const auto scanned = co_await read_keys(from, log_->end_offset());
+  auto scanned = co_await read_keys(from, log_->end_offset());
+  std::optional<base::Offset> lost_upto;
+  if (!scanned && !is_outdated(generation)) lost_upto = co_await end_of_loss(from);
   if (is_outdated(generation)) co_return Result<void>();
+  if (lost_upto) {
+    ASSERT(*lost_upto > from);
+    lost_ = {from, *lost_upto};
+    scanned = internal::ScannedKeys{.entries = {}, .upto = lost_.upto};
+    runs_changed_.notify_all();
+  }
   if (!scanned) co_return std::unexpected(scanned.error());
   if (scanned->has_abort) CO_TRY(co_await learn_aborts(from, scanned->upto));
   if (is_outdated(generation)) co_return Result<void>();
@@ -317,6 +350,8 @@ rt::Task<KeyIndex::Result<void>> KeyIndex::index_next() {
   ASSERT(sealed_.size() < kSealedTablesMax);
   internal::Coverage coverage = coverage_of(from, scanned->upto);
   coverage.cleaned_upto = cleaned;
+  // No run stores `lost_`, so the next load must meet the loss again.
+  coverage.doubtful = coverage.doubtful || lost_upto.has_value();
   table_->add(coverage, scanned->entries, scanned->bytes);
   indexed_ = scanned->upto;
   if (is_full(*table_)) {

@@ -29,6 +29,7 @@
 #include "rt/task.h"
 #include "storage/error.h"
 #include "storage/log.h"
+#include "storage/remote_part.h"
 
 namespace moldau::lookup {
 
@@ -122,6 +123,11 @@ class KeyIndex {
   rt::Task<Result<void>> load();
   [[nodiscard]] bool fits_log(const internal::KeyRun& run) const;
   rt::Task<Result<void>> index_next();
+  // Where the index goes on if tiered storage has lost the records at that offset.
+  rt::Task<std::optional<base::Offset>> end_of_loss(base::Offset from);
+  // Forgets the index once `lost_` can be read again.
+  rt::Task<> watch_loss();
+  [[nodiscard]] bool has_loss() const { return lost_.upto > log_->log_start_offset(); }
   rt::Task<Result<internal::ScannedKeys>> read_keys(base::Offset from, base::Offset upto);
   rt::Task<Result<void>> learn_aborts(base::Offset from, base::Offset upto);
   // Logs a failure that is new, and pauses.
@@ -171,6 +177,8 @@ class KeyIndex {
   std::deque<TableRef> sealed_;
   TableRef table_;
   base::Offset indexed_{0};
+  // The last range whose keys are unknown. Only a record behind it is surely its key's newest.
+  storage::OffsetRange lost_;
   // By producer and marker: the first offset. All whose markers lie from `aborts_from_` to
   // `indexed_`. The store is asked about earlier ones only when a lookup meets their records.
   std::map<std::pair<base::ProducerId, base::Offset>, base::Offset> aborts_;

@@ -112,6 +112,7 @@ rt::Task<KeyIndex::Outcome<Found>> KeyIndex::find_all(Search* search) {
   for (const base::SharedBytes& key : question.keys) {
     internal::Probe probe{.hash = internal::key_hash(seed_, key.span()), .below = search->below};
     if (question.at) probe.time_max = internal::KeyEntry::stored_time(*question.at);
+    base::Offset newest = base::kNoOffset;
     if (newest_run_for(probe) != nullptr || newest_in_tables(probe)) {
       if (found.bytes >= question.bytes_max) break;
       auto version =
@@ -119,9 +120,16 @@ rt::Task<KeyIndex::Outcome<Found>> KeyIndex::find_all(Search* search) {
       // A question for many keys gets on although it never has the time for all of them.
       if (!version && version.error().passes && found.keys_done > 0) break;
       if (std::optional<Version> one = CO_TRY(std::move(version))) {
+        newest = one->offset;
         found.bytes += bytes_of(*one);
         found.versions.emplace_back(found.keys_done, std::move(*one));
       }
+    }
+    if (has_loss() && newest < lost_.upto) {
+      co_return failure_of({.message = fmt::format(
+                                "the key's newest record may be among the offsets {} to {}, which "
+                                "tiered storage has lost; `moldau tier check` names the remedy",
+                                lost_.from.value(), lost_.upto.value() - 1)});
     }
     ++found.keys_done;
   }

@@ -411,9 +411,12 @@ void TopicRestore::tell_if_outdated(const Restoration& topic) {
     return one.second > std::max(had.end_offset, same_cut ? had.uncut_end : base::kNoOffset);
   });
   if (has_more) {
-    job_->alarm(word::kNotRestored, subject,
-                "it is from an earlier restore, and the store has got newer records of it since; "
-                "to get them, delete the topic here and run the restore again");
+    job_->alarm(
+        word::kNotRestored, subject,
+        std::string("it is from an earlier restore, and lacks newer records that the store has. ") +
+            (topic.attempt.take_over ? "Keep the topic: it owns the only copy of its history. The "
+                                       "newer records are set aside in the rescue folder"
+                                     : "A restore into another cluster brings them"));
   } else if (job_->request().take_over && !topic.attempt.take_over) {
     job_->alarm(word::kNotRestored, subject,
                 "it is a copy from an earlier restore, so it was not taken over, and the old "

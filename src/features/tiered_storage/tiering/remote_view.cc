@@ -9,6 +9,7 @@
 #include "tier/names.h"
 #include "tier/policy.h"
 #include "tiering/basis.h"
+#include "tiering/lost_objects.h"
 #include "tiering/same_batches.h"
 
 namespace moldau::tiering {
@@ -445,6 +446,19 @@ rt::Task<storage::Result<std::optional<storage::TimedRange>>> RemoteView::latest
   };
   co_return co_await complete<std::optional<storage::TimedRange>>(attempt,
                                                                   tier_->settings().search_timeout);
+}
+
+rt::Task<std::optional<base::Offset>> RemoteView::lost_upto(storage::OffsetRange range,
+                                                            rt::StopToken token) {
+  if (closed_ || last_error_ != last_lack_) co_return std::nullopt;
+  const Archive source = archive(token);
+  const auto stored = co_await source.load();
+  if (!stored || range.from < stored->manifest.start) co_return std::nullopt;
+  if (stored->manifest.end < range.upto) co_return range.upto;
+  const auto found = co_await end_of_loss(&source, &stored->manifest, range.from);
+  const std::optional<base::Offset> end = found.value_or(std::nullopt);
+  if (!end) co_return std::nullopt;
+  co_return std::min(*end, range.upto);
 }
 
 }  // namespace moldau::tiering

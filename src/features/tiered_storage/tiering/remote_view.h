@@ -42,6 +42,8 @@ class RemoteView final : public storage::RemotePart,
       storage::OffsetRange range, base::Timestamp time) override;
   rt::Task<storage::Result<std::optional<storage::TimedRange>>> latest(
       storage::OffsetRange range) override;
+  rt::Task<std::optional<base::Offset>> lost_upto(storage::OffsetRange range,
+                                                  rt::StopToken token) override;
 
   [[nodiscard]] const base::TopicIdPartition& id() const override { return id_; }
   [[nodiscard]] Archive archive(rt::StopToken token) const override;
