@@ -22,6 +22,11 @@ def expect_the_dropped_record(cluster):
                  lambda: file.name in cluster.run("check", status=None).stdout)
 
 
+def expect_the_compacted_table(cluster):
+    read = set(values(cluster, "rates"))
+    expect(read == {"kept", "new"}, f"the table has {read}")
+
+
 def expect_it_opens(folder, commit, has_schemas=False, further_checks=()):
     with clusters(folder) as (cluster, source):
         def holds(topic, wanted, *options):
@@ -129,3 +134,9 @@ def test_a_cluster_of_2a15de8c_opens(folder):
 def test_a_cluster_of_d456742a_opens(folder):
     expect_it_opens(folder, "d456742a", has_schemas=True,
                     further_checks=(expect_the_stored_cut, expect_the_dropped_record))
+
+
+@guards("upgrade")
+def test_a_cluster_of_3836a958_opens(folder):
+    expect_it_opens(folder, "3836a958", has_schemas=True, further_checks=(
+        expect_the_stored_cut, expect_the_dropped_record, expect_the_compacted_table))

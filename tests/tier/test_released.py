@@ -114,3 +114,13 @@ def test_a_node_of_d456742a_opens_with_its_store(folder):
 def test_a_store_of_d456742a_is_restored(folder):
     result = expect_it_is_restored(folder, "d456742a")
     expect(result["backups"][0]["cut_age_ms"] >= 0, f"the restore has found no cut: {result}")
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_3836a958_opens_with_its_store(folder):
+    expect_it_opens(folder, "3836a958", "--take-over")
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_3836a958_is_restored(folder):
+    expect_it_is_restored(folder, "3836a958")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes a cluster for test_stored.py, with the binary of a release and named after its commit.
 
-usage: MOLDAU=$(tests/upgrade/released.sh 0.11.0) tests/cluster/stored/make_cluster.py d456742a
+usage: MOLDAU=$(tests/upgrade/released.sh 0.13.0) tests/cluster/stored/make_cluster.py 3836a958
 
 Three nodes, and one more that is the source of their link. Node 3 stops in order and misses the
 last records. The others get kill -9 while a transaction is open.
@@ -100,7 +100,19 @@ def set_a_record_aside(cluster):
     expect(any(leader.data.glob("*.dropped")), "the first leader has no .dropped file")
 
 
+def compact_a_table(cluster):
+    def has_ends():
+        cluster.run("produce", "rates", "-K", ":", text="usd:new\n")
+        return all(any(node.data.glob("rates-0/moldau.ends")) for node in cluster)
+
+    cluster.create_topic("rates", 1, "--config", "cleanup.policy=compact", "--config",
+                         "segment.ms=100")
+    cluster.run("produce", "rates", "-K", ":", text="eur:kept\nusd:old\n")
+    cluster.wait("each replica has noted where its compacted segments end", has_ends)
+
+
 def fill(cluster, source):
+    compact_a_table(cluster)
     cluster.run("user", "set", "alice", text="alice-secret\n")
     cluster.create_topic("orders", 1)
     cluster.run("produce", "orders", text=lines(0, 50))
