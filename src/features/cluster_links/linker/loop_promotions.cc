@@ -106,6 +106,8 @@ rt::Task<std::optional<txn::Past>> LoopPromotions::arrive(txn::Producer producer
       .link = past->link,
       .id = request->id,
       .departed = producer,
+      .commits = commits,
+      .copies_offsets = past->draining,
       .keeps_epoch = end != nullptr && end->version < txn::kEpochBumpVersion};
   past->source = co_await ask_source(std::move(question));
   // Only a commit waits for the source.

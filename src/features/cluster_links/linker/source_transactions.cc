@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "client/find_coordinator.h"
+#include "replication/topic_lookup.h"
 #include "wire/describe_transactions_request.h"
 #include "wire/describe_transactions_response.h"
 #include "wire/end_txn_request.h"
@@ -23,7 +24,8 @@ using Described = client::ClientResult<txn::AtSource>;
 
 txn::AtSource untold(wire::ErrorCode error) { return {.silent = wire::is_retriable(error)}; }
 
-rt::Task<Described> describe_transaction(client::Channel* channel, base::TransactionalId id) {
+rt::Task<Described> describe_transaction(client::Channel* channel, base::TransactionalId id,
+                                         bool* has_offsets) {
   wire::DescribeTransactionsRequest request;
   request.transactional_ids.push_back(std::move(id));
   const auto response =
@@ -34,6 +36,8 @@ rt::Task<Described> describe_transaction(client::Channel* channel, base::Transac
   if (told.error_code != wire::ErrorCode::kNone || state == txn::kStateNames.end()) {
     co_return untold(told.error_code);
   }
+  *has_offsets = std::ranges::any_of(
+      told.topics, [](const auto& one) { return one.topic.view() == broker::kOffsetsTopic; });
   co_return txn::AtSource{
       .entry = txn::Transaction{.producer = {.id = told.producer_id, .epoch = told.producer_epoch},
                                 .state = static_cast<txn::State>(state - txn::kStateNames.begin()),
@@ -43,7 +47,8 @@ rt::Task<Described> describe_transaction(client::Channel* channel, base::Transac
 
 rt::Task<Described> settle_transaction(client::Channel* channel,
                                        const TransactionQuestion* question) {
-  txn::AtSource told = CO_TRY(co_await describe_transaction(channel, question->id));
+  bool has_offsets = false;
+  txn::AtSource told = CO_TRY(co_await describe_transaction(channel, question->id, &has_offsets));
   const auto version =
       question->keeps_epoch
           ? channel->common_version(wire::ApiKey::kEndTxn, 0, kEndRaisesEpochVersion - 1)
@@ -53,16 +58,15 @@ rt::Task<Described> settle_transaction(client::Channel* channel,
       told.entry->producer != question->departed) {
     co_return told;
   }
-  wire::EndTxnRequest abort;
-  abort.transactional_id = question->id;
-  abort.producer_id = told.entry->producer.id;
-  abort.producer_epoch = told.entry->producer.epoch;
-  abort.committed = false;
-  // The producer's own commit may have come first.
-  const auto ended =
-      CO_TRY(co_await channel->call<wire::EndTxnResponse>(std::move(abort), *version));
+  wire::EndTxnRequest end;
+  end.transactional_id = question->id;
+  end.producer_id = told.entry->producer.id;
+  end.producer_epoch = told.entry->producer.epoch;
+  end.committed = question->commits && (question->copies_offsets || !has_offsets);
+  // The producer's own request may have come first.
+  const auto ended = CO_TRY(co_await channel->call<wire::EndTxnResponse>(std::move(end), *version));
   if (wire::is_retriable(ended.error_code)) co_return untold(ended.error_code);
-  co_return co_await describe_transaction(channel, question->id);
+  co_return co_await describe_transaction(channel, question->id, &has_offsets);
 }
 
 rt::Task<Described> ask_its_coordinator(BriefSource* source, const TransactionQuestion* question) {
