@@ -98,13 +98,6 @@ struct Plan {
 // A mirror of the topic itself that begins at the boundary, or at the topic's tails: same bytes,
 // same offsets, and exactly once whatever crashes.
 [[nodiscard]] Change create_side_topic(const LocalTopic& topic, const Offsets& boundary);
-// Whether the side topic of the topic's present step has finished its copy. No step may truncate
-// the topic before that.
-[[nodiscard]] bool is_tail_saved(const metadata::Image& image, const LocalTopic& topic);
-// Nothing once `side` has these partitions to their ends; until then what is to be done.
-[[nodiscard]] std::optional<std::vector<Change>> await_side_topic(
-    const Situation& situation, const LocalTopic& topic, const LocalTopic& side,
-    const std::vector<std::size_t>& with_tail);
 // Creates a topic with as many partitions and replicas, and with the same residency rule.
 [[nodiscard]] Change derived_topic(const LocalTopic& topic, std::string name);
 

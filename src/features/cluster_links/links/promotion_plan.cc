@@ -98,6 +98,70 @@ std::optional<Change> lower_boundary(const LocalTopic& topic,
   return topic.change_to(next);
 }
 
+// Nothing once a side topic has these partitions to their ends; until then what is to be done. No
+// step may truncate the topic before that.
+std::optional<std::vector<Change>> await_side_topic(const Situation& situation,
+                                                    const LocalTopic& topic, Change creation,
+                                                    const std::vector<std::size_t>& with_tail) {
+  const auto side = LocalTopic::find(*situation.image, side_topic_name(topic));
+  if (!side) return std::vector{std::move(creation)};
+  // A side topic with a damaged state may never get the tail, or only seem to have it.
+  if (side->stored().tail_of != tail_mark(topic) || side->state() == config::LinkState::kFenced ||
+      !unreadable_problem(*side).empty()) {
+    return std::vector{pass_over_name(topic)};
+  }
+  if (!config::is_copying(side->state())) return std::nullopt;
+  for (const std::size_t i : with_tail) {
+    const PartitionReport* saved = situation.reports->of(*side, i);
+    if (saved == nullptr || saved->high_watermark < situation.reports->of(topic, i)->end)
+      return std::vector<Change>();
+  }
+  return std::vector{side->step_to(Sealing{})};
+}
+
+// Every truncation is ordered here, by the step to `next`.
+Change order_truncation(const Situation& situation, const LocalTopic& topic, TopicState next) {
+  const auto side = LocalTopic::find(*situation.image, side_topic_name(topic));
+  ASSERT(side && side->stored().tail_of == tail_mark(topic) && !config::is_copying(side->state()));
+  note_rewind(next, situation, topic);
+  return topic.change_to(next);
+}
+
+// The step to `next`, once all replicas have truncated.
+std::vector<Change> end_truncation(const LocalTopic& topic, const LeaderReports& reports,
+                                   const TopicState& next) {
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    const std::optional<base::Offset> end = truncation_of(topic, i);
+    // A failover waits for no partition without a tail.
+    if (!end && topic.state() == config::LinkState::kSealing) continue;
+    if (reports[i]->end > end || !reports[i]->replicas_agree) return {};
+  }
+  Change change = topic.change_to(next);
+  change.new_leader_epochs = true;
+  return {std::move(change)};
+}
+
+// A failover stays in this phase for its tails: an older node would end Rewinding as a mirror.
+std::vector<Change> seal_at_cut(const Situation& situation, const LocalTopic& topic,
+                                const LeaderReports& reports) {
+  using enum Trim::Stage;
+  const Trim::Stage stage = trim_stage(topic);
+  if (stage == kFinding) return {};
+  if (stage == kNone || stage == kDone) return {note_boundary(situation, topic, reports)};
+  TopicState next = topic.next_step(Sealing{});
+  next.history.trim.stage = stage == kSaving ? kRewinding : kDone;
+  if (stage == kRewinding) return end_truncation(topic, reports, next);
+  std::vector<std::size_t> with_tail;
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    if (tail_at(topic.stored(), i) != nullptr) with_tail.push_back(i);
+  }
+  // Its replicas may be placed on brokers that are down, and a failover must not wait for those.
+  Change side = create_side_topic(topic, {});
+  set(side, "min.insync.replicas", "1");
+  if (auto steps = await_side_topic(situation, topic, side, with_tail)) return std::move(*steps);
+  return {order_truncation(situation, topic, std::move(next))};
+}
+
 std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topic,
                               const LeaderReports& reports, bool compacted) {
   const auto& saving = std::get<Saving>(topic.stored().phase);
@@ -115,36 +179,29 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
     if (base::planted(base::PlantedBug::kTailKept)) cut.back() = reports[i]->end;
   }
   if (!with_tail.empty()) {
-    const std::optional<LocalTopic> side =
-        LocalTopic::find(*situation.image, side_topic_name(topic));
-    if (!side) {
-      std::optional<Change> lowered = compacted ? lower_boundary(topic, with_tail) : std::nullopt;
-      return {lowered ? std::move(*lowered) : create_side_topic(topic, boundary)};
-    }
-    if (auto steps = await_side_topic(situation, topic, *side, with_tail)) return std::move(*steps);
+    const auto lowered = compacted ? lower_boundary(topic, with_tail) : std::nullopt;
+    const Change first = lowered ? *lowered : create_side_topic(topic, boundary);
+    if (auto steps = await_side_topic(situation, topic, first, with_tail)) return std::move(*steps);
   }
   // No offset is above the boundary's, so this much fits. Rewinding::end_of() knows the rest.
   if (!can_store(cut)) cut.resize(boundary.size());
-  const bool saved = is_tail_saved(*situation.image, topic);
   for (std::size_t i = 0; i < reports.size(); ++i) {
     const bool truncates = offset_at(cut, i) < reports[i]->end;
-    ASSERT(!truncates || (saved && std::ranges::binary_search(with_tail, i)));
+    ASSERT(!truncates || std::ranges::binary_search(with_tail, i));
   }
   TopicState next = topic.next_step(
       Rewinding{.boundary = boundary, .cut = std::move(cut), .rejoins = saving.rejoins});
-  if (!with_tail.empty()) {
-    next.mirror.filling = Filling::kAwaitsWholeSource;
-    note_rewind(next, situation, topic);
-  }
-  return {topic.change_to(next)};
+  if (with_tail.empty()) return {topic.change_to(next)};
+  next.mirror.filling = Filling::kAwaitsWholeSource;
+  return {order_truncation(situation, topic, std::move(next))};
 }
 
 // A partition that is cut to nothing loses also what it had copied before a skipped gap, so it must
 // not go on behind that gap.
-void owe_from_cut(Change& change, const LocalTopic& topic, const Rewinding& rewinding) {
+void owe_from_cut(Change& change, const LocalTopic& topic) {
   for (std::size_t i = 0; i < topic.partitions(); ++i) {
     const StoredNote stored = note_of(topic, topic.source_id(), i);
-    const std::optional<base::Offset> end = rewinding.end_of(i);
+    const std::optional<base::Offset> end = truncation_of(topic, i);
     if (stored.note.skips.empty() || !end || *end >= stored.note.owed_from) continue;
     CopyNote next = stored.note;
     next.owed_from = *end;
@@ -154,19 +211,14 @@ void owe_from_cut(Change& change, const LocalTopic& topic, const Rewinding& rewi
 
 std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& topic,
                                  const LeaderReports& reports) {
-  const auto& rewinding = std::get<Rewinding>(topic.stored().phase);
-  for (std::size_t i = 0; i < reports.size(); ++i) {
-    if (reports[i]->end > rewinding.end_of(i) || !reports[i]->replicas_agree) return {};
-  }
   TopicState next = topic.next_step(Mirror{});
   // A partition that has kept its records still lacks what was deleted while it was away.
   if (!next.mirror.synced) next.mirror.synced = situation.now;
   next.mirror.since = situation.now;
   next.history.tails.clear();
-  Change change = topic.change_to(next);
-  owe_from_cut(change, topic, rewinding);
-  change.new_leader_epochs = true;
-  return {std::move(change)};
+  std::vector<Change> steps = end_truncation(topic, reports, next);
+  if (!steps.empty()) owe_from_cut(steps.front(), topic);
+  return steps;
 }
 
 }  // namespace
@@ -195,28 +247,6 @@ Change create_side_topic(const LocalTopic& topic, const Offsets& boundary) {
   return change;
 }
 
-bool is_tail_saved(const metadata::Image& image, const LocalTopic& topic) {
-  const std::optional<LocalTopic> side = LocalTopic::find(image, side_topic_name(topic));
-  return side && side->stored().tail_of == tail_mark(topic) && !config::is_copying(side->state());
-}
-
-std::optional<std::vector<Change>> await_side_topic(const Situation& situation,
-                                                    const LocalTopic& topic, const LocalTopic& side,
-                                                    const std::vector<std::size_t>& with_tail) {
-  // A side topic with a damaged state may never get the tail, or only seem to have it.
-  if (side.stored().tail_of != tail_mark(topic) || side.state() == config::LinkState::kFenced ||
-      !unreadable_problem(side).empty()) {
-    return std::vector{pass_over_name(topic)};
-  }
-  if (!config::is_copying(side.state())) return std::nullopt;
-  for (const std::size_t i : with_tail) {
-    const PartitionReport* saved = situation.reports->of(side, i);
-    if (saved == nullptr || saved->high_watermark < situation.reports->of(topic, i)->end)
-      return std::vector<Change>();
-  }
-  return std::vector{side.step_to(Sealing{})};
-}
-
 Change derived_topic(const LocalTopic& topic, std::string name) {
   Change change;
   change.name = std::move(name);
@@ -235,8 +265,7 @@ std::vector<Change> plan_transition(const Situation& situation, const LocalTopic
   if (reports.empty() || !all_committed(reports) || !unreadable_problem(topic).empty()) return {};
   switch (topic.state()) {
     case config::LinkState::kSealing:
-      if (is_trimming(topic)) return plan_trim(situation, topic, reports);
-      return {note_boundary(situation, topic, reports)};
+      return seal_at_cut(situation, topic, reports);
     case config::LinkState::kClosing:
       if (std::ranges::any_of(reports, &PartitionReport::has_producers)) return {};
       return {begin_term(situation, topic)};

@@ -1,4 +1,4 @@
-// The stages of a failover at a cut.
+// What a failover at a cut truncates. promotion_plan.cc takes the steps.
 #include "links/trim_plan.h"
 
 #include <algorithm>
@@ -6,31 +6,15 @@
 #include <set>
 #include <utility>
 
-#include "base/assert.h"
 #include "links/description.h"
 #include "links/stored_cut.h"
-#include "links/succession.h"
 #include "links/unreadable.h"
 
 namespace moldau::links {
-namespace {
-
-// Its replicas may be placed on brokers that are down, and a failover must not wait for those.
-Change side_topic_for_tails(const LocalTopic& topic) {
-  Change change = create_side_topic(topic, {});
-  set(change, "min.insync.replicas", "1");
-  return change;
-}
-
-}  // namespace
 
 Trim::Stage trim_stage(const LocalTopic& topic) {
   return topic.state() == config::LinkState::kSealing ? topic.stored().history.trim.stage
                                                       : Trim::Stage::kNone;
-}
-
-bool is_trimming(const LocalTopic& topic) {
-  return trim_stage(topic) != Trim::Stage::kNone && trim_stage(topic) != Trim::Stage::kDone;
 }
 
 const Tail* tail_at(const TopicState& state, std::size_t partition) {
@@ -91,32 +75,11 @@ std::optional<TopicState> with_tails_found(const Situation& situation, const Loc
   return next;
 }
 
-std::vector<Change> plan_trim(const Situation& situation, const LocalTopic& topic,
-                              const std::vector<const PartitionReport*>& reports) {
-  if (trim_stage(topic) == Trim::Stage::kFinding) return {};
-  std::vector<std::size_t> with_tail;
-  bool truncated = true;
-  for (std::size_t i = 0; i < reports.size(); ++i) {
-    const Tail* tail = tail_at(topic.stored(), i);
-    if (tail == nullptr) continue;
-    with_tail.push_back(i);
-    truncated = truncated && reports[i]->end <= tail->end && reports[i]->replicas_agree;
-  }
-  TopicState next = topic.next_step(Sealing{});
-  if (trim_stage(topic) == Trim::Stage::kSaving) {
-    const auto side = LocalTopic::find(*situation.image, side_topic_name(topic));
-    if (!side) return {side_topic_for_tails(topic)};
-    if (auto steps = await_side_topic(situation, topic, *side, with_tail)) return std::move(*steps);
-    ASSERT(is_tail_saved(*situation.image, topic));
-    next.history.trim.stage = Trim::Stage::kRewinding;
-    note_rewind(next, situation, topic);
-    return {topic.change_to(next)};
-  }
-  if (!truncated) return {};
-  next.history.trim.stage = Trim::Stage::kDone;
-  Change change = topic.change_to(next);
-  change.new_leader_epochs = true;
-  return {std::move(change)};
+std::optional<base::Offset> truncation_of(const LocalTopic& topic, std::size_t partition) {
+  if (const auto* rewinding = topic.stored().in<Rewinding>()) return rewinding->end_of(partition);
+  const Tail* tail = tail_at(topic.stored(), partition);
+  if (tail == nullptr || trim_stage(topic) != Trim::Stage::kRewinding) return std::nullopt;
+  return tail->end;
 }
 
 }  // namespace moldau::links

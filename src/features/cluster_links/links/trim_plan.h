@@ -12,7 +12,6 @@ namespace moldau::links {
 
 // kNone unless the topic is sealing.
 [[nodiscard]] Trim::Stage trim_stage(const LocalTopic& topic);
-[[nodiscard]] bool is_trimming(const LocalTopic& topic);
 // Null for a partition that keeps every record.
 [[nodiscard]] const Tail* tail_at(const TopicState& state [[clang::lifetimebound]],
                                   std::size_t partition);
@@ -27,8 +26,8 @@ namespace moldau::links {
 // image's cut is pinned, and the groups have their offsets.
 [[nodiscard]] std::optional<TopicState> with_tails_found(const Situation& situation,
                                                          const LocalTopic& topic);
-// The later stages. `reports` has all partitions.
-[[nodiscard]] std::vector<Change> plan_trim(const Situation& situation, const LocalTopic& topic,
-                                            const std::vector<const PartitionReport*>& reports);
+// Where the topic's present step truncates the partition, in a failover or in failing back.
+[[nodiscard]] std::optional<base::Offset> truncation_of(const LocalTopic& topic,
+                                                        std::size_t partition);
 
 }  // namespace moldau::links
