@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "record/linked.h"
 #include "record/reader.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
@@ -85,12 +86,16 @@ std::optional<logstate::BatchMetadata> inherited_namesake(const storage::Log& lo
   const logstate::ForkEpochs& fork = log.options().fork;
   const base::Offset end = log.end_offset();
   if (has_own_batches(log)) {
+    // A counted id may be another producer's, and the producer state decides about that.
+    if (entry->inherited_at(log.promoted_at())) {
+      return record::is_counted(entry->producer_id) ? std::nullopt : namesake;
+    }
     // A later batch that happened to follow the inherited ones may have overtaken this one. Then
     // only the leader epochs hint at the promotion.
     const bool may_be_overtaken = header.max_timestamp != namesake->timestamp &&
                                   log.epoch_for_offset(namesake->last_offset) !=
                                       log.epoch_for_offset(entry->last_batch()->last_offset);
-    return entry->inherited() || may_be_overtaken ? namesake : std::nullopt;
+    return may_be_overtaken ? namesake : std::nullopt;
   }
   logstate::ProducerState next;
   next.load({*entry}, end);
@@ -117,7 +122,8 @@ rt::Task<SequenceVerdict> judge_sequence(rt::Loop* loop, storage::Log* log,
   const bool unread =
       read ? read->awaits_tier : read.error().code != storage::ErrorCode::kOffsetOutOfRange;
   if (unread && header.max_timestamp != namesake->timestamp) co_return kUnread;
-  if (has_own_batches(*log) && !log->producers().find(header.producer_id)->inherited()) {
+  if (has_own_batches(*log) &&
+      !log->producers().find(header.producer_id)->inherited_at(log->promoted_at())) {
     co_return likeness == Likeness::kOther ? kConflict : kNone;
   }
   const bool is_first = header.base_sequence == base::Sequence(0);

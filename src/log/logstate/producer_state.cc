@@ -45,6 +45,11 @@ bool binds(const ProducerEntry& entry) {
 
 }  // namespace
 
+bool ProducerEntry::inherited_at(base::Offset promotion) const {
+  return inherited() || (count_ > 0 && last_batch()->last_offset < promotion &&
+                         may_be_forgotten() && !has_ended());
+}
+
 bool ProducerEntry::may_be_forgotten() const {
   return !current_txn_first_offset && !record::is_reserved(producer_id);
 }
@@ -181,9 +186,16 @@ std::expected<void, ProducerRefusal> ProducerState::check_sequence(
 }
 
 std::expected<std::optional<BatchMetadata>, ProducerRefusal> ProducerState::check(
-    const record::BatchHeader& header, AppendOrigin origin, bool verified) const {
+    const record::BatchHeader& header, AppendOrigin origin, bool verified,
+    base::Offset promotion) const {
   if (!header.has_producer_id()) return std::nullopt;
   const ProducerEntry* entry = find(header.producer_id);
+  // The stored entry stays as the records have made it, which is the same on all replicas.
+  std::optional<ProducerEntry> marked;
+  if (entry != nullptr && entry->inherited_at(promotion)) {
+    marked.emplace(*entry).coordinator_epoch = kInheritedProducer;
+    entry = &*marked;
+  }
   if (entry != nullptr && begins_anew(*entry, header)) entry = nullptr;
   if (origin == AppendOrigin::kClient && entry != nullptr) {
     if (const BatchMetadata* duplicate = find_duplicate(*entry, header)) return *duplicate;

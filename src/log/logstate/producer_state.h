@@ -64,6 +64,9 @@ class ProducerEntry {
 
   // The producer wrote the topic before a promotion or a restore, and has not since.
   [[nodiscard]] bool inherited() const { return coordinator_epoch == kInheritedProducer; }
+  // The same after a promotion at that offset which has written no marker. That inherits only
+  // producers without transactions.
+  [[nodiscard]] bool inherited_at(base::Offset promotion) const;
   // Not with an open transaction, nor when it says how far a merged topic's origin is imported.
   [[nodiscard]] bool may_be_forgotten() const;
   // Its last batch is a marker, so it sends none of its batches again.
@@ -117,8 +120,10 @@ class ProducerState {
   // Decides about a batch whose offsets are assigned. Nothing: append it. A BatchMetadata: it is a
   // duplicate of that batch, answer with its offsets and timestamp (and wait for them as if it had
   // just been appended). `verified`: the transaction coordinator knows of this transaction.
+  // `promotion` is as in ProducerEntry::inherited_at().
   [[nodiscard]] std::expected<std::optional<BatchMetadata>, ProducerRefusal> check(
-      const record::BatchHeader& header, AppendOrigin origin, bool verified = false) const;
+      const record::BatchHeader& header, AppendOrigin origin, bool verified = false,
+      base::Offset promotion = base::kNoOffset) const;
 
   // Decides about an end-of-transaction marker. `transaction_version` as in WriteTxnMarkers: from 2
   // on the marker's epoch must be above the last one seen.

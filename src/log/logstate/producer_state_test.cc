@@ -50,12 +50,13 @@ record::BatchHeader header_of(const Batch& batch, std::int64_t offset) {
 class Log {
  public:
   ProducerState state;
+  Offset promotion = base::kNoOffset;
 
   // kNone: appended. kDuplicateSequenceNumber: recognised as sent before.
   ErrorCode append(const Batch& batch, AppendOrigin origin = AppendOrigin::kClient,
                    bool verified = false) {
     const record::BatchHeader header = header_of(batch, next_);
-    const auto checked = state.check(header, origin, verified);
+    const auto checked = state.check(header, origin, verified, promotion);
     if (!checked) return checked.error().code;
     if (*checked) {
       duplicate = **checked;
@@ -364,6 +365,22 @@ TEST(InheritedProducer, RepeatsNothingAndJumpsAheadOnce) {
   EXPECT_EQ(log.append({.producer = kId, .sequence = 1}), ErrorCode::kOutOfOrderSequenceNumber);
   EXPECT_EQ(log.append({.producer = kId, .sequence = 20}), ErrorCode::kNone);
   EXPECT_EQ(log.append({.producer = kId, .sequence = 30}), ErrorCode::kOutOfOrderSequenceNumber);
+}
+
+TEST(InheritedProducer, NeedsNoMarkerUnlessItHasTransactions) {
+  constexpr std::int64_t kId = std::int64_t{1} << 51;
+  const Batch in_transaction{.producer = kId + 1, .transactional = true};
+  Log log;
+  ASSERT_EQ(log.append({.producer = kId, .sequence = 7}), ErrorCode::kNone);
+  ASSERT_EQ(log.append(in_transaction, AppendOrigin::kClient, true), ErrorCode::kNone);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 20}), ErrorCode::kOutOfOrderSequenceNumber);
+  log.promotion = Offset(log.next_);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 7}), ErrorCode::kDuplicateSequenceNumber);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 20}), ErrorCode::kNone);
+  EXPECT_EQ(log.append({.producer = kId, .sequence = 30}), ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_FALSE(log.state.find(ProducerId(kId + 1))->inherited_at(log.promotion));
+  log.end_txn(in_transaction, true);
+  EXPECT_FALSE(log.state.find(ProducerId(kId + 1))->inherited_at(log.promotion));
 }
 
 TEST(InheritedProducer, MayBeginAgainWhenItsFirstBatchCannotBeInFlight) {

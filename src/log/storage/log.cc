@@ -173,7 +173,7 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
   log.follows = false;
   batch.assign(log.end, leader_epoch);
   internal::forget_inherited_producers(log, batch.header);
-  const auto known = log.producer_state().check(batch.header, origin, verified);
+  const auto known = log.producer_state().check(batch.header, origin, verified, promoted_at());
   if (!known) return error(static_cast<ErrorCode>(known.error().code), known.error().message);
   if (known->has_value()) {
     const logstate::BatchMetadata& earlier = **known;
@@ -289,6 +289,15 @@ logstate::EpochEndOffset Log::end_offset_for_epoch(base::LeaderEpoch epoch) cons
 
 const logstate::LeaderEpochCache& Log::epochs() const { return state_->epochs; }
 const logstate::ProducerState& Log::producers() const { return state_->producer_state(); }
+
+base::Offset Log::promoted_at() const {
+  const logstate::EpochEntry& promotion = state_->options->promotion;
+  if (promotion.start_offset == base::kNoOffset) return base::kNoOffset;
+  // After an unclean election the log may have later batches below that offset.
+  const auto& all = state_->epochs.entries();
+  const auto own = std::ranges::lower_bound(all, promotion.epoch, {}, &logstate::EpochEntry::epoch);
+  return std::min(promotion.start_offset, own == all.end() ? state_->end : own->start_offset);
+}
 
 LogDescription Log::describe() const {
   LogDescription description{.size_bytes = state_->size_bytes(),

@@ -269,6 +269,8 @@ class Log {
 
   // --- Producers -----------------------------------------------------------------------------
   [[nodiscard]] const logstate::ProducerState& producers() const;
+  // The batches below this offset are from before LogOptions::promotion; -1 without one.
+  [[nodiscard]] base::Offset promoted_at() const;
 
   // --- Changing the past; durable when they return ----------------------------------------------
   // Drops everything at and above `offset`. When that lies inside a batch, the log ends where the

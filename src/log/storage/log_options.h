@@ -10,6 +10,7 @@
 #include "base/time.h"
 #include "config/topic_config.h"
 #include "logstate/fork_epochs.h"
+#include "logstate/leader_epoch_cache.h"
 
 namespace moldau::storage {
 
@@ -65,6 +66,7 @@ struct LogOptions {
   // Offset indexes stay in memory once they were needed: readers come at any offset.
   bool pins_indexes = false;
   logstate::ForkEpochs fork{};
+  logstate::EpochEntry promotion{};  // where this cluster took the log over from another writer
   // See tier_access.h. The local limits have -2 resolved.
   bool tiered = false;
   bool tier_copy_disabled = false;

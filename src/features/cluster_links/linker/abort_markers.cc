@@ -23,6 +23,11 @@ record::StoredBatch abort_marker_at(base::Offset offset, const logstate::Produce
   return marker;
 }
 
+bool has_written_only_below(const logstate::ProducerEntry& entry, base::Offset offset) {
+  return entry.last_batch() != nullptr && entry.inherited_at(offset) &&
+         entry.last_batch()->last_offset < offset;
+}
+
 }  // namespace
 
 std::vector<record::StoredBatch> abort_markers(const logstate::ProducerState& producers,
@@ -35,9 +40,12 @@ std::vector<record::StoredBatch> abort_markers(const logstate::ProducerState& pr
   return markers;
 }
 
-bool has_running_producers(const logstate::ProducerState& producers) {
-  return std::ranges::any_of(producers.producers(),
-                             [](const auto& one) { return !one.second.inherited(); });
+bool needs_promotion_markers(const logstate::ProducerState& producers, base::Offset promoted_at,
+                             base::Offset forked_at) {
+  if (base::planted(base::PlantedBug::kProducersReset)) promoted_at = base::kNoOffset;
+  return std::ranges::any_of(producers.producers(), [&](const auto& one) {
+    return !one.second.inherited_at(promoted_at) || has_written_only_below(one.second, forked_at);
+  });
 }
 
 std::vector<record::StoredBatch> promotion_markers(const logstate::ProducerState& producers,
@@ -55,10 +63,7 @@ std::vector<record::StoredBatch> promotion_markers(const logstate::ProducerState
   // These have written only the source of a fork, and will number their batches here from 0. The
   // reset drops the batches of a producer that has had a marker.
   for (const auto& [id, entry] : producers.producers()) {
-    if (entry.last_batch() == nullptr || entry.last_batch()->last_offset >= forked_at ||
-        entry.coordinator_epoch >= 0 || entry.current_txn_first_offset || record::is_reserved(id)) {
-      continue;
-    }
+    if (!has_written_only_below(entry, forked_at)) continue;
     markers.push_back(abort_marker_at(std::exchange(first, first + 1), entry, entry.epoch, now));
   }
   const bool forgets = base::planted(base::PlantedBug::kProducersReset);

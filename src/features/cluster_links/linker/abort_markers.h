@@ -15,8 +15,10 @@ namespace moldau::linker {
 [[nodiscard]] std::vector<record::StoredBatch> abort_markers(
     const logstate::ProducerState& producers, base::Offset first, base::Timestamp now);
 
-// Whether the log has producers that no promotion has inherited.
-[[nodiscard]] bool has_running_producers(const logstate::ProducerState& producers);
+// Whether the log has producers that only markers can pass to its new writer. A marker takes an
+// offset, and some readers of topics without transactions fail at such a gap.
+[[nodiscard]] bool needs_promotion_markers(const logstate::ProducerState& producers,
+                                           base::Offset promoted_at, base::Offset forked_at);
 // What a promotion appends from `first` on: the aborts, and the marker that inherits the producers.
 [[nodiscard]] std::vector<record::StoredBatch> promotion_markers(
     const logstate::ProducerState& producers, base::Offset first, base::Timestamp now,

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "base/result.h"
+#include "config/term_epochs.h"
 #include "linker/refused_batches.h"
 #include "linker/writer_states.h"
 #include "links/stored_cut.h"
@@ -210,6 +211,10 @@ void set_cut(storage::LogOptions& options, const metadata::Image& image,
           .value_or(links::PartitionCut{.end = base::Offset(INT64_MAX)});
   const auto [from, until] = links::retention_pause_of(image, topic);
   options.retention_pause = {.from = from, .until = until};
+  if (!config::is_copying(topic.state())) {
+    const auto terms = config::term_starts_of(topic.settings(), partition);
+    if (!terms.empty()) options.promotion = {terms.back().first_epoch, terms.back().offset};
+  }
   options.cut_end = cut.end;
   options.cut_stable =
       base::planted(base::PlantedBug::kStableBeyondCut) ? base::Offset(INT64_MAX) : cut.stable;

@@ -77,7 +77,7 @@ void tell_producer(links::PartitionReport& told, const storage::Log& log, base::
   // A restored log marks its entries only with its first own batch.
   const logstate::ForkEpochs& fork = log.options().fork;
   told.producer_inherited =
-      entry->inherited() ||
+      entry->inherited_at(log.promoted_at()) ||
       (fork.inherits() && log.epoch_for_offset(log.end_offset() - 1) < fork.first_own);
 }
 
@@ -291,7 +291,6 @@ rt::Task<> LoopLinks::load(base::TopicIdPartition id) {
 }
 
 void LoopLinks::take_step(const links::LocalTopic& topic) {
-  const auto* rewinding = topic.stored().in<links::Rewinding>();
   for (const PullTarget& led : led_of(topic)) {
     broker::Partition* partition = ready(led.id);
     if (partition == nullptr || partition->config().link.step != topic.step()) continue;
@@ -300,11 +299,7 @@ void LoopLinks::take_step(const links::LocalTopic& topic) {
     if (topic.state() == config::LinkState::kClosing)
       end_transactions(*partition,
                        links::offset_at(topic.stored().history.forked_at, index_of(led)));
-    std::optional<base::Offset> end;
-    if (rewinding != nullptr) end = rewinding->end_of(index_of(led));
-    if (links::trim_stage(topic) == links::Trim::Stage::kRewinding) {
-      if (const links::Tail* tail = links::tail_at(topic.stored(), index_of(led))) end = tail->end;
-    }
+    const std::optional<base::Offset> end = links::truncation_of(topic, index_of(led));
     if (end && partition->log()->end_offset() > *end) {
       scope_.spawn(rewind(led.id, topic.step(), *end));
     }
@@ -316,7 +311,7 @@ void LoopLinks::end_transactions(broker::Partition& partition, base::Offset fork
   ASSERT(partition.is_leader());
   ASSERT(partition.log()->prepared());
   const logstate::ProducerState& producers = partition.log()->producers();
-  if (!has_running_producers(producers)) return;
+  if (!needs_promotion_markers(producers, partition.log()->promoted_at(), forked_at)) return;
   const base::Timestamp now = loop().wall_now();
   const base::Offset end = partition.log()->end_offset();
   std::vector<record::StoredBatch> batches = promotion_markers(producers, end, now, forked_at);
@@ -366,7 +361,9 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       told.end = replica.log_end();
       told.high_watermark = replica.high_watermark();
       told.open_transactions = static_cast<std::int32_t>(producers.open_transactions().size());
-      told.has_producers = has_running_producers(producers);
+      told.has_producers = needs_promotion_markers(
+          producers, partition->log()->promoted_at(),
+          links::offset_at(topic.stored().history.forked_at, index_of(led)));
       if (producer != base::kNoProducerId) tell_producer(told, *partition->log(), producer);
       const replica::MissingStart missing = partition->missing_start();
       told.damaged = partition->log()->is_damaged() || missing.from < missing.upto;
