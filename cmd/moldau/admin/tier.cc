@@ -1,4 +1,4 @@
-// moldau tier status, check, sync and restore. A broker does the work; this file shows its result.
+// The commands of moldau tier. A broker does the work; this file shows its result.
 #include <algorithm>
 #include <chrono>
 #include <iostream>
@@ -31,6 +31,9 @@ struct TierOptions {
   std::int32_t life = -1;
   bool take_over = false;
   bool latest = false;
+  bool execute = false;
+  std::int32_t partition = 0;
+  std::int64_t offset = 0;
 };
 
 std::string tier_bytes(std::int64_t bytes) { return human_bytes(static_cast<double>(bytes)); }
@@ -198,8 +201,16 @@ void print_tier_findings(const TierResult& result, bool unsafe) {
   }
 }
 
-std::string_view tier_verdict(TierCommand command, bool safe) {
-  switch (command) {
+std::string_view tier_verdict(const TierResult& result, const TierOptions& options) {
+  const bool safe = client::is_safe(result);
+  switch (options.command) {
+    case TierCommand::kRemove:
+      if (!safe || tier_count(result, "objects") == 0) return "Nothing was removed.";
+      return options.execute ? "The objects are removed."
+                             : "Nothing was removed. Add --execute to do it.";
+    case TierCommand::kGiveUp:
+      if (!safe) return "Nothing was given up.";
+      return options.execute ? "Done." : "Nothing was given up. Add --execute to do it.";
     case TierCommand::kStatus:
       return safe ? "The store keeps up with the tiered topics." : "Not all is safe in the store.";
     case TierCommand::kCheck:
@@ -229,8 +240,8 @@ void print_tier(const TierResult& result, const TierOptions& options) {
   }
   print_tier_findings(result, false);
   print_tier_findings(result, true);
-  const std::string_view verdict = lists ? "Nothing was restored. Name a cluster with --from."
-                                         : tier_verdict(options.command, client::is_safe(result));
+  const std::string_view verdict =
+      lists ? "Nothing was restored. Name a cluster with --from." : tier_verdict(result, options);
   if (!verdict.empty()) std::cout << verdict << "\n";
 }
 
@@ -258,6 +269,9 @@ rt::Task<int> run_tier(client::Cluster* cluster, const TierOptions* options,
   request.life = options->life;
   request.take_over = options->take_over;
   request.latest = options->latest;
+  request.execute = options->execute;
+  request.partition = base::PartitionIndex(options->partition);
+  request.offset = base::Offset(options->offset);
   rt::Loop* loop = &cluster->loop();
   const auto progress = [loop, told = loop->now()](const TierResult& job) mutable {
     if (loop->now() < told + kTierProgressInterval) return;
@@ -326,6 +340,34 @@ void add_tier_restore(CLI::App& tier, Action& action) {
       "  moldau tier restore --from MkU3OEVBNTcwNTJENDM2Qg --take-over");
 }
 
+void add_tier_deletions(CLI::App& tier, Action& action) {
+  const auto remove = tier_options(TierCommand::kRemove);
+  CLI::App* command = add_tier_command(
+      tier, "remove", "Delete a former cluster's objects from the store", remove, action);
+  command->add_option("cluster", remove->from, "Its id, or the name of its rescue folder")
+      ->required();
+  command->add_option("--topic", remove->topics, "Only this topic, by name or id; may be repeated")
+      ->type_name("NAME");
+  command->add_flag("--execute", remove->execute, "Delete them; without it they are only shown");
+  command->footer(
+      "It keeps this cluster's topics, and those that another cluster has taken over.\n"
+      "Exits with 1, and deletes nothing, when a cluster has written there within 24 hours.\n\n"
+      "Example:\n  moldau tier remove MkU3OEVBNTcwNTJENDM2Qg");
+
+  const auto lost = tier_options(TierCommand::kGiveUp);
+  command = add_tier_command(tier, "give-up", "Let readers skip offsets that the store has lost",
+                             lost, action);
+  command->add_option("topic", lost->topics, "The topic")->required();
+  command->add_option("--partition", lost->partition, "Its partition")->required()->default_str("");
+  command->add_option("--offset", lost->offset, "An offset that `tier check` names as lost")
+      ->required()
+      ->default_str("");
+  command->add_flag("--execute", lost->execute, "Give them up; without it they are only shown");
+  command->footer(
+      "Exits with 1, and changes nothing, when a replica may still have the records.\n\n"
+      "Example:\n  moldau tier give-up orders --partition 0 --offset 12000");
+}
+
 }  // namespace
 
 void add_tier(CLI::App& app, Action& action) {
@@ -368,6 +410,7 @@ void add_tier(CLI::App& app, Action& action) {
       "Example:\n  moldau tier sync --timeout 60");
 
   add_tier_restore(*tier, action);
+  add_tier_deletions(*tier, action);
 }
 
 }  // namespace moldau::cmd

@@ -20,6 +20,8 @@ enum class TierCommand : std::int8_t {
   kSync = 3,
   kRestore = 4,
   kFork = 5,  // prepares a fork's manifests
+  kRemove = 6,
+  kGiveUp = 7,
 };
 
 // The kinds of findings.
@@ -38,6 +40,8 @@ inline constexpr std::string_view kNotRestored = "not-restored";
 inline constexpr std::string_view kChanged = "changed";
 inline constexpr std::string_view kTransaction = "transaction";
 inline constexpr std::string_view kNote = "note";
+inline constexpr std::string_view kRemove = "remove";
+inline constexpr std::string_view kGiveUp = "give-up";
 }  // namespace tier_word
 
 // On AllocateProducerIds, with an int64: the block shall begin no lower.

@@ -16,7 +16,9 @@
 #include "backup/restore_orphans.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "objects/stores.h"
 #include "tier/names.h"
+#include "tiering/debts.h"
 
 namespace moldau::backup {
 namespace {
@@ -53,7 +55,8 @@ class Check {
     ListedSizes sizes;
     bool lacks_page = false;
     base::Offset start{0};
-    Holes holes = {};  // in its objects
+    base::Offset covered{0};  // a segment that begins above it leaves a gap
+    Holes holes = {};         // in its objects
   };
   struct Suspect {
     tier::ObjectId id;
@@ -61,10 +64,11 @@ class Check {
     Fault fault;
   };
 
+  void cover(Subject& subject, base::Offset from, base::Offset upto);
   rt::Task<> check_nth(std::size_t index);
   rt::Task<objects::Result<void>> check_partition(Subject* subject, const Goal* goal);
   rt::Task<objects::Result<void>> check_part(Subject* subject, const tier::Manifest* manifest,
-                                             std::size_t part, Coverage* coverage);
+                                             std::size_t part);
   rt::Task<std::optional<Fault>> check_size(Subject* subject, std::string key, std::uint64_t size);
   rt::Task<std::optional<Fault>> check_segment(Subject* subject, tier::Segment segment);
   rt::Task<objects::Result<void>> tell_faults(Subject* subject, std::vector<Suspect> suspects);
@@ -79,6 +83,17 @@ class Check {
   std::uint64_t unread_bytes_ = 0;
   std::size_t unread_segments_ = 0;
 };
+
+void Check::cover(Subject& subject, base::Offset from, base::Offset upto) {
+  if (subject.covered < from) {
+    job_->alarm(
+        word::kMissing, subject.name,
+        fmt::format("offsets {} to {}: a leader lacked them when it copied, so the manifest has no "
+                    "object for them and readers pass over them. The rescue folder may have them",
+                    subject.covered.value(), from.value() - 1));
+  }
+  subject.covered = std::max(subject.covered, upto);
+}
 
 rt::Task<std::optional<Fault>> Check::check_size(Subject* subject, std::string key,
                                                  std::uint64_t size) {
@@ -174,20 +189,20 @@ rt::Task<objects::Result<void>> Check::tell_faults(Subject* subject,
 }
 
 rt::Task<objects::Result<void>> Check::check_part(Subject* subject, const tier::Manifest* manifest,
-                                                  std::size_t part, Coverage* coverage) {
+                                                  std::size_t part) {
   std::vector<Suspect> suspects;
   auto segments = co_await segments_of_part(&subject->archive, manifest, part);
   if (!segments) {
     const tier::PageRef& page = manifest->pages.at(part);
     Fault fault = fault_of(segments.error());
     if (fault.kind == word::kNotRead) co_return std::unexpected(std::move(segments.error()));
-    coverage->add(page.id.base, page.end);
+    cover(*subject, page.id.base, page.end);
     suspects.push_back({.id = page.id, .end = page.end, .fault = std::move(fault)});
     co_return co_await tell_faults(subject, std::move(suspects));
   }
   for (const tier::Segment& segment : *segments) {
     if (job_->stopped()) co_return objects::Result<void>();
-    coverage->add(segment.id.base, segment.end());
+    cover(*subject, segment.id.base, segment.end());
     auto fault = co_await check_segment(subject, segment);
     job_->count("segments");
     job_->count("bytes", segment.bytes());
@@ -203,26 +218,16 @@ rt::Task<objects::Result<void>> Check::check_part(Subject* subject, const tier::
 
 rt::Task<objects::Result<void>> Check::check_partition(Subject* subject, const Goal* goal) {
   const tiering::Stored stored = CO_TRY(co_await subject->archive.load());
-  if (!stored.version) {
-    job_->alarm(word::kMissing, subject->name,
-                tier::manifest_key(subject->archive.prefix()) + " is not in the store");
-    co_return co_await tell_orphans(subject);
-  }
-  if (stored.manifest.state == tier::State::kTakenOver) {
-    job_->alarm(word::kStore, subject->name,
-                "cluster " + stored.manifest.heir + " has taken it over");
-  } else if (stored.manifest.state != tier::State::kLive) {
-    job_->alarm(word::kStore, subject->name,
-                "its manifest says that it is deleted or not tiered, so a restore would bring back "
-                "none of its records; see `moldau tier status`");
-  }
+  if (auto shortfall = shortfall_of(*job_, *goal, stored)) job_->add(std::move(*shortfall));
+  if (!stored.version) co_return co_await tell_orphans(subject);
   subject->start = std::max(stored.manifest.start, goal->last.start_offset);
   co_await check_uncopied(job_, subject->id, goal, stored.manifest.end, &disk_bytes_left_);
-  Coverage coverage(job_, goal, &stored.manifest);
+  subject->covered =
+      has_gaps_by_design(*job_, stored.manifest) ? stored.manifest.end : subject->start;
   for (std::size_t part = 0; part < parts_of(stored.manifest) && !job_->stopped(); ++part) {
-    CO_TRY(co_await check_part(subject, &stored.manifest, part, &coverage));
+    CO_TRY(co_await check_part(subject, &stored.manifest, part));
   }
-  if (!job_->stopped()) coverage.finish();
+  if (!job_->stopped()) cover(*subject, stored.manifest.end, stored.manifest.end);
   tell_holes(*job_, subject->name, subject->holes);
   co_return co_await tell_orphans(subject);
 }
@@ -265,22 +270,17 @@ rt::Task<Outcome<void>> Check::check_other_folders() {
     }
     const auto stored = co_await job_->archive(folder + "0/").load();
     if (stored && stored->manifest.state == tier::State::kTakenOver) continue;
-    const objects::Page page =
-        CO_TRY(outcome_of(co_await job_->store()->list({.prefix = folder}, job_->limit())));
-    const bool has_records = std::ranges::any_of(
-        page.entries, [](const auto& entry) { return !entry.key.ends_with("/manifest"); });
-    if (!has_records) continue;
+    if (CO_TRY(
+            outcome_of(co_await tiering::has_only_manifests(job_->store(), folder, job_->limit()))))
+      continue;
     if (stored && stored->version && stored->manifest.leader_epoch >= base::LeaderEpoch(0)) {
       job_->remark(
           word::kOrphaned, folder,
-          fmt::format("it has records of a topic {} whose id this cluster does not have: "
-                      "a deleted one, one of an earlier cluster with this id, or one that is newer "
-                      "than the disks that this cluster has gone back to. Unless it was deleted, "
-                      "`moldau tier restore --from {} --topic {}` brings it back. To have the "
-                      "records deleted, create the empty object {}{}",
-                      stored->manifest.topic.view(), job_->node()->cluster_id(),
-                      stored->manifest.topic.view(),
-                      tier::deletions_prefix(job_->node()->cluster_id()), uuid->to_string()));
+          fmt::format("it has records of a topic {0} whose id this cluster does not have: a "
+                      "deleted one, one of another cluster with this id, which may be alive, or "
+                      "one that is newer than the disks that this cluster has gone back to. Unless "
+                      "it was deleted, `moldau tier restore --from {1} --topic {0}` brings it back",
+                      stored->manifest.topic.view(), job_->node()->cluster_id()));
       continue;
     }
     job_->remark(word::kOrphaned, folder,
@@ -314,6 +314,11 @@ rt::Task<Outcome<void>> Check::run() {
                              unread_segments_, unread_bytes_));
   }
   CO_TRY(co_await check_debts(job_));
+  if (job_->node()->object_stores().of(job_->loop()).keeps_versions()) {
+    job_->remark(word::kNote, "versioning",
+                 "the bucket keeps deleted records as older versions, which were not checked. They "
+                 "stay until a lifecycle rule expires noncurrent versions");
+  }
   if (!job_->request().topics.empty()) co_return Outcome<void>();
   co_return co_await check_other_folders();
 }

@@ -138,8 +138,10 @@ rt::Task<> tell_debts_of(Job* job, const OldCluster* old) {
     const std::string folder = tier::topic_prefix(job->request().from, id);
     check.debtors.emplace_back(folder, folder,
                                "the old cluster has deleted that topic or its tier, and has not "
-                               "emptied this folder. No broker of this cluster will: remove it, "
-                               "unless another life has the topic");
+                               "emptied this folder. No broker of this cluster will. Unless "
+                               "another life has the topic, `moldau tier remove " +
+                                   job->request().from + " --topic " + id.to_string() +
+                                   "` shows what is left");
   }
   job->begin_phase("checking deletions", check.debtors.size());
   co_await for_each_index(job, check.debtors.size(), kStoreCallsAtOnce, &check,

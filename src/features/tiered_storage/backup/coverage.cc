@@ -5,24 +5,19 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/core.h>
-
 #include "backup/restore_plan.h"
+#include "backup/shortfall.h"
 #include "backup/tiered.h"
 #include "config/link_settings.h"
 #include "config/topic_config.h"
 
 namespace moldau::backup {
-namespace {
 
-// Compaction leaves offsets without records, and a mirror has those of its source.
 bool has_gaps_by_design(const Job& job, const tier::Manifest& manifest) {
   const config::Values settings(manifest.settings.begin(), manifest.settings.end());
   return manifest.compacted_upto > base::Offset(0) || settings.contains(config::kLinkNameKey) ||
          config::resolve_topic(job.node()->publisher().layers(), settings).cleanup_compact;
 }
-
-}  // namespace
 
 rt::Task<> hear_leaders(Job* job, Goals* goals) {
   const base::Instant deadline = job->loop().now() + job->patience();
@@ -44,55 +39,12 @@ rt::Task<> hear_leaders(Job* job, Goals* goals) {
   } while (!silent.empty() && co_await job->pause(deadline));
 }
 
-Coverage::Coverage(Job* job, const Goal* goal, const tier::Manifest* manifest)
-    : job_(job),
-      goal_(goal),
-      manifest_(manifest),
-      covered_(std::max(manifest->start, goal->last.start_offset)),
-      may_have_gaps_(has_gaps_by_design(*job, *manifest)) {}
-
-void Coverage::tell_nowhere(base::Offset from, base::Offset upto, std::string_view cause) {
-  job_->alarm(word::kMissing, goal_->name,
-              fmt::format("offsets {} to {}: {} give up the records below offset {} with `moldau "
-                          "topic trim`",
-                          from.value(), upto.value() - 1, cause, upto.value()));
-}
-
-void Coverage::add(base::Offset from, base::Offset upto) {
-  if (covered_ < from && !may_have_gaps_) {
-    tell_nowhere(covered_, from,
-                 "a leader lacked them when it copied, so the manifest has no object for them and "
-                 "readers pass over them. Wait until they expire, or");
-  }
-  covered_ = std::max(covered_, upto);
-}
-
-void Coverage::finish() {
-  add(manifest_->end, manifest_->end);
-  const PartitionReport& leader = goal_->last;
-  // The leader judges by the manifest that it has last read.
-  if (leader.owed.empty() && !manifest_->segments.empty() &&
-      manifest_->start < leader.start_offset) {
-    job_->remark(
-        word::kOwed, goal_->name,
-        fmt::format("the store has records below the log start {}", leader.start_offset.value()));
-  }
-  // A broker before 0.8.0 tells only how far it has copied.
-  const bool tells_disk = leader.local_start_offset != base::kNoOffset;
-  if (covered_ < leader.local_start_offset) {
-    tell_nowhere(covered_, leader.local_start_offset,
-                 "neither the manifest nor the leader's disk has them, as when the store has gone "
-                 "back to an older copy. Put the newer manifest and objects back. Or restore the "
-                 "orphans, if any are listed, let each other replica lead, since its disk may "
-                 "still have them, save the older records, by a restore into another cluster if "
-                 "consumers do not get them, and only then");
-  } else if (!tells_disk && (!leader.known || covered_ < leader.copied_offset)) {
-    job_->alarm(word::kUnknown, goal_->name,
-                fmt::format("the store ends at offset {}, and no leader has confirmed that it has "
-                            "the rest: {}",
-                            manifest_->end.value(),
-                            leader.problem.empty() ? "see `moldau tier status`" : leader.problem));
-  }
+std::optional<wire::ManageTierResponse::Finding> shortfall_of(const Job& job, const Goal& goal,
+                                                              const tiering::Stored& stored) {
+  return find_shortfall({.name = goal.name,
+                         .manifest = stored.version ? &stored.manifest : nullptr,
+                         .leader = &goal.last,
+                         .is_held = tier_of(*job.node()).tenure().is_held});
 }
 
 void check_restorable(Job& job, const Goals& partitions) {

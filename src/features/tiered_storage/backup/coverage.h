@@ -2,7 +2,7 @@
 // manifest, and whether a restore would take it. What is wrong becomes an alarm. Loop 0.
 #pragma once
 
-#include <string_view>
+#include <optional>
 
 #include "backup/copies.h"
 #include "backup/job.h"
@@ -14,24 +14,12 @@ namespace moldau::backup {
 // read afterwards must reach the local start of that report.
 rt::Task<> hear_leaders(Job* job, Goals* goals);
 
-class Coverage {
- public:
-  // The goal and the manifest must outlive it.
-  Coverage(Job* job, const Goal* goal, const tier::Manifest* manifest);
+// find_shortfall() of a partition of this cluster, by the goal's last report.
+[[nodiscard]] std::optional<wire::ManageTierResponse::Finding> shortfall_of(
+    const Job& job, const Goal& goal, const tiering::Stored& stored);
 
-  // For each segment, and each page that cannot be read, in their order.
-  void add(base::Offset from, base::Offset upto);
-  void finish();
-
- private:
-  void tell_nowhere(base::Offset from, base::Offset upto, std::string_view cause);
-
-  Job* job_;
-  const Goal* goal_;
-  const tier::Manifest* manifest_;
-  base::Offset covered_;
-  bool may_have_gaps_;
-};
+// Compaction leaves offsets without records, and a mirror has those of its source.
+[[nodiscard]] bool has_gaps_by_design(const Job& job, const tier::Manifest& manifest);
 
 void check_restorable(Job& job, const Goals& partitions);
 

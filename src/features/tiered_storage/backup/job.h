@@ -71,6 +71,7 @@ class Job {
   // Only alarm() makes the command fail.
   void remark(std::string_view kind, std::string subject, std::string text);
   void alarm(std::string_view kind, std::string subject, std::string text);
+  void add(wire::ManageTierResponse::Finding finding);
   void audit(std::string change);
   void finish(Outcome<void> outcome);
 
@@ -79,8 +80,6 @@ class Job {
     std::size_t count = 0;
     bool unsafe_left_out = false;
   };
-
-  void add(wire::ManageTierResponse::Finding finding);
 
   broker::BrokerServices* node_;
   broker::ListenerInfo listener_;  // of the caller
@@ -125,5 +124,7 @@ rt::Task<Outcome<void>> check_objects(Job* job);
 rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules* rules);
 rt::Task<Outcome<void>> restore_cluster(Job* job);
 rt::Task<Outcome<void>> prepare_fork(Job* job);
+rt::Task<Outcome<void>> remove_objects(Job* job);
+rt::Task<Outcome<void>> give_up_range(Job* job);
 
 }  // namespace moldau::backup

@@ -68,10 +68,8 @@ void tell_holes(Job& job, const std::string& partition, const Holes& holes) {
   for (const auto& hole : holes) {
     job.alarm(word::kMissing, partition,
               fmt::format("offsets {} to {}: damage took them from a leader's disk, and the "
-                          "manifest has no copy of them. Start the replicas that are down. If none "
-                          "has them, wait until they expire, or give up the records below offset "
-                          "{} with `moldau topic trim`",
-                          hole.from.value(), hole.upto.value() - 1, hole.upto.value()));
+                          "manifest has no copy of them. Start the replicas that are down",
+                          hole.from.value(), hole.upto.value() - 1));
   }
 }
 
@@ -87,7 +85,7 @@ rt::Task<wire::ReportTierResponse> scan_log(broker::ApiContext* shard, base::Top
 rt::Task<> check_uncopied(Job* job, base::TopicIdPartition id, const Goal* goal, base::Offset from,
                           std::int64_t* bytes_left) {
   const PartitionReport& last = goal->last;
-  // Coverage tells of a partition that nobody serves.
+  // find_shortfall() tells of a partition that nobody serves.
   if (!last.known && last.local_start_offset == base::kNoOffset) co_return;
   from = std::max(from, last.start_offset);
   const auto unread = [&](std::string_view why) {

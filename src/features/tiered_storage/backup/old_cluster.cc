@@ -9,7 +9,9 @@
 
 #include "apis/forward.h"
 #include "backup/backup_file.h"
+#include "backup/cut_plan.h"
 #include "backup/restore_cut.h"
+#include "backup/shortfall.h"
 #include "backup/tiered.h"
 #include "base/number_text.h"
 #include "base/result.h"
@@ -17,6 +19,7 @@
 #include "metadata/deletion_debts.h"
 #include "metadata/reserved_topics.h"
 #include "metadata/schemas_topic.h"
+#include "rt/work.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
 
@@ -49,6 +52,26 @@ rt::Task<Outcome<void>> add_chosen_cut(Job* job, OldCluster* old) {
     if (const wire::Cut::Topic* topic = listed[stored.topic.id]) stored.in_cut = *topic;
   }
   co_return Outcome<void>();
+}
+
+// The newest cut has the leaders' ends, whichever cut the restore ends at.
+rt::Task<> tell_uncopied(Job* job, const OldCluster* old) {
+  const std::vector<wire::Cut> all = co_await rt::run_work(
+      job->loop(), [only = wire::TierBackup{.cuts = old->backup.cuts}] { return cuts_in(only); });
+  if (all.empty()) co_return;
+  std::map<base::TopicId, std::vector<base::Offset>> in_cut;
+  for (const wire::Cut::Topic& topic : all.back().topics) in_cut[topic.topic_id] = topic.ends;
+  for (const StoredTopic& stored : old->topics) {
+    const std::vector<base::Offset>& ends = in_cut[stored.topic.id];
+    for (const auto& [index, end] : stored.ends) {
+      if (index >= ends.size()) break;
+      const tier::Manifest manifest{.end = end};
+      auto shortfall = find_shortfall({.name = partition_text(stored.topic.name, index),
+                                       .manifest = &manifest,
+                                       .cut_end = ends[index]});
+      if (shortfall) job->add(std::move(*shortfall));
+    }
+  }
 }
 
 class OldClusterReader {
@@ -332,6 +355,13 @@ rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
   OldCluster old{
       .has_backup = has_backup, .backup = std::move(backup_), .topics = std::move(topics)};
   if (has_backup) CO_TRY(co_await add_chosen_cut(job_, &old));
+  co_await tell_uncopied(job_, &old);
+  if (from_ == job_->node()->cluster_id()) {
+    job_->remark(word::kNote, "cluster " + from_,
+                 "this cluster has the same id, so both share " + prefix_ +
+                     " in the store. Never delete anything there by hand, and give the spare of a "
+                     "drill an id of its own");
+  }
   co_return old;
 }
 

@@ -8,6 +8,7 @@
 #include "backup/object_walk.h"
 #include "backup/restore.h"
 #include "backup/restore_orphans.h"
+#include "backup/shortfall.h"
 #include "base/result.h"
 #include "tier/names.h"
 #include "tiering/lost_objects.h"
@@ -46,9 +47,9 @@ class Completion {
 std::string Completion::lack(const tier::ObjectId& id, base::Offset end,
                              std::string_view suffix) const {
   return fmt::format(
-      "offsets {} to {}: the store has lost {}. Put it back and run the restore again, or give up "
-      "the records below offset {} with `moldau topic trim`",
-      id.base.value(), end.value() - 1, tier::object_key(from_.prefix(), id, suffix), end.value());
+      "offsets {} to {}: the store has lost {}. Put it back and run the restore again. {}",
+      id.base.value(), end.value() - 1, tier::object_key(from_.prefix(), id, suffix),
+      how_to_give_up(name_, id.base));
 }
 
 // Yields its segments, if it can be had.

@@ -52,8 +52,12 @@ Shelf::Shelf(rt::Loop& loop, objects::Store& store, std::string_view cluster_id,
       prefix_(tier::cluster_prefix(cluster_id) + "backups/"),
       limit_(limit) {}
 
+std::string Shelf::keys_of(std::int32_t life) const {
+  return fmt::format("{}{:04}-", prefix_, life);
+}
+
 std::string Shelf::key_of(std::int32_t life, std::int64_t number) const {
-  return fmt::format("{}{:04}-{:012}", prefix_, life, number);
+  return fmt::format("{}{:012}", keys_of(life), number);
 }
 
 rt::Task<Outcome<void>> Shelf::list() {

@@ -56,6 +56,8 @@ class Shelf {
   rt::Task<Outcome<void>> list();
   // As list() has found them.
   [[nodiscard]] const Lives& lives() const { return lives_; }
+  // How the keys of that life begin.
+  [[nodiscard]] std::string keys_of(std::int32_t life) const;
   rt::Task<Outcome<NewestBackup>> newest(std::int32_t life);
   // Behind the last that list() has found of that life. False when another writer was first.
   // `held`: the oldest stay too, since they may be the original's.

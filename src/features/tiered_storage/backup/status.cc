@@ -9,6 +9,7 @@
 #include "backup/backup_file.h"
 #include "backup/close_topics.h"
 #include "backup/copies.h"
+#include "backup/coverage.h"
 #include "backup/job.h"
 #include "backup/restore_cut.h"
 #include "backup/take_over.h"
@@ -101,7 +102,7 @@ rt::Task<> tell_rescued(Job* job) {
               "leaders or a restore have set records aside in this folder of the store. Bring them "
               "back with "
               "moldau tier restore --from " +
-                  folder + ", or delete the folder" +
+                  folder +
                   (metadata::registry_is_on(*job->node()->image())
                        ? ". Those of _schemas then need moldau schema import"
                        : ""));
@@ -187,17 +188,10 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
   if (!stored) {
     store_failed = store_failed || stored.error().kind != objects::Error::Kind::kRefused;
     job->alarm(word::kStore, goal.name, stored.error().message);
-  } else if (stored->manifest.state == tier::State::kTakenOver) {
-    job->alarm(word::kStore, goal.name, "cluster " + stored->manifest.heir + " has taken it over");
-  } else if (!stored->version || stored->manifest.end < goal.offset) {
-    job->alarm(word::kMissing, goal.name,
-               tier::manifest_key(archive.prefix()) +
-                   " is not in the store, or lacks what its leader has copied");
-  } else if (stored->manifest.start < goal.last.start_offset &&
-             !tier_of(*job->node()).tenure().is_held) {
-    job->alarm(word::kBehind, goal.name,
-               "the store has gone back, so a restore would bring deleted records; its leader "
-               "corrects that within moldau.tier.sync.ms");
+  } else if (auto shortfall = shortfall_of(*job, goal, *stored)) {
+    // Both commands vouch that no restore brings deleted records.
+    if (!std::exchange(shortfall->unsafe, true)) shortfall->kind = word::kBehind;
+    job->add(std::move(*shortfall));
   }
 }
 
@@ -209,8 +203,10 @@ rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules) {
     co_await tell_waiting_topics(job, rules);
     co_return Outcome<void>();
   }
+  ManifestProof proof{.job = job};
   if (auto told = co_await tell_backup(job); !told) {
     job->alarm(word::kStore, "backup", told.error());
+    proof.store_failed = true;
   } else {
     co_await tell_rescued(job);
   }
@@ -223,6 +219,7 @@ rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules) {
   for (auto& [id, goal] : goals) {
     goal.last = std::move(reports[id]);
     goal.offset = goal.last.end_offset;
+    if (goal.last.known && goal.last.problem.empty()) proof.copied.emplace_back(id, goal);
     if (!goal.last.known) {
       job->alarm(word::kUnknown, goal.name, why_behind(goal));
     } else if (!goal.last.problem.empty()) {
@@ -233,6 +230,8 @@ rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules) {
                               goal.last.stable_offset.value()));
     }
   }
+  co_await for_each_index(job, proof.copied.size(), kStoreCallsAtOnce, &proof,
+                          &ManifestProof::read_nth);
   tell_partitions(*job, goals);
   tell_untiered(*job);
   co_return Outcome<void>();

@@ -76,20 +76,29 @@ std::optional<Refusal> check_job(const ApiContext& shard, const RequestContext& 
                    std::string("this needs the permission ") + (looks ? "Describe" : "Alter") +
                        " on the cluster");
   }
-  if (command < TierCommand::kStatus || command >= TierCommand::kFork) {
+  if (command < TierCommand::kStatus || command == TierCommand::kFork ||
+      command > TierCommand::kGiveUp) {
     return Refusal(wire::ErrorCode::kInvalidRequest, "this broker does not know the command");
   }
-  if (command == TierCommand::kRestore || request.take_over) {
+  if (command == TierCommand::kRestore || request.take_over || request.execute) {
     if (!shard.authorizer().authorize(context, Operation::kAlterConfigs,
                                       broker::ResourceType::kCluster, broker::kClusterResource)) {
-      return Refusal(
-          wire::ErrorCode::kClusterAuthorizationFailed,
-          "a take-over or a restore also needs the permission AlterConfigs on the cluster");
+      return Refusal(wire::ErrorCode::kClusterAuthorizationFailed,
+                     "a take-over, a restore or --execute also needs the permission AlterConfigs "
+                     "on the cluster");
     }
   }
-  if (command == TierCommand::kRestore) {
+  if (command == TierCommand::kGiveUp) {
+    if (request.topics.size() != 1)
+      return Refusal(wire::ErrorCode::kInvalidRequest, "name exactly one topic");
+    if (!broker::may(shard, context, Operation::kDelete, request.topics.front())) {
+      return Refusal(wire::ErrorCode::kTopicAuthorizationFailed,
+                     "this also needs the permission Delete on the topic");
+    }
+  }
+  if (command == TierCommand::kRestore || command == TierCommand::kRemove) {
     if (!request.from.empty() && request.from.size() <= kClusterIdBytesMax) return std::nullopt;
-    return Refusal(wire::ErrorCode::kInvalidRequest, "--from is not the id of a cluster");
+    return Refusal(wire::ErrorCode::kInvalidRequest, "that is not the id of a cluster");
   }
   for (const base::TopicName& name : request.topics) {
     if (shard.image()->topic(name.view()) != nullptr) continue;
@@ -181,6 +190,12 @@ rt::Task<> TierJobs::run(Job* job) {
     case TierCommand::kFork:
       outcome = co_await prepare_fork(job);
       break;
+    case TierCommand::kRemove:
+      outcome = co_await remove_objects(job);
+      break;
+    case TierCommand::kGiveUp:
+      outcome = std::unexpected("this broker does not know the command");
+      break;
   }
   job->finish(std::move(outcome));
   changed_.notify_all();
@@ -231,7 +246,7 @@ rt::Task<wire::ManageTierResponse> TierJobs::manage(RequestContext context,
   const bool cancel = request.cancel;
   const bool restores = request.command == std::to_underlying(TierCommand::kRestore);
   // These change the cluster in this broker's name.
-  if (!jobs_.contains(key) && (restores || request.take_over)) {
+  if (!jobs_.contains(key) && (restores || request.take_over || request.execute)) {
     const wire::ErrorCode error = co_await broker::confirm_administrator(&node_->shard(0), context);
     if (error == wire::ErrorCode::kClusterAuthorizationFailed) {
       co_return wire::ManageTierResponse{
