@@ -35,6 +35,7 @@ for inherited in [name for name in os.environ if name.startswith(("AWS_", "MINIO
 ACCESS_KEY, SECRET_KEY = "tester-of-the-tier", "secret-of-the-tests-7c1f"
 BUCKET, PREFIX = "history", "some/prefix"
 SERVER = os.environ.get("TIER_SERVER", "minio")
+VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 
 
 @functools.cache
@@ -77,8 +78,8 @@ COMMANDS = {"minio": minio_command, "seaweedfs": seaweedfs_command, "ceph": ceph
 
 
 class S3Server:
-    """`with S3Server(folder) as s3:` is MinIO with an empty bucket, or the server that
-    TIER_SERVER names. Keys are relative to moldau.tier.url."""
+    """`with S3Server(folder) as s3:` is MinIO with an empty bucket that keeps versions, or the
+    server that TIER_SERVER names. Keys are relative to moldau.tier.url."""
 
     def __init__(self, folder):
         self.data = pathlib.Path(folder) / SERVER / "data"
@@ -90,6 +91,8 @@ class S3Server:
 
     def __enter__(self):
         self.start()
+        if SERVER == "minio":
+            self.call("PUT", "", {"versioning": ""}, VERSIONING)
         return self
 
     def __exit__(self, kind, *_):

@@ -169,3 +169,59 @@ def test_a_store_does_not_pass_by_luck_but_may_be_mended(folder):
     with FailsProbes(0, 1) as bucket, Site(folder, "mended", 1, bucket.settings) as site:
         site.tiered("t")
         site.wait("the broker uses the mended store", lambda: bucket.is_used)
+
+
+class VersionedCeph(WantsBare):
+    """With versioning it refuses each If-Match, and ignores If-None-Match."""
+
+    is_versioned = False
+
+    def holds(self, key, fields):
+        return "if-match" not in fields if self.is_versioned else super().holds(key, fields)
+
+    def serve(self, request):
+        reply = super().serve(request)
+        if self.is_versioned and reply.status == 200:
+            reply.fields["x-amz-version-id"] = "v1"
+        return reply
+
+
+@guards("tier")
+def test_versioning_that_breaks_conditions_is_named(folder):
+    with VersionedCeph() as bucket, Driver(folder, bucket.settings) as store:
+        store.do("probe", "c/probes/")
+        version = store.do("put_if", "c/a", b"1", None)
+        bucket.is_versioned = True
+        store.fails("refused", "put_if", "c/a", b"2", version, saying="has versioning")
+        store.fails("refused", "probe", "c/probes/", saying="has versioning")
+
+
+@guards("tier")
+def test_a_listing_passes_over_empty_pages(folder):
+    more = "<IsTruncated>true</IsTruncated><NextContinuationToken>{}</NextContinuationToken>"
+    last = "<IsTruncated>false</IsTruncated><CommonPrefixes><Prefix>c/d/</Prefix></CommonPrefixes>"
+
+    def respond(request):
+        token = re.search(r"continuation-token=(\d)", request.target)
+        page = [more.format(1), more.format(2), last][int(token[1]) if token else 0]
+        return Reply(200, f"<ListBucketResult>{page}</ListBucketResult>".encode())
+
+    with Bucket() as bucket, Driver(folder, bucket.settings) as store:
+        bucket.respond = respond
+        pages = store.pages("c/", "shallow")
+        expect(pages == [["c/d/"]], pages)
+
+
+def test_a_locked_bucket_gets_the_md5_that_it_demands(folder):
+    def respond(request):
+        if "content-md5" not in request.fields:
+            return s3_error(400, "InvalidRequest")
+        reply = bucket.serve(request)
+        reply.fields["x-amz-checksum-crc32c"] = request.fields.get("x-amz-checksum-crc32c", "")
+        return reply
+
+    with Bucket() as bucket, Driver(folder, bucket.settings) as store:
+        bucket.respond = respond
+        for key in "abc":
+            store.do("put_if", key, b"1", None)
+        expect(len(bucket.objects) == 3 and len(bucket.requests) == 4, bucket.requests)

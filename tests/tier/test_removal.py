@@ -1,0 +1,146 @@
+"""`tier remove` and `tier give-up` delete only what no cluster uses, or can read."""
+
+import contextlib
+import os
+import re
+import time
+
+from harness import expect, guards
+from sites import Site, found, moved_away
+from test_gaps import COLD, store_each
+
+
+def let_two_days_pass(site):
+    then = time.time() - 2 * 86400
+    for path in site.store.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            os.utime(path, (then, then))
+
+
+def advised_give_up(result):
+    (text,) = found(result, "missing", "t-0")
+    return re.search(r"`moldau tier (give-up .*?)`", text)[1].split()
+
+
+def wait_until_freed(site, end):
+    site.wait("no disk has a record", lambda: all(
+        [int(path.stem) for path in (node.data / "t-0").glob("*.log")] == [end] for node in site))
+
+
+@guards("restore")
+def test_remove_keeps_what_an_heir_uses(folder):
+    with Site(folder, "old") as old:
+        for topic in ("t", "copied"):
+            old.tiered(topic)
+        old.write("copied", ["c"])
+        store_each(old, "a")
+    with Site(folder, "heir") as heir:
+        heir.restore(old, "--topic", "t", "--take-over")
+        heir.restore(old, "--topic", "copied")
+        before = old.objects()
+        expect(found(heir.tier("remove", old.id, "--execute", status=1), "store"), "it is young")
+        let_two_days_pass(old)
+        plan = heir.tier("remove", old.id)
+        expect(found(plan, "remove") == found(plan, "remove", "copied") != [], plan)
+        expect(heir.id in found(plan, "note", "topic t")[0], plan)
+        expect(old.objects() == before, "neither a refusal nor a plan deletes")
+        # The heir's note protects the topic, too.
+        for manifest in old.objects("manifest"):
+            manifest.unlink()
+        heir.tier("remove", old.id, "--execute")
+        expect(len(old.objects("*.log")) == 1, old.objects())
+        expect((heir.read("t"), heir.read("copied")) == (["a"], ["c"]), "the heir's records")
+    stranger = old.store / "photos" / "2020" / "cat"
+    stranger.parent.mkdir(parents=True)
+    stranger.touch()
+    with Site(folder, "last") as last:
+        let_two_days_pass(old)
+        last.tier("remove", "photos", "--execute", status=1)
+        last.tier("remove", heir.id, "--execute")
+        expect(not heir.objects() and old.objects("*.log"), "only the named folder goes")
+        last.tier("remove", old.id, "--execute")
+        expect(not old.objects() and stranger.exists(), old.objects())
+
+
+@guards("restore")
+def test_a_spare_with_the_same_id_cannot_remove_production(folder):
+    with Site(folder, "main") as main:
+        main.tiered("t", 1, *COLD)
+        store_each(main, "a")
+        own = main.objects("*.log")
+        with Site(folder, "spare", cluster_id=main.id) as spare:
+            expect("same id" in str(found(spare.restore(main), "note")), "the warning")
+            spare.tier("sync")
+            expect("deleted/" not in str(spare.tier("check")), "no advice orders a deletion")
+            let_two_days_pass(main)
+            main.tier("sync")
+            for options in ((), ("--topic", "t")):
+                result = spare.tier("remove", main.id, *options, "--execute", status=1)
+                expect(found(result, "store"), result)
+        let_two_days_pass(main)
+        main.tier("sync")
+        main.tier("remove", main.id, "--execute")
+        expect(main.objects("*.log") == own and main.read("t") == ["a"], main.objects())
+        expect(len(main.tier("restore", status=1)["backups"]) == 1, "the spare's backups are gone")
+        main.tier("check")
+
+
+@guards("restore")
+def test_a_lost_object_costs_only_its_offsets(folder):
+    with Site(folder, "old") as old:
+        old.tiered("t", 1, "moldau.lookup=true")
+        for record in ("k:stale", "k:lost", "newer:kept"):
+            old.write("t", [record], "-K", ":")
+            old.tier("sync")
+    lost = old.objects("*.log")[1]
+    with Site(folder, "new") as new:
+        with moved_away(lost):
+            advice = advised_give_up(new.restore(old, "--take-over", status=1))
+            expect(new.run("get", "t", "newer").stdout == "kept\n", "a key behind the loss")
+            for key in ("k", "unknown"):
+                done = new.run("get", "t", key, status=None)
+                expect(not done.stdout and "offsets 1 to 1" in done.stderr, done)
+            expect("offsets 1 to 1" in found(new.tier(*advice), "give-up")[0], "the plan")
+        new.wait("the key is back", lambda: new.run("get", "t", "k", status=None).stdout == "lost\n")
+        new.tier(*advice, "--execute", status=1)
+        new[1].stop()
+        lost.unlink()
+        new.start()
+        new.tier(*advised_give_up(new.tier("check", status=1)), "--execute")
+        expect(new.read("t") == ["stale", "kept"], "the records around the loss")
+        store_each(new, "later")
+        new.tier("check")
+
+
+@guards("tier")
+def test_nothing_is_given_up_that_a_disk_has(folder):
+    with Site(folder, "site") as site:
+        site.tiered("t")
+        store_each(site, "a", "b")
+        site.objects("*.log")[0].unlink()
+        site.tier("give-up", "t", "--partition", 0, "--offset", 0, "--execute", status=1)
+        site.tier("sync")
+        site.tier("check")
+    with Site(folder, "new") as new:
+        new.restore(site)
+        expect(new.read("t") == ["a", "b"], "the disk's records are in the store again")
+
+
+@guards("tier")
+def test_giving_up_a_gap_keeps_the_older_records(folder):
+    with Site(folder, "site") as site:
+        site.tiered("t", 1, *COLD)
+        store_each(site, "a")
+        older = {path: path.read_bytes() for path in site.objects("0/*")}
+        store_each(site, "b")
+        wait_until_freed(site, 2)
+        site[1].stop()
+        for path in site.objects("0/*"):
+            path.unlink()
+        for path, content in older.items():
+            path.write_bytes(content)
+        site.start()
+        site.tier(*advised_give_up(site.tier("check", status=1)), "--execute")
+        store_each(site, "c")
+        expect(site.read("t") == ["a", "c"], "the records around the gap")
+        site.tier("check")
