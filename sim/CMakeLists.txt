@@ -1,5 +1,6 @@
 if(NOT MOLDAU_SANITIZE)
   add_subdirectory(planted)
+  add_subdirectory(search)
 endif()
 
 add_module(sim
