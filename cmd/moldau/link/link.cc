@@ -173,13 +173,12 @@ rt::Task<int> resume_link(client::Cluster* cluster, const LinkOptions* options) 
 }
 
 rt::Task<int> delete_link(client::Cluster* cluster, const LinkOptions* options) {
-  co_return co_await change_link(cluster, options, options->request(wire::LinkCommand::kDelete),
-                                 "deleted link",
-                                 "keep their records, and a new link resumes at their end offsets. "
-                                 "Mirrors stay read-only until: moldau link failover " +
-                                     escaped(options->name) +
-                                     "\nDo not run that as a rehearsal: a source with a link from "
-                                     "this cluster then stops taking writes and becomes a mirror.");
+  co_return co_await change_link(
+      cluster, options, options->request(wire::LinkCommand::kDelete), "deleted link",
+      "keep their records, and a new link resumes at their end offsets. "
+      "Mirrors stay read-only until: moldau link failover " +
+          escaped(options->name) +
+          "\nThat makes writable copies. To replace the source as the writer, add --take-over.");
 }
 
 rt::Task<int> encrypt_credentials(client::Cluster* cluster, const LinkOptions* options) {
@@ -402,7 +401,20 @@ void add_link_promotions(CLI::App& link, Action& action) {
   failover.command->add_flag(
       "--latest", failover.options->flag,
       "Keep all that was copied, and do not go back to the cut; transactions may be torn");
+  failover.command->add_flag("--take-over", failover.options->takes_over,
+                             "Replace the source as the writer although the link is deleted");
   failover.takes_wait("Seconds to wait for the failover");
+
+  const LinkSubcommand rehearsal = add_link_command<&rehearse>(
+      link, action, "rehearse", "Try applications on writable forks of the mirrors",
+      "The forks and their groups are named __rehearsal.NAME. The link keeps copying.\n\n"
+      "Examples:\n  moldau link rehearse from-eu\n  moldau link rehearse from-eu --end");
+  rehearsal.takes_name();
+  rehearsal.takes_topics();
+  rehearsal.command
+      ->add_flag("--end", rehearsal.options->flag,
+                 "Delete all topics and groups of this cluster that are named __rehearsal.*")
+      ->excludes("--topic");
 }
 
 }  // namespace

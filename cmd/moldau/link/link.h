@@ -21,6 +21,7 @@ struct LinkOptions {
   bool flag = false;  // each command has one at most
   bool skips_gap = false;
   bool dry_run = false;
+  bool takes_over = false;
   double wait_seconds = 60;
 
   // Of create and alter.
@@ -42,6 +43,9 @@ void print_link_topics(const DescribedLink& link);
 void print_link_access(const DescribedLink& link);
 rt::Task<int> list_links(client::Cluster* cluster, const LinkOptions* options);
 rt::Task<int> show_link(client::Cluster* cluster, const LinkOptions* options);
+
+// link_rehearsal.cc
+rt::Task<int> rehearse(client::Cluster* cluster, const LinkOptions* options);
 
 // link_verify.cc
 rt::Task<int> verify_link(client::Cluster* cluster, const LinkOptions* options);

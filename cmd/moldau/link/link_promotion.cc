@@ -19,6 +19,8 @@ using TopicRemarks = std::vector<client::TopicRemark>;
 using GroupRemarks = std::vector<client::GroupRemark>;
 
 constexpr std::size_t kFencedTopicsNamedMax = 20;
+constexpr std::string_view kApplicationsPointer =
+    "What each kind of application must do: docs/operating/running-clients.md#applications\n";
 
 client::PromotionOrder order_of(const LinkOptions& options) {
   client::PromotionOrder order{.link = options.name,
@@ -220,6 +222,7 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
   } else if (claims.groups_left_out.empty()) {
     std::cout << "The groups that the link chooses have the offsets that they had there.\n";
   }
+  std::cout << kApplicationsPointer;
 }
 
 boost::json::object failed_over_document(const client::FailedOverTopic& failed) {
@@ -294,8 +297,12 @@ void print_failed_over(const LinkOptions& options, const client::FailoverClaims&
   std::cout << "These topics are written here now. Whatever the source has taken since it was last "
                "heard of is lost too.\n";
   print_cut(claims);
-  std::cout << "A link from this cluster into the old one puts the lost records into a side topic "
-               "there.\n";
+  std::cout
+      << "When the old cluster fails back, it puts the lost records into a side topic there.\n"
+         "Remove the local state of a Kafka Streams application before you start it here.\n"
+         "A job with checkpoints, as in Flink or Spark, does not write its lost output again: "
+         "start it from a checkpoint that is older than the loss.\n"
+      << kApplicationsPointer;
   if (claims.knows_source_topics || !options.topics.empty()) return;
   std::cout << "The link does not know which other topics the source had.\n";
 }
@@ -327,6 +334,7 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
 rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
   client::PromotionOrder order = order_of(*options);
   order.latest = options->flag;
+  order.takes_over = options->takes_over;
   if (!order.latest) {
     const auto link = co_await client::describe_one_link(cluster, options->name, false);
     if (!link) co_return failed(link.error());

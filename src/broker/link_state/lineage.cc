@@ -50,12 +50,16 @@ Offsets lower_of(const Offsets& one, const Offsets& other) {
   return lower;
 }
 
+Succession claim_against(const Lineage& lineage, std::size_t place) {
+  return place < lineage.first_replaced() ? Succession::kCopied : lineage.succession_of(place);
+}
+
 Verdict verdict_on_rivals(const Lineage& own, std::size_t own_place, const Lineage& other,
                           std::size_t other_place) {
   const Term& ours = own.last();
   const Term& theirs = other.last();
-  const Succession own_way = own.succession_of(own_place);
-  const Succession other_way = other.succession_of(other_place);
+  const Succession own_way = claim_against(own, own_place);
+  const Succession other_way = claim_against(other, other_place);
   Verdict verdict{.rivals = true, .by = std::max(own_way, other_way)};
   const bool timed = verdict.by == Succession::kPromoted &&
                      std::max(ours.began, theirs.began) > base::Timestamp(0);
@@ -96,6 +100,7 @@ Lineage Lineage::of(const base::TopicId& id, const TopicState& state, std::strin
   }
   if (state.history.restored) lineage = lineage.completed_by(*state.history.restored);
   for (Term& one : lineage.terms_) {
+    one.spared = std::ranges::count(state.history.spared, one.id) > 0;
     if (one.writer.empty() && one.topic_id() == id && is_term_word(cluster_id)) {
       one.writer = cluster_id;
     }
@@ -158,6 +163,12 @@ Succession Lineage::succession_of(std::size_t place) const {
                                                        : Succession::kCopied;
 }
 
+std::size_t Lineage::first_replaced() const {
+  std::size_t place = terms_.size() - 1;
+  while (place > 0 && !terms_[place - 1].spared) --place;
+  return place;
+}
+
 bool Lineage::ends_as_copy() const {
   return terms_.size() > 1 && succession_of(terms_.size() - 2) == Succession::kCopied;
 }
@@ -202,14 +213,16 @@ Lineage Lineage::completed_by(const Lineage& known) const {
   return whole;
 }
 
-Lineage Lineage::without_offsets() const {
-  Lineage brief = *this;
+Lineage Lineage::as_claim() const {
+  Lineage brief;
+  brief.terms_.assign(terms_.begin() + static_cast<std::ptrdiff_t>(first_replaced()), terms_.end());
   for (Term& term : brief.terms_) term.starts.clear();
   return brief;
 }
 
 void Lineage::fit_limits() {
   while (terms_.size() > kLineageTermsMax) {
+    terms_[0].spared = terms_[0].spared || terms_[1].spared;
     terms_.erase(terms_.begin() + 1);
     terms_[1].starts.clear();
   }
@@ -223,6 +236,10 @@ void Lineage::store(TopicState& state, bool whole) const {
   state.history.term = last().id;
   state.history.parent = terms_.size() > 1 ? terms_[terms_.size() - 2].id : "";
   state.history.ends = last().starts;
+  state.history.spared.clear();
+  for (const Term& term : terms_) {
+    if (term.spared) state.history.spared.push_back(term.id);
+  }
   if (whole) state.history.lineage = *this;
 }
 
@@ -240,10 +257,10 @@ Verdict verdict_on(const Lineage& own, const Lineage& other) {
     if (other_goes_on) {
       return {.action = Verdict::Action::kFailBack,
               .boundary = other.end_of(*other_place),
-              .by = other.succession_of(*other_place)};
+              .by = claim_against(other, *other_place)};
     }
     return {.action = own_goes_on ? Verdict::Action::kStandBy : Verdict::Action::kCopy,
-            .by = own.succession_of(place)};
+            .by = claim_against(own, place)};
   }
   return {};
 }

@@ -32,6 +32,8 @@ struct Term {
   // A restore has the time of the term before it, and 1 ms more if it has taken that writer over.
   base::Timestamp began{0};
   Offsets starts;  // where the term before it ended; empty: unknown
+  // The next term is a copy beside this one, whose writer goes on. It is not part of the text.
+  bool spared = false;
 
   [[nodiscard]] base::TopicId topic_id() const;
 
@@ -41,7 +43,7 @@ struct Term {
 // How the terms after a certain one came about. Of two rivals the higher one wins.
 enum class Succession : std::uint8_t {
   kNone,
-  kCopied,     // by restores, of which the first has left that term's writer alone
+  kCopied,     // by a restore or a promotion that has left that term's writer alone
   kTakenOver,  // by restores
   kPromoted,   // by at least one promotion
 };
@@ -67,6 +69,8 @@ class Lineage {
   // known. Not for the last term.
   [[nodiscard]] std::optional<Offsets> end_of(std::size_t place) const;
   [[nodiscard]] Succession succession_of(std::size_t place) const;
+  // The place of the first term whose writer the last term replaces: the one behind all spared.
+  [[nodiscard]] std::size_t first_replaced() const;
   // Whether its last term is a restore that has left the writer before it alone.
   [[nodiscard]] bool ends_as_copy() const;
 
@@ -74,8 +78,8 @@ class Lineage {
   [[nodiscard]] Lineage restored_as(Term next, bool takes_over) const;
   // With what `known` has of the same history and this one lacks.
   [[nodiscard]] Lineage completed_by(const Lineage& known) const;
-  // Enough to tell who writes, and short.
-  [[nodiscard]] Lineage without_offsets() const;
+  // What a visit tells: the terms from first_replaced() on, without offsets.
+  [[nodiscard]] Lineage as_claim() const;
 
   // The last two terms as every release reads them, and all of it if `whole`.
   void store(TopicState& state, bool whole) const;

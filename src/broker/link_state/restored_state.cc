@@ -30,6 +30,8 @@ void note_restore(config::Values& settings, const config::Values& old, const Res
     next.history.committers = restore.committers;
     take_disputes(next, before);
   }
+  next.history.spared = before.history.spared;
+  next.history.lifted = before.history.lifted;
   next.history.restored = std::move(lineage);
   Change change;
   write_state(change, settings, kept, next);

@@ -12,6 +12,9 @@
 namespace moldau::links::texts {
 
 inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
+inline constexpr std::string_view kSparedKey = "moldau.link.spared";
+inline constexpr std::string_view kLiftedKey = "moldau.link.lifted";
+inline constexpr std::string_view kMovedToKey = "moldau.link.moved.to";
 inline constexpr std::string_view kOwnSettingsKey = "moldau.link.settings.own";
 inline constexpr std::string_view kKeptSettingsKey = "moldau.link.settings.kept";
 inline constexpr std::string_view kTombstonesKey = "moldau.link.tombstones.ms";

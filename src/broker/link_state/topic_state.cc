@@ -31,6 +31,9 @@ void for_each_field(Row row, States&... states) {
   row(texts::kKeptSettingsKey, states.mirror.kept_settings...);
   row(texts::kTombstonesKey, states.mirror.tombstones_ms...);
   row(texts::kBeganKey, states.began...);
+  row(texts::kMovedToKey, states.mirror.moved_to...);
+  row(texts::kSparedKey, states.history.spared...);
+  row(texts::kLiftedKey, states.history.lifted...);
   row(config::kLinkTermKey, states.history.term...);
   row(config::kLinkParentKey, states.history.parent...);
   row(config::kLineageTermsKey, states.history.lineage...);

@@ -218,6 +218,8 @@ struct MirrorState {
   std::vector<std::string> kept_settings;  // that it has not taken from its new source
   // A compacted source's delete.retention.ms, while the topic's own settings may not tell it.
   std::optional<std::int64_t> tombstones_ms;
+  // The cluster for which its source, or that one's source, is fenced. No new record comes here.
+  std::string moved_to;
 
   friend bool operator==(const MirrorState&, const MirrorState&) = default;
 };
@@ -228,6 +230,8 @@ struct HistoryState {
   std::string parent;
   Offsets ends;  // of the parent; empty: unknown
   std::optional<Lineage> lineage;
+  std::vector<std::string> spared;            // the ids of the terms with Term::spared
+  std::optional<Fence> lifted;                // of the last switchover that `link forget` has ended
   std::string rewound;                        // the term for which it last gave up a tail
   std::optional<std::int64_t> rewound_epoch;  // its highest leader epoch then
   // The controller stores it together with the epochs: see epoch_plan.h.

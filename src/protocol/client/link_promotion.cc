@@ -250,7 +250,9 @@ void add_skipped_ranges(const ToldTopic& topic, std::vector<TopicRemark>& doubts
     ranges += ", and " + std::to_string(topic.earlier_skips) + " earlier range(s)";
   }
   if (ranges.empty()) return;
-  doubts.push_back({.topic = topic.name, .reason = "The link has skipped " + ranges + "."});
+  doubts.push_back(
+      {.topic = topic.name,
+       .reason = "The link has skipped " + ranges + ". Keep the source's topic if it has them."});
 }
 
 void add_damage(const ToldTopic& topic, std::vector<TopicRemark>& doubts) {
@@ -472,13 +474,16 @@ rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrde
   const base::Instant began = cluster->loop().now();
   wire::ManageLinkRequest request = link_request(LinkCommand::kFailover, order.link, order.topics);
   request.latest = order.latest;
+  request.takes_over = order.takes_over;
   const Steps steps = steps_of(CO_TRY(co_await command_link(cluster, std::move(request))));
   auto awaited = co_await await_promotion(cluster, &order, &steps, {});
   FailoverClaims claims;
   claims.trouble = awaited ? std::move(awaited->trouble) : awaited.error().message;
   if (!awaited || !claims.trouble.empty()) co_return claims;
   claims.outcome = PromotionOutcome::kDone;
-  claims.state_left_out = state_left_by(before, steps);
+  // Only the promoted topic tells whether it has spared its former writer.
+  const bool may_spare = order.takes_over || before.state == link_word::kDeleted;
+  claims.state_left_out = state_left_by(may_spare ? awaited->link : before, steps);
   if (before.cut_age_ms >= 0 && !order.latest)
     claims.cut_age = base::Milliseconds64(before.cut_age_ms);
   const auto took = std::chrono::ceil<base::Milliseconds64>(cluster->loop().now() - began);

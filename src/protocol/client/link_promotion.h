@@ -19,7 +19,8 @@ struct PromotionOrder {
   std::string link;
   std::vector<base::TopicName> topics;  // empty: all mirrors of the link
   base::Duration wait = std::chrono::seconds(60);
-  bool latest = false;  // a failover keeps all that was copied, and does not go back to the cut
+  bool latest = false;      // a failover keeps all that was copied, and does not go back to the cut
+  bool takes_over = false;  // a failover replaces the former writer although the link is deleted
 };
 
 struct TopicRemark {
@@ -92,7 +93,7 @@ struct SwitchoverClaims {
   std::vector<base::TopicName> topics_unread;
   // There is no doubt and no topic is left out. So each promoted topic has got every record that
   // its source held when it was fenced (Apache Kafka: when the link last looked), at the same
-  // offset, unless retention or compaction has taken it. It says nothing of groups.
+  // offset, unless it has expired there or compaction has taken it. It says nothing of groups.
   bool nothing_lost = false;
   // Every group that the link chooses, and that is not in `groups_left_out`, had here at the
   // promotion what it had committed at the source before the command, or a later commit there, but

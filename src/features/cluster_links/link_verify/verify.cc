@@ -44,6 +44,8 @@ class PartitionVerifier {
   // What the broker has told with the source's last records.
   [[nodiscard]] const wire::ReadSourceResponse& told() const { return told_; }
 
+  [[nodiscard]] bool begins_later() const { return copy_.read.start > source_.read.start; }
+
  private:
   rt::Task<ClientResult<client::LogPiece>> fetch(Side side, base::Offset from);
   rt::Task<ClientResult<std::vector<Digest>>> read_on(Reading* reading);
@@ -240,6 +242,9 @@ rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
     verdict.outcome.compared += outcome->compared;
     verdict.outcome.behind += outcome->behind;
     verdict.outcome.deleted += outcome->deleted;
+    if (outcome->deleted > 0 && !told.merged && verifier.begins_later()) {
+      verdict.why = "The copy lacks the source's oldest records. To get them, delete the mirror.";
+    }
     verdict.outcome.newer_here += outcome->newer_here;
     verdict.outcome.difference = std::move(outcome->difference);
     if (const std::optional<Difference>& found = verdict.outcome.difference) {

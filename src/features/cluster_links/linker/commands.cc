@@ -191,37 +191,6 @@ rt::Task<Planned<links::LinkSpec>> with_new_encryption(Home* home, std::string n
   co_return std::move(*link);
 }
 
-Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLinkRequest& request,
-                             const links::LinkSpec& wanted, const SwitchoverFindings& findings,
-                             const links::LeftOut& left_out) {
-  switch (static_cast<LinkCommand>(request.command)) {
-    case LinkCommand::kCreate:
-      return plan_creation(image, wanted);
-    case LinkCommand::kEncrypt:
-    case LinkCommand::kDecrypt:
-      return plan_encryption(image, wanted);
-    case LinkCommand::kDelete:
-    case LinkCommand::kPause:
-    case LinkCommand::kResume:
-      return plan_link_change(image, request);
-    case LinkCommand::kCheckSwitchover:
-    case LinkCommand::kSwitchover:
-    case LinkCommand::kCancelSwitchover:
-    case LinkCommand::kFailover:
-      return plan_promotion(image, request, findings);
-    case LinkCommand::kUndelete:
-      return plan_undeletion(image, request);
-    case LinkCommand::kForget:
-      return plan_forgetting_all(image, request, left_out);
-    case LinkCommand::kAlter:  // alter_link() plans it
-      break;
-    case LinkCommand::kSkipGap:
-    case LinkCommand::kRejoin:
-      return plan_end_of_stops(image, request);
-  }
-  return refuse_command("This version does not know that command.");
-}
-
 wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings) {
   wire::ManageLinkResponse response;
   response.topics = std::move(intent.topics);
@@ -280,6 +249,37 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
 }
 
 }  // namespace
+
+Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLinkRequest& request,
+                             const links::LinkSpec& wanted, const SwitchoverFindings& findings,
+                             const links::LeftOut& left_out) {
+  switch (static_cast<LinkCommand>(request.command)) {
+    case LinkCommand::kCreate:
+      return plan_creation(image, wanted);
+    case LinkCommand::kEncrypt:
+    case LinkCommand::kDecrypt:
+      return plan_encryption(image, wanted);
+    case LinkCommand::kDelete:
+    case LinkCommand::kPause:
+    case LinkCommand::kResume:
+      return plan_link_change(image, request);
+    case LinkCommand::kCheckSwitchover:
+    case LinkCommand::kSwitchover:
+    case LinkCommand::kCancelSwitchover:
+    case LinkCommand::kFailover:
+      return plan_promotion(image, request, findings);
+    case LinkCommand::kUndelete:
+      return plan_undeletion(image, request);
+    case LinkCommand::kForget:
+      return plan_forgetting_all(image, request, left_out);
+    case LinkCommand::kAlter:  // alter_link() plans it
+      break;
+    case LinkCommand::kSkipGap:
+    case LinkCommand::kRejoin:
+      return plan_end_of_stops(image, request);
+  }
+  return refuse_command("This version does not know that command.");
+}
 
 rt::Task<wire::ManageLinkResponse> run_command(Home* home, wire::ManageLinkRequest request) {
   auto done = co_await carry_out_command(home, &request);

@@ -4,8 +4,16 @@
 
 #include "linker/home.h"
 #include "linker/link_requests.h"
+#include "linker/promotion_commands.h"
 
 namespace moldau::linker {
+
+// Pure. `wanted` is the link that a command creates, encrypts or decrypts.
+[[nodiscard]] Planned<Intent> plan_command(const metadata::Image& image,
+                                           const wire::ManageLinkRequest& request,
+                                           const links::LinkSpec& wanted,
+                                           const SwitchoverFindings& findings,
+                                           const links::LeftOut& left_out);
 
 // A switchover and a failover are only begun here; the manager of the links takes them to their
 // end.

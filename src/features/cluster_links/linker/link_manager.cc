@@ -9,6 +9,7 @@
 #include "linker/epoch_ends.h"
 #include "linker/surveyor.h"
 #include "linker/table_proof.h"
+#include "links/description.h"
 #include "links/epoch_plan.h"
 #include "links/former_table.h"
 #include "links/link_keys.h"
@@ -149,6 +150,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   if (!link_.merges()) co_await learn_fork_points(round);
   round->reports = co_await home_->gather({});
+  if (round->draining) co_await learn_starts(round);
   plan(*round);
   co_await prove_tables(round);
   co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
@@ -248,7 +250,7 @@ void LinkManager::plan(Round& round) {
       round.plans[topic.name] = links::plan_mirror(situation, link_, topic);
       if (local && config::is_copying(local->state())) {
         carrier_.note_retention(topic.name,
-                                links::retention_remarks(situation, link_, *local, topic));
+                                links::setting_remarks(situation, link_, *local, topic));
       }
     } else if (local) {
       round.plans[topic.name] =
@@ -323,6 +325,9 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
     topic.name = name;
     topic.state = planned.state;
     topic.problem = planned.problem;
+    // The link goes on with such a mirror, which counts as halted all the same.
+    const auto local = links::LocalTopic::find(*round.image, name.view());
+    if (local && planned.state == wire::link_word::kMirroring) links::tell_if_stale(topic, *local);
     // Brokers of every release refuse a switchover by this field.
     if (round.refused.contains(name)) topic.groups_problem = planned.problem;
     // A description takes any other note of a promoted topic for one from before the promotion.
@@ -338,9 +343,9 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
       continue;
     }
     if (states[name] == topic.state || planned.state == wire::link_word::kStarting) continue;
-    log_.write(planned.problem.empty() ? base::LogLevel::kInfo : base::LogLevel::kWarn,
+    log_.write(topic.problem.empty() ? base::LogLevel::kInfo : base::LogLevel::kWarn,
                "link {link}: topic {topic} is {state}. {error}",
-               {link_.name, name, topic.state, planned.problem});
+               {link_.name, name, topic.state, topic.problem});
   }
   // A round that has not come as far as the topics leaves what was known of them.
   if (round.plans.empty() && (!note.problem.empty() || link_.paused())) {

@@ -90,6 +90,7 @@ class LinkManager {
   void refuse_unfit_merges(Round& round) const;
   rt::Task<std::string> visit(Round* round);
   rt::Task<> learn_ends(Round* round);
+  rt::Task<> learn_starts(Round* round);
 
   // link_manager_pace.cc
   // Brings `listed_` up to date.

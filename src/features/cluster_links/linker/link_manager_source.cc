@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/number_text.h"
 #include "linker/link_manager.h"
 #include "linker/link_pattern.h"
 #include "links/settings_plan.h"
@@ -62,16 +63,6 @@ void take_surveyed_settings(const links::Survey& survey, std::vector<links::Sour
       plans[topic.name] = refused_plan(kMayNotDescribeConfigs);
     }
   }
-}
-
-void take_visit(links::SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
-                const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
-                bool merges) {
-  for (auto& setting : told.settings) topic.linked[setting.name] = std::move(setting.value);
-  topic.state = links::read_state(topic.linked);
-  topic.leader_epochs = std::move(told.leader_epochs);
-  const links::Phase ours = links::Fenced{{own_cluster_id, asked.copy_id, asked.fence}};
-  if (merges || topic.state.phase == ours) topic.ends = std::move(told.ends);
 }
 
 }  // namespace
@@ -203,7 +194,8 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
     topic.is_moldau = true;
     if (answer.error_code == wire::ErrorCode::kNone) {
       if (request.topics[place.mapped()].copies) announced_.insert(topic.id);
-      take_visit(topic, answer, request.topics[place.mapped()], request.cluster_id, request.merges);
+      links::take_visit(topic, answer, request.topics[place.mapped()], request.cluster_id,
+                        request.merges);
     } else if (wire::is_retriable(answer.error_code)) {
       round->plans.try_emplace(topic.name, postponed_plan(std::move(answer.error_message)));
     } else {
@@ -214,6 +206,34 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
   }
   for (const auto& [name, place] : places) round->plans.try_emplace(name, postponed_plan(""));
   co_return "";
+}
+
+// Two clusters delete expired records at different moments, so those do not count.
+rt::Task<> LinkManager::learn_starts(Round* round) {
+  std::map<base::TopicName, base::Timestamp> kept_from;
+  std::vector<base::TopicName> names;
+  for (const links::SourceTopic& topic : round->topics) {
+    const auto local = links::LocalTopic::find(*round->image, topic.name.view());
+    if (topic.ends.empty() || !local || !links::needs_starts(*local, round->reports)) continue;
+    const std::int64_t retention =
+        base::parse_integer(config::text_at(topic.settings, "retention.ms")).value_or(-1);
+    const bool expires =
+        retention >= 0 && config::text_at(topic.settings, "cleanup.policy").contains("delete");
+    kept_from[topic.name] = base::Timestamp(
+        expires ? std::max<std::int64_t>(loop_->wall_now().value() - retention, 0) : 0);
+    names.push_back(topic.name);
+  }
+  if (names.empty()) co_return;
+  static_cast<void>(co_await source_->refresh(names, source_->default_deadline()));
+  links::EndsByTopic kept =
+      co_await offsets_at(source_.get(), names, Edge::kStart, std::move(kept_from));
+  // A search by time may need the source's object store, for which no switchover waits.
+  std::erase_if(names, [&](const base::TopicName& name) {
+    return std::ranges::count(kept[name], base::kNoOffset) == 0;
+  });
+  links::EndsByTopic starts = co_await offsets_at(source_.get(), std::move(names), Edge::kStart);
+  starts.merge(kept);
+  for (links::SourceTopic& topic : round->topics) topic.starts = std::move(starts[topic.name]);
 }
 
 // For the lag of partitions that do not fetch, and for the switchover from Apache Kafka.

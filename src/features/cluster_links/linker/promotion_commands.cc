@@ -207,18 +207,30 @@ rt::Task<links::Reports> check_here(Home* home, const links::LinkSpec* link,
 }
 
 std::optional<links::Change> begin_failover(const metadata::Image& image,
-                                            const links::LocalTopic& topic, bool latest) {
+                                            const links::LocalTopic& topic,
+                                            const wire::ManageLinkRequest& request) {
   const links::Trim::Stage stage = links::trim_stage(topic);
   // Until a side topic is there, the failover can still give up its cut.
   const bool may_turn = stage == links::Trim::Stage::kFinding ||
                         (stage == links::Trim::Stage::kSaving &&
                          !links::LocalTopic::find(image, links::side_topic_name(topic)));
-  if (!config::is_copying(topic.state()) && (!latest || !may_turn)) return std::nullopt;
-  links::Change change = topic.step_to(links::Sealing{});
-  links::record_promotion(change, topic, wire::LinkCommand::kFailover);
-  if (latest) return change;
-  links::TopicState next = links::state_after(topic.settings(), change);
-  next.history.trim = links::first_trim(image, topic);
+  const bool begins = config::is_copying(topic.state());
+  links::TopicState next = topic.stored();
+  if (begins || (request.latest && may_turn)) {
+    links::Change change = topic.step_to(links::Sealing{});
+    links::record_promotion(change, topic, wire::LinkCommand::kFailover);
+    next = links::state_after(topic.settings(), change);
+    if (!request.latest) next.history.trim = links::first_trim(image, topic);
+    if (!begins) next.history.spared = topic.stored().history.spared;
+  }
+  if (topic.state() == config::LinkState::kDraining)
+    next.step = topic.step() + links::kStepsOfSwitchover;
+  // Who has deleted the link may want no more than a writable copy.
+  if (begins && !links::find_link(image, request.name)) next.history.spared.push_back(topic.term());
+  if (request.takes_over) next.history.spared.clear();
+  if (next == topic.stored()) return std::nullopt;
+  // By the step the command knows which brokers have heard of it.
+  if (next.step == topic.step()) ++next.step;
   return topic.change_to(next);
 }
 
@@ -307,8 +319,13 @@ Planned<Intent> plan_promotion(const metadata::Image& image, const wire::ManageL
       return refuse_command("The topic " + topic.name() +
                             " is giving up its divergent tail; try again when it is mirroring.");
     }
+    if (request.takes_over && links::is_in_transition(topic.state()) &&
+        !topic.stored().history.spared.empty()) {
+      return refuse_command("The topic " + topic.name() +
+                            " is being promoted as a copy; try again when it is promoted.");
+    }
     std::optional<links::Change> change = command == wire::LinkCommand::kFailover
-                                              ? begin_failover(image, topic, request.latest)
+                                              ? begin_failover(image, topic, request)
                                               : first_step(topic, command, findings);
     if (!change && command == wire::LinkCommand::kCancelSwitchover) continue;
     intent.topics.push_back(topic.topic().name);

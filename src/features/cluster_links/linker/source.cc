@@ -75,7 +75,7 @@ std::expected<std::shared_ptr<const client::Login>, std::string> login_of(
   return std::make_shared<const client::Login>(std::move(login));
 }
 
-void take_offsets(client::Cluster& cluster, const wire::ListOffsetsResponse& response,
+void take_offsets(client::Cluster& cluster, const wire::ListOffsetsResponse& response, bool by_time,
                   links::EndsByTopic& found) {
   for (const auto& topic : response.topics) {
     const auto offsets = found.find(topic.name);
@@ -86,7 +86,8 @@ void take_offsets(client::Cluster& cluster, const wire::ListOffsetsResponse& res
       const auto index = static_cast<std::size_t>(partition.partition_index.value());
       if (offsets != found.end() && index < offsets->second.size() &&
           partition.error_code == wire::ErrorCode::kNone) {
-        offsets->second[index] = partition.offset;
+        const bool has_none = by_time && partition.offset == base::kNoOffset;
+        offsets->second[index] = has_none ? base::Offset(INT64_MAX) : partition.offset;
       }
     }
   }
@@ -152,7 +153,8 @@ rt::Task<> BriefSource::close_at_deadline() {
 rt::Task<> BriefSource::close() { co_await scope_.stop_and_join(); }
 
 rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
-                                        std::vector<base::TopicName> topics, Edge edge) {
+                                        std::vector<base::TopicName> topics, Edge edge,
+                                        std::map<base::TopicName, base::Timestamp> since) {
   links::EndsByTopic found;
   std::map<base::BrokerId, wire::ListOffsetsRequest> requests;
   for (const base::TopicName& name : topics) {
@@ -167,6 +169,7 @@ rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
       partition.partition_index = base::PartitionIndex(static_cast<std::int32_t>(i));
       partition.current_leader_epoch = info->partitions[i].leader_epoch;
       partition.timestamp = base::Timestamp(edge == Edge::kStart ? -2 : -1);
+      if (since.contains(name)) partition.timestamp = since.at(name);
     }
   }
   rt::CallAll<client::ClientResult<wire::ListOffsetsResponse>> calls(cluster->loop());
@@ -177,7 +180,7 @@ rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
               cluster->call_broker<wire::ListOffsetsResponse>(leader, std::move(request)));
   }
   for (const auto& response : co_await calls) {
-    if (response) take_offsets(*cluster, *response, found);
+    if (response) take_offsets(*cluster, *response, !since.empty(), found);
   }
   co_return found;
 }

@@ -63,8 +63,10 @@ class BriefSource {
 enum class Edge : std::uint8_t { kStart, kEnd, kStableEnd };
 
 // Of all partitions of these topics, by the leaders that the cluster knows; -1 where none has told.
+// A topic in `since` starts with its first record of that time, or at INT64_MAX if it has none.
 rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
-                                        std::vector<base::TopicName> topics, Edge edge);
+                                        std::vector<base::TopicName> topics, Edge edge,
+                                        std::map<base::TopicName, base::Timestamp> since = {});
 
 inline constexpr std::int16_t kFetchByNameVersion = 12;  // the last one with names
 

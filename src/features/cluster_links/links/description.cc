@@ -65,6 +65,15 @@ std::string other_mode_text(const LocalTopic& topic, const std::string& link) {
          which;
 }
 
+// Empty unless the topic is a mirror that is cut off from the writer.
+std::string stale_text(const LocalTopic& topic) {
+  const std::string& writer = topic.stored().mirror.moved_to;
+  if (writer.empty() || !config::is_copying(topic.state())) return {};
+  return "The writer has moved to cluster " + writer +
+         ", and this mirror gets none of its records. Give the fenced former writer a link from "
+         "that cluster, or change this link's --source.";
+}
+
 class LinkTeller {
  public:
   LinkTeller(const metadata::Image& image, const LinkSpec& link, const Reports& reports,
@@ -88,6 +97,9 @@ class LinkTeller {
     // A producer that came to such a leader would get an error that ends it.
     if (told.state == word::kPromoted && reports_->lag_behind(topic)) told.state = word::kPromoting;
     const bool pulls = merges || config::is_copying(topic.state());
+    told.problem = stale_text(topic);
+    const bool stale = !told.problem.empty();
+    if (stale) told.state = word::kStopped;
     for (std::size_t i = 0; i < topic.partitions(); ++i) {
       const PullReport* pull = pull_of(reports_->of(topic, i), link_->name);
       ToldPartition& partition = told.partitions.emplace_back();
@@ -106,6 +118,7 @@ class LinkTeller {
       if (pull != nullptr && pull->unproved && partition.lag_records == 0 && !link_->paused()) {
         partition.lag_records = -1;
       }
+      if (stale) partition.lag_records = -1;
       add_lag(told, partition);
       if (pull == nullptr || pull->problem.empty() || told.state == word::kStopped) continue;
       if (pull->stopped) told.state = word::kStopped;
@@ -249,6 +262,12 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
 }
 
 }  // namespace
+
+void tell_if_stale(TopicNote& note, const LocalTopic& mirror) {
+  if (stale_text(mirror).empty()) return;
+  note.state = word::kStopped;
+  note.problem = stale_text(mirror);
+}
 
 std::string access_trouble(const std::string& kind, const std::string& problem) {
   return "The " + kind + " of the source are not all copied. " + problem;

@@ -36,4 +36,7 @@ using EndsByTopic = std::map<base::TopicName, Offsets>;
 // `kind`: as --copy names it.
 [[nodiscard]] std::string access_trouble(const std::string& kind, const std::string& problem);
 
+// Makes the note that of a stopped topic if the mirror is cut off from the writer.
+void tell_if_stale(TopicNote& note, const LocalTopic& mirror);
+
 }  // namespace moldau::links

@@ -12,6 +12,7 @@
 #include "links/plan.h"
 #include "links/restored_term.h"
 #include "links/settings_plan.h"
+#include "links/stops.h"
 #include "links/succession.h"
 #include "links/trim_plan.h"
 #include "links/unreadable.h"
@@ -164,17 +165,37 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
   return plan;
 }
 
+Plan two_writers(std::string_view why) {
+  return mirror_ends_in(wire::link_word::kRefused,
+                        "The topic has two writers: " + std::string(why));
+}
+
 Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                          const SourceTopic& source) {
-  const Verdict verdict = verdict_on(lineage_of(situation, local), lineage_of(source));
+  const Lineage own = lineage_of(situation, local);
+  const Lineage theirs = lineage_of(source);
+  const Verdict verdict = verdict_on(own, theirs);
+  const auto only_one_is_revoked_by = [&](const TopicState& state) {
+    return comes_from_revoked(state, own) != comes_from_revoked(state, theirs);
+  };
+  if (only_one_is_revoked_by(local.stored()) || only_one_is_revoked_by(source.state)) {
+    return two_writers(
+        "moldau link forget has lifted the fence of a switchover that had all records already. In "
+        "the cluster that clients do not use, keep the topic with moldau topic fork, delete it, "
+        "and run moldau link undelete.");
+  }
   const bool undecided =
       verdict.by == Succession::kCopied ||
       (verdict.by == Succession::kTakenOver && verdict.action == Action::kRefuse);
   if (undecided &&
       (verdict.action != Action::kStandBy || source.state.kind() == LinkState::kOpen)) {
-    return mirror_ends_in(wire::link_word::kRefused,
-                          "The topic has two writers: one was restored from a store, and has not "
-                          "taken the other over. Keep one with moldau topic fork, and delete it.");
+    if (own.first_replaced() != theirs.first_replaced()) {
+      return two_writers(
+          spared_text(own.first_replaced() > theirs.first_replaced() ? "here" : "at the source"));
+    }
+    return two_writers(
+        "one was restored from a store, and has not taken the other over. Keep one with moldau "
+        "topic fork, and delete it.");
   }
   if (verdict.action == Action::kCopy || verdict.action == Action::kStandBy) {
     return stand_by(link, local, source, verdict);
@@ -182,10 +203,16 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
   if (!is_at_rest(source)) return mirror_ends_in(wire::link_word::kStandby);
   if (verdict.action == Action::kFailBack) return give_way(situation, link, local, source, verdict);
   if (verdict.rivals) {
-    return mirror_ends_in(wire::link_word::kRefused,
-                          "The topic has two writers: it was promoted here and at the source, both "
-                          "below moldau.version 3, so nothing tells which is later. Keep one with "
-                          "moldau topic fork, and delete it.");
+    return two_writers(
+        "it was promoted here and at the source, both below moldau.version 3, so nothing tells "
+        "which is later. Keep one with moldau topic fork, and delete it.");
+  }
+  if (!deletion_refusal(*situation.image, link, source).empty() ||
+      (!source.state.in<Open>() && theirs.last().writer == situation.cluster_id)) {
+    return mirror_ends_in(
+        wire::link_word::kRefused,
+        "The source has a stale copy of an earlier topic of this name, which was deleted here. "
+        "Delete that copy at the source. The topic in this cluster needs no change.");
   }
   return mirror_ends_in(wire::link_word::kRefused,
                         "This cluster has a topic of that name which is not a copy of the "
@@ -195,9 +222,14 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
 
 void note_synced(TopicState& next, const Situation& situation, const LocalTopic& local,
                  const SourceTopic& source) {
-  const std::int64_t retention =
-      base::parse_integer(text_at(source.settings, "delete.retention.ms")).value_or(0);
-  if (!source.compacted()) return;
+  std::int64_t retention =
+      base::parse_integer(text_at(source.settings, "retention.ms")).value_or(-1);
+  if (source.compacted()) {
+    const std::int64_t tombstones =
+        base::parse_integer(text_at(source.settings, "delete.retention.ms")).value_or(0);
+    retention = retention < 0 ? tombstones : std::min(retention, tombstones);
+  }
+  if (retention < 0) return;
   const base::Timestamp synced = local.stored().mirror.synced.value_or(base::Timestamp(0));
   if (const base::Timestamp older = no_newer_than(source, synced); older < synced) {
     next.mirror.synced = older;
@@ -214,16 +246,52 @@ void note_synced(TopicState& next, const Situation& situation, const LocalTopic&
   if (all) next.mirror.synced = then;
 }
 
+// A log may start at 0 although its link has begun later.
+base::Offset first_copied(const PartitionReport& report, const CopyNote& note) {
+  const bool has_gap = note.earlier_skips > 0 || !std::ranges::all_of(note.skips, &Skip::compacted);
+  return has_gap ? report.log_start : std::max(report.log_start, note.owed_from);
+}
+
+// Records before the mirror's first one have no place in its log. They count as skipped, so no
+// command claims to have them.
+Plan seal(const Situation& situation, const LocalTopic& local, const SourceTopic& source) {
+  Change change = local.step_to(Sealing{});
+  const std::vector<StoredNote> notes = notes_of(local, local.link());
+  for (std::size_t i = 0; i < source.ends.size(); ++i) {
+    const base::Offset first = first_copied(*situation.reports->of(local, i), notes[i].note);
+    if (first <= base::Offset(0)) continue;
+    if (i >= source.starts.size() || source.starts[i] < base::Offset(0)) {
+      return mirror_ends_in(wire::link_word::kDraining,
+                            "It waits for the source to tell its first offsets.");
+    }
+    if (first <= source.starts[i]) continue;
+    CopyNote next = notes[i].note;
+    next.skip({.kind = StopKind::kGap,
+               .from = {.end = source.starts[i]},
+               .to = {.end = first},
+               .time = situation.now});
+    notes[i].replace(change, next);
+  }
+  return {.state = wire::link_word::kDraining, .changes = {std::move(change)}, .drained = true};
+}
+
 Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopic& source) {
+  const auto cancel = [&](const std::string& why) -> Plan {
+    return {.state = wire::link_word::kMirroring,
+            .problem = "The switchover is cancelled, because " + why,
+            .changes = {local.step_to(Mirror{})}};
+  };
   if (!source.is_moldau && !source.ends.empty() &&
       source.ends != std::get<Draining>(local.stored().phase).quiet_ends) {
-    return {.state = wire::link_word::kMirroring,
-            .problem =
-                "The switchover is cancelled, because the topic has grown at the source. Apache "
-                "Kafka cannot be fenced: stop its producers first.",
-            .changes = {local.step_to(Mirror{})}};
+    return cancel(
+        "the topic has grown at the source. Apache Kafka cannot be fenced: stop its producers "
+        "first.");
   }
   if (source.ends.empty()) {
+    if (source.is_moldau &&
+        is_revoked(source.state, {situation.cluster_id, local.id(), local.step()})) {
+      return cancel("the source has forgotten this cluster, as after moldau link forget.");
+    }
     return mirror_ends_in(wire::link_word::kDraining,
                           "It waits for the source's leaders, and for open transactions to end.");
   }
@@ -238,8 +306,7 @@ Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopi
       return mirror_ends_in(wire::link_word::kDraining);
     }
   }
-  return {
-      .state = wire::link_word::kDraining, .changes = {local.step_to(Sealing{})}, .drained = true};
+  return seal(situation, local, source);
 }
 
 // By the link that has copied the mirror, which need not be the one that finds the trouble.
@@ -384,13 +451,32 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
                                                           local->state() == LinkState::kRewinding);
     if (!link.merges() && !follows && !lineage.ends_as_copy() &&
         lineage.last().began > base::Timestamp(0)) {
-      visit.lineage = lineage.without_offsets().text();
+      visit.lineage = lineage.as_claim().text();
     }
     return visit;
   }
   visit.copies = true;
   visit.fence = local->state() == LinkState::kDraining ? local->step() : -local->step();
   return visit;
+}
+
+void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
+                const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
+                bool merges) {
+  for (auto& setting : told.settings) topic.linked[setting.name] = std::move(setting.value);
+  topic.state = read_state(topic.linked);
+  topic.leader_epochs = std::move(told.leader_epochs);
+  const Phase ours = Fenced{{own_cluster_id, asked.copy_id, asked.fence}};
+  if (merges || topic.state.phase == ours) topic.ends = std::move(told.ends);
+}
+
+bool needs_starts(const LocalTopic& topic, const Reports& reports) {
+  if (topic.state() != LinkState::kDraining) return false;
+  const std::vector<StoredNote> notes = notes_of(topic, topic.link());
+  return std::ranges::any_of(reports.all_of(topic), [&](const PartitionReport* report) {
+    const auto index = static_cast<std::size_t>(report->partition.value());
+    return first_copied(*report, notes[index].note) > base::Offset(0);
+  });
 }
 
 Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceTopic& source) {

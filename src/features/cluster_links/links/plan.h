@@ -27,6 +27,9 @@ inline constexpr std::size_t kReadersMax = 32;
 // Below this a compacted mirror does not count as having missed tombstones.
 inline constexpr base::Milliseconds64 kTombstoneWindowMin{10'000};
 
+// A switchover's term is named by the step so far behind its attempt. No failover's term is.
+inline constexpr std::int64_t kStepsOfSwitchover = 2;
+
 // What a link has learned of one topic at its source.
 struct SourceTopic {
   base::TopicName name;
@@ -41,6 +44,8 @@ struct SourceTopic {
   // Ends that will not move, of a mirror's source; those of the report of a merge's peer. Else
   // empty.
   Offsets ends;
+  // Of the first records that its retention.ms keeps. Known only where needs_starts() holds.
+  Offsets starts;
   std::string cluster_id;
   std::vector<base::LeaderEpoch> leader_epochs;  // told since release 0.9.0
 
@@ -78,6 +83,11 @@ struct Plan {
 [[nodiscard]] wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image,
                                                         const LinkSpec& link,
                                                         const SourceTopic& source);
+void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
+                const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
+                bool merges);
+// Whether the topic drains, and may begin later than its source.
+[[nodiscard]] bool needs_starts(const LocalTopic& topic, const Reports& reports);
 [[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,
                                const SourceTopic& source);
 
@@ -159,6 +169,10 @@ struct Visitor {
 [[nodiscard]] bool tells_ends(const LocalTopic& topic, bool compacted, bool merges);
 void answer_visit(const LocalTopic& topic, const Reports& reports,
                   wire::VisitSourceResponse::Topic& answer);
+// Whether `link forget` at a source in this state has ended that attempt of a switchover.
+[[nodiscard]] bool is_revoked(const TopicState& source, const Fence& attempt);
+// Whether the lineage comes from such an attempt, which its mirror had sealed already.
+[[nodiscard]] bool comes_from_revoked(const TopicState& source, const Lineage& lineage);
 // Removes what the topic knows of that cluster; nothing when that is nothing.
 [[nodiscard]] std::optional<Change> plan_forgetting(const LocalTopic& topic,
                                                     std::string_view cluster_id);

@@ -7,8 +7,10 @@
 #include "config/link_filling.h"
 #include "config/restored_merge.h"
 #include "links/batches.h"
+#include "links/description.h"
 #include "links/settings_plan.h"
 #include "links/state_test.h"
+#include "links/stops.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
 #include "metadata/moldau_version.h"
@@ -66,14 +68,16 @@ class LinkPlan : public testing::Test {
   }
   LocalTopic local() const { return {delta_.image(), *delta_.image().topic(id_numbered(1))}; }
 
-  void report(std::int64_t end, std::int64_t high_watermark, int epoch = 3) {
+  void report(std::int64_t end, std::int64_t high_watermark, int epoch = 3,
+              std::int64_t start = 0) {
     wire::ReportLinksResponse response;
     response.partitions.push_back({.topic_id = id_numbered(1),
                                    .partition = base::PartitionIndex(0),
                                    .leader_epoch = base::LeaderEpoch(epoch),
                                    .step = local().step(),
                                    .end = Offset(end),
-                                   .high_watermark = Offset(high_watermark)});
+                                   .high_watermark = Offset(high_watermark),
+                                   .log_start = Offset(start)});
     reports_ = {};
     reports_.add(std::move(response));
   }
@@ -209,6 +213,7 @@ TEST_F(LinkPlan, NothingIsCutBeforeTheSideTopicHasIt) {
 }
 
 TEST_F(LinkPlan, OnlyItsOwnAttemptOrALaterOneLiftsAFence) {
+  for (const char* reader : {"us", "uk"}) EXPECT_EQ(visit(reader, 0), "");
   EXPECT_TRUE(visit("us", 5, false).contains("AlterConfigs"));
   EXPECT_EQ(visit("us", 5), "");
   EXPECT_TRUE(visit("uk", 1).contains("another mirror"));
@@ -217,6 +222,89 @@ TEST_F(LinkPlan, OnlyItsOwnAttemptOrALaterOneLiftsAFence) {
   EXPECT_EQ(local().state(), LinkState::kFenced);
   EXPECT_EQ(visit("us", -6), "");
   EXPECT_EQ(local().state(), LinkState::kOpen);
+}
+
+// Guards: one-writer
+TEST_F(LinkPlan, ALiftedFenceEndsItsAttemptAndNoLaterOne) {
+  const auto fences = [&](std::int64_t attempt) {
+    return visit("us", attempt).empty() && local().state() == LinkState::kFenced;
+  };
+  EXPECT_FALSE(fences(5)) << "the source does not know that cluster";
+  EXPECT_FALSE(fences(-4));
+  EXPECT_TRUE(fences(5));
+  store(plan_forgetting(local(), "us").value_or(Change()));
+  EXPECT_FALSE(fences(5));
+  EXPECT_FALSE(fences(-4)) << "a late request";
+  EXPECT_FALSE(fences(5));
+  EXPECT_TRUE(fences(7));
+}
+
+TEST_F(LinkPlan, AMirrorGivesUpARevokedSwitchover) {
+  make_mirror(LinkState::kDraining);
+  source_.state.readers[situation().cluster_id] = {};
+  EXPECT_TRUE(mirror().changes.empty());
+  source_.state.readers.clear();
+  store(mirror().changes.at(0));
+  EXPECT_EQ(local().state(), LinkState::kMirror);
+}
+
+// Guards: one-writer
+TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
+  promote_source(local().id(), {Offset(4)});
+  const auto gives_way = [&] {
+    const auto fence = plan_visit(local(), false, {.may_alter = true},
+                                  {.lineage = lineage_of(source_).as_claim().text()});
+    EXPECT_EQ(fence.value_or(std::nullopt).has_value(), !mirror().changes.empty());
+    EXPECT_EQ(mirror().problem.contains("two writers"), mirror().changes.empty());
+    return mirror().state == said::kFailingBack;
+  };
+  EXPECT_TRUE(gives_way());
+  set_at_source(texts::kSparedKey, local().term());
+  EXPECT_FALSE(gives_way());
+  set_at_source(texts::kSparedKey, "");
+  put(texts::kLiftedKey, texts::print(Fence{"us", source_.id, 3 - kStepsOfSwitchover}));
+  EXPECT_FALSE(gives_way());
+}
+
+// Guards: links
+TEST_F(LinkPlan, ASwitchoverNotesWhatLiesBeforeTheMirrorsStart) {
+  make_mirror(LinkState::kDraining);
+  source_.ends = {Offset(10)};
+  report(10, 10);
+  EXPECT_FALSE(needs_starts(local(), reports_));
+  report(10, 10, 3, 6);
+  EXPECT_TRUE(needs_starts(local(), reports_));
+  EXPECT_FALSE(mirror().drained);
+  source_.starts = {Offset(6)};
+  EXPECT_EQ(mirror().changes.at(0).settings, local().step_to(Sealing{}).settings);
+  source_.starts = {Offset(2)};
+  store(mirror().changes.at(0));
+  const Skip lacking = notes_of(local(), link_.name).at(0).note.skips.at(0);
+  EXPECT_EQ(lacking.from, Offset(2));
+  EXPECT_EQ(lacking.to, Offset(6));
+}
+
+TEST_F(LinkPlan, AMirrorIsStoppedWhileItsSourceIsCutOffFromTheWriter) {
+  make_mirror(LinkState::kMirror);
+  const auto state_with = [&](TopicState source) {
+    source_.state = std::move(source);
+    for (const Change& change : mirror().changes) store(change);
+    return describe_link(delta_.image(), link_, reports_, {}).topics.at(0).state;
+  };
+  EXPECT_EQ(state_with({.phase = Fenced{{"us", id_numbered(3), 1}}}), said::kStopped);
+  EXPECT_EQ(state_with({.phase = Mirror{}, .source = id_numbered(3)}), said::kMirroring);
+  EXPECT_EQ(state_with({.phase = Mirror{}, .source = id_numbered(3), .mirror = {.moved_to = "us"}}),
+            said::kStopped);
+  EXPECT_EQ(state_with({}), said::kMirroring);
+}
+
+TEST_F(LinkPlan, ALowerMinInSyncReplicasIsNamedAndNotTaken) {
+  make_mirror(LinkState::kMirror);
+  source_.settings = {{"min.insync.replicas", "2"}};
+  EXPECT_TRUE(mirror().changes.empty());
+  EXPECT_EQ(setting_remarks(situation(), link_, local(), source_).size(), 1U);
+  put("min.insync.replicas", "2");
+  EXPECT_TRUE(setting_remarks(situation(), link_, local(), source_).empty());
 }
 
 TEST_F(LinkPlan, ReadersAreLimitedAndCanBeForgotten) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "links/settings_plan.h"
+#include "links/succession.h"
 
 namespace moldau::links {
 namespace {
@@ -57,6 +58,8 @@ void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand
                             .groups_left = static_cast<std::int32_t>(groups_left),
                             .damaged = damaged,
                             .saw_all_groups = saw_all_groups};
+  // A manager of release 0.13.0 leaves it there when a copy fails back.
+  std::erase(next.history.spared, topic.term());
   next.history.trim = {};
   next.history.tails.clear();
   topic.write(change, next);
@@ -92,6 +95,13 @@ void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNo
     }
   }
   if (promoted) tell_record(told, topic);
+  const TopicState& state = topic.stored();
+  if (promoted && std::ranges::count(state.history.spared, state.history.parent) > 0) {
+    told.state_left.push_back({.reason = "The source is not fenced: " + spared_text("here")});
+  } else if (config::is_copying(topic.state()) && !state.mirror.chain.empty()) {
+    told.state_left.push_back({.reason = "The source is a mirror itself. What it lacks of the "
+                                         "writer's records counts neither as lag nor as lost."});
+  }
 }
 
 }  // namespace moldau::links

@@ -26,9 +26,11 @@ constexpr std::array<std::string_view, 7> kSeenByClients = {"max.message.bytes",
                                                             "message.timestamp.after.max.ms",
                                                             "min.compaction.lag.ms",
                                                             "max.compaction.lag.ms"};
+// A link learns it only to name it: this cluster may have too few brokers for the source's value.
+constexpr std::string_view kMinInSync = "min.insync.replicas";
 // They are about a cluster's own brokers and disks.
 constexpr std::array<std::string_view, 7> kNeverMirrored = {
-    "min.insync.replicas",
+    kMinInSync,
     "unclean.leader.election.enable",
     "leader.replication.throttled.replicas",
     "follower.replication.throttled.replicas",
@@ -155,7 +157,8 @@ std::vector<Change> independent_parts(const Change& whole) {
 }  // namespace
 
 bool is_mirrored_setting(std::string_view key, std::string_view value, bool is_default) {
-  if (!is_mirrored_key(key) || (is_default && !lists_setting(kAlwaysMirrored, key))) return false;
+  if (!is_mirrored_key(key) && key != kMinInSync) return false;
+  if (is_default && !lists_setting(kAlwaysMirrored, key)) return false;
   // An older Kafka takes values that this version refuses.
   return config::parse_value(*config::find_key(config::Scope::kTopic, key), value).has_value();
 }
@@ -170,7 +173,7 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
     return mirror == nullptr || !has_to_keep(situation, *mirror, source, key);
   });
   const auto follows = [&](std::string_view key) {
-    return !lists_setting(own, key) && !lists_setting(kept, key);
+    return key != kMinInSync && !lists_setting(own, key) && !lists_setting(kept, key);
   };
 
   note_tombstones(next, source, follows("cleanup.policy") && !follows("delete.retention.ms"));
@@ -178,7 +181,7 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
   config::Values wanted = source.settings;
   next.mirror.own_settings = own;
   for (const auto& [key, value] : situation.defaults) {
-    if (wanted.contains(key) || value == setting_in({}, key)) continue;
+    if (key == kMinInSync || wanted.contains(key) || value == setting_in({}, key)) continue;
     if (lists_setting(kSeenByClients, key)) {
       wanted[key] = setting_in({}, key);
     } else if (!lists_setting(kAlwaysMirrored, key)) {
@@ -226,8 +229,8 @@ void keep_settings(Change& change, TopicState& next, const Situation& situation,
   next.mirror.kept_settings = std::move(kept);
 }
 
-std::vector<std::string> retention_remarks(const Situation& situation, const LinkSpec& link,
-                                           const LocalTopic& mirror, const SourceTopic& source) {
+std::vector<std::string> setting_remarks(const Situation& situation, const LinkSpec& link,
+                                         const LocalTopic& mirror, const SourceTopic& source) {
   const SettingNames own = own_settings_of(link);
   std::vector<std::string> remarks;
   for (const std::string_view key : kRetentionLimits) {
@@ -246,6 +249,13 @@ std::vector<std::string> retention_remarks(const Situation& situation, const Lin
                         "moldau config set topic " +
                         mirror.name() + " " + std::string(key) + "=" + there);
     }
+  }
+  const std::string here = setting_here(situation, mirror, kMinInSync);
+  const std::string there = setting_in(source.settings, kMinInSync);
+  if (base::parse_integer(here) < base::parse_integer(there) && !lists_setting(own, kMinInSync)) {
+    remarks.push_back("min.insync.replicas is " + here + " here and " + there +
+                      " at the source. To keep it, run here: moldau config set topic " +
+                      mirror.name() + " min.insync.replicas=" + there);
   }
   return remarks;
 }

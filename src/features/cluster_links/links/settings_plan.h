@@ -19,7 +19,7 @@ inline constexpr std::string_view kKeepsAllRecords =
 inline constexpr std::string_view kNotShortened =
     "A new source does not shorten what a topic keeps.";
 
-// Whether a mirror takes this setting over. `is_default`: nobody has set it at the source.
+// Whether a link learns this setting. `is_default`: nobody has set it at the source.
 [[nodiscard]] bool is_mirrored_setting(std::string_view key, std::string_view value,
                                        bool is_default);
 
@@ -31,11 +31,11 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
 void keep_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic& topic, const SourceTopic& source);
 // A sentence for each limit of retention that is lower here than at the source, or that is higher
-// only because of keep_settings().
-[[nodiscard]] std::vector<std::string> retention_remarks(const Situation& situation,
-                                                         const LinkSpec& link,
-                                                         const LocalTopic& mirror,
-                                                         const SourceTopic& source);
+// only because of keep_settings(); and one for a lower min.insync.replicas.
+[[nodiscard]] std::vector<std::string> setting_remarks(const Situation& situation,
+                                                       const LinkSpec& link,
+                                                       const LocalTopic& mirror,
+                                                       const SourceTopic& source);
 
 // Whether the mirror would delete by other rules than its source, since this change is refused.
 [[nodiscard]] bool leaves_old_policy(const LocalTopic& mirror, const Change& refused);

@@ -16,15 +16,16 @@ bool is_copy_of_deleted(const SourceTopic& source, const config::DeletionNote& n
   const Lineage theirs = lineage_of(source);
   if (const auto place = theirs.place_of(note.term)) {
     // After a later term the topic is another cluster's, and this one has only deleted its copy.
-    return *place + 1 == theirs.terms().size();
+    return *place + 1 == theirs.terms().size() || theirs.terms()[*place].spared;
   }
   // It has not heard yet of the term in which the topic was deleted.
+  for (const std::string_view earlier : config::fields_of(note.earlier_terms, ',')) {
+    if (theirs.place_of(earlier)) return true;
+  }
   const auto* fenced = source.state.in<Fenced>();
   const bool gave_way =
       !note.term.empty() && fenced != nullptr && fenced->by.copy_id.to_string() == note.topic_id;
-  const bool is_earlier =
-      std::ranges::count(config::fields_of(note.earlier_terms, ','), theirs.last().id) > 0;
-  return gave_way || is_earlier || leads_to(source, note.topic_id);
+  return gave_way || leads_to(source, note.topic_id);
 }
 
 }  // namespace
@@ -58,6 +59,10 @@ bool has_rewound(const SourceTopic& source, const Lineage& mirror) {
 
 void take_chain(TopicState& next, const Situation& situation, const LocalTopic* local,
                 const SourceTopic& source) {
+  next.mirror.moved_to = source.state.source ? source.state.mirror.moved_to : "";
+  const auto* fenced = source.state.in<Fenced>();
+  if (fenced && fenced->by.cluster_id != situation.cluster_id)
+    next.mirror.moved_to = fenced->by.cluster_id;
   if (!keeps_lineages(*situation.image)) return;
   next.mirror.chain = chain_behind(source);
   // In a circle the chain would grow for ever.
@@ -73,6 +78,7 @@ void take_lineage(TopicState& next, const Situation& situation, const LocalTopic
   if (local != nullptr) lineage = lineage.completed_by(lineage_of(situation, *local));
   const bool whole = keeps_lineages(*situation.image);
   lineage.store(next, whole);
+  next.history.lifted = source.state.history.lifted;
   next.history.forked_ids = source.state.history.forked_ids;
   next.history.forked_peers = source.state.history.forked_peers;
   if (!source.state.history.forked_at.empty())
@@ -102,12 +108,20 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
   // They go on telling where the mirror ended.
   next.history.ends = ends;
   next.mirror.chain.clear();
+  next.mirror.moved_to.clear();
 }
 
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic) {
   next.history.rewound_epoch = std::ranges::max(leader_epochs_of(topic)).value();
   if (!keeps_lineages(*situation.image)) return;
   next.history.rewound = lineage_of(situation, topic).last().id;
+}
+
+std::string spared_text(std::string_view where) {
+  return "the topic " + std::string(where) +
+         " is a copy, because its failover came after moldau link delete. It does not replace the "
+         "former writer. After a test, delete that copy. If clients have moved to it, repeat that "
+         "failover with --take-over.";
 }
 
 std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,

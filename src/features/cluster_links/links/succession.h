@@ -34,6 +34,9 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
 // For the step in which a topic decides to cut off a tail.
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic);
 
+// What to do about a topic whose promotion, "here" or "at the source", has spared a writer.
+[[nodiscard]] std::string spared_text(std::string_view where);
+
 // Why the source's topic must not be mirrored into a cluster that lacks it; empty when it may.
 [[nodiscard]] std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,
                                            const SourceTopic& source);

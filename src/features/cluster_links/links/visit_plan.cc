@@ -8,6 +8,7 @@
 #include "links/former_table.h"
 #include "links/plan.h"
 #include "links/stops.h"
+#include "links/succession.h"
 #include "links/unreadable.h"
 
 namespace moldau::links {
@@ -75,8 +76,11 @@ std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& 
     return std::nullopt;
   }
   const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
-  if (!theirs) return std::nullopt;
-  const Verdict verdict = verdict_on(Lineage::of(topic.id(), topic.stored(), ""), *theirs);
+  const Lineage own = Lineage::of(topic.id(), topic.stored(), "");
+  if (!theirs ||
+      comes_from_revoked(topic.stored(), *theirs) != comes_from_revoked(topic.stored(), own))
+    return std::nullopt;
+  const Verdict verdict = verdict_on(own, *theirs);
   if (verdict.action != Verdict::Action::kFailBack || verdict.by == Succession::kCopied) {
     return std::nullopt;
   }
@@ -84,6 +88,16 @@ std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& 
   const Fence fence{visitor.reader.cluster_id, asked.copy_id,
                     std::numeric_limits<std::int64_t>::max()};
   return topic.step_to(Fenced{fence});
+}
+
+// A link of release 0.13.0 does not read which terms are spared. It would fail back if it were told
+// the lineage.
+bool is_spared_writer(const LocalTopic& topic, const wire::VisitSourceRequest::Topic& asked) {
+  const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
+  const Term last = theirs ? theirs->last() : Term{.id = asked.copy_id.to_string()};
+  const Lineage own = Lineage::of(topic.id(), topic.stored(), "");
+  return last.topic_id() == asked.copy_id &&
+         own.place_of(last.id).value_or(SIZE_MAX) < own.first_replaced();
 }
 
 }  // namespace
@@ -111,7 +125,14 @@ std::string fence_refusal(std::string_view name, const TopicState& state,
 VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& visitor,
                         const wire::VisitSourceRequest::Topic& asked) {
   const config::LinkReader& reader = visitor.reader;
+  if (!asked.copies && !reader.merges && is_spared_writer(topic, asked)) {
+    return std::unexpected("The topic has two writers: " + spared_text("at the source"));
+  }
   if (!asked.copies) return fence_if_replaced(topic, visitor, asked);
+  // The mirror sees that in the response, and gives up.
+  if (asked.fence > 0 &&
+      is_revoked(topic.stored(), {reader.cluster_id, asked.copy_id, asked.fence}))
+    return std::nullopt;
   const Named<Reader>& readers = topic.stored().readers;
   const auto known = readers.find(reader.cluster_id);
   if (known == readers.end() || known->second != reader_of(visitor) ||
@@ -148,11 +169,31 @@ void answer_visit(const LocalTopic& topic, const Reports& reports,
   }
 }
 
+// A mirror is a reader before it drains, so this also ends an attempt that had fenced nothing yet.
+bool is_revoked(const TopicState& source, const Fence& attempt) {
+  const std::optional<Fence>& lifted = source.history.lifted;
+  return !source.readers.contains(attempt.cluster_id) ||
+         (lifted && lifted->copy_id == attempt.copy_id && lifted->attempt >= attempt.attempt);
+}
+
+bool comes_from_revoked(const TopicState& source, const Lineage& lineage) {
+  const std::optional<Fence>& lifted = source.history.lifted;
+  return lifted && lifted->attempt < INT64_MAX - kStepsOfSwitchover &&
+         lineage.place_of(lifted->copy_id.to_string() + "/" +
+                          std::to_string(lifted->attempt + kStepsOfSwitchover));
+}
+
 std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view cluster_id) {
   const auto* fenced = topic.stored().in<Fenced>();
   const bool lifts = fenced != nullptr && fenced->by.cluster_id == cluster_id;
   TopicState next = lifts ? topic.next_step(Open{}) : topic.stored();
-  next.readers.erase(std::string(cluster_id));
+  const auto reader = next.readers.extract(std::string(cluster_id));
+  // The fence after a failover has no attempt, and who forgets a merge wants the topic to fail
+  // back.
+  if (lifts && fenced->by.attempt > 0 && fenced->by.attempt < INT64_MAX && reader &&
+      !reader.mapped().merges) {
+    next.history.lifted = fenced->by;
+  }
   std::erase_if(next.merge.peers,
                 [&](const auto& peer) { return peer.second.cluster_id == cluster_id; });
   Change change = topic.change_to(next);

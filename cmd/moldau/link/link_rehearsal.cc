@@ -1,0 +1,142 @@
+// moldau link rehearse: gives tests forks of the mirrors. The mirrors themselves take no part, so
+// they stay current, and a real failover needs to undo nothing.
+#include <algorithm>
+#include <iostream>
+#include <map>
+#include <utility>
+
+#include "base/result.h"
+#include "client/admin.h"
+#include "client/group_admin.h"
+#include "client/topic_fork.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/link/link.h"
+
+namespace moldau::cmd {
+namespace {
+
+// No link of any release copies a topic whose name begins with two underscores.
+constexpr std::string_view kRehearsalPrefix = "__rehearsal.";
+
+template <class Name>
+Name rehearsed(const Name& name) {
+  return Name(std::string(kRehearsalPrefix) + name.value());
+}
+
+// What the command has created or deleted. One failure does not keep it from the rest.
+struct RehearsalWork {
+  boost::json::array topics;
+  boost::json::array groups;
+  bool complete = true;
+
+  void note(boost::json::array& done, const std::string& name, const auto& result) {
+    if (result) {
+      done.emplace_back(name);
+      return;
+    }
+    print_error(name + ": " + result.error().message);
+    complete = false;
+  }
+};
+
+rt::Task<client::ClientResult<std::vector<base::TopicName>>> mirrors_to_rehearse(
+    client::Cluster* cluster, const LinkOptions* options) {
+  const DescribedLink link = CO_TRY(co_await describe_one_link(cluster, options->name, false));
+  std::vector<base::TopicName> mirrors;
+  for (const auto& topic : link.topics) {
+    if (!options->topics.empty() && std::ranges::count(options->topics, topic.name.value()) == 0)
+      continue;
+    if (topic.state == wire::link_word::kMirroring) {
+      mirrors.push_back(topic.name);
+    } else {
+      print_error("topic " + topic.name.value() + " is left out: it is " + topic.state + ". " +
+                  topic.problem);
+    }
+  }
+  if (!mirrors.empty() && mirrors.size() >= options->topics.size()) co_return mirrors;
+  co_return client::fail(
+      client::ClientErrorKind::kUsage,
+      "a rehearsal needs topics that are mirroring; see: moldau link describe " + options->name);
+}
+
+rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* cluster,
+                                                              const LinkOptions* options) {
+  const auto mirrors = CO_TRY(co_await mirrors_to_rehearse(cluster, options));
+  // The offsets come first, so that no group is ahead of its output in the forks.
+  client::GroupAdmin admin(*cluster);
+  const auto groups = CO_TRY(co_await admin.list());
+  std::map<base::GroupId, std::vector<client::CommittedOffset>> committed;
+  for (const client::ListedGroup& group : groups) {
+    committed[group.id] =
+        CO_TRY(co_await admin.committed(group.id, client::offset_kind_of(group.type)));
+  }
+  RehearsalWork work;
+  std::map<base::TopicName, std::vector<client::ForkedPartition>> forks;
+  for (const base::TopicName& name : mirrors) {
+    client::ForkOptions wanted{.source = name, .name = rehearsed(name)};
+    auto fork = co_await client::fork_topic(cluster, std::move(wanted));
+    work.note(work.topics, rehearsed(name).value(), fork);
+    if (fork) forks[name] = std::move(fork->partitions);
+  }
+  for (const client::ListedGroup& group : groups) {
+    std::vector<client::CommittedOffset> offsets;
+    for (const client::CommittedOffset& one : committed[group.id]) {
+      const auto& [topic, partition] = one.partition;
+      const auto index = static_cast<std::size_t>(partition.value());
+      if (index >= forks[topic].size()) continue;
+      offsets.push_back({.partition = {.topic = rehearsed(topic), .partition = partition},
+                         .offset = std::min(one.offset, forks[topic][index].end)});
+    }
+    if (offsets.empty()) continue;
+    const auto given = co_await admin.commit(rehearsed(group.id), std::move(offsets),
+                                             client::offset_kind_of(group.type));
+    work.note(work.groups, rehearsed(group.id).value(), given);
+  }
+  co_return work;
+}
+
+// It goes by the names, and so also finds what the tests have created, as Kafka Streams does.
+rt::Task<client::ClientResult<RehearsalWork>> end_rehearsal(client::Cluster* cluster) {
+  RehearsalWork work;
+  client::GroupAdmin groups(*cluster);
+  for (const client::ListedGroup& group : CO_TRY(co_await groups.list())) {
+    if (!group.id.view().starts_with(kRehearsalPrefix)) continue;
+    const auto removed = co_await groups.remove(group.id);
+    work.note(work.groups, group.id.value(), removed);
+  }
+  client::Admin admin(*cluster);
+  std::vector<base::TopicName> names;
+  for (const client::TopicInfo& topic : CO_TRY(co_await admin.list_topics())) {
+    if (topic.name.view().starts_with(kRehearsalPrefix)) names.push_back(topic.name);
+  }
+  // Members that still run would create their topics again.
+  if (names.empty() || !work.complete) co_return work;
+  for (const client::TopicOutcome& deleted : CO_TRY(co_await admin.delete_topics(names))) {
+    work.note(work.topics, deleted.name.value(), deleted.result);
+  }
+  co_return work;
+}
+
+}  // namespace
+
+rt::Task<int> rehearse(client::Cluster* cluster, const LinkOptions* options) {
+  const bool ends = options->flag;
+  const auto work = co_await (ends ? end_rehearsal(cluster) : begin_rehearsal(cluster, options));
+  if (!work) co_return failed(work.error());
+  if (options->client.json) {
+    print_json(boost::json::object{
+        {"link", options->name}, {"topics", work->topics}, {"groups", work->groups}});
+  } else {
+    std::cout << (ends ? "deleted " : "created ") << work->topics.size() << " topic(s) and "
+              << work->groups.size() << " group(s) whose names begin with " << kRehearsalPrefix
+              << "\n";
+    if (!ends || !work->complete) {
+      std::cout << "To end the rehearsal, stop its applications, and run: moldau link rehearse "
+                << escaped(options->name) << " --end\n";
+    }
+  }
+  co_return work->complete ? kExitDone : kExitFailed;
+}
+
+}  // namespace moldau::cmd
