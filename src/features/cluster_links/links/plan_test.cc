@@ -224,7 +224,7 @@ TEST_F(LinkPlan, OnlyItsOwnAttemptOrALaterOneLiftsAFence) {
   EXPECT_EQ(local().state(), LinkState::kOpen);
 }
 
-// Guards: one-writer
+// Guards: one-writer, links
 TEST_F(LinkPlan, ALiftedFenceEndsItsAttemptAndNoLaterOne) {
   const auto fences = [&](std::int64_t attempt) {
     return visit("us", attempt).empty() && local().state() == LinkState::kFenced;
@@ -248,7 +248,6 @@ TEST_F(LinkPlan, AMirrorGivesUpARevokedSwitchover) {
   EXPECT_EQ(local().state(), LinkState::kMirror);
 }
 
-// Guards: one-writer
 TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
   promote_source(local().id(), {Offset(4)});
   const auto gives_way = [&] {
@@ -266,7 +265,6 @@ TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
   EXPECT_FALSE(gives_way());
 }
 
-// Guards: links
 TEST_F(LinkPlan, ASwitchoverNotesWhatLiesBeforeTheMirrorsStart) {
   make_mirror(LinkState::kDraining);
   source_.ends = {Offset(10)};

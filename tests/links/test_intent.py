@@ -1,0 +1,97 @@
+"""Tests at a standby leave production alone, and a switchover compares where the logs start."""
+
+from harness import expect, guards
+from regions import Region
+
+
+def link_both_ways(eu, us):
+    eu.create_topic("t", 1)
+    eu.write("t", "ab")
+    us.link_from(eu, ".*")
+    us.wait_for_no_lag("eu", "t")
+    eu.link_from(us, ".*")
+    eu.wait_for_state("us", "t", "standby")
+
+
+def has(region, wanted):
+    region.wait(f"{region.name} has {wanted}", lambda: region.values("t") == list(wanted))
+
+
+@guards("one-writer")
+def test_a_rehearsal_touches_neither_production_nor_a_real_failover(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us)
+        eu.run("consume", "t", "--group", "g", "--from", "beginning", "--exit")
+        us.wait("the offset is copied", lambda: us.committed("g") == {("t", 0): 2})
+        made = us.query("link", "rehearse", "eu")
+        us.write("__rehearsal.t", "xy", "--transactional-id", "trial")
+        read = us.run("consume", "__rehearsal.t", "--group", "__rehearsal.g", "--exit",
+                      "--isolation", "read_uncommitted").stdout
+        expect(read.split() == ["x", "y"], read)
+        us.refuses("exists", "link", "rehearse", "eu")
+        eu.write("t", "c")
+        has(us, "abc")
+
+        us.run("link", "failover", "eu")
+        us.write("t", "d")
+        has(eu, "abcd")
+        expect(us.committed("g") == {("t", 0): 2}, us.committed("g"))
+        expect(len(eu.link("us")["topics"]) == 1, "the way back has copied the fork")
+        expect(us.query("link", "rehearse", "eu", "--end") == made, made)
+        us.wait("the fork is gone", lambda: us.run(
+            "topic", "describe", "__rehearsal.t", status=None).returncode == 1)
+
+
+@guards("one-writer")
+def test_the_failover_of_a_deleted_link_replaces_the_writer_only_on_request(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        def make_copy(value):
+            us.run("link", "delete", "eu")
+            said = us.run("link", "failover", "eu").stderr
+            us.write("t", value)
+            eu.wait_for_state("us", "t", "refused", "two writers")
+            expect("--take-over" in said, said)
+            us.link_from(eu, ".*")
+            us.wait_for_state("eu", "t", "promoted", "two writers")
+
+        link_both_ways(eu, us)
+        make_copy("x")
+        eu.write("t", "c")
+        us.run("topic", "delete", "t")
+        has(us, "abc")
+        eu.wait_for_state("us", "t", "standby")
+
+        make_copy("d")
+        us.run("link", "failover", "eu", "--take-over")
+        has(eu, "abcd")
+
+
+@guards("one-writer")
+def test_a_way_back_names_the_mirror_of_a_deleted_topic(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us)
+        eu.run("topic", "delete", "t")
+        eu.create_topic("t", 1)
+        eu.wait_for_state("us", "t", "refused", "Delete that copy at the source")
+
+
+@guards("links")
+def test_a_switchover_names_old_records_that_the_mirror_lacks_unless_they_have_expired(folder):
+    # The source does not get round to deleting anything.
+    lazy = {"log.retention.check.interval.ms": 3_600_000, "log.initial.task.delay.ms": 3_600_000}
+    prompt = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
+    with Region(folder, "eu", settings=lazy) as eu, Region(folder, "us", settings=prompt) as us:
+        topics = {"kept": -1, "expired": 1}
+        for topic, retention in topics.items():
+            eu.create_topic(topic, 1, "-c", f"retention.ms={retention}")
+            eu.write(topic, "ab")
+        us.link_from(eu, ".*", "--own-settings", "retention.ms")
+        us.wait_for_no_lag("eu", *topics)
+        for topic in topics:
+            us.run("config", "set", "topic", topic, "retention.ms=1")
+        us.wait("the mirrors are empty", lambda: not any(map(us.values, topics)))
+        said = us.run("link", "verify", "eu", "--topic", "kept").stdout
+        expect("lacks the source's oldest records" in said, said)
+        told = us.query("link", "switchover", "eu")
+        expect(not told["nothing_lost"], told)
+        expect([each["topic"] for each in told["doubts"]] == ["kept"], told)
