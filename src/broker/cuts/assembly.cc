@@ -125,6 +125,25 @@ TopicList topics_to_read(const metadata::Image& image, const wire::StepCutReques
   return topics;
 }
 
+bool lacks_leader(const metadata::Topic& topic) {
+  for (const auto& [index, partition] : topic.partitions) {
+    if (partition.leader == base::kNoBroker) return true;
+  }
+  return false;
+}
+
+void add_leaderless(Report& read, const TopicList& topics) {
+  for (const metadata::Topic* topic : topics) {
+    for (const auto& [index, partition] : topic->partitions) {
+      if (partition.leader != base::kNoBroker) continue;
+      read.partitions.push_back({.topic_id = topic->id,
+                                 .partition_index = index,
+                                 .leader_epoch = partition.leader_epoch,
+                                 .end = base::kNoOffset});
+    }
+  }
+}
+
 Report joined(std::vector<Report> reports) {
   // The lack of the request outlasts other errors, and the asker treats it differently.
   const auto old =
@@ -166,6 +185,7 @@ std::int64_t stamp_of(const TopicList& topics, const Report& coordinators) {
   for (const metadata::Topic* topic : topics) {
     stamp.add(topic->id.to_string());
     stamp.add(topic->partitions.size());
+    if (lacks_leader(*topic)) stamp.add(1);
   }
   return static_cast<std::int64_t>(stamp.value());
 }
@@ -203,7 +223,13 @@ wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
   }
   name_committers(cut, read.groups);
   take_mirrored_topics(cut, mirrored, places, tied);
-  for (std::size_t i = 0; i < cut.topics.size(); ++i) cut.topics[i].tie = tied.number(i);
+  for (std::size_t i = 0; i < cut.topics.size(); ++i) {
+    wire::Cut::Topic& topic = cut.topics[i];
+    topic.tie = tied.number(i);
+    if (std::ranges::count(topic.ends, base::kNoOffset) == 0) continue;
+    topic.stays = true;
+    topic.led_ends = std::exchange(topic.ends, {});
+  }
   cut.groups = groups_at_cut(std::move(read.groups), mirrored);
   return cut;
 }

@@ -21,6 +21,11 @@ using TopicList = std::vector<const metadata::Topic*>;
 [[nodiscard]] TopicList topics_to_read(const metadata::Image& image,
                                        const wire::StepCutRequest& request);
 
+// No hold covers a topic that lacks a leader, and a cut gives it no ends.
+[[nodiscard]] bool lacks_leader(const metadata::Topic& topic);
+// Speaks for the partitions without a leader, whose end is -1.
+void add_leaderless(Report& read, const TopicList& topics);
+
 // All as one, or one that has failed.
 [[nodiscard]] Report joined(std::vector<Report> reports);
 
@@ -28,7 +33,7 @@ using TopicList = std::vector<const metadata::Topic*>;
 [[nodiscard]] std::expected<void, std::string> check_leaders(const TopicList& topics,
                                                              const Report& report);
 
-// Changes with the coordinators' stamp, and with the partitions that are asked for.
+// Changes with the coordinators' stamp, the partitions that are asked for, and lacks_leader().
 [[nodiscard]] std::int64_t stamp_of(const TopicList& topics, const Report& coordinators);
 
 // Without stamp and time. `read` has passed check_leaders(). Of the topics in `mirrored`, that cut

@@ -25,6 +25,26 @@ TEST(Assembly, ADeposedLeaderSpeaksForNoPartition) {
   EXPECT_FALSE(check_leaders({&topic}, {.partitions = {deposed, present}}));
 }
 
+TEST(Assembly, ATopicWithoutALeaderHasNoEndsUntilItGetsOne) {
+  metadata::Topic topic;
+  topic.id = kInput;
+  metadata::Partition partition;
+  partition.leader = base::kNoBroker;
+  topic.partitions.set(PartitionIndex(0), partition);
+  Report read;
+  add_leaderless(read, {&topic});
+  EXPECT_TRUE(check_leaders({&topic}, read));
+  const wire::Cut::Topic cut = assemble({kInput}, read, {}, {}).topics.at(0);
+  EXPECT_TRUE(cut.stays && cut.ends.empty() && !cut.has_commits);
+  EXPECT_EQ(cut.led_ends, std::vector{base::kNoOffset});
+  const std::int64_t stamp = stamp_of({&topic}, {});
+  partition.leader = base::BrokerId(1);
+  partition.leader_epoch = partition.leader_epoch + 1;
+  topic.partitions.set(PartitionIndex(0), partition);
+  EXPECT_FALSE(check_leaders({&topic}, read));
+  EXPECT_NE(stamp_of({&topic}, {}), stamp);
+}
+
 TEST(Assembly, AMirrorWithoutCommitsEndsAtItsHighWatermark) {
   const Report read{.partitions = {{.topic_id = kInput, .end = Offset(9)}}};
   const wire::Cut mirrored{.topics = {{.topic_id = kInput, .ends = {Offset(5)}}}};

@@ -210,7 +210,8 @@ rt::Task<Report> take_step(broker::ApiContext* shard, wire::StepCutRequest reque
   if (request.with_groups) names->emplace(std::string(broker::kOffsetsTopic));
   for (const base::TopicId& id : request.topics) {
     if (const metadata::Topic* topic = image->topic(id)) {
-      names->insert(topic->name);
+      // The hold leaves such a topic out, so a marker that is stuck there is no obstacle.
+      if (step != Step::kPrepare || !lacks_leader(*topic)) names->insert(topic->name);
     } else if (step != Step::kRelease) {
       co_return failed_step("a topic has just been created or deleted");
     }

@@ -9,6 +9,7 @@
 #include "apis/metadata_barrier.h"
 #include "base/result.h"
 #include "coordinator/commit_gate.h"
+#include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 
@@ -32,14 +33,17 @@ std::unexpected<Failure> no_cut(std::string why) {
   return std::unexpected(Failure{.why = std::move(why)});
 }
 
+// Any transaction or group may depend on a coordinator, so none of those may be missing.
 Result<std::set<base::BrokerId>> leaders_of(const TopicList& topics) {
   std::set<base::BrokerId> leaders;
   for (const metadata::Topic* topic : topics) {
     for (const auto& [index, partition] : topic->partitions) {
-      if (partition.leader == base::kNoBroker) {
+      if (partition.leader != base::kNoBroker) {
+        leaders.insert(partition.leader);
+      } else if (topic->name.view() == broker::kOffsetsTopic ||
+                 topic->name.view() == broker::kTransactionsTopic) {
         return no_cut(base::TopicPartition{topic->name, index}.to_string() + " has no leader");
       }
-      leaders.insert(partition.leader);
     }
   }
   return leaders;
@@ -92,7 +96,9 @@ Taker::Taker(broker::BrokerServices& node)
       budget_(kTakerTimeParts, kHoldTimeSavedMax),
       hold_time_(kHoldTimeMin) {}
 
-rt::Task<Result<Report>> Taker::ask(Brokers brokers, Step step, wire::StepCutRequest request) {
+rt::Task<Result<Report>> Taker::ask(Brokers brokers, Step step, const Round* round) {
+  wire::StepCutRequest request = round->request;
+  if (step == Step::kLook || step == Step::kHold) request.topics = round->led;
   request.step = std::to_underlying(step);
   rt::CallAll<Report> calls(node_->loop0());
   for (const base::BrokerId id : brokers) {
@@ -109,10 +115,10 @@ rt::Task<Result<void>> Taker::read_under_hold(Round* round) {
   round->time = loop.wall_now();
   round->request.hold = static_cast<std::int64_t>(loop.rng().next());
   round->request.hold_ms = std::chrono::duration_cast<base::Milliseconds32>(hold_time_);
-  Result<Report> held = co_await ask(round->holders, Step::kHold, round->request);
+  Result<Report> held = co_await ask(round->holders, Step::kHold, round);
   Result<Report> read;
-  if (held) read = co_await ask(round->readers, Step::kRead, round->request);
-  Result<Report> released = co_await ask(round->holders, Step::kRelease, round->request);
+  if (held) read = co_await ask(round->readers, Step::kRead, round);
+  Result<Report> released = co_await ask(round->holders, Step::kRelease, round);
   const base::Duration took = std::clamp(loop.now() - began, kHoldChargeMin, hold_time_);
   budget_.charge(began, round->holders.empty() ? kHoldChargeMin : took);
   hold_time_ = std::clamp(std::max(2 * took, hold_time_ / 4 * 3), kHoldTimeMin, broker::kHoldMax);
@@ -153,8 +159,11 @@ rt::Task<Result<std::optional<wire::Cut>>> Taker::take(Question question, wire::
     if (question.known_stamp == kStampOfNothing) co_return std::nullopt;
     co_return wire::Cut{.stamp = kStampOfNothing, .time = node_->loop0().wall_now()};
   }
+  for (const base::TopicId& id : round.request.topics) {
+    if (image->topic(id) == nullptr || !lacks_leader(*image->topic(id))) round.led.push_back(id);
+  }
   round.holders = CO_TRY(leaders_of(topics_to_hold(*image)));
-  const Report looked = CO_TRY(co_await ask(round.holders, Step::kLook, round.request));
+  const Report looked = CO_TRY(co_await ask(round.holders, Step::kLook, &round));
   CO_TRY(from_leaders(topics_to_hold(*image), looked));
   TopicList topics = topics_to_read(*image, round.request);
   if (question.known_stamp == (stamp_of(topics, looked) ^ mirrored.stamp)) {
@@ -165,8 +174,9 @@ rt::Task<Result<std::optional<wire::Cut>>> Taker::take(Question question, wire::
   round.readers = CO_TRY(leaders_of(topics));
   Brokers all = round.readers;
   all.insert(round.holders.begin(), round.holders.end());
-  const Report prepared = CO_TRY(co_await ask(std::move(all), Step::kPrepare, round.request));
+  const Report prepared = CO_TRY(co_await ask(std::move(all), Step::kPrepare, &round));
   CO_TRY(co_await read_in_turn(&round));
+  add_leaderless(round.read, topics);
   // A leader or a coordinator may have been deposed without knowing it.
   if (!co_await broker::pass_metadata_barrier(node_)) co_return no_cut("no controller responds");
   image = node_->image();

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "apis/broker_services.h"
 #include "coordinator/hold_budget.h"
@@ -28,6 +29,7 @@ class Taker {
   using Brokers = std::set<base::BrokerId>;
   struct Round {
     wire::StepCutRequest request;
+    std::vector<base::TopicId> led;  // those of its topics that have all their leaders
     Brokers holders;
     Brokers readers;
     base::Timestamp time{0};
@@ -36,7 +38,7 @@ class Taker {
     Report released;
   };
 
-  rt::Task<Result<Report>> ask(Brokers brokers, Step step, wire::StepCutRequest request);
+  rt::Task<Result<Report>> ask(Brokers brokers, Step step, const Round* round);
   rt::Task<Result<void>> read_in_turn(Round* round);
   rt::Task<Result<void>> read_under_hold(Round* round);
 

@@ -46,7 +46,13 @@ std::vector<base::TopicId> copied_topics(broker::BrokerServices& node,
   return topics;
 }
 
-rt::Task<cuts::Result<wire::Cut>> cut_of_tier(broker::BrokerServices* node, cuts::Cuts* taker) {
+bool is_used_by_transactions(const wire::Cut& cut, const base::TopicId& id) {
+  const auto topic = std::ranges::find(cut.topics, id, &wire::Cut::Topic::topic_id);
+  return topic != cut.topics.end() && (topic->has_commits || topic->tie >= 0);
+}
+
+rt::Task<cuts::Result<wire::Cut>> cut_of_tier(broker::BrokerServices* node, cuts::Cuts* taker,
+                                              const std::vector<wire::Cut>* kept) {
   const std::vector<base::TopicId> topics = copied_topics(*node, *node->image());
   cuts::Taken taken = CO_TRY(co_await taker->take({.topics = topics, .with_groups = true}));
   const broker::ImagePtr image = node->image();
@@ -54,6 +60,13 @@ rt::Task<cuts::Result<wire::Cut>> cut_of_tier(broker::BrokerServices* node, cuts
     co_return std::unexpected(cuts::Failure{.why = "the tiered topics have just changed"});
   }
   wire::Cut cut = std::move(taken.cut).value_or(wire::Cut());
+  // A restore has one cut for all topics, so no transaction may depend on one without ends.
+  for (const wire::Cut::Topic& topic : cut.topics) {
+    const auto uses = [&](const auto& one) { return is_used_by_transactions(one, topic.topic_id); };
+    if (topic.led_ends.empty() || (!uses(cut) && std::ranges::none_of(*kept, uses))) continue;
+    co_return std::unexpected(cuts::Failure{
+        .why = "a partition of " + image->topic(topic.topic_id)->name.value() + " has no leader"});
+  }
   // A topic that is not listed counts as newer than the cut. These may be tiered later.
   for (const auto& [name, id] : image->topic_names()) {
     if (!std::ranges::binary_search(topics, id)) cut.topics.push_back({.topic_id = id});
@@ -85,11 +98,11 @@ rt::Task<RenewedCuts> renew_cuts(broker::BrokerServices* node, cuts::Cuts* taker
   std::vector<wire::Cut> kept = co_await rt::run_work(
       loop,
       [last = wire::TierBackup{.cuts = std::exchange(backup->cuts, {})}] { return cuts_in(last); });
-  cuts::Result<wire::Cut> fresh = co_await cut_of_tier(node, taker);
+  cuts::Result<wire::Cut> fresh = co_await cut_of_tier(node, taker, &kept);
   const base::Instant deadline = loop.now() + kCutPatience;
   while (!fresh && fresh.error().error != wire::ErrorCode::kUnsupportedVersion &&
          loop.now() < deadline && co_await rt::sleep_for(loop, kCutAttemptPause, token)) {
-    fresh = co_await cut_of_tier(node, taker);
+    fresh = co_await cut_of_tier(node, taker, &kept);
   }
   if (fresh) {
     kept.push_back(std::move(*fresh));
