@@ -28,30 +28,12 @@ struct TopicAtCut {
 
 using TopicsAtCut = std::map<base::TopicName, TopicAtCut>;
 
-// It cannot wait for the tails, since each topic of a failover goes on when its own are found.
-bool may_undo_commits(const links::Situation& situation, const std::string& link) {
-  for (const links::LocalTopic& topic : links::topics_of_link(*situation.image, link)) {
-    if (!config::is_copying(topic.state()) && topic.stored().history.trim.has_tail) return true;
-    if (links::trim_stage(topic) != links::Trim::Stage::kFinding) continue;
-    const std::optional<links::TopicCut> cut = links::cut_of(*situation.image, topic);
-    for (std::size_t i = 0; cut && i < topic.partitions(); ++i) {
-      const links::PartitionReport* report = situation.reports->of(topic, i);
-      if (report == nullptr ? cut->has_commits : report->commits_end > cut->at(i).end) return true;
-    }
-  }
-  return false;
-}
-
-// Leaves out those in which the cut changes nothing. Any group may have written what is undone, so
-// the offsets from outside of transactions count then.
+// Leaves out those in which the cut changes nothing.
 TopicsAtCut topics_at_cut(const metadata::Image& image,
-                          const std::vector<links::LocalTopic>& topics, bool undoes) {
+                          const std::vector<links::LocalTopic>& topics) {
   TopicsAtCut found;
   for (const links::LocalTopic& topic : topics) {
     std::optional<links::TopicCut> cut = links::cut_of(image, topic);
-    if (cut && !undoes) {
-      std::erase_if(cut->offsets, [](const auto& one) { return !one.second.transactional; });
-    }
     if (!cut || (!cut->has_commits && cut->offsets.empty() && cut->tie.empty())) continue;
     if (base::planted(base::PlantedBug::kOffsetsAheadOfCut)) cut = links::TopicCut();
     // A deleted link has left no offsets to compare with.
@@ -64,7 +46,8 @@ TopicsAtCut topics_at_cut(const metadata::Image& image,
   return found;
 }
 
-// An offset from outside of transactions only goes back: the mirror need not have reached it.
+// Releases before 0.14.0 copy offsets from outside of transactions ahead of the cut, and store
+// those of the cut. Such an offset only goes back: the mirror need not have reached it.
 bool gives_way_to_cut(const links::OffsetHere* here, const links::GroupOffset& wanted,
                       const TopicAtCut& topic, base::PartitionIndex partition) {
   if (!wanted.transactional) {
@@ -169,8 +152,7 @@ rt::Task<std::string> bring_groups_to_cut(Home* home, const TopicsAtCut* topics,
 // No topic with transactions opens before the groups have the offsets of all.
 rt::Task<std::string> settle_link_at_cut(Home* home, links::Situation situation,
                                          std::vector<links::LocalTopic> topics) {
-  const bool undoes = may_undo_commits(situation, std::string(topics.front().link()));
-  TopicsAtCut used = topics_at_cut(*situation.image, topics, undoes);
+  TopicsAtCut used = topics_at_cut(*situation.image, topics);
   std::vector<links::Change> plain;
   std::vector<links::Change> others;
   for (const links::LocalTopic& topic : topics) {
@@ -220,7 +202,7 @@ rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(Home* home, brok
 }
 
 rt::Task<std::string> leave_cut_to_groups(Home* home, broker::ImagePtr image, std::string link) {
-  TopicsAtCut used = topics_at_cut(*image, links::topics_of_link(*image, link), false);
+  TopicsAtCut used = topics_at_cut(*image, links::topics_of_link(*image, link));
   std::erase_if(used, [](const auto& one) { return one.second.cut.offsets.empty(); });
   const base::Instant deadline = home->loop().now() + kCoordinatorsPatience;
   for (;;) {

@@ -82,6 +82,7 @@ rt::Task<> CutKeeper::follow(client::Cluster* source, links::LinkSpec link, link
   link_ = std::move(link);
   topics_ = std::move(topics);
   look_at_mirrors(*reports);
+  look_at_awaited(*reports);
   if (!topics_.beginning.empty()) co_await store_reached(topics_.beginning);
   news_.notify_all();
   if (scope_.stop_requested() || std::exchange(started_, true)) co_return;
@@ -114,6 +115,20 @@ void CutKeeper::look_at_mirrors(const links::Reports& reports) {
   }
 }
 
+void CutKeeper::await_next() {
+  awaited_from_ = loop_->now();
+  awaited_.reset();
+}
+
+void CutKeeper::look_at_awaited(const links::Reports& reports) {
+  const broker::ImagePtr image = home_->broker().image();
+  awaited_obstacle_ =
+      awaited_ ? awaited_->advance(home_->situation(*image, reports), link_, topics_, reached_)
+               : "";
+  // Only a newer cut shows that the source has lost what is awaited.
+  if (!awaited_obstacle_.empty()) renew();
+}
+
 void CutKeeper::forget_pending() {
   pending_.clear();
   stamp_ = 0;
@@ -142,7 +157,8 @@ rt::Task<bool> CutKeeper::ask() {
     if (!options || scope_.stop_requested()) co_return false;
     source_ = std::make_unique<client::Cluster>(*loop_, std::move(*options));
   }
-  if (outdated_ && loop_->now() >= renew_at_) stamp_ = 0;
+  const base::Instant began = loop_->now();
+  if ((outdated_ && began >= renew_at_) || awaited_from_ > asked_) stamp_ = 0;
   wire::TakeCutRequest request;
   request.pattern = link_.get(wire::link_setting::kTopics);
   request.skipped = topics_.skipped;
@@ -177,6 +193,7 @@ rt::Task<bool> CutKeeper::ask() {
   outdated_ = false;
   renew_at_ = loop_->now() + kCutRenewalPeriod;
   links::add_pending(pending_, links::SourceCut::of(*cut, time));
+  pending_.back().asked = asked_ = began;
   pending_.back().came = loop_->now();
   co_return true;
 }
@@ -236,6 +253,7 @@ rt::Task<> CutKeeper::store_reached(links::TopicCuts beginning) {
         links::advance_cuts(cuts, home_->situation(*image, reports), link_, topics_, pending_);
   } else {
     cuts.clear();
+    can_store_ = false;
     good_until_.reset();
     if (!source_knows_cuts_ || !source_gives_cuts_) forget_pending();
   }
@@ -247,6 +265,11 @@ rt::Task<> CutKeeper::store_reached(links::TopicCuts beginning) {
                       co_await store(image, &cuts, outdated && !time ? good_until_ : time);
   if (stored && time) {
     good_until_ = time;
+    can_store_ = true;
+    auto ends = links::AwaitedEnds::of(pending_[progress.reached - 1]);
+    if (awaited_) awaited_->lower_to(ends);
+    if (!awaited_ && awaited_from_ && ends.asked >= *awaited_from_) awaited_ = std::move(ends);
+    look_at_awaited(reports);
     if (progress.keeps_last) --progress.reached;
     pending_.erase(pending_.begin(),
                    pending_.begin() + static_cast<std::ptrdiff_t>(progress.reached));
@@ -264,6 +287,7 @@ rt::Task<bool> CutKeeper::store(broker::ImagePtr image, const links::TopicCuts* 
   std::optional<links::Change> change = links::store_cuts(*image, link_, *cuts, time);
   const bool fits = change.has_value();
   if (!fits) {
+    can_store_ = false;
     obstacle_ = "The cut takes more than " + std::to_string(links::kStoredCutBytesMax) +
                 " bytes. Divide the topics among several links.";
     store_at_ = loop_->now() + kCutPeriodMax;
@@ -294,6 +318,7 @@ rt::Task<bool> CutKeeper::store(broker::ImagePtr image, const links::TopicCuts* 
 void CutKeeper::tell(links::LinkNote& note) const {
   if (good_until_) note.cut_age_ms = std::max<std::int64_t>(loop_->wall_now() - *good_until_, 0);
   note.cut_problem = obstacle_.empty() ? source_problem_ : obstacle_;
+  if (note.cut_problem.empty()) note.cut_problem = awaited_obstacle_;
 }
 
 rt::Task<> CutKeeper::stop() {

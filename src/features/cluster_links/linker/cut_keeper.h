@@ -25,12 +25,21 @@ class CutKeeper {
                     const links::Reports* reports);
   // A cut is taken soon, although no transaction may have committed.
   void renew() { outdated_ = true; }
+  // False while the link can have no cut at all.
+  [[nodiscard]] bool has_cuts() const {
+    return source_knows_cuts_ && source_gives_cuts_ && can_store_;
+  }
+  // Asks for a cut from after this moment, in the place of the one that was awaited.
+  void await_next();
+  // Whether that cut is stored, and the mirrors have all its records.
+  [[nodiscard]] bool has_awaited() const { return awaited_ && awaited_->ends.empty(); }
   void tell(links::LinkNote& note) const;
   rt::Task<> stop();
 
  private:
   void look_at_mirrors(const links::Reports& reports);
   void forget_pending();
+  void look_at_awaited(const links::Reports& reports);
   rt::Task<> keep_asking();
   // True when it has brought a cut.
   rt::Task<bool> ask();
@@ -57,6 +66,12 @@ class CutKeeper {
   bool started_ = false;
   bool source_knows_cuts_ = true;
   bool source_gives_cuts_ = true;
+  bool can_store_ = true;
+  base::Instant asked_;  // for the newest cut
+  std::optional<base::Instant> awaited_from_;
+  std::optional<links::AwaitedEnds> awaited_;
+  links::AwaitedEnds::Ends reached_;
+  std::string awaited_obstacle_;
   base::Instant renew_at_;
   base::Instant store_at_;
   std::optional<base::Timestamp> good_until_;  // the stored cut has all commits before it

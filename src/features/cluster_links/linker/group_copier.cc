@@ -7,14 +7,17 @@
 #include <vector>
 
 #include "base/planted.h"
-#include "linker/carried.h"
 #include "linker/whole_listing.h"
+#include "links/gaps.h"
+#include "wire/link_commands.h"
 
 namespace moldau::linker {
 namespace {
 
-// Offsets that do not change at the source expire here all the same, and are then copied again.
+// An offset that somebody has deleted here is copied again after this time.
 constexpr base::Duration kGroupsRecheck = std::chrono::hours(1);
+// A copy is committed again when it is this part of offsets.retention.minutes old.
+constexpr int kRenewalsInRetention = 4;
 constexpr base::Duration kGroupsPauseMin = std::chrono::milliseconds(500);
 constexpr base::Duration kGroupsBusyPause = std::chrono::seconds(3);
 constexpr base::Duration kGroupsPauseMax = std::chrono::seconds(60);
@@ -68,6 +71,17 @@ struct GroupCopier::Pass {
     for (const auto& [id, offset] : offsets[group]) {
       if (!offset.settled) hold(id.topic, text, false);
     }
+  }
+  // The group gets the offset of an earlier reading, or none.
+  void keep_back(const base::GroupId& group, const base::TopicPartition& id,
+                 const links::GroupOffset* kept, std::optional<base::Instant> as_of) {
+    standings[id.topic].read_at = as_of;
+    if (kept == nullptr || kept->offset >= end_among(topics.at(id.topic).starts, id.partition))
+      return;
+    standings[id.topic].left.try_emplace(
+        group, "It waits for the cut at offset " + std::to_string(kept->offset.value()) +
+                   " of partition " + std::to_string(id.partition.value()) +
+                   ", which is deleted here. After a failover it cannot repeat all its work.");
   }
   void take_commit(const base::GroupId& group, const TopicErrors& refused);
 
@@ -124,36 +138,72 @@ const GroupCopier::Known* GroupCopier::known(const base::GroupId& group,
   return found == offsets->second.end() ? nullptr : &found->second;
 }
 
-void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) const {
+const links::GroupOffset* GroupCopier::Reading::find(const base::GroupId& group,
+                                                     const base::TopicPartition& id) const {
+  const auto own = offsets.find(group);
+  return own != offsets.end() && own->second.contains(id) ? &own->second.at(id).committed : nullptr;
+}
+
+void GroupCopier::take_awaited(const Pass& pass, const Reading& present) {
+  if (!cuts_->has_cuts()) {
+    covered_ = {};
+    awaited_.reset();
+  }
+  if (!awaited_ || !cuts_->has_awaited()) return;
+  Reading next = *std::exchange(awaited_, std::nullopt);
+  // Kafka Streams cannot go on from an offset whose records it has purged since.
+  for (const auto& [group, offsets] : next.offsets) {
+    for (const auto& [id, then] : offsets) {
+      if (!links::is_repartition_topic(id.topic.view()) || !pass.topics.contains(id.topic))
+        continue;
+      const base::Offset start = end_among(pass.topics.at(id.topic).starts, id.partition);
+      const links::GroupOffset* now = present.find(group, id);
+      if (!then.committed.transactional && then.committed.offset < start && now != nullptr &&
+          now->offset >= start)
+        return;
+    }
+  }
+  covered_ = std::move(next);
+}
+
+void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) {
   if (base::planted(base::PlantedBug::kOffsetsAheadOfCut)) return;
   const broker::ImagePtr image = home_->broker().image();
   std::map<base::TopicName, links::CutOffsets> cuts;
-  bool has_commits = false;
   for (const auto& [name, topic] : pass.topics) {
     const auto local = links::LocalTopic::find(*image, name.view());
-    auto cut = local && !topic.last ? links::cut_of(*image, *local) : std::nullopt;
-    has_commits = has_commits || (cut && cut->has_commits);
+    auto cut = local ? links::cut_of(*image, *local) : std::nullopt;
     if (cut) cuts[name] = std::move(cut->offsets);
   }
-  for (auto& [group, offsets] : at_source.offsets) {
-    for (auto& [id, told] : std::exchange(offsets, {})) {
-      if (const auto cut = cuts.find(id.topic); cut != cuts.end()) {
-        const auto stored = cut->second.find({group, id.partition});
-        const bool has = stored != cut->second.end();
-        std::set<base::GroupId>& outside = pass.standings[id.topic].outside_cut;
-        if (!has && !told.committed.transactional && outside.size() < kRemarksMax)
-          outside.insert(group);
-        if (!has && has_commits && known(group, id) == nullptr) cuts_->renew();
-        if (has ? stored->second != told.committed : told.committed.transactional) {
-          cuts_->renew();
-          pass.changed = true;
-          if (!has) continue;
-          if (told.committed.transactional) told.committed = stored->second;
+  Reading present{.offsets = std::exchange(at_source.offsets, {}), .topics = pass.topics};
+  if (!at_source.failure && at_source.group_errors.empty() && at_source.topic_errors.empty())
+    present.as_of = pass.began;
+  take_awaited(pass, present);
+  bool waits = false;
+  for (const auto& [group, offsets] : present.offsets) {
+    for (const auto& [id, told] : offsets) {
+      const auto topic = pass.topics.find(id.topic);
+      const bool is_held = topic != pass.topics.end() && !topic->second.last;
+      const links::GroupOffset* kept = &told.committed;
+      if (is_held && told.committed.transactional && cuts.contains(id.topic)) {
+        const auto stored = cuts[id.topic].find({group, id.partition});
+        kept = stored == cuts[id.topic].end() ? nullptr : &stored->second;
+        if (kept == nullptr || *kept != told.committed) cuts_->renew();
+      } else if (is_held && cuts_->has_cuts()) {
+        const bool counts = same_mirror(covered_.topics, id.topic, topic->second);
+        kept = counts ? covered_.find(group, id) : nullptr;
+        if (kept == nullptr || *kept != told.committed) {
+          waits = true;
+          pass.keep_back(group, id, kept, counts ? covered_.as_of : std::nullopt);
         }
       }
-      offsets.emplace(id, std::move(told));
+      pass.changed = pass.changed || kept == nullptr || *kept != told.committed;
+      if (kept != nullptr) at_source.offsets[group][id].committed = *kept;
     }
   }
+  if (!waits || awaited_) return;
+  awaited_ = std::move(present);
+  cuts_->await_next();
 }
 
 void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
@@ -313,17 +363,15 @@ void GroupCopier::finish(Pass& pass) {
     // A copy that failed has not seen every group, and the earlier findings still hold.
     if (!next.complete) next.left.merge(standing.left);
     standing.left = std::move(next.left);
-    if (next.complete) standing.outside_cut.clear();
-    if (standing.outside_cut.size() < kRemarksMax) standing.outside_cut.merge(next.outside_cut);
-    if (!next.complete) continue;
+    if (!next.complete || !next.read_at) continue;
     if (standing.read_at && reaches_all(ends, standing.read_up_to)) {
       standing.as_of = std::exchange(standing.read_at, std::nullopt);
     }
     if (reaches_all(ends, next.read_up_to)) {
-      standing.as_of = pass.began;
+      standing.as_of = next.read_at;
       standing.read_at.reset();
     } else if (!standing.read_at) {
-      standing.read_at = pass.began;
+      standing.read_at = next.read_at;
       standing.read_up_to = std::move(next.read_up_to);
     }
   }
@@ -345,6 +393,7 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   bool last = false;
   for (const auto& [name, topic] : pass.topics) {
     pass.standings[name] = {.complete = true,
+                            .read_at = pass.began,
                             .read_up_to = links::Offsets(topic.ends.size(), base::Offset(0))};
     last = last || topic.last;
     if (same_mirror(topics_, name, topic)) continue;
@@ -371,6 +420,53 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   co_return std::move(pass.problem);
 }
 
+bool GroupCopier::is_living_copy(const links::LocalTopic& mirror, const base::GroupId& group,
+                                 const base::TopicPartition& id,
+                                 const links::OffsetHere& here) const {
+  const Known* original = known(group, id);
+  if (original != nullptr && original->wanted == here.committed) return true;
+  if (!here.origin ||
+      (!here.origin->copied && here.origin->committed_at >= links::mirror_since(mirror)))
+    return false;
+  const Standing* standing = standing_of(id.topic);
+  return standing == nullptr || !standing->complete || original != nullptr ||
+         (awaited_ && awaited_->find(group, id) != nullptr);
+}
+
+rt::Task<> GroupCopier::renew(links::LinkSpec link) {
+  rt::Loop& loop = home_->loop();
+  const std::string groups(link.get(wire::link_setting::kGroups));
+  if (loop.now() < renew_at_ || link.merges() || groups.empty()) co_return;
+  renew_at_ = loop.now() + kGroupsBusyPause;
+  const broker::ImagePtr image = home_->broker().image();
+  std::map<base::TopicName, links::LocalTopic> mirrors;
+  for (const links::LocalTopic& topic : links::topics_of_link(*image, link.name)) {
+    if (config::is_copying(topic.state())) mirrors.emplace(topic.topic().name, topic);
+  }
+  client::Cluster* own = mirrors.empty() ? nullptr : home_->own_cluster().get();
+  if (own == nullptr) co_return;
+  const auto listed = co_await list_consumer_groups(own, &groups);
+  if (!listed) co_return;
+  const ReadOffsets here = co_await read_offsets(own, *listed, OffsetReading::kOrigins);
+  const base::Milliseconds64 age =
+      base::Milliseconds64(home_->broker().config().offsets.retention) / kRenewalsInRetention;
+  std::vector<GroupCommit> commits;
+  for (const auto& [group, offsets] : here.offsets) {
+    GroupCommit commit{.group = group, .coordinator = listed->at(group), .copied = true};
+    for (const auto& [id, one] : offsets) {
+      if (one.origin && one.origin->committed_at < loop.wall_now() - age.count() &&
+          mirrors.contains(id.topic) && is_living_copy(mirrors.at(id.topic), group, id, one)) {
+        commit.offsets[id] = one.committed;
+      }
+    }
+    if (!commit.offsets.empty()) commits.push_back(std::move(commit));
+  }
+  // After a failure there are several more looks before a copy expires.
+  static_cast<void>(co_await commit_offsets(own, std::move(commits)));
+  renew_at_ = loop.now() +
+              std::min(age / 2, std::chrono::duration_cast<base::Milliseconds64>(kGroupsRecheck));
+}
+
 const GroupCopier::Standing* GroupCopier::standing_of(const base::TopicName& topic) const {
   const auto found = standings_.find(topic);
   return found == standings_.end() ? nullptr : &found->second;
@@ -382,7 +478,6 @@ void GroupCopier::tell(links::TopicNote& note, base::Instant now) const {
   if (standing->as_of) {
     note.offsets_age_ms = std::chrono::ceil<base::Milliseconds64>(now - *standing->as_of).count();
   }
-  note.groups_outside_cut.assign(standing->outside_cut.begin(), standing->outside_cut.end());
   if (standing->lasting) note.groups_problem = standing->problem;
   note.groups_left_count = static_cast<std::int32_t>(standing->left.size());
   for (const auto& [group, reason] : standing->left) {

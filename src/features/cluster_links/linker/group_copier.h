@@ -1,6 +1,6 @@
 // GroupCopier gives the groups of this cluster the offsets that they have committed at the source,
-// no further than the mirrors reach, and knows for each topic how far it has come with that. What
-// goes wrong with one topic holds up no other. Loop 0.
+// no further than the mirrors and the link's cut reach. It knows for each topic how far it has come
+// with that. An error of one topic holds up no other. Loop 0.
 #pragma once
 
 #include <map>
@@ -18,6 +18,7 @@ struct MirroredTopic {
   base::TopicId id;
   base::Timestamp since;  // links::TopicState::since
   links::Offsets ends;    // -1 for a partition whose leader has not reported
+  links::Offsets starts;  // below these the mirror lacks records
   bool last = false;      // it is promoted after this copy
 
   friend bool operator==(const MirroredTopic&, const MirroredTopic&) = default;
@@ -36,7 +37,6 @@ class GroupCopier {
     std::string problem;
     bool lasting = false;  // the problem will not pass by itself
     std::map<base::GroupId, std::string> left;
-    std::set<base::GroupId> outside_cut;  // some of those with an offset that the stored cut lacks
     // What was committed at the source before this is here.
     std::optional<base::Instant> as_of;
     // A later reading, which holds once the mirror reaches its offsets.
@@ -51,6 +51,9 @@ class GroupCopier {
   // `groups`: the link's pattern. Yields what has gone wrong for more than single topics.
   rt::Task<std::string> copy(client::Cluster* source, client::Cluster* own, std::string groups,
                              MirroredTopics topics);
+  // A copy has no members that keep it from expiring, so this commits it again from time to time,
+  // until the source is known to lack its original. It needs no source.
+  rt::Task<> renew(links::LinkSpec link);
   // Null before the topic's first copy.
   [[nodiscard]] const Standing* standing_of(const base::TopicName& topic) const;
   void tell(links::TopicNote& note, base::Instant now) const;
@@ -69,9 +72,23 @@ class GroupCopier {
   };
   using KnownOffsets = std::map<base::GroupId, std::map<base::TopicPartition, Known>>;
   struct Pass;
+  // The source's offsets of one copy.
+  struct Reading {
+    [[nodiscard]] const links::GroupOffset* find(const base::GroupId& group,
+                                                 const base::TopicPartition& id) const;
 
-  // Puts the stored cut's offsets in the place of those that transactions have committed.
-  void keep_to_cut(Pass& pass, ReadOffsets& at_source) const;
+    decltype(ReadOffsets::offsets) offsets;
+    MirroredTopics topics;
+    std::optional<base::Instant> as_of;  // nothing when groups may be missing
+  };
+
+  // Replaces the offsets that transactions have committed by the stored cut's, and the others by
+  // those of `covered_`.
+  void keep_to_cut(Pass& pass, ReadOffsets& at_source);
+  void take_awaited(const Pass& pass, const Reading& present);
+  [[nodiscard]] bool is_living_copy(const links::LocalTopic& mirror, const base::GroupId& group,
+                                    const base::TopicPartition& id,
+                                    const links::OffsetHere& here) const;
   void take_source(Pass& pass, ReadOffsets at_source) const;
   rt::Task<> settle(client::Cluster* own, Pass* pass) const;
   // Before a promotion: the offsets here that came from the source, and that it does not tell now.
@@ -87,6 +104,9 @@ class GroupCopier {
   MirroredTopics topics_;
   KnownOffsets known_;
   ToldGroups told_;
+  Reading covered_;                 // the mirrors have all that the source had when it was read
+  std::optional<Reading> awaited_;  // the next of that kind
+  base::Instant renew_at_;
   std::map<base::TopicName, Standing> standings_;
   base::Instant read_;
   base::Instant changed_;

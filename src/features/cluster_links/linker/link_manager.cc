@@ -109,6 +109,7 @@ rt::Task<> LinkManager::run() {
       if (!scope_.stop_requested()) keep_notes(round, std::move(problem));
     }
     checking_ = false;
+    if (!scope_.stop_requested()) co_await copier_.renew(link_);
     if (hurried_) continue;
     const auto of_size = (round.draining ? kDrainingPeriodPerPartition : kPeriodPerPartition) *
                          static_cast<std::int64_t>(round.source_partitions);

@@ -106,6 +106,9 @@ MirroredTopics LinkManager::mirrored(const Round& round,
     for (std::size_t i = 0; i < local->partitions(); ++i) {
       const links::PartitionReport* report = round.reports.of(*local, i);
       topic.ends.push_back(report == nullptr ? base::kNoOffset : report->high_watermark);
+      const links::PullReport* pull = links::pull_of(report, link_.name);
+      topic.starts.push_back(pull == nullptr ? base::kNoOffset
+                                             : std::max(report->log_start, pull->purged_upto));
     }
   }
   for (const links::Switchover& switchover : drained) {

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <chrono>
 #include <set>
-#include <tuple>
 #include <utility>
 
 #include "base/hash.h"
 #include "base/planted.h"
+#include "links/gaps.h"
 #include "wire/committers.h"
 #include "wire/link_commands.h"
 
@@ -17,18 +17,7 @@ namespace {
 
 // For so long a cut waits for the first copy of a mirror that the others do not depend on.
 constexpr base::Duration kNewcomerPatience = std::chrono::seconds(3);
-// Of the offsets in a cut that no transaction has committed. More would make cuts come less often.
-constexpr std::size_t kPlainOffsetsBytesMax = 48 << 10;
-constexpr std::size_t kPlainOffsetBytes = 16;
 constexpr std::size_t kGroupsInDoubtMax = 5;  // that are named for one topic
-
-std::size_t plain_bytes_of(const wire::Cut::Group& group) {
-  std::size_t bytes = 0;
-  for (const auto& one : group.offsets) {
-    if (!one.transactional) bytes += kPlainOffsetBytes + one.metadata.size();
-  }
-  return bytes == 0 ? 0 : bytes + group.group_id.view().size();
-}
 
 bool is_read_by_transactions(const TopicCut& cut) {
   return std::ranges::any_of(cut.offsets, [](const auto& one) { return one.second.transactional; });
@@ -81,22 +70,25 @@ std::string lack_of(const Reports& reports, const LocalTopic& mirror, const Topi
   const Offsets needed = ends_needed(cut);
   const Offsets had = before.has_commits ? ends_needed(before) : Offsets();
   for (std::size_t i = 0; i < needed.size(); ++i) {
+    const PartitionReport* report = i < mirror.partitions() ? reports.of(mirror, i) : nullptr;
+    const PullReport* pull = pull_of(report, mirror.link());
     if (needed[i] <= offset_at(had, i)) continue;
     const std::string subject = "Partition " + std::to_string(i) + " of " + mirror.name();
-    const PartitionReport* report = i < mirror.partitions() ? reports.of(mirror, i) : nullptr;
     if (report == nullptr) return subject + " has no leader here.";
     if (report->high_watermark < needed[i]) {
       return subject + " lacks " + std::to_string(needed[i] - report->high_watermark) +
              " record(s) of the next cut.";
     }
     // A source that has lost records may have grown to the same end.
-    const PullReport* pull = pull_of(report, mirror.link());
     if (pull == nullptr || pull->stopped || pull->unproved) {
       return subject + " does not copy from the source at present.";
     }
     // A key would have no value at all once its newer one is set aside.
     if (cut.has_commits && pull->compacted_upto > needed[i]) {
       return subject + " was compacted at the source since the next cut was taken.";
+    }
+    if (reads_purged_records(cut, mirror.name(), i, pull->purged_upto)) {
+      return subject + " was purged at the source since the next cut was taken.";
     }
   }
   return {};
@@ -148,9 +140,9 @@ bool is_stopped_mirror(const Reports& reports, const CutScope& scope, const base
   return false;
 }
 
-// A stop lasts until somebody ends it. These topics keep the cuts that they have meanwhile: the
-// stopped mirrors that lack the source's cut, with those that are tied to them. A tie may be
-// unknown, so the link keeps to one cut as long as no other topic waits.
+// A stop lasts until somebody ends it, and so may the lack of a leader at the source. Such mirrors
+// keep the cuts that they have meanwhile, with those that are tied to them. A tie may be unknown,
+// so the link keeps its transactions at one cut as long as no other topic waits.
 std::set<base::TopicId> staying_topics(const TopicCuts& stored, const Situation& situation,
                                        const LinkSpec& link, const CutScope& scope,
                                        const SourceCut& source,
@@ -159,6 +151,7 @@ std::set<base::TopicId> staying_topics(const TopicCuts& stored, const Situation&
     std::set<base::TopicId> topics;
     bool stopped = false;
     bool stayed = false;
+    bool has_transactions = false;
     bool waits = false;
   };
   std::map<std::string, Tied> ties;
@@ -171,7 +164,10 @@ std::set<base::TopicId> staying_topics(const TopicCuts& stored, const Situation&
     const TopicCut& before = stored.contains(name->second) ? stored.at(name->second) : none;
     Tied& tied = ties[before.tie.empty() ? id.to_string() : before.tie];
     tied.topics.insert(id);
-    tied.stayed = tied.stayed || before.stays_at || source.staying.contains(id);
+    tied.stayed = tied.stayed || before.stays_at ||
+                  (source.staying.contains(id) && !source.leaderless.contains(id));
+    tied.has_transactions = tied.has_transactions || before.has_commits || cut.has_commits ||
+                            !before.tie.empty() || is_read_by_transactions(cut);
     tied.waits = tied.waits || has_commits_beyond(*situation.reports, *mirror, before);
     if (source.staying.contains(id)) {
       tied.stopped = true;
@@ -184,12 +180,12 @@ std::set<base::TopicId> staying_topics(const TopicCuts& stored, const Situation&
     }
   }
   std::set<base::TopicId> staying;
-  bool parts = false;
+  const bool others_wait = std::ranges::any_of(
+      ties, [](const auto& one) { return !one.second.stopped && one.second.waits; });
   for (auto& [tie, tied] : ties) {
-    parts = parts || (tied.stopped ? tied.stayed : tied.waits);
-    if (tied.stopped) staying.merge(tied.topics);
+    const bool parts = others_wait || tied.stayed || !(tied.has_transactions || tied.waits);
+    if (tied.stopped && parts) staying.merge(tied.topics);
   }
-  if (!parts) staying.clear();
   return staying;
 }
 
@@ -225,6 +221,9 @@ std::expected<TopicCuts, std::string> cuts_at(const TopicCuts& stored, const Sit
       if (kept.kind != CutKind::kComplete) continue;
       kept.stays_at = cut_time_of(*situation.image, *mirror).value_or(base::Timestamp(0));
       continue;
+    }
+    if (source.leaderless.contains(id) && !late.contains(id)) {
+      return std::unexpected("A partition of " + mirror->name() + " has no leader at the source.");
     }
     cut.kind = found == stored.end() ? CutKind::kProvisional : CutKind::kComplete;
     cut.id = mirror->id();
@@ -292,13 +291,13 @@ void mark_inputs(TopicCuts& cuts, const CutScope& scope, const SourceCut& newest
   }
 }
 
-// `undoes`: a failover takes back the offsets from outside of transactions too.
 std::vector<std::string> doubts_of_cut(const Situation& situation, const LocalTopic& topic,
-                                       const TopicCut& cut, bool undoes) {
+                                       const TopicCut& cut) {
   std::vector<std::string> doubts;
   if (cut.stays_at) {
     doubts.push_back(
-        "A stopped mirror keeps it at a cut that is " +
+        "A stopped mirror, or a partition without a leader at the source, keeps it at a cut that "
+        "is " +
         std::to_string(std::max<std::int64_t>(situation.now - *cut.stays_at, 0) / 1000) +
         " s old, and a failover ends it there. Transactions and jobs that also use a topic at the "
         "link's newer cut can be torn.");
@@ -315,7 +314,7 @@ std::vector<std::string> doubts_of_cut(const Situation& situation, const LocalTo
   std::set<base::GroupId> named;
   for (const auto& [key, committed] : cut.offsets) {
     const auto i = static_cast<std::size_t>(key.second.value());
-    if (i >= topic.partitions() || (!committed.transactional && !undoes)) continue;
+    if (i >= topic.partitions()) continue;
     const PartitionReport* report = situation.reports->of(topic, i);
     if (report == nullptr || report->log_start <= committed.offset ||
         !named.insert(key.first).second)
@@ -357,21 +356,17 @@ SourceCut SourceCut::of(const wire::Cut& told, base::Timestamp time) {
     one.has_commits = topic.has_commits;
     one.committers = topic.committers.substr(0, wire::kCommittersBytesMax);
     if (topic.stays) cut.staying.insert(topic.topic_id);
+    if (!topic.led_ends.empty()) cut.leaderless[topic.topic_id] = topic.led_ends;
     if (topic.tie >= 0) one.tie = std::to_string(topic.tie);
     for (std::size_t i = 0; i < topic.ends.size(); ++i) {
       const base::Offset end = std::max(topic.ends[i], zero);
       one.partitions.push_back({end, std::clamp(offset_at(topic.stable_ends, i), zero, end)});
     }
   }
-  std::size_t room =
-      std::ranges::any_of(told.topics, &wire::Cut::Topic::has_commits) ? kPlainOffsetsBytesMax : 0;
   for (const auto& group : told.groups) {
-    const std::size_t bytes = plain_bytes_of(group);
-    const bool fits = bytes <= room;
-    if (fits) room -= bytes;
     for (const auto& one : group.offsets) {
       const auto topic = cut.topics.find(one.topic_id);
-      if ((!one.transactional && !fits) || one.offset < zero || topic == cut.topics.end()) continue;
+      if (!one.transactional || one.offset < zero || topic == cut.topics.end()) continue;
       topic->second.offsets[{group.group_id, one.partition_index}] = {
           .offset = one.offset, .metadata = one.metadata, .transactional = one.transactional};
     }
@@ -384,7 +379,8 @@ void add_pending(std::vector<SourceCut>& pending, SourceCut cut) {
   std::erase_if(pending, [&](const SourceCut& older) {
     return std::ranges::any_of(older.topics, [&](const auto& one) {
       const auto now = cut.topics.find(one.first);
-      return now != cut.topics.end() && ends_below(now->second, one.second);
+      return now != cut.topics.end() && !cut.leaderless.contains(one.first) &&
+             ends_below(now->second, one.second);
     });
   });
   pending.push_back(std::move(cut));
@@ -458,6 +454,52 @@ CutProgress advance_cuts(TopicCuts& cuts, const Situation& situation, const Link
   return progress;
 }
 
+AwaitedEnds AwaitedEnds::of(const SourceCut& cut) {
+  AwaitedEnds awaited{.asked = cut.asked, .came = cut.came, .ends = cut.leaderless};
+  for (const auto& [id, topic] : cut.topics) {
+    for (const PartitionCut& one : topic.partitions) awaited.ends[id].push_back(one.end);
+  }
+  return awaited;
+}
+
+void AwaitedEnds::lower_to(const AwaitedEnds& later) {
+  for (auto& [id, own] : ends) {
+    const auto now = later.ends.find(id);
+    for (std::size_t i = 0; now != later.ends.end() && i < own.size(); ++i) {
+      const base::Offset end = offset_at(now->second, i);
+      if (end != base::kNoOffset) own[i] = std::min(own[i], end);
+    }
+  }
+}
+
+std::string AwaitedEnds::advance(const Situation& situation, const LinkSpec& link,
+                                 const CutScope& scope, Ends& reached) {
+  std::erase_if(reached, [&](const auto& one) { return !scope.wanted.contains(one.first); });
+  const std::string wait = "The offsets of groups wait for ";
+  for (auto at = ends.begin(); at != ends.end(); at = ends.erase(at)) {
+    auto& [id, needed] = *at;
+    const auto name = scope.wanted.find(id);
+    if (name == scope.wanted.end()) {
+      if (came < scope.listed || std::ranges::count(scope.skipped, id) > 0) continue;
+      return wait + "a new topic.";
+    }
+    const auto mirror = mirror_in_scope(*situation.image, link, name->second, id);
+    if (!mirror) return wait + name->second + ", which is not a mirror yet.";
+    if (is_stopped_mirror(*situation.reports, scope, id, *mirror)) continue;
+    for (std::size_t i = 0; i < needed.size(); ++i) {
+      const auto* report = i < mirror->partitions() ? situation.reports->of(*mirror, i) : nullptr;
+      const PullReport* pull = pull_of(report, link.name);
+      // A partition without a leader keeps the end that it has last told.
+      if (needed[i] == base::kNoOffset && pull != nullptr) needed[i] = pull->source_end;
+      if (needed[i] <= (report == nullptr ? offset_at(reached[id], i) : report->high_watermark))
+        continue;
+      return wait + "the copy of partition " + std::to_string(i) + " of " + name->second + ".";
+    }
+    reached[id] = std::move(needed);
+  }
+  return {};
+}
+
 wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::TopicId>& topics) {
   wire::Cut told;
   told.time = situation.now;
@@ -509,8 +551,6 @@ wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::Top
 
 void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation) {
   const LinkNote* note = note_of_link(situation, told.name);
-  std::vector<std::tuple<std::vector<std::string>*, LocalTopic, TopicCut>> covered;
-  bool undoes = false;
   for (auto& one : told.topics) {
     const std::optional<LocalTopic> topic = LocalTopic::find(*situation.image, one.name.view());
     if (!topic || topic->link() != told.name) continue;
@@ -528,11 +568,8 @@ void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situatio
     if (time && cut->kind == CutKind::kComplete && !cut->stays_at) {
       told.cut_age_ms = std::max<std::int64_t>(situation.now - *time, 0);
     }
-    undoes = undoes || one.beyond_cut;
-    covered.emplace_back(&one.cut_doubts, *topic, *cut);
+    one.cut_doubts = doubts_of_cut(situation, *topic, *cut);
   }
-  for (const auto& [doubts, topic, cut] : covered)
-    *doubts = doubts_of_cut(situation, topic, cut, undoes);
 }
 
 }  // namespace moldau::links

@@ -19,10 +19,13 @@ inline constexpr std::size_t kPendingCutsMax = 16;
 
 struct SourceCut {
   base::Timestamp time;  // by this cluster's clock
+  base::Instant asked;
   base::Instant came;
   // By the source's ids. Of a topic without partitions the source has no cut.
   std::map<base::TopicId, TopicCut> topics;
-  std::set<base::TopicId> staying;  // mirrors there, which a stop keeps at an older cut
+  std::set<base::TopicId> staying;  // the source gives them no ends for a while
+  // Of those that stay because a partition has no leader: their ends, and -1 for such a partition.
+  std::map<base::TopicId, Offsets> leaderless;
 
   [[nodiscard]] static SourceCut of(const wire::Cut& told, base::Timestamp time);
 };
@@ -59,6 +62,24 @@ struct CutProgress {
 [[nodiscard]] CutProgress advance_cuts(TopicCuts& cuts, const Situation& situation,
                                        const LinkSpec& link, const CutScope& scope,
                                        const std::vector<SourceCut>& pending);
+
+// Any topic may have the output of a group that commits outside of transactions. So its offsets
+// wait until all mirrors have the ends of a later cut, which is more than storing that cut takes.
+struct AwaitedEnds {
+  using Ends = std::map<base::TopicId, Offsets>;  // by the source's ids
+
+  base::Instant asked;
+  base::Instant came;
+  Ends ends;
+
+  [[nodiscard]] static AwaitedEnds of(const SourceCut& cut);
+  // A source that has lost records may never have these ends again.
+  void lower_to(const AwaitedEnds& later);
+  // Moves the ends that the mirrors have into `reached`, which speaks for the partitions that have
+  // no leader here. Yields why others remain; empty when none does.
+  [[nodiscard]] std::string advance(const Situation& situation, const LinkSpec& link,
+                                    const CutScope& scope, Ends& reached);
+};
 
 // Of exactly those of the topics that are mirrors, for whoever copies them in turn.
 [[nodiscard]] wire::Cut cut_of_mirrors(const Situation& situation,

@@ -57,17 +57,35 @@ class StoredCuts : public testing::Test {
     add_pending(pending_, std::move(cut));
     return pending_.back().topics[id(2, "b")];
   }
-  // Yields the stored end of "a".
-  std::int64_t reach(std::int64_t a, std::int64_t b) {
+  // A partition at -1 has no leader.
+  Reports reports_at(std::int64_t a, std::int64_t b) const {
     wire::ReportLinksResponse response;
     for (const auto& [name, end] : {std::pair("a", a), std::pair("b", b)}) {
+      if (end < 0) continue;
       response.partitions.push_back({.topic_id = id(1, name),
                                      .high_watermark = base::Offset(end),
-                                     .pulls = {{.link = "eu", .compacted_upto = compacted_upto_}},
+                                     .pulls = {{.link = "eu",
+                                                .source_end = base::Offset(7),
+                                                .compacted_upto = compacted_upto_}},
                                      .commits_end = base::Offset(name[0] == 'a' ? end : 0)});
     }
     Reports reports;
     reports.add(response);
+    return reports;
+  }
+  void source_lacks_leader_of_b() {
+    pending_.back().topics[id(2, "b")].partitions.clear();
+    pending_.back().staying = {id(2, "b")};
+    pending_.back().leaderless[id(2, "b")] = {base::kNoOffset};
+  }
+  bool offsets_wait(AwaitedEnds ends, std::int64_t a, std::int64_t b) {
+    const Reports reports = reports_at(a, b);
+    return !ends.advance({.image = &delta_.image(), .reports = &reports}, link_, scope_, reached_)
+                .empty();
+  }
+  // Yields the stored end of "a".
+  std::int64_t reach(std::int64_t a, std::int64_t b) {
+    const Reports reports = reports_at(a, b);
     const CutProgress progress = advance_cuts(
         cuts_, {.image = &delta_.image(), .reports = &reports}, link_, scope_, pending_);
     pending_.erase(pending_.begin(), pending_.begin() + static_cast<int>(progress.reached));
@@ -79,6 +97,7 @@ class StoredCuts : public testing::Test {
   base::Offset compacted_upto_{0};
   CutScope scope_;
   TopicCuts cuts_;
+  AwaitedEnds::Ends reached_;
   std::vector<SourceCut> pending_;
 };
 
@@ -183,6 +202,44 @@ TEST_F(StoredCuts, AStoppedMirrorStaysAtItsCutUntilItsStopEnds) {
   source_cuts_at(40);
   EXPECT_EQ(reach(40, 40), 40);
   EXPECT_TRUE(cuts_["a"].is_whole() && cuts_["b"].is_whole());
+}
+
+TEST_F(StoredCuts, APartitionWithoutALeaderHoldsBackOnlyTheTopicsThatAreTiedToIt) {
+  source_cuts_at(10);
+  EXPECT_EQ(reach(10, 10), 10);
+  source_cuts_at(20);
+  source_lacks_leader_of_b();
+  EXPECT_EQ(reach(20, 10), 20);
+  EXPECT_FALSE(cuts_["b"].is_whole());
+  TopicCut& returned = source_cuts_at(30);
+  returned.tie = pending_.back().topics[id(2, "a")].tie = "0";
+  EXPECT_EQ(reach(30, 30), 30);
+  source_cuts_at(40);
+  source_lacks_leader_of_b();
+  EXPECT_EQ(reach(40, 30), 30);
+  EXPECT_TRUE(cuts_["a"].is_whole() && cuts_["b"].is_whole());
+}
+
+TEST_F(StoredCuts, OffsetsWaitForEachMirrorThatCanLackTheirOutput) {
+  source_cuts_at(10);
+  AwaitedEnds ends = AwaitedEnds::of(pending_.back());
+  EXPECT_TRUE(offsets_wait(ends, 10, 9));
+  EXPECT_TRUE(offsets_wait(ends, 10, -1));
+  EXPECT_FALSE(offsets_wait(ends, 10, 10));
+  EXPECT_FALSE(offsets_wait(ends, 10, -1));
+  source_lacks_leader_of_b();
+  const AwaitedEnds last_told = AwaitedEnds::of(pending_.back());
+  EXPECT_TRUE(offsets_wait(last_told, 10, 6));
+  EXPECT_FALSE(offsets_wait(last_told, 10, 7));
+  ends.lower_to(last_told);
+  EXPECT_TRUE(offsets_wait(ends, 10, 9));
+  source_cuts_at(5);
+  ends.lower_to(AwaitedEnds::of(pending_.back()));
+  EXPECT_FALSE(offsets_wait(ends, 5, 5));
+  scope_.halted = {id(2, "b")};
+  EXPECT_FALSE(offsets_wait(ends, 5, 0));
+  ends.ends[id(2, "c")] = {base::Offset(1)};
+  EXPECT_TRUE(offsets_wait(ends, 5, 5));
 }
 
 TEST_F(StoredCuts, AMirrorThatTheSourceLeavesOutKeepsItsCutOnlyInAFailover) {

@@ -45,10 +45,10 @@ struct TopicCut {
   bool has_commits = false;  // only then do its ends follow the source's
   std::string tie;           // equal for the topics that transactions have used together
   bool is_input = false;     // transactions commit offsets of it, if only since this cut
-  // The time of this complete cut, if a stop keeps the topic at it while the link's cut goes on.
+  // The time of this complete cut, if the topic stays at it while the link's cut goes on.
   std::optional<base::Timestamp> stays_at;
   std::vector<PartitionCut> partitions;
-  CutOffsets offsets;      // those that transactions have committed
+  CutOffsets offsets;      // of transactions; releases before 0.14.0 stored others too
   std::string committers;  // of those: see wire/committers.h
 
   [[nodiscard]] bool is_before_first() const { return kind < CutKind::kProvisional; }
