@@ -10,9 +10,13 @@ from regions import Region
 from test_continuity import EAGER, EAGER_TABLE, KEYED, restart
 from test_cut import (COMMITTED, begin, bill_beyond_the_cut, expect_one_invoice_each, fail_over,
                       hold_the_cut, wait_for_committed)
+from test_promotion import fill, reset, wait_for_offset
 
 OFTEN = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
 SELDOM = {"log.initial.task.delay.ms": 3_600_000, "log.cleaner.backoff.ms": 3_600_000}
+NODES = ["broker,controller", "broker"]
+SINGLE = {"default.replication.factor": 1, "min.insync.replicas": 1,
+          "offsets.topic.replication.factor": 1}
 KEPT_MS = (5000, 15_000, 40_000)
 
 
@@ -79,22 +83,80 @@ def test_a_mirror_that_is_copied_afresh_is_not_at_the_older_cut(folder):
 
 
 @guards("link-cut")
-def test_an_offset_outside_of_transactions_goes_back_with_the_output(folder):
+def test_an_offset_outside_of_transactions_stays_behind_a_cut_that_is_held(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         begin(eu, us)
-        eu.run("group", "reset", "job", "-t", "orders", "--to", 1, "--execute")
-        commit(Transactions(eu, "job"), "mixed")
-        wait_for_committed(us, "mixed", 1)
+        reset(eu, "job", "orders", 1)
+        wait_for_offset(us, "job", "orders", 1)
         hold_the_cut(eu, us)
         bill_beyond_the_cut(eu, us)
-        eu.run("group", "reset", "job", "-t", "orders", "--to", 2, "--execute")
-        us.wait("the offset is copied", lambda: us.committed("job") == {("orders", 0): 2})
-        eu.run("group", "reset", "late", "-t", "orders", "--to", 1, "--execute")
-        us.wait("a first offset is copied", lambda: us.committed("late"))
+        for group in ("job", "late"):
+            reset(eu, group, "orders", 2)
+        # The link reads all offsets for this.
+        us.run("link", "switchover", "eu", "--dry-run", status=1)
         eu[1].kill()
-        said = us.run("link", "failover", "eu").stderr
-        expect("group late in orders" in said and "group job" not in said, said)
+        fail_over(us, "eu")
         expect(us.committed("job") == {("orders", 0): 1}, us.committed("job"))
+        expect("late" not in us.run("group", "list").stdout, "a first offset is ahead of the cut")
+
+
+@guards("link-cut")
+def test_an_offset_waits_for_output_without_transactions(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "photos", "prints")
+        reset(eu, "printer", "photos", 1)
+        us.link_from(eu, ".*", "--bytes-per-second", 10_000)
+        wait_for_offset(us, "printer", "photos", 1)
+        eu.write("prints", (os.urandom(10_000).hex() for _ in range(400)))
+        reset(eu, "printer", "photos", 9)
+        us.wait("the link has read the offset",
+                lambda: "of prints" in (us.link("eu")["cut_problem"] or "")
+                or us.committed("printer") != {("photos", 0): 1})
+        expect(us.committed("printer") == {("photos", 0): 1}, "it has overtaken its output")
+        us.run("link", "alter", "eu", "--bytes-per-second", 0)
+        wait_for_offset(us, "printer", "photos", 9)
+        expect(len(us.values("prints")) == 410, "it has overtaken its output")
+
+
+@guards("link-cut")
+def test_a_partition_without_a_leader_holds_back_no_other_application(folder):
+    with Region(folder, "eu", NODES, SINGLE) as eu, Region(folder, "us") as us:
+        eu[2].stop()
+        fill(eu, "fees")
+        reset(eu, "audit", "fees", 1)
+        bank = Transactions(eu, "bank")
+        eu.start()
+        eu.create_topic("spread", 2)
+        us.link_from(eu, ".*")
+        commit(bank, "fees")
+        wait_for_committed(us, "fees", 11)
+        eu[2].stop()
+        commit(bank, "fees")
+        reset(eu, "audit", "fees", 2)
+        wait_for_committed(us, "fees", 12)
+        wait_for_offset(us, "audit", "fees", 2)
+        expect([each["name"] for each in us.link("eu")["topics"] if each["at_cut"]] == ["fees"],
+               us.link("eu"))
+        eu.start()
+        us.wait("it joins the cut", lambda: all(each["at_cut"] for each in us.link("eu")["topics"]))
+
+
+@guards("link-cut")
+def test_a_copied_offset_expires_only_after_its_original_has_gone(folder):
+    brief = {"offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 500}
+    with Region(folder, "eu") as eu, Region(folder, "us", 1, brief) as us:
+        fill(eu, "t")
+        us.link_from(eu, "t")
+        for group in ("quiet", "deleted"):
+            reset(eu, group, "t", 3)
+            wait_for_offset(us, group, "t", 3)
+        eu.run("group", "delete", "deleted")
+        reset(eu, "later", "t", 3)
+        wait_for_offset(us, "later", "t", 3)
+        us.run("link", "pause", "eu")
+        time.sleep(55)  # Nothing can expire sooner, and each look costs a process.
+        us.wait("a copy expires", lambda: "deleted" not in us.run("group", "list").stdout)
+        expect(us.committed("quiet") == {("t", 0): 3}, us.committed("quiet"))
 
 
 def see_retention_at_work(region):

@@ -101,6 +101,7 @@ def test_a_batch_waits_for_the_new_writer_and_is_stored_once(folder):
         new.sequence += 3  # as if the failover had lost these
         same([old.send(eu, "c"), new.send(eu, "d")], [NONE, NONE])
         same(eu.values("orders"), ["a", "b", "c", "d"])
+        same([each["offset"] for each in eu.records("orders")], [0, 1, 2, 3])
 
 
 @guards("running-clients")
@@ -123,14 +124,14 @@ def test_the_records_tell_a_retry_from_a_producer_that_begins_again(folder):
         same(offer(us, trimmed, "x", 0), (OUT_OF_ORDER, -1))
         same(offer(us, purged, "g", 1), (OUT_OF_ORDER, -1))
         for _ in range(2):
-            same([offer(us, purged, "f", 0), offer(us, purged, "g", 1)], [(NONE, 6), (NONE, 7)])
+            same([offer(us, purged, "f", 0), offer(us, purged, "g", 1)], [(NONE, 5), (NONE, 6)])
         us.run("config", "set", "topic", "orders", "message.timestamp.type=LogAppendTime",
                "compression.type=zstd")
-        same([offer(us, stamped, "e", 0), offer(us, stamped, "h", 0)], [(NONE, 4), (NONE, 8)])
+        same([offer(us, stamped, "e", 0), offer(us, stamped, "h", 0)], [(NONE, 4), (NONE, 7)])
         same(us.values("orders"), list("bcdefgh"))
         # It begins again, and its second batch arrives first.
         same([offer(us, slow, "j", 1), offer(us, slow, "i", 0), offer(us, slow, "b", 0)],
-             [(NONE, 9), (OUT_OF_ORDER, -1), (NONE, 1)])
+             [(NONE, 8), (OUT_OF_ORDER, -1), (NONE, 1)])
 
 
 @guards("running-clients")
@@ -295,12 +296,14 @@ def test_a_stale_instance_that_wakes_first_after_a_switch_back_is_fenced(folder)
 def test_a_switchover_does_not_wait_for_a_producer_that_was_turned_before(folder):
     with linked(folder) as (eu, us), concurrent.futures.ThreadPoolExecutor() as pool:
         producers = [Producer(eu, f"v{version}", version) for version in (1, 2)]
-        same([one.send(eu, "x") for one in producers], [NONE, NONE])
+        aborting = Producer(eu, "aborting")
+        same([one.send(eu, one.name) for one in (*producers, aborting)], [NONE] * 3)
         us.wait_for_no_lag("eu", "orders")
+        aborted = pool.submit(aborting.end, us, commit=False)
         outcomes = pool.map(lambda one: one.end(us), producers)
         switch_over(eu, us)
-        same(list(outcomes), [UNKNOWN_PRODUCER, ABORTABLE])
-        has_committed(us, [])
+        same([*outcomes, aborted.result()], [NONE] * 3)
+        has_committed(us, ["v1", "v2"])
 
 
 def test_nothing_waits_for_the_offsets_of_a_producer_that_has_left(folder):
