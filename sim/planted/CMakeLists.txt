@@ -34,7 +34,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${tiering}/debts.cc ${tiering}/era_gate.cc
           ${tiering}/inherited_producers.cc ${tiering}/tier.cc
           ${src}/broker/replica/log_claim.cc ${src}/kraft/raft/internal/restored_voters.cc
-          ${src}/broker/coordinator/commit_gate.cc ${src}/broker/replica/term_ends.cc
+          ${src}/broker/coordinator/commit_gate.cc ${links}/links/term_ends.cc
           ${links}/linker/abort_markers.cc ${links}/linker/cut_failover.cc
           ${links}/linker/group_copier.cc ${links}/linker/loop_links_cut.cc
           ${links}/links/cut_plan.cc ${links}/links/epoch_plan.cc

@@ -58,7 +58,7 @@ class AdminChangesTest : public ::testing::Test {
     for (const metadata::Record& record : records_) {
       EXPECT_TRUE(delta.apply(record).has_value());
     }
-    const AdminChanges changes = changes_of(records_, image_, delta.image());
+    const AdminChanges changes = changes_of(records_, image_, delta.image(), controller::kNoLinks);
     EXPECT_TRUE(changes.others.empty());
     image_ = delta.take_image();
     records_.clear();

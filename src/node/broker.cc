@@ -280,7 +280,8 @@ rt::Task<StartResult<void>> Broker::make_controller(bool registered_before) {
   }
   logins_.set_users_at_start(std::move(stored.users), stored.end);
   controller_ = std::make_unique<ControllerDriver>(
-      loop0(), *raft_, controller::settings_of(config_, cluster_id_, built_in_topic_rules()),
+      loop0(), *raft_,
+      controller::settings_of(config_, cluster_id_, built_in_topic_rules(), built_in_link_policy()),
       std::move(*bootstrap), large_decisions_);
   co_return {};
 }

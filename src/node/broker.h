@@ -170,6 +170,7 @@ class Broker final : public BrokerServices {
   [[nodiscard]] CoordinatorTopic& share_state_topic() override { return *share_state_topic_; }
   // What is not served, or is at risk; empty until clients are served.
   [[nodiscard]] rt::Task<Health> health() override;
+  rt::Task<> remove_awaited_topics(ApiContext* shard, std::set<base::TopicName>* names) override;
   [[nodiscard]] rt::Task<LimitUses> limit_uses();
   void set_syslog_limit(std::function<base::LimitUse()> use) { syslog_limit_ = std::move(use); }
   [[nodiscard]] ActivitySource& activity() const override;

@@ -8,6 +8,7 @@
 #include "fork/forks.h"
 #include "key_lookup/key_lookup.h"
 #include "linker/link_node.h"
+#include "links/controller_policy.h"
 #include "links/topic_rules.h"
 #include "node/broker.h"
 #include "node/topic_rules.h"
@@ -19,7 +20,14 @@
 namespace moldau::broker {
 
 std::vector<metadata::TopicRule> built_in_topic_rules() {
-  return {&links::check_link_keys, &links::check_merge_kind, &registry::check_schemas_topic};
+  return {&links::check_link_keys, &links::check_merge_kind, &links::check_linked_residency,
+          &registry::check_schemas_topic};
+}
+
+const controller::LinkPolicy& built_in_link_policy() { return links::controller_policy(); }
+
+rt::Task<> Broker::remove_awaited_topics(ApiContext* shard, std::set<base::TopicName>* names) {
+  for (const auto& feature : features_) co_await feature->remove_awaited_topics(shard, names);
 }
 
 void Broker::add_built_in_features() {

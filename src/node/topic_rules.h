@@ -3,11 +3,13 @@
 
 #include <vector>
 
+#include "controller/link_policy.h"
 #include "metadata/topic_rule.h"
 
 namespace moldau::broker {
 
 // The same on every node, whatever its roles and settings: any controller may become active.
 [[nodiscard]] std::vector<metadata::TopicRule> built_in_topic_rules();
+[[nodiscard]] const controller::LinkPolicy& built_in_link_policy();
 
 }  // namespace moldau::broker

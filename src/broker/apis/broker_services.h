@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "apis/api_context.h"
@@ -37,6 +38,8 @@ class BrokerServices : public ReplicationServices {
   [[nodiscard]] virtual std::int16_t kraft_level() const = 0;
   [[nodiscard]] virtual bool serving() const = 0;
   [[nodiscard]] virtual const SessionLease& session_lease() const = 0;
+  // Asks each Feature.
+  virtual rt::Task<> remove_awaited_topics(ApiContext* shard, std::set<base::TopicName>* names) = 0;
 
   // Loop 0.
   [[nodiscard]] virtual RaftDriver& raft() const = 0;

@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <expected>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -62,6 +63,10 @@ class Feature {
   virtual rt::Task<> join();
   // No request runs any more. Storage closes next.
   virtual rt::Task<> close();
+
+  // On any loop, before topics are created because a client has asked for their metadata. It
+  // removes the names of the topics that the feature is going to create.
+  virtual rt::Task<> remove_awaited_topics(ApiContext* shard, std::set<base::TopicName>* names);
 
   // For /readyz and `moldau check`, while the node serves.
   virtual void check_health(Health& /*health*/) const {}

@@ -344,6 +344,7 @@ rt::Task<wire::MetadataResponse> handle_metadata(ApiContext& shard, RequestConte
   if (wanted(kShareStateTopic)) {
     co_await rt::call(shard.loop(), broker.loop0(), broker.share_state_topic().create());
   }
+  co_await broker.remove_awaited_topics(&shard, &names);
   if (!names.empty()) failed.merge(co_await auto_create_topics(shard, context, std::move(names)));
   // One that was created stays unknown in this answer, as Kafka has it: who deletes a topic and
   // looks whether it is gone must not find its successor. The client asks again and finds it.

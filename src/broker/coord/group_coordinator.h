@@ -51,6 +51,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "coord/coordinator_core.h"
+#include "coord/copied_topic.h"
 #include "coord/share_requests.h"
 #include "coord/streams_settings.h"
 #include "wire/consumer_group_describe_request.h"
@@ -163,6 +164,7 @@ struct GroupSettings {
   ConsumerSettings consumers;
   ShareSettings shares;
   StreamsSettings streams;
+  CopiedTopicReader copied_topic = [](const config::Values&) { return CopiedTopic(); };
 };
 
 struct Caller {

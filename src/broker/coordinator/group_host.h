@@ -37,6 +37,8 @@ class GroupHost final : public CoordinatorHost {
 
   // For the drivers.
   [[nodiscard]] const coord::GroupSettings& settings() const { return settings_; }
+  // Before any coordinator is loaded.
+  void read_copied_topics_by(coord::CopiedTopicReader reader) { settings_.copied_topic = reader; }
   [[nodiscard]] CoordinatorKind& kind() { return kind_; }
   // Of all loops.
   [[nodiscard]] GroupCount& count() const { return *count_; }

@@ -1,2 +1,2 @@
 add_module(replica DEPS base wire record logstate)
-plant_for_sim(replica log_claim.cc replica.cc term_ends.cc)
+plant_for_sim(replica log_claim.cc replica.cc)

@@ -96,9 +96,10 @@ class AsideComparison {
     // A log that was copied from a link's source or from the store shows no trace of their losses.
     const bool has_other_source =
         metadata::may_have_objects(*image, *topic) ||
-        !config::text_at(image->configs(metadata::ResourceType::kTopic, topic->name.view()),
-                         config::kLinkNameKey)
-             .empty();
+        std::ranges::any_of(replicas_->features(), [&](const auto& feature) {
+          return feature->has_copied(
+              image->configs(metadata::ResourceType::kTopic, topic->name.view()));
+        });
     const bool expires = file_.kind == AsideKind::kUnconfirmed;
     follows_compaction_ = is_stray || expires ||
                           (file_.kind == AsideKind::kDropped && file_.crowds && !has_other_source);

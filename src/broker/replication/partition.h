@@ -301,6 +301,7 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   void cut_moved();
   // The policy must live as long as the partition.
   void set_append_policy(AppendPolicy& policy) { policy_ = &policy; }
+  [[nodiscard]] const AppendPolicy& append_policy() const { return *policy_; }
   // For the batches of clients. They stay until the partition goes.
   void set_record_rules(std::unique_ptr<RecordRules> rules);
   [[nodiscard]] bool has_record_rules() const { return rules_ != nullptr; }
@@ -411,7 +412,7 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   // partition_claims.cc; it has to see each registration.
   [[nodiscard]] bool is_elected_on_request(const metadata::Partition& registration);
 
-  [[nodiscard]] bool may_have_rewound(const metadata::Image& image) const;
+  [[nodiscard]] CopyFacts copy_facts() const;
   // True when the follower must keep its records and ask again.
   [[nodiscard]] bool yields_to(const metadata::Image& image, base::BrokerId follower,
                                const replica::LogClaim& claim, base::Offset common);

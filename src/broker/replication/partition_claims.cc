@@ -1,8 +1,6 @@
 // What a follower shows of its log, and what a leader does if that is more (replica/log_claim.h).
 #include <algorithm>
 
-#include "config/lineage_settings.h"
-#include "metadata/moldau_version.h"
 #include "metadata/replica_status.h"
 #include "replica/log_claim.h"
 #include "replication/kafka_controllers.h"
@@ -35,14 +33,6 @@ base::Offset inherited_end(const replica::Replica& leader) {
 }
 
 }  // namespace
-
-// Only a cluster that keeps lineages notes which topics a link has rewound.
-bool Partition::may_have_rewound(const metadata::Image& image) const {
-  if (config_->link.step == 0) return false;
-  const auto& settings = image.configs(metadata::ResourceType::kTopic, topic_.view());
-  return settings.contains(config::kLineageRewoundKey) ||
-         image.feature_level(metadata::kMoldauVersionFeature) < metadata::kLineageLevel;
-}
 
 // The metadata also calls it unclean when the last leader returns without being eligible, and
 // nobody has asked for that.
@@ -92,7 +82,7 @@ void Partition::weigh_claim(const replica::FetchPosition& position, const replic
       outcome = {.error = kLeaderNotAvailable};
       return;
     }
-    if (config_->link.state == config::LinkState::kRewinding) return;
+    if (copy_facts().rewinding) return;
     const bool eligible = is_candidate(*registration, position.replica);
     base::Offset common = replica::common_end(claim, log_->epochs(), log_->end_offset());
     // Nothing was committed without it, whatever it remembers of its epochs.
@@ -126,7 +116,7 @@ bool Partition::yields_to(const metadata::Image& image, base::BrokerId follower,
                         log_->epoch_for_offset(own_from - 1).value_or(base::kNoLeaderEpoch),
       .follower_eligible = is_candidate(*registration, follower),
       .follower_offline = metadata::is_offline(*broker, *registration),
-      .cut_on_purpose = may_have_rewound(image)};
+      .cut_on_purpose = copy_facts().may_have_rewound};
   if (!replica::upholds_claim(facts)) return false;
   // This log is an older copy, and the follower may lack committed records too. So the partition
   // goes on as if the controller had noticed the restore.

@@ -42,7 +42,7 @@ void Partition::note_missed_deletion(base::Offset deleted_below) {
   // The epochs of a tiered log do not show lost files, so a single follower proves nothing there.
   if (remote_log() != nullptr && core().followers().size() < 2) return;
   // A rewind takes the start back on purpose.
-  if (core().trusted() || core().overrules() || may_have_rewound(*replicas_->image())) return;
+  if (core().trusted() || core().overrules() || copy_facts().may_have_rewound) return;
   deleted_on_follower_ = std::max(deleted_on_follower_, deleted_below);
   resolve_doubt_if_due();
 }

@@ -54,10 +54,24 @@ class AppendPolicy {
                                                              base::Timestamp /*arrived*/) {
     return {};
   }
+  // Why clients may not write the partition; empty when they may.
+  [[nodiscard]] virtual std::string why_closed(const Partition& /*partition*/) const { return {}; }
+  // Whether a producer may come with a transaction that it has begun in another cluster.
+  [[nodiscard]] virtual bool may_get_foreign_transactions(const Partition& /*partition*/) const {
+    return false;
+  }
   // When false, a transaction's marker is acknowledged and not written.
   [[nodiscard]] virtual bool takes_markers(const Partition& /*partition*/) const { return true; }
   // Partition::Copies has appended batches with timestamps up to this one.
   virtual void copied(base::Timestamp /*latest*/) {}
+};
+
+// What a feature that copies a log from another cluster knows of the log's truncations.
+struct CopyFacts {
+  bool is_copy = false;           // another log has the records that a truncation removes
+  base::Offset copied_from{0};    // the other log may lack the records below this offset
+  bool rewinding = false;         // the leader removes committed records on purpose
+  bool may_have_rewound = false;  // it may have done so earlier
 };
 
 class PartitionFeature {
@@ -68,6 +82,9 @@ class PartitionFeature {
   virtual void configure(Partition& /*partition*/) {}
   virtual void adjust_log_options(const Partition& /*partition*/,
                                   storage::LogOptions& /*options*/) const {}
+  virtual void add_copy_facts(const Partition& /*partition*/, CopyFacts& /*facts*/) const {}
+  // Whether records of a topic with these settings may have come from another cluster.
+  [[nodiscard]] virtual bool has_copied(const config::Values& /*topic*/) const { return false; }
 
   // Whether a new partition of such a topic may begin with records. It is then opened at once.
   [[nodiscard]] virtual bool may_stage_logs(const config::TopicConfig& /*config*/) const {

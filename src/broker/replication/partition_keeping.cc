@@ -13,18 +13,6 @@ namespace {
 // takes two besides the removal: the partition has no leader, and then that one.
 constexpr int kEpochsSinceHoldersMax = 2;
 
-// A link copies a table afresh, and its side topic has only what lies behind the boundary. Damage
-// may have taken earlier records from the source, and compaction every trace of that.
-bool cuts_below_side_topic(const metadata::Image& image, const base::TopicIdPartition& id,
-                           base::Offset end) {
-  const metadata::Topic* topic = image.topic(id.topic_id);
-  if (topic == nullptr) return false;
-  const std::vector<base::Offset> boundary = config::offsets_of(config::text_at(
-      image.configs(metadata::ResourceType::kTopic, topic->name.view()), config::kLinkEndsKey));
-  const auto index = static_cast<std::size_t>(id.partition.value());
-  return index < boundary.size() && end < boundary[index];
-}
-
 }  // namespace
 
 // A log whose first files are missing still has their epochs.
@@ -34,12 +22,16 @@ replica::MissingStart Partition::missing_start() const {
   return {.from = earliest ? std::min(start, earliest->start_offset) : start, .upto = start};
 }
 
+CopyFacts Partition::copy_facts() const {
+  CopyFacts facts;
+  for (const auto& feature : replicas_->features()) feature->add_copy_facts(*this, facts);
+  return facts;
+}
+
 storage::Keep Partition::keep_for(const Truncation& truncation) const {
   if (truncation.for_damage) return storage::Keep::kCommitted;
-  const config::LinkState link = config_->link.state;
-  const ImagePtr image = replicas_->image();
-  if (link == config::LinkState::kRewinding &&
-      cuts_below_side_topic(*image, id_, std::max(truncation.end, log_->log_start_offset()))) {
+  const CopyFacts copy = copy_facts();
+  if (std::max(truncation.end, log_->log_start_offset()) < copy.copied_from) {
     return storage::Keep::kCommitted;
   }
   if (truncation.everything) {
@@ -52,15 +44,14 @@ storage::Keep Partition::keep_for(const Truncation& truncation) const {
     const bool is_partial = remote_log() != nullptr && remote_->is_half_seeded();
     return given_up || is_partial ? storage::Keep::kNothing : storage::Keep::kUnconfirmed;
   }
-  // A link has saved these records in a side topic, or they are copies.
-  const bool is_links = config::is_copying(link) || link == config::LinkState::kRewinding;
+  const ImagePtr image = replicas_->image();
   // This replica's high watermark may be stale, and only a clean leader proves that it was not.
   const metadata::Partition* registration = image->partition(id_);
   const bool unclean = registration != nullptr && registration->leader_recovery_state ==
                                                       metadata::LeaderRecoveryState::kRecovering;
   const bool committed =
       unclean || std::max(truncation.end, log_->log_start_offset()) < log_->high_watermark();
-  return committed && !is_links ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed;
+  return committed && !copy.is_copy ? storage::Keep::kCommitted : storage::Keep::kUnconfirmed;
 }
 
 void Partition::matched_leader() {

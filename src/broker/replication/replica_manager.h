@@ -20,6 +20,7 @@
 #include "replication/follower_sessions.h"
 #include "replication/partition_host.h"
 #include "replication/quiet_partitions.h"
+#include "replication/read_policy.h"
 #include "replication/remote_log.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replication_services.h"
@@ -82,6 +83,12 @@ class ReplicaManager {
     return features_;
   }
   [[nodiscard]] AppendPolicy& default_append_policy() { return default_append_policy_; }
+  // One of the features owns it, and sets it before the first request comes.
+  void set_read_policy(ReadPolicy& policy) { read_policy_ = &policy; }
+  [[nodiscard]] ReadPolicy& read_policy() const {
+    ASSERT(read_policy_ != nullptr);
+    return *read_policy_;
+  }
 
   // One of the features; null in a node that is built without tiered storage.
   [[nodiscard]] RemoteStorage* remote_storage() const { return remote_storage_; }
@@ -139,6 +146,7 @@ class ReplicaManager {
   BrokerChannels brokers_;
   rt::Semaphore filling_turn_{*loop_, 1};
   AppendPolicy default_append_policy_;
+  ReadPolicy* read_policy_ = nullptr;
   std::vector<std::unique_ptr<PartitionFeature>> features_;  // they outlive the partitions
   RemoteStorage* remote_storage_ = nullptr;
   PartitionHost partitions_;

@@ -36,7 +36,7 @@ bool sets_unclean_election(const metadata::Record& record) {
 }  // namespace
 
 Settings settings_of(const config::BrokerConfig& config, std::string cluster_id,
-                     std::vector<metadata::TopicRule> topic_rules) {
+                     std::vector<metadata::TopicRule> topic_rules, const LinkPolicy& links) {
   Settings settings{
       .node_id = config.node_id,
       .combined = config.combined(),
@@ -52,6 +52,7 @@ Settings settings_of(const config::BrokerConfig& config, std::string cluster_id,
   settings.tokens = config.tokens;
   settings.audit = config.access.audit;
   settings.topic_rules = std::move(topic_rules);
+  settings.links = &links;
   for (const auto& voter : config.quorum.voters) settings.voters.push_back(voter.id);
   return settings;
 }

@@ -36,6 +36,7 @@
 #include "config/broker_config.h"
 #include "controller/credentials.h"
 #include "controller/disk_progress.h"
+#include "controller/link_policy.h"
 #include "controller/sessions.h"
 #include "metadata/image.h"
 #include "metadata/record.h"
@@ -136,9 +137,11 @@ struct Settings {
   config::TokenSettings tokens = {};
   bool audit = false;
   std::vector<metadata::TopicRule> topic_rules = {};  // of the features
+  const LinkPolicy* links = &kNoLinks;
 };
 [[nodiscard]] Settings settings_of(const config::BrokerConfig& config, std::string cluster_id,
-                                   std::vector<metadata::TopicRule> topic_rules);
+                                   std::vector<metadata::TopicRule> topic_rules,
+                                   const LinkPolicy& links);
 
 struct Context {
   base::Instant now;
@@ -228,6 +231,7 @@ class Controller {
   void set_callers_room(std::optional<CallersRoom> room) { callers_room_ = room; }
   // Whether that state has a metadata transaction that is still open.
   [[nodiscard]] bool in_transaction() const;
+  [[nodiscard]] const LinkPolicy& links() const { return *settings_.links; }
   [[nodiscard]] bool active() const { return active_; }
 
   // --- leadership ---

@@ -11,8 +11,6 @@
 #include "metadata/deletion_debts.h"
 #include "metadata/letter_authors.h"
 #include "server/config_keys.h"
-#include "wire/link_commands.h"
-#include "wire/link_stops.h"
 
 namespace moldau::broker {
 namespace {
@@ -71,15 +69,6 @@ std::string password_of(const Record& record) {
          (" password of user " + record.name);
 }
 
-// What a running link stores every few seconds is no change of an operator's.
-bool is_link_progress(const wire::ConfigRecord& record, const metadata::Image& before) {
-  const std::string& key = record.name;
-  if (key == config::kLinkSyncedKey || key == config::kLinkSettledKey) return true;
-  if (key.starts_with(wire::kContinuityKeyPrefix)) return true;
-  return record.value && key.starts_with(config::kLinkPeerPrefix) &&
-         before.configs(ConfigType::kTopic, record.resource_name).contains(key);
-}
-
 // Empty unless the record lets a topic, or new topics, into further regions.
 std::string loosened_rule(const wire::ConfigRecord& record, const metadata::Image& before) {
   const auto type = static_cast<ConfigType>(record.resource_type);
@@ -99,8 +88,9 @@ std::string loosened_rule(const wire::ConfigRecord& record, const metadata::Imag
 // Records about the same thing follow each other, and make one change.
 class ChangeReader {
  public:
-  ChangeReader(const metadata::Image& before, const metadata::Image& after, AdminChanges first)
-      : before_(&before), after_(&after), changes_(std::move(first)) {}
+  ChangeReader(const metadata::Image& before, const metadata::Image& after,
+               const controller::LinkPolicy& links, AdminChanges first)
+      : before_(&before), after_(&after), links_(&links), changes_(std::move(first)) {}
 
   void read(const wire::TopicRecord& record) { add(created(*after_->topic(record.topic_id))); }
   void read(const wire::PartitionRecord& record) {
@@ -127,12 +117,7 @@ class ChangeReader {
       return add("changed who has ordered the dead letters of group " + record.resource_name,
                  new_value(record.name, record.value ? &*record.value : nullptr));
     }
-    if (type == ConfigType::kTopic && is_link_progress(record, *before_)) return;
-    // The ACLs, quotas and users that change with it are told.
-    if (record.resource_type == config::kLinkResourceType &&
-        record.name.starts_with(wire::link_setting::kLedgerPrefix)) {
-      return;
-    }
+    if (links_->is_progress(*before_, record)) return;
     const config::Key* key = find_config_key(type, record.name);
     const bool hidden = may_be_secret(type, record.name);
     const std::string* value = record.value ? hidden ? &kHidden : &*record.value : nullptr;
@@ -197,6 +182,7 @@ class ChangeReader {
 
   const metadata::Image* before_;
   const metadata::Image* after_;
+  const controller::LinkPolicy* links_;
   AdminChanges changes_;
   std::string change_;
   std::string details_;
@@ -228,7 +214,7 @@ AdminChanges partition_changes_of(std::span<const metadata::Record> records,
 }
 
 AdminChanges changes_of(std::span<const metadata::Record> records, const metadata::Image& before,
-                        const metadata::Image& after) {
+                        const metadata::Image& after, const controller::LinkPolicy& links) {
   // These come first, since the log has only the first changes of a request.
   AdminChanges loosened;
   for (const metadata::Record& record : records) {
@@ -236,7 +222,7 @@ AdminChanges changes_of(std::span<const metadata::Record> records, const metadat
     std::string change = setting == nullptr ? "" : loosened_rule(*setting, before);
     if (!change.empty()) loosened.add(std::move(change));
   }
-  ChangeReader reader(before, after, std::move(loosened));
+  ChangeReader reader(before, after, links, std::move(loosened));
   for (const metadata::Record& record : records) {
     std::visit([&](const auto& typed) { reader.read(typed); }, record.record);
   }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "controller/link_policy.h"
 #include "metadata/image.h"
 #include "metadata/record.h"
 #include "server/audit_log.h"
@@ -34,7 +35,8 @@ struct AdminChanges {
 // By records that led from one image to the other. Values that may be secrets are left out. What
 // nodes report of themselves and each other is no change of this kind.
 [[nodiscard]] AdminChanges changes_of(std::span<const metadata::Record> records,
-                                      const metadata::Image& before, const metadata::Image& after);
+                                      const metadata::Image& before, const metadata::Image& after,
+                                      const controller::LinkPolicy& links);
 
 // Of elections and reassignments whose response tells nothing, because their commit did not come.
 [[nodiscard]] AdminChanges partition_changes_of(std::span<const metadata::Record> records,

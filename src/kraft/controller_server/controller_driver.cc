@@ -76,7 +76,7 @@ ControllerDriver::Appended ControllerDriver::append(std::vector<metadata::Record
                                                     AdminChanges& changes) {
   const metadata::Image before = core_.image();
   const Appended last = append(records);
-  if (last) changes = changes_of(records, before, core_.image());
+  if (last) changes = changes_of(records, before, core_.image(), core_.links());
   return last;
 }
 

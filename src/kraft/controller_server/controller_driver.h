@@ -222,7 +222,7 @@ rt::Task<ControllerDriver::Appended> ControllerDriver::append_large(
     *decision = decide_once<Response>(*request, route, [&] { return std::move(decided); });
   }
   const Appended last = co_await append_in_turns(epoch, &decision->records);
-  if (last) *changes = changes_of(decision->records, core->image(), core_.image());
+  if (last) *changes = changes_of(decision->records, core->image(), core_.image(), core_.links());
   end_large();
   co_return last;
 }

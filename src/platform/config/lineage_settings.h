@@ -42,7 +42,7 @@ struct DeletionNote {
   std::string topic_id;
   std::int64_t number = 0;  // a later note has a higher one
   std::string term;         // that the topic was written in; empty for a mirror
-  // The terms before it, with commas between, if a third cluster has mirrored the topic.
+  // The terms before it, with commas between.
   std::string earlier_terms = {};
 
   [[nodiscard]] std::string value() const {

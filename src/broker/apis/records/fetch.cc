@@ -16,10 +16,10 @@
 #include "apis/records/follower_fetch.h"
 #include "apis/records/leader_hint.h"
 #include "apis/records/session_charge.h"
-#include "apis/records/turned_consumers.h"
 #include "apis/security/residency_gate.h"
 #include "record/filter.h"
 #include "record/linked.h"
+#include "replication/read_policy.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
@@ -83,7 +83,7 @@ class FetchOperation {
     if (from_followers_ || !context.listener->routed) rack_ = request.rack_id;
     debugging_ = request.replica_id == kDebuggingReplica ||
                  request.replica_state.replica_id == kDebuggingReplica;
-    for_link_ = copies_log(context.client_id);
+    for_link_ = shard.replicas().read_policy().copies_log(context.client_id);
     const ImagePtr image = shard.image();
     resolved_by_ = image;
     items_.reserve(plan_.targets.size());

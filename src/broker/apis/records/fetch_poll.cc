@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "apis/api_context.h"
-#include "apis/records/turned_consumers.h"
 #include "record/placeholder.h"
+#include "replication/read_policy.h"
 #include "server/response_weight.h"
 
 namespace moldau::broker {
@@ -106,12 +106,12 @@ class LoopReads {
         starved_ = urgent_ = true;
       }
       const std::uint32_t arrivals = partition->downloads_ended();
-      const bool turned = !terms_.for_link && may_be_turned(shard_, *partition, terms.position);
+      ReadPolicy& policy = shard_.replicas().read_policy();
+      const bool turned = !terms_.for_link && policy.decides(*partition, terms.position);
       auto outcome = turned ? std::nullopt : partition->try_read(terms);
       if (!outcome) {
         hold_memory_for(terms);
-        outcome = co_await (turned ? read_across_terms(&shard_, partition, &terms)
-                                   : partition->read(terms));
+        outcome = co_await (turned ? policy.read(partition, &terms) : partition->read(terms));
         partition = shard_.partitions().find(item.id);
       }
       if (outcome->withheld_bytes > 0 && hold_.try_batch(outcome->withheld_bytes)) [[unlikely]] {

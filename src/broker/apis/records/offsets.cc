@@ -9,7 +9,7 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/on_partition.h"
-#include "apis/records/turned_consumers.h"
+#include "replication/read_policy.h"
 #include "replication/topic_lookup.h"
 
 namespace moldau::broker {
@@ -164,7 +164,7 @@ rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, 
     co_return end;
   }
   if (terms.of_consumer && !terms.of_this_log) {
-    const auto told = end_across_terms(shard, **ready, terms.requested);
+    const auto told = shard.replicas().read_policy().end_of_epoch(**ready, terms.requested);
     if (!told) {
       end.error_code = told.error();
       co_return end;
@@ -255,7 +255,7 @@ rt::Task<wire::OffsetForLeaderEpochResponse> handle_offset_for_leader_epoch(
                                                      ResourceType::kCluster, kClusterResource);
   const ImagePtr image = shard.image();
   const bool of_this_log =
-      copies_log(context.client_id) ||
+      shard.replicas().read_policy().copies_log(context.client_id) ||
       (context.api_version >= kEpochEndReplicaVersion && request.replica_id == kDebuggingReplica);
   std::vector<PartitionQuestion<EpochEnd, EpochTerms>> questions;
   for (const auto& topic : request.topics) {

@@ -61,9 +61,8 @@ void refuse_claim(wire::ErrorCode error, const TxnClaim& claim, const Partition&
     outcome.error = ErrorCode::kNotEnoughReplicas;
     outcome.message = "The transaction's coordinator could not confirm the partition: " +
                       std::string(name(error));
-    if (partition.config().link.state != config::LinkState::kOpen) {
-      outcome.message = "The topic " + partition.topic().value() +
-                        " is fenced or is a mirror: write to the cluster that has taken it over.";
+    if (std::string why = partition.append_policy().why_closed(partition); !why.empty()) {
+      outcome.message = std::move(why);
     }
   } else if (error == txn::kMustAbort) {
     outcome.message =

@@ -100,7 +100,7 @@ rt::Task<TxnAdmission> admit_to_transaction(ApiContext* shard, TxnClaim claim) {
   }
   Partition& partition = **prepared;
   // After a promotion the transaction may be another cluster's, which nobody would end here.
-  const bool may_be_promoted = partition.config().link.step > 0;
+  const bool may_be_promoted = partition.append_policy().may_get_foreign_transactions(partition);
   // Only the coordinator can fence a producer that has made way. After a restart only its
   // sequence shows that it has been here.
   const logstate::ProducerState& producers = partition.log()->producers();

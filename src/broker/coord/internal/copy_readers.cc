@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "config/link_settings.h"
 #include "coord/group_partition.h"
 #include "coord/internal/present_topic.h"
 
@@ -31,25 +30,12 @@ bool is_first_coordinator(const metadata::Image& image, const base::GroupId& gro
   return own != nullptr && own->leader_epoch == base::LeaderEpoch(0);
 }
 
-// A job may also start before the link has created the mirror.
-bool may_get_copies(const metadata::Image& image, const base::TopicName& topic) {
-  const config::Values& settings = image.configs(metadata::ResourceType::kTopic, topic.view());
-  return image.topic(topic.view()) == nullptr ||
-         config::topic_link_of(settings).state != config::LinkState::kOpen;
-}
-
 std::optional<base::Offset> copied_offset(const Shard& shard, const base::GroupId& group,
                                           const base::TopicName& topic,
                                           base::PartitionIndex partition) {
   const CommittedOffset* offset = present_offset(shard, group, topic, partition);
   if (offset == nullptr || !offset->copied) return std::nullopt;
   return offset->offset;
-}
-
-// A job that commits there works beside the source's job, and does not take over from it.
-bool is_mirror_at_rest(const metadata::Image& image, const base::TopicName& topic) {
-  const config::Values& settings = image.configs(metadata::ResourceType::kTopic, topic.view());
-  return config::topic_link_of(settings).state == config::LinkState::kMirror;
 }
 
 }  // namespace
@@ -90,7 +76,9 @@ CopyReaders::Reading& CopyReaders::reading(const Shard& shard, const base::Group
 void CopyReaders::fetched(const Shard& shard, const OffsetFetchRequestGroup& request) {
   if (!request.topics) return;
   for (const auto& topic : *request.topics) {
-    const bool replaceable = may_get_copies(*shard.image, topic.name);
+    // A job may also start before the link has created the mirror.
+    const bool replaceable = shard.image->topic(topic.name.view()) == nullptr ||
+                             shard.copied(topic.name.view()).read_only;
     for (const base::PartitionIndex index : topic.partition_indexes) {
       const auto copy = copied_offset(shard, request.group_id, topic.name, index);
       if (!copy && replaceable) doubt(request.group_id, {topic.name, index});
@@ -108,7 +96,8 @@ bool CopyReaders::admit(const Shard& shard, const wire::TxnOffsetCommitRequest& 
     for (const auto& partition : topic.partitions) {
       const base::PartitionIndex index = partition.partition_index;
       const auto copy = copied_offset(shard, request.group_id, topic.name, index);
-      if (!copy || is_mirror_at_rest(*shard.image, topic.name)) continue;
+      // A job that commits at a mirror works beside the source's job, and does not take over.
+      if (!copy || shard.copied(topic.name.view()).at_rest) continue;
       Reading& one = reading(shard, request.group_id, {topic.name, index});
       // A job that restarts under a new transactional id leaves its transaction to the timeout.
       if (one.refusal && one.refusal->producer != request.producer_id) {

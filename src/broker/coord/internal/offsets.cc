@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "config/link_settings.h"
 #include "coord/internal/consumer_step.h"
 #include "coord/internal/groups.h"
 #include "coord/internal/idle_times.h"
@@ -62,11 +61,10 @@ bool may_read(const GroupStatus& status, const base::TopicName& topic) {
 // A copy that comes late must not replace the offsets with which a promotion has ended.
 template <class Request>
 bool is_late_copy(const Shard& shard, const Request& request, const base::TopicName& topic) {
-  using enum config::LinkState;
-  const config::TopicLink link =
-      config::topic_link_of(shard.image->configs(metadata::ResourceType::kTopic, topic.view()));
-  return link.state == kClosing || (link.state == kOpen && link.step > 0) ||
-         (link.state == kSealing && !wire::has_tag(request.unknown_tags, wire::kLastCopyTag));
+  using enum CopiedTopic::Takes;
+  const CopiedTopic::Takes takes = shard.copied(topic.view()).takes;
+  return takes == kNoCopy ||
+         (takes == kLastCopy && !wire::has_tag(request.unknown_tags, wire::kLastCopyTag));
 }
 
 // A job's members would go on from older offsets, so the link has to remove them first.

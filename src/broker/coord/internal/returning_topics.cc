@@ -1,10 +1,8 @@
-// Only a topic that has become a mirror again notes since when it is one.
 #include "coord/internal/returning_topics.h"
 
 #include <algorithm>
 #include <chrono>
 
-#include "config/link_settings.h"
 #include "coord/internal/present_topic.h"
 
 namespace moldau::coord {
@@ -17,12 +15,7 @@ constexpr base::Duration kDoubtedSession = std::chrono::seconds(5);
 
 bool returns_with_topic(const Shard& shard, const base::GroupId& group,
                         const base::TopicPartition& partition, base::Offset copied) {
-  using enum config::LinkState;
-  const config::Values& settings =
-      shard.image->configs(metadata::ResourceType::kTopic, partition.topic.view());
-  const config::LinkState state = config::topic_link_of(settings).state;
-  const bool promoting = state == kDraining || state == kSealing || state == kClosing;
-  if (!promoting || !settings.contains(config::kLinkSinceKey)) return false;
+  if (!shard.copied(partition.topic.view()).returning) return false;
   const auto* here = present_offset(shard, group, partition.topic, partition.partition);
   return here == nullptr || here->offset <= copied;
 }
@@ -41,11 +34,10 @@ void doubt_members(Shard& shard, const base::GroupId& group, base::Instant now) 
 void doubt_static_members(Shard& shard, const metadata::Image& next) {
   if (next.configs().same_as(shard.image->configs())) return;
   const auto takes_step = [&](std::string_view topic) {
-    const config::Values& before = shard.image->configs(metadata::ResourceType::kTopic, topic);
-    return before.contains(config::kLinkSinceKey) &&
-           config::text_at(before, config::kLinkStepKey) !=
-               config::text_at(next.configs(metadata::ResourceType::kTopic, topic),
-                               config::kLinkStepKey);
+    const auto step = shard.copied(topic).step;
+    return step &&
+           step != shard.settings.copied_topic(next.configs(metadata::ResourceType::kTopic, topic))
+                       .step;
   };
   shard.live.for_each([&](ClassicGroup& group) {
     const auto& topics = group.subscribed();

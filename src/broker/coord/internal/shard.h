@@ -50,6 +50,9 @@ struct Shard {
       std::make_shared<std::size_t>(0);  // of Member::charge
   bool active = false;
 
+  [[nodiscard]] CopiedTopic copied(std::string_view topic) const {
+    return settings.copied_topic(image->configs(metadata::ResourceType::kTopic, topic));
+  }
   // To be called when a step has changed a group's soft state: queues its timers, or drops the
   // state when the log says all of it.
   void touched(const base::GroupId& id);

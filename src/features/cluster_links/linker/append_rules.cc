@@ -10,8 +10,10 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "base/result.h"
+#include "config/lineage_settings.h"
 #include "config/term_epochs.h"
 #include "linker/refused_batches.h"
+#include "linker/turned_consumers.h"
 #include "linker/writer_states.h"
 #include "links/stored_cut.h"
 #include "record/linked.h"
@@ -23,16 +25,6 @@ namespace {
 
 base::Timestamp next_millisecond(base::Timestamp time) {
   return time.value() == std::numeric_limits<std::int64_t>::max() ? time : time + 1;
-}
-
-std::string closed_text(const base::TopicName& topic, config::LinkState state) {
-  const std::string subject = "The topic " + topic.value();
-  if (state == config::LinkState::kFenced) {
-    return subject +
-           " is fenced by a switchover or failover: write to the cluster that has taken it over.";
-  }
-  return subject + " is a read-only mirror (" + std::string(to_string(state)) +
-         "): write to its source, or make it writable with moldau link switchover or failover.";
 }
 
 // Each cluster's producer ids follow the clock at their own distance. This is 50 days of them.
@@ -58,7 +50,7 @@ class LinkPolicy : public broker::AppendPolicy {
         state == config::LinkState::kFenced && base::planted(base::PlantedBug::kFenceIgnored);
     const record::BatchHeader& header = validated.batch.header;
     if (state != config::LinkState::kOpen && !ignored) {
-      return reject(error_when_closed(partition, header), closed_text(partition.topic(), state));
+      return reject(error_when_closed(partition, header), why_closed(partition));
     }
     if (!refused_.empty() && refused_.overtakes(partition.id(), header, replicas_->loop().now())) {
       return reject(wire::ErrorCode::kNotEnoughReplicas,
@@ -69,6 +61,23 @@ class LinkPolicy : public broker::AppendPolicy {
                     "The producer id of the batch is reserved for links between clusters.");
     }
     return {};
+  }
+
+  [[nodiscard]] std::string why_closed(const broker::Partition& partition) const override {
+    const config::LinkState state = partition.config().link.state;
+    if (state == config::LinkState::kOpen) return {};
+    const std::string subject = "The topic " + partition.topic().value();
+    if (state == config::LinkState::kFenced) {
+      return subject +
+             " is fenced by a switchover or failover: write to the cluster that has taken it over.";
+    }
+    return subject + " is a read-only mirror (" + std::string(to_string(state)) +
+           "): write to its source, or make it writable with moldau link switchover or failover.";
+  }
+
+  [[nodiscard]] bool may_get_foreign_transactions(
+      const broker::Partition& partition) const override {
+    return partition.config().link.step > 0;
   }
 
   // A mirror has no transaction of this cluster, and no offset to spare for a marker. A fenced
@@ -175,7 +184,9 @@ class MergedTablePolicy final : public LinkPolicy, public broker::PartitionObser
 class AppendRules final : public broker::PartitionFeature {
  public:
   explicit AppendRules(broker::ReplicaManager& replicas)
-      : replicas_(&replicas), shared_(replicas) {}
+      : replicas_(&replicas), shared_(replicas), consumers_(replicas) {
+    replicas.set_read_policy(consumers_);
+  }
 
   void configure(broker::Partition& partition) override {
     if (partition.attached<MergedTablePolicy>() != nullptr) return;
@@ -197,9 +208,33 @@ class AppendRules final : public broker::PartitionFeature {
     }
   }
 
+  void add_copy_facts(const broker::Partition& partition, broker::CopyFacts& facts) const override {
+    const config::TopicLink& link = partition.config().link;
+    const broker::ImagePtr image = replicas_->image();
+    const auto& settings = image->configs(metadata::ResourceType::kTopic, partition.topic().view());
+    facts.rewinding = link.state == config::LinkState::kRewinding;
+    facts.is_copy = facts.rewinding || config::is_copying(link.state);
+    // Only a cluster that keeps lineages notes which topics a link has rewound.
+    facts.may_have_rewound = link.step != 0 && (settings.contains(config::kLineageRewoundKey) ||
+                                                !links::keeps_lineages(*image));
+    if (!facts.rewinding) return;
+    // A table is copied afresh, and its side topic has only what lies behind the boundary. Damage
+    // may have taken earlier records from the source, and compaction every trace of that.
+    const links::TopicState state = links::read_state(settings);
+    const auto* phase = state.in<links::Rewinding>();  // The image may be a step ahead.
+    facts.copied_from =
+        links::offset_at(phase != nullptr ? phase->boundary : state.history.ends,
+                         static_cast<std::size_t>(partition.id().partition.value()));
+  }
+
+  [[nodiscard]] bool has_copied(const config::Values& topic) const override {
+    return !links::link_of(topic).empty();
+  }
+
  private:
   broker::ReplicaManager* replicas_;
   LinkPolicy shared_;
+  TurnedConsumers consumers_;
 };
 
 }  // namespace

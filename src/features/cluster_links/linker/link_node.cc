@@ -8,7 +8,11 @@
 #include "config/memory_budget.h"
 #include "config/tier_settings.h"
 #include "config/tls_settings.h"
+#include "coordinator/group_host.h"
 #include "linker/cut_failover.h"
+#include "linker/link_pattern.h"
+#include "links/controller_policy.h"
+#include "links/description.h"
 #include "links/filling_plan.h"
 #include "links/residency_plan.h"
 #include "links/unreadable.h"
@@ -122,11 +126,46 @@ links::EndsByTopic rewound_by(const metadata::Image& image,
   return ends;
 }
 
+coord::CopiedTopic copied_topic(const config::Values& settings) {
+  using enum config::LinkState;
+  using enum coord::CopiedTopic::Takes;
+  const config::TopicLink link = config::topic_link_of(settings);
+  coord::CopiedTopic topic{.read_only = link.state != kOpen, .at_rest = link.state == kMirror};
+  if (link.state == kSealing) topic.takes = kLastCopy;
+  if (link.state == kClosing || (link.state == kOpen && link.step > 0)) topic.takes = kNoCopy;
+  // Only a topic that has become a mirror again notes since when it is one.
+  if (!settings.contains(config::kLinkSinceKey)) return topic;
+  topic.returning = link.state == kDraining || link.state == kSealing || link.state == kClosing;
+  topic.step = link.step;
+  return topic;
+}
+
 }  // namespace
 
 LinkNode::LinkNode(broker::BrokerServices& broker) : home_(broker, *this), scope_(broker.loop0()) {
   for (std::size_t i = 0; i < broker.shard_count(); ++i) {
     promotions_.push_back(std::make_unique<LoopPromotions>(broker.shard(i), home_));
+    broker.shard(i).groups().read_copied_topics_by(&copied_topic);
+  }
+}
+
+rt::Task<> LinkNode::remove_awaited_topics(broker::ApiContext* shard,
+                                           std::set<base::TopicName>* names) {
+  const broker::ImagePtr image = shard->image();
+  for (const links::LinkSpec& link : links::links_in(*image)) {
+    std::vector<std::string_view> asked = links::deleted_mirrors(*image, link.name);
+    std::erase_if(asked, [&](auto name) { return !names->contains(base::TopicName(name)); });
+    if (asked.empty()) continue;
+    // Once all topics of the link are promoted, the applications create their topics here.
+    const auto topics = links::topics_of_link(*image, link.name);
+    const auto open =
+        std::ranges::count(topics, config::LinkState::kOpen, &links::LocalTopic::state);
+    if (open > 0 && open == std::ssize(topics)) continue;
+    const std::vector<bool> chosen = co_await chosen_by(
+        &shard->loop(), std::string(link.get(wire::link_setting::kTopics)), asked);
+    for (std::size_t i = 0; i < asked.size(); ++i) {
+      if (chosen[i]) names->erase(base::TopicName(asked[i]));
+    }
   }
 }
 

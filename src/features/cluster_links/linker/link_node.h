@@ -34,6 +34,8 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   // Also ends the connections to other clusters.
   void stop() override;
   rt::Task<> join() override;
+  rt::Task<> remove_awaited_topics(broker::ApiContext* shard,
+                                   std::set<base::TopicName>* names) override;
   // Of every link, also one of which this broker leads no partition. In link_metrics.cc.
   rt::Task<broker::MetricFamilies> metrics() override;
 

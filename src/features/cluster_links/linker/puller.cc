@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "linker/append_rules.h"
-#include "replication/awaited_positions.h"
+#include "linker/awaited_positions.h"
 #include "replication/partition_copies.h"
 #include "rt/timed_event.h"
 #include "wire/link_commands.h"
@@ -26,8 +26,7 @@ std::int64_t milliseconds_in(base::Duration duration) {
 
 void tell_waiting_consumers(const broker::Partition* partition, base::Instant caught_up_at) {
   if (partition == nullptr) return;
-  if (auto* awaited = partition->attached<broker::AwaitedPositions>())
-    awaited->caught_up(caught_up_at);
+  if (auto* awaited = partition->attached<AwaitedPositions>()) awaited->caught_up(caught_up_at);
 }
 
 }  // namespace

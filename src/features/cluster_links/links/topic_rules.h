@@ -13,5 +13,9 @@ namespace moldau::links {
 // Compaction stays on, or off, while regions merge the topic.
 [[nodiscard]] std::optional<metadata::TopicError> check_merge_kind(
     const metadata::TopicProposal& change);
+// A client may neither set a residency rule that a link's copy breaks, nor widen one beyond that of
+// the topic from which the records come.
+[[nodiscard]] std::optional<metadata::TopicError> check_linked_residency(
+    const metadata::TopicProposal& change);
 
 }  // namespace moldau::links

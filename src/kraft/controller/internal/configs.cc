@@ -12,7 +12,6 @@
 #include "config/tier_settings.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
-#include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
 #include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
@@ -276,7 +275,7 @@ void add_records(const View& view, const ConfigResource& resource, const Changed
     record.value = value;
     records.push_back(view.record(std::move(record)));
     if (resource.type == ResourceType::kTopic && key == "cleanup.policy") {
-      note_end_of_compaction(view, resource.name, value, records);
+      view.add_link_notes(records, records.size() - 1);
     }
     min_isr_changed = min_isr_changed || key == kMinIsr;
   }

@@ -137,16 +137,13 @@ config::Residency residency_of(const View& view, const metadata::Topic& topic);
 // An error when one of the brokers is outside of the rule's regions.
 ApiError check_residency(const View& view, std::string_view topic, const config::Residency& rule,
                          const std::vector<base::BrokerId>& brokers);
-// An error when the settings have a new rule, and a copy of the topic lies outside of its regions.
+// An error when the settings have a new rule, and a replica lies outside of its regions.
 ApiError check_new_residency(const View& view, const metadata::Topic& topic,
                              const config::Values& settings);
 // An error when the settings would make a topic tiered whose rule does not allow the store's
 // region.
 ApiError check_store_residency(const View& view, std::string_view topic, const config::Values& next,
                                const config::Values& before);
-// An error when the settings widen or lift the rule, and a link would restore it.
-ApiError check_wider_residency(const View& view, const metadata::Topic& topic,
-                               const config::Values& settings);
 // Gives the settings of a new topic the cluster's default rule, unless they name a rule or none.
 void add_default_residency(const config::Layers& layers, config::Values& settings);
 // Whether all topics of which the broker has replicas may be in that region.

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "controller/internal/decisions.h"
-#include "controller/internal/lineage_state.h"
 #include "metadata/reserved_topics.h"
 
 namespace moldau::controller {
@@ -150,7 +149,7 @@ Decision<wire::DeleteTopicsResponse> delete_topics(const View& view, const Conte
     decision.response = refuse_all(request, ErrorCode::kPolicyViolation,
                                    "Unable to perform excessively large batch operation.");
   }
-  note_deletions(view, decision.records);
+  view.add_link_notes(decision.records, 0);
   return decision;
 }
 

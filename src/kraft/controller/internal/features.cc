@@ -4,7 +4,6 @@
 
 #include "controller/internal/decisions.h"
 #include "controller/internal/eras.h"
-#include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
 #include "metadata/moldau_version.h"
 
@@ -159,7 +158,9 @@ ApiError update_one(const View& view, const Update& update,
     if (ApiError error = fit_era_to_level(view, level, records); error.failed()) return error;
     if (level > 0) {
       clear_upgrade_marks(view, records);
-      if (level < metadata::kLineageLevel) drop_lineage_state(view, records);
+      for (auto& removal : view.settings.links->removals_for_level(view.image(), level)) {
+        records.push_back(view.record(std::move(removal)));
+      }
     } else if (*type != UpgradeType::kUpgrade) {
       ApiError error = drop_own_state(view, *type == UpgradeType::kUnsafeDowngrade, records);
       if (error.failed()) return error;

@@ -1,6 +1,5 @@
 // What brokers store for links between clusters. Each change names what it expects to find, so two
 // brokers that both take themselves for the manager of the links cannot undo each other.
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -9,14 +8,10 @@
 #include <vector>
 
 #include "base/result.h"
-#include "config/link_settings.h"
-#include "config/term_epochs.h"
+#include "config/lineage_settings.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/eras.h"
-#include "controller/internal/lineage_state.h"
 #include "controller/internal/own_state.h"
-#include "metadata/moldau_version.h"
-#include "wire/link_commands.h"
 
 namespace moldau::controller {
 namespace {
@@ -24,15 +19,10 @@ namespace {
 using LinkChange = wire::ChangeLinksRequest::Change;
 using LinkRecords = std::expected<std::vector<metadata::Record>, ApiError>;
 
-// Each costs every broker a connection to each broker of its source, for each core.
-constexpr std::size_t kLinksInClusterMax = 100;
 constexpr auto kLinkResource = static_cast<metadata::ResourceType>(config::kLinkResourceType);
 
 bool finds_expected(const LinkChange& change, const config::Values& stored) {
   return std::ranges::all_of(change.expected, [&](const auto& expected) {
-    // No link stores this one, so a controller that predates encryption refuses such a change.
-    if (change.of_link && expected.name == metadata::kMoldauVersionFeature) return true;
-    if (change.of_link && expected.name == wire::link_setting::kCopiesAccess) return true;
     return config::text_at(stored, expected.name) == expected.value.value_or("");
   });
 }
@@ -41,51 +31,18 @@ std::unexpected<ApiError> changed_meanwhile() {
   return refuse(wire::ErrorCode::kInvalidUpdateVersion, "It was changed meanwhile; try again.");
 }
 
-std::size_t count_links(const View& view) {
-  const auto& configs = view.image().configs();
-  std::size_t count = 0;
-  for (auto at = configs.lower_bound(metadata::ConfigResource{.type = kLinkResource, .name = {}});
-       at != configs.end() && (*at).key.type == kLinkResource; ++at) {
-    ++count;
-  }
-  return count;
-}
-
-// A link that is deleted takes its ledger along, and what was set since the command has looked.
-std::map<std::string, std::optional<std::string>> link_settings_to_store(
-    const LinkChange& change, const config::Values& stored) {
-  std::map<std::string, std::optional<std::string>> settings;
-  for (const auto& setting : change.settings) settings[setting.name] = setting.value;
-  const auto id = settings.find(std::string(wire::link_setting::kId));
-  if (id == settings.end() || id->second) return settings;
-  for (const auto& [key, value] : stored) settings[key] = std::nullopt;
-  return settings;
-}
-
 LinkRecords change_link_itself(const View& view, const Context& context, const LinkChange& change) {
   const config::Values& stored = view.image().configs(kLinkResource, change.name);
   if (!finds_expected(change, stored)) return changed_meanwhile();
-  if (auto error = check_new_link(view); error.failed()) return std::unexpected(std::move(error));
-  const bool encrypts = std::ranges::any_of(change.settings, [](const auto& setting) {
-    return setting.name == wire::link_setting::kEncrypted && setting.value;
-  });
-  if (auto error = encrypts ? check_encrypted_link(view) : ApiError(); error.failed()) {
+  if (auto error = check_link(view, change); error.failed())
     return std::unexpected(std::move(error));
-  }
-  if (stored.empty() && count_links(view) >= kLinksInClusterMax) {
-    return refuse(wire::ErrorCode::kPolicyViolation,
-                  "The cluster has " + std::to_string(kLinksInClusterMax) +
-                      " links and may have no more; delete one.");
-  }
   std::vector<metadata::Record> records = TRY(copy_access(view, context, change));
   const std::size_t first = records.size();
-  for (const auto& [name, value] : link_settings_to_store(change, stored)) {
-    wire::ConfigRecord record;
-    record.resource_type = config::kLinkResourceType;
-    record.resource_name = change.name;
-    record.name = name;
-    record.value = value;
-    records.push_back(view.record(std::move(record)));
+  for (const auto& setting : change.settings) {
+    records.push_back(view.record(wire::ConfigRecord{.resource_type = config::kLinkResourceType,
+                                                     .resource_name = change.name,
+                                                     .name = setting.name,
+                                                     .value = setting.value}));
   }
   if (auto error = view.admit(records, first, Claim::kAdministration); error.failed()) {
     return std::unexpected(std::move(error));
@@ -103,10 +60,8 @@ base::LeaderEpoch least_epoch_of(const LinkChange& change, base::PartitionIndex 
   const auto index = static_cast<std::size_t>(partition.value());
   if (change.leader_epochs.empty()) return base::LeaderEpoch(0);
   // The topic may have grown since the change was planned.
-  const base::LeaderEpoch least = index < change.leader_epochs.size()
-                                      ? change.leader_epochs[index]
-                                      : std::ranges::min(change.leader_epochs);
-  return std::min(least, config::kLinkedEpochMax);
+  return index < change.leader_epochs.size() ? change.leader_epochs[index]
+                                             : std::ranges::min(change.leader_epochs);
 }
 
 LinkRecords create_linked_topic(const View& view, const Context& context,
@@ -155,26 +110,22 @@ LinkRecords alter_linked_topic(const View& view, const Context& context, const L
   return records_or_refusal(decision, decision.response.responses.front());
 }
 
-// Consumers check their positions only in a new epoch, so other terms begin one.
-void add_term_epochs(const View& view, LinkChange& change) {
-  const config::Values& stored = view.image().configs(metadata::ResourceType::kTopic, change.name);
-  if (change.leader_epochs.empty() ||
-      change.term_epochs == config::text_at(stored, config::kTermEpochsKey)) {
-    return;
+LinkRecords drop_deletion_notes(const View& view, const std::string& topic) {
+  constexpr std::int8_t kType = config::kDeletionResourceType;
+  std::vector<metadata::Record> records;
+  for (const auto& [id, note] : view.image().configs(metadata::ResourceType{kType}, topic)) {
+    records.push_back(view.record(wire::ConfigRecord{
+        .resource_type = kType, .resource_name = topic, .name = id, .value = std::nullopt}));
   }
-  auto& setting = change.settings.emplace_back();
-  setting.name = config::kTermEpochsKey;
-  setting.value = change.term_epochs.empty() ? std::nullopt : std::optional(change.term_epochs);
-  change.new_leader_epochs = true;
+  return records;
 }
 
-LinkRecords change_linked_topic(const View& view, const Context& context, LinkChange change) {
-  add_term_epochs(view, change);
-  if (change.drops_deletion_notes) {
-    std::vector<metadata::Record> records;
-    drop_deletion_notes(view, change.name, records);
-    return records;
+LinkRecords decide_change(const View& view, const Context& context, LinkChange change) {
+  if (auto error = view.settings.links->complete(view.image(), change)) {
+    return refuse(error->code, std::move(error->message));
   }
+  if (change.of_link) return change_link_itself(view, context, change);
+  if (change.drops_deletion_notes) return drop_deletion_notes(view, change.name);
   if (change.topic_id.is_zero() || change.validate_only)
     return create_linked_topic(view, context, change);
   const metadata::Topic* topic = view.image().topic(change.topic_id);
@@ -221,8 +172,7 @@ Decision<wire::ChangeLinksResponse> change_links(const View& view, const Context
     if (full.failed() && change.validate_only) records = std::unexpected(full);
     if (!full.failed() && decision.records.size() < kRecordsInDecisionMax &&
         named.emplace(change.of_link, change.name).second) {
-      records = change.of_link ? change_link_itself(view, context, change)
-                               : change_linked_topic(view, context, change);
+      records = decide_change(view, context, change);
     }
     auto& result = decision.response.results.emplace_back();
     if (!records) {

@@ -224,9 +224,11 @@ bool removes_own_state(const metadata::Image& image, const metadata::Record& rec
 
 }  // namespace
 
-ApiError check_new_link(const View& view) { return check_first_state(view, "A link"); }
-
-ApiError check_encrypted_link(const View& view) {
+ApiError check_link(const View& view, const wire::ChangeLinksRequest::Change& change) {
+  const bool encrypts = std::ranges::any_of(change.settings, [](const auto& setting) {
+    return setting.name == wire::link_setting::kEncrypted && setting.value;
+  });
+  if (auto error = check_first_state(view, "A link"); error.failed() || !encrypts) return error;
   const auto why =
       reason_not_supported(view, kMoldauVersionFeature, metadata::kEncryptedLinksLevel);
   if (!why) return {};

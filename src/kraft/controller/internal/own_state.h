@@ -10,10 +10,10 @@
 namespace moldau::controller {
 
 // An error when this would be the first own state of a cluster that has a node of Apache Kafka.
-[[nodiscard]] ApiError check_new_link(const View& view);
 [[nodiscard]] ApiError check_own_keys(const View& view, const config::Values& topic_settings);
-// An error when some node could not read encrypted credentials; when some link has such.
-[[nodiscard]] ApiError check_encrypted_link(const View& view);
+// The same for the change of a link, and when some node could not read its encrypted credentials.
+[[nodiscard]] ApiError check_link(const View& view, const wire::ChangeLinksRequest::Change& change);
+// An error when some link has encrypted credentials.
 [[nodiscard]] ApiError check_no_encrypted_link(const View& view);
 // An error when some topic has a setting moldau.schema.*.
 [[nodiscard]] ApiError check_no_schema_keys(const View& view);

@@ -1,6 +1,5 @@
 #include "config/lineage_settings.h"
 #include "controller/internal/controller_fixture.h"
-#include "controller/internal/lineage_state.h"
 #include "metadata/era_of.h"
 #include "metadata/moldau_version.h"
 
@@ -89,10 +88,6 @@ class OwnState : public ControllerTest {
       request.topic_names.emplace_back(topic);
     }
     serve(request);
-  }
-  [[nodiscard]] std::vector<config::DeletionNote> notes_of(std::string_view topic) const {
-    return config::deletion_notes_of(controller_.image().configs(
-        static_cast<metadata::ResourceType>(config::kDeletionResourceType), topic));
   }
   // The types are 1 upgrade, 2 safe downgrade and 3 unsafe downgrade.
   std::string update(std::int16_t to, std::int8_t type) {
@@ -306,53 +301,27 @@ TEST_F(OwnState, OfLinksFromAnEarlierReleaseWaitsForTheCommand) {
   ASSERT_TRUE(broker_joins(2, Runs::kThis));
   delete_mirrored({"t"});
   EXPECT_EQ(own_level(), 1);
-  EXPECT_TRUE(notes_of("t").empty());
   EXPECT_EQ(update(3, 1), "");
   EXPECT_EQ(own_level(), 3);
 }
 
-TEST_F(OwnState, OfADeletedTopicNamesTheWritersThatCouldFailBackToItsMirror) {
+TEST_F(OwnState, OfDeletedTopicsDoesNotStandInTheWayOfADowngrade) {
+  constexpr std::int8_t kType = config::kDeletionResourceType;
   start_broker(1);
-  create("t", 1);
-  store_of("t", "moldau.link.reader.us", "mirror;eu;");
-  store_of("t", config::kLineageTermsKey, "1|a;uk;0;|b/1;us;1;5|c/1;eu;2;9");
-  delete_named("t");
-  EXPECT_EQ(notes_of("t").at(0).earlier_terms, "a");
-}
-
-TEST_F(OwnState, OfLineagesGoesWithItsLevel) {
-  start_broker(1);
-  delete_mirrored({"gone"});
-  ASSERT_EQ(notes_of("gone").size(), 1U);
-  EXPECT_EQ(notes_of("gone")[0].term, notes_of("gone")[0].topic_id);
-  create("t", 1);
-  store_of("t", config::kLineageTermsKey, "text");
-  store_of("t", config::kLinkTermKey, "term");
-  EXPECT_EQ(update(2, 2), "");
-  EXPECT_TRUE(notes_of("gone").empty());
-  EXPECT_EQ(controller_.image().configs(metadata::ResourceType::kTopic, "t").size(), 1U);
   ASSERT_TRUE(set_link("a:9092"));
-  EXPECT_EQ(own_level(), 2);
+  append({{.record = wire::ConfigRecord{
+               .resource_type = kType, .resource_name = "t", .name = "id", .value = "1;"}}});
+  ASSERT_TRUE(set_link(std::nullopt));
+  EXPECT_EQ(update(0, 2), "");
+  EXPECT_TRUE(controller_.image().configs(metadata::ResourceType{kType}, "t").empty());
 }
 
-TEST_F(OwnState, KeepsTheNewestNotesOfDeletions) {
+TEST_F(OwnState, OfLinksStaysAtALevelThatWasLowered) {
   start_broker(1);
-  for (std::size_t i = 0; i <= kDeletionNotesOfNameMax; ++i) delete_mirrored({"t"});
-  EXPECT_EQ(notes_of("t").size(), kDeletionNotesOfNameMax);
-  EXPECT_EQ(std::ranges::count(notes_of("t"), 1, &config::DeletionNote::number), 0);
-  std::vector<Record> others;
-  for (std::size_t i = kDeletionNotesOfNameMax; i < kDeletionNotesMax; ++i) {
-    others.push_back({.record = wire::ConfigRecord{.resource_type = config::kDeletionResourceType,
-                                                   .resource_name = std::to_string(i),
-                                                   .name = "id",
-                                                   .value = "100;"}});
-  }
-  append(others);
-  delete_mirrored({"a", "b"});
-  EXPECT_EQ(notes_of("t").size(), kDeletionNotesOfNameMax - 2);
-  EXPECT_EQ(notes_of("b").size(), 1U);
-  EXPECT_EQ(update(0, 2), "") << "notes alone do not stand in the way";
-  EXPECT_TRUE(notes_of("b").empty());
+  ASSERT_TRUE(set_link("a:9092"));
+  EXPECT_EQ(update(2, 2), "");
+  ASSERT_TRUE(set_link("b:9092"));
+  EXPECT_EQ(own_level(), 2);
 }
 
 TEST_F(OwnState, OfAMirrorIsNotDeletedByAnyDowngrade) {

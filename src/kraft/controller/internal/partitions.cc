@@ -2,7 +2,6 @@
 #include <set>
 #include <utility>
 
-#include "config/term_epochs.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
@@ -269,7 +268,7 @@ Decision<wire::CreatePartitionsResponse> create_partitions(
       const auto& configs =
           view.image().configs(metadata::ResourceType::kTopic, wanted.name.view());
       const base::LeaderEpoch forked(config::resolve_topic(view.layers(), configs).fork_epoch);
-      const base::LeaderEpoch epoch = std::max(forked, config::term_epoch_of(configs));
+      const base::LeaderEpoch epoch = std::max(forked, view.settings.links->first_epoch(configs));
       for (Assignment& assignment : *assignments) assignment.leader_epoch = epoch;
       const std::size_t first_record = decision.records.size();
       for (auto& record :

@@ -118,34 +118,10 @@ TEST_F(RegionsTest, AlterConfigsLiftsOnlyARuleThatItNames) {
   EXPECT_EQ(rule_of("t"), "");
 }
 
-TEST_F(RegionsTest, ARuleIsNotWidenedBeyondThatOfARunningLinksSource) {
-  auto mirror = step("", "1");
-  mirror.settings.push_back({.name = "moldau.link.state", .value = "mirror"});
-  mirror.settings.push_back({.name = "moldau.link.name", .value = "l"});
-  mirror.settings.push_back({.name = "moldau.link.rule.l", .value = "ch,eu,uk"});
-  EXPECT_EQ(store({{.of_link = true, .name = "l", .settings = {{.name = "id", .value = "x"}}}}),
-            "NONE ");
-  EXPECT_EQ(store({mirror}), "NONE ");
-  EXPECT_EQ(set("t", "moldau.residency", "ch,eu"), "");
-  EXPECT_TRUE(set("t", "moldau.residency", "eu,us").contains("at the source first"));
-  EXPECT_TRUE(set("t", "moldau.residency", std::nullopt).contains("at the source first"));
-  store({{.of_link = true, .name = "l", .settings = {{.name = "paused", .value = "true"}}}});
-  EXPECT_EQ(set("t", "moldau.residency", "eu,us"), "");
-}
-
 TEST_F(RegionsTest, OfTwoManagersOfLinksOneMakesItsStep) {
   EXPECT_EQ(store({step("", "1"), step("", "1")}), "NONE INVALID_UPDATE_VERSION ");
   EXPECT_EQ(store({step("", "2")}), "INVALID_UPDATE_VERSION ");
   EXPECT_EQ(store({step("1", "2")}), "NONE ");
-}
-
-TEST_F(RegionsTest, LinksAreLimited) {
-  for (int i = 0; i <= 100; ++i) {
-    EXPECT_EQ(store({{.of_link = true,
-                      .name = std::to_string(i),
-                      .settings = {{.name = "id", .value = "x"}}}}),
-              i < 100 ? "NONE " : "POLICY_VIOLATION ");
-  }
 }
 
 }  // namespace

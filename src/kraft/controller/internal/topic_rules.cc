@@ -45,9 +45,7 @@ ApiError keeps_residency(const View& view, const TopicProposal& change) {
     return check_store_residency(view, change.name, next, {});
   }
   const metadata::Topic& topic = *view.image().topic(change.name);
-  ApiError error = check_wider_residency(view, topic, next);
-  if (!error.failed())
-    error = check_store_residency(view, change.name, next, change.before.settings);
+  ApiError error = check_store_residency(view, change.name, next, change.before.settings);
   return error.failed() ? error : check_new_residency(view, topic, next);
 }
 

@@ -11,7 +11,6 @@
 #include "controller/broker_defaults.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/fork_isr.h"
-#include "controller/internal/lineage_state.h"
 #include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
 #include "metadata/reserved_topics.h"
@@ -260,7 +259,8 @@ ApiError plan_fork(const View& view, const Context& context, const config::Layer
     return {.code = ErrorCode::kInvalidConfig,
             .message = "Only `moldau topic fork` can set moldau.fork.ticket."};
   }
-  note_fork(view, wire::fork_source_in(topic.unknown_tags), plan.configs);
+  view.settings.links->note_fork(view.image(), wire::fork_source_in(topic.unknown_tags),
+                                 plan.configs);
   return narrow_fork_isr(
       view, context, {.ticket = *ticket, .receipts = wire::fork_receipts_in(topic.unknown_tags)},
       config::resolve_topic(layers, plan.configs).min_insync_replicas, plan.assignments);

@@ -6,26 +6,11 @@
 #include <variant>
 
 #include "base/assert.h"
-#include "config/link_settings.h"
 #include "config/table.h"
 #include "controller/internal/stored_bytes.h"
 #include "metadata/metadata_version.h"
-#include "wire/link_commands.h"
 
 namespace moldau::controller {
-namespace {
-
-// A full cluster must still be able to pause a link, limit it, and let it go on.
-bool slows_link(const wire::ConfigRecord* setting) {
-  namespace names = wire::link_setting;
-  constexpr std::size_t kNumberBytesMax = 20;
-  return setting != nullptr && setting->resource_type == config::kLinkResourceType &&
-         setting->value && setting->value->size() <= kNumberBytesMax &&
-         (setting->name == names::kPaused || setting->name == names::kSkipLost ||
-          setting->name == names::kBytesPerSecond);
-}
-
-}  // namespace
 
 bool View::is_active(base::BrokerId broker) const {
   const auto* registration = image().broker(broker);
@@ -97,15 +82,18 @@ metadata::Record View::record(wire::MetadataRecord record) const {
   return {.record = std::move(record), .version = version_of};
 }
 
+void View::add_link_notes(std::vector<metadata::Record>& records, std::size_t first) const {
+  auto notes = settings.links->notes_for(image(), layers(), std::span(records).subspan(first));
+  for (wire::ConfigRecord& note : notes) records.push_back(record(std::move(note)));
+}
+
 ApiError View::admit(std::vector<metadata::Record>& records, std::size_t first, Claim claim) const {
   std::int64_t growth = 0;
   for (const metadata::Record& record : std::span(records).subspan(first)) {
-    // Only links write these, and a full cluster must still fail over.
     const auto* setting = std::get_if<wire::ConfigRecord>(&record.record);
-    const bool is_link_state =
-        setting != nullptr && config::is_link_key(setting->name) &&
-        setting->resource_type == std::to_underlying(metadata::ResourceType::kTopic);
-    if (!is_link_state && !slows_link(setting)) growth += growth_by(image(), record);
+    if (setting == nullptr || !settings.links->must_fit(*setting)) {
+      growth += growth_by(image(), record);
+    }
     if (const auto* partition = std::get_if<wire::PartitionRecord>(&record.record)) {
       growth += replica_bytes(image(), std::ssize(partition->replicas));
     }

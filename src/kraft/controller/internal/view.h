@@ -69,6 +69,8 @@ class View {
   [[nodiscard]] ApiError check_broker_epoch(base::BrokerId broker, base::BrokerEpoch epoch) const;
   // A record in the version that the finalized metadata.version asks for.
   [[nodiscard]] metadata::Record record(wire::MetadataRecord record) const;
+  // Appends what the links store together with the records from `first` on.
+  void add_link_notes(std::vector<metadata::Record>& records, std::size_t first) const;
   // Takes room within moldau.metadata.bytes for the records from `first` on, which are one item of
   // a request. Without room it removes them and returns kPolicyViolation. What does not grow always
   // fits. Every decision that stores something for a client calls it.

@@ -1,11 +1,11 @@
-#include "replica/term_ends.h"
+#include "links/term_ends.h"
 
 #include <initializer_list>
 #include <utility>
 
 #include <gtest/gtest.h>
 
-namespace moldau::replica {
+namespace moldau::links {
 namespace {
 
 struct TermLog {
@@ -86,4 +86,4 @@ TEST(TermEnds, AMirrorTellsOfItsOwnTruncation) {
 }
 
 }  // namespace
-}  // namespace moldau::replica
+}  // namespace moldau::links

@@ -13,9 +13,9 @@
 #include "base/time.h"
 #include "replication/partition_feature.h"
 
-namespace moldau::broker {
+namespace moldau::linker {
 
-class AwaitedPositions final : public PartitionObserver {
+class AwaitedPositions final : public broker::PartitionObserver {
  public:
   using Position = std::variant<base::Offset, base::LeaderEpoch>;
 
@@ -50,4 +50,4 @@ class AwaitedPositions final : public PartitionObserver {
   std::uint64_t responses_ = 0;
 };
 
-}  // namespace moldau::broker
+}  // namespace moldau::linker

@@ -10,7 +10,7 @@
 #include "base/ids.h"
 #include "logstate/leader_epoch_cache.h"
 
-namespace moldau::replica {
+namespace moldau::links {
 
 // The consumer keeps its position, wherever that is.
 inline constexpr base::Offset kOpenTermEnd{INT64_MAX};
@@ -35,4 +35,4 @@ struct TermFacts {
                                                        const TermFacts& facts,
                                                        const logstate::LeaderEpochCache& log);
 
-}  // namespace moldau::replica
+}  // namespace moldau::links

@@ -1,11 +1,11 @@
-#include "replica/term_ends.h"
+#include "links/term_ends.h"
 
 #include <algorithm>
 #include <iterator>
 
 #include "base/planted.h"
 
-namespace moldau::replica {
+namespace moldau::links {
 namespace {
 
 // Elections of a term's writer of which this log has no trace.
@@ -69,4 +69,4 @@ std::optional<base::Offset> end_by_terms(base::LeaderEpoch requested, const Term
   return requested > facts.leader_epoch ? std::optional(facts.log_end) : std::nullopt;
 }
 
-}  // namespace moldau::replica
+}  // namespace moldau::links
