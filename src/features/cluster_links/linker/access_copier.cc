@@ -97,6 +97,7 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
         links::ledger_settings(*home_->broker().image(), link.name), &source_);
     ask_at_ = loop.now() + period;
   }
+  co_await ask_for_inherited(source, links::restored_cluster_id(*home_->broker().image(), *topics));
   Pass pass{
       .link = std::move(link), .source_id = source->cluster_id(), .image = home_->broker().image()};
   pass.ledger = links::ledger_settings(*pass.image, pass.link.name);
@@ -136,6 +137,40 @@ std::string AccessCopier::trouble() const {
     if (!note.problem.empty()) return links::access_trouble(note.kind, note.problem);
   }
   return outdated_passes_ > 0 ? "It waits for the controller to store ACLs, quotas or users." : "";
+}
+
+// Once is enough, since the source copies nothing more from a cluster that is lost.
+rt::Task<> AccessCopier::ask_for_inherited(client::Cluster* source, std::string restored_id) {
+  if (restored_id.empty()) co_return;
+  for (auto& [kind, access] : source_) {
+    if (access.items == nullptr || inherited_[kind]) continue;
+    SourceAccesses told{{kind, SourceAccess()}};
+    co_await ask_for_access(source, restored_id, {}, &told);
+    if (told[kind].items == nullptr) {
+      access = {.problem = told[kind].problem};
+    } else {
+      inherited_[kind] = std::move(told[kind].taken);
+      planned_for_.clear();
+    }
+  }
+}
+
+rt::Task<bool> AccessCopier::finds_unknown_copies(const Pass* pass) {
+  constexpr auto kUsers = metadata::AccessKind::kUsers;
+  // The users that it adopts show nothing afterwards, so all kinds must be known.
+  const auto is_known = [](const auto& one) { return one.second.items != nullptr; };
+  if (!pass->follows || !source_.contains(kUsers) || !std::ranges::all_of(source_, is_known))
+    co_return false;
+  const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kUsers);
+  co_return co_await rt::run_work(
+      home_->loop(),
+      [here, there = source_.at(kUsers), ledger = pass->ledger, reserved = reserved_users(*home_)] {
+        return links::has_unknown_copies({.source = there.items.get(),
+                                          .here = here.get(),
+                                          .ledger = links::ledger_in(ledger, kUsers),
+                                          .taken = there.taken,
+                                          .reserved = reserved});
+      });
 }
 
 // Its topics show that the source is the writer of what this cluster has. That is not so after a
@@ -184,6 +219,7 @@ rt::Task<std::string> AccessCopier::inputs_of(const Pass* pass) {
 
 rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
   std::vector<links::AccessStep> steps;
+  const bool adopts = co_await finds_unknown_copies(pass);
   for (const auto& [kind, access] : source_) {
     Note& note = pass->notes[kind];
     note.kind = links::name_of(kind);
@@ -210,7 +246,9 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
                                      .reserved = reserved_users(*home_),
                                      .anew = pass->anew,
                                      .follows = pass->follows,
-                                     .gone_back = gone_back};
+                                     .gone_back = gone_back,
+                                     .inherited = inherited_[kind],
+                                     .adopts = adopts};
     links::AccessPlan planned =
         co_await rt::run_work(home_->loop(), [with = std::move(situation), ledger = pass->ledger,
                                               kept = std::pair(access.items, here)]() mutable {

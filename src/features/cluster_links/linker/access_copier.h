@@ -45,6 +45,8 @@ class AccessCopier {
     bool outdated = false;
   };
 
+  rt::Task<> ask_for_inherited(client::Cluster* source, std::string restored_id);
+  rt::Task<bool> finds_unknown_copies(const Pass* pass);
   rt::Task<> decide_following(Pass* pass, const TopicPlans* topics, const links::LeftOut* left_out,
                               bool same_source);
   rt::Task<std::string> inputs_of(const Pass* pass);
@@ -54,6 +56,7 @@ class AccessCopier {
 
   Home* home_;
   SourceAccesses source_;
+  std::map<metadata::AccessKind, std::optional<links::Ledger>> inherited_;  // see AccessSituation
   base::Instant ask_at_;
   std::string planned_for_;  // empty: plan again
   base::Instant retry_at_ = base::kNever;

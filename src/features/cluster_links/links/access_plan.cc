@@ -142,7 +142,9 @@ std::uint8_t turn_after(const LedgerEntry& entry) {
 
 Versions versions_of(const AccessSituation& situation, AccessId id) {
   const std::optional<LedgerEntry> noted = entry_at(situation.ledger, id);
-  const std::optional<LedgerEntry> taken = entry_at(situation.taken, id);
+  const bool inherits = situation.inherited && situation.taken.empty();
+  const std::optional<LedgerEntry> taken =
+      entry_at(inherits ? *situation.inherited : situation.taken, id);
   Versions item{.source = item_at(*situation.source, id).print,
                 .here = item_at(*situation.here, id).print,
                 .noted = noted,
@@ -151,6 +153,9 @@ Versions versions_of(const AccessSituation& situation, AccessId id) {
                 .reserved = situation.reserved.contains(id)};
   const bool copied = noted && noted->copied;
   if (!taken || (copied && noted->turn == turn_after(*taken))) return item;
+  // The backup may be older than the source's copy, so a difference is no change that was made
+  // here.
+  if (inherits && item.here != taken->print) return item;
   item.taken = taken->print;
   item.turn = turn_after(*taken);
   // What the source has taken over from here since is this cluster's own from now on.
@@ -161,6 +166,11 @@ Versions versions_of(const AccessSituation& situation, AccessId id) {
     item.noted.reset();
   }
   return item;
+}
+
+bool is_unknown_copy(const AccessSituation& situation, AccessId id, const Versions& item) {
+  return item.here != kNoItem && item.here == item.source && !item.reserved && !item.was_copied() &&
+         !situation.taken.contains(id);
 }
 
 // A denial is taken in any case: the permissions that the source gives later rely on it.
@@ -189,10 +199,21 @@ AccessPlan plan_access(const AccessSituation& situation) {
   for (const auto& [id, entry] : situation.ledger) ids.insert(id);
   for (const auto& [id, entry] : situation.taken) ids.insert(id);
   AccessPlan plan;
+  if (situation.inherited) {
+    for (const auto& [id, item] : situation.here->items) {
+      if (situation.taken.empty() && situation.inherited->contains(id)) ids.insert(id);
+      if (!situation.follows || ids.contains(id) || situation.reserved.contains(id)) continue;
+      add_conflict(plan, item.bytes,
+                   "is not at the source, and may have been revoked since the backup from which "
+                   "this cluster was restored");
+    }
+  }
   std::vector<metadata::Acl> kept;
   for (const AccessId id : ids) {
     const Versions item = versions_of(situation, id);
     AccessVerdict verdict = judge_item(item, situation.follows);
+    if (situation.adopts && is_unknown_copy(situation, id, item))
+      verdict.entry = entry_for(item, true);
     if (is_outdated(situation, id, item)) {
       plan.outdated[id].print = item.source;
       verdict = {.entry = entry_at(situation.ledger, id),
@@ -216,6 +237,12 @@ AccessPlan plan_access(const AccessSituation& situation) {
   }
   keep_denials(plan, kept);
   return plan;
+}
+
+bool has_unknown_copies(const AccessSituation& of_users) {
+  return std::ranges::any_of(of_users.here->items, [&](const auto& user) {
+    return is_unknown_copy(of_users, user.first, versions_of(of_users, user.first));
+  });
 }
 
 Change access_change(const LinkSpec& link, const config::Values& ledger,

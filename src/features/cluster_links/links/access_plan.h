@@ -54,6 +54,10 @@ struct AccessSituation {
   bool follows = true;          // else only the ledger changes
   bool gone_back = false;       // the source has, so its differences are no changes
   Ledger outdated = {};         // as of the last plan
+  // Only if this cluster was restored from the store of another: what the source had copied from
+  // that one.
+  std::optional<Ledger> inherited = std::nullopt;
+  bool adopts = false;  // the items that equal the source's count as copied
 };
 
 struct AccessPlan {
@@ -66,6 +70,10 @@ struct AccessPlan {
 };
 
 [[nodiscard]] AccessPlan plan_access(const AccessSituation& situation);
+
+// Whether this cluster has copies of the source's items that no ledger knows, as after its link was
+// deleted. A user shows that: its salt is random, so only a copy has the same bytes.
+[[nodiscard]] bool has_unknown_copies(const AccessSituation& of_users);
 
 // Takes all of the steps or none. It holds only while the link has its source and this ledger.
 [[nodiscard]] Change access_change(const LinkSpec& link, const config::Values& ledger,

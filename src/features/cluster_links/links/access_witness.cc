@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/link_history.h"
 #include "link_state/lineage.h"
 #include "links/description.h"
 #include "wire/link_commands.h"
@@ -82,6 +83,19 @@ bool replaces_a_writer(const metadata::Image& image, std::string_view link, std:
     }
   }
   return true;
+}
+
+std::string restored_cluster_id(const metadata::Image& image,
+                                const std::map<base::TopicName, Plan>& plans) {
+  for (const auto& [name, plan] : plans) {
+    const std::optional<LocalTopic> topic = LocalTopic::find(image, name.view());
+    if (!topic || topic->get(config::kRestoredTermsKey).empty()) continue;
+    const std::optional<Lineage>& restored = topic->stored().history.restored;
+    if (restored && restored->terms().size() > 1 && restored->last().topic_id() == topic->id()) {
+      return restored->terms()[restored->terms().size() - 2].writer;
+    }
+  }
+  return {};
 }
 
 }  // namespace moldau::links

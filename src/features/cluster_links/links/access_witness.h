@@ -32,4 +32,8 @@ struct Testimony {
 [[nodiscard]] bool replaces_a_writer(const metadata::Image& image, std::string_view link,
                                      std::string_view own_id, std::string_view source_id);
 
+// The id of the cluster from whose store the link's topics were restored here; else empty.
+[[nodiscard]] std::string restored_cluster_id(const metadata::Image& image,
+                                              const std::map<base::TopicName, Plan>& plans);
+
 }  // namespace moldau::links
