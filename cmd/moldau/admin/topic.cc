@@ -199,7 +199,7 @@ constexpr std::int8_t kTopicSource = 1;
 void print_described(const Described& topic) {
   std::cout << topic.info.name.value() << "  id " << topic.info.id.to_string() << "\n";
   for (const auto& config : topic.configs.configs) {
-    if (config.config_source != kTopicSource) continue;
+    if (config.config_source != kTopicSource && !config.read_only) continue;
     std::cout << "  " << config.name << " = " << printable(config.value.value_or("")) << "\n";
   }
   std::vector<std::string> heads{">PARTITION", ">LEADER", ">EPOCH", "REPLICAS", "ISR"};
@@ -225,7 +225,8 @@ void print_described(const Described& topic) {
 json::object described_document(const Described& topic) {
   json::object configs;
   for (const auto& config : topic.configs.configs) {
-    if (config.config_source == kTopicSource) configs[config.name] = config.value.value_or("");
+    if (config.config_source != kTopicSource && !config.read_only) continue;
+    configs[config.name] = config.value.value_or("");
   }
   json::array partitions;
   for (std::size_t i = 0; i < topic.info.partitions.size(); ++i) {

@@ -333,7 +333,7 @@ bool is_own(ConfigResource kind, const std::string& name, const DescribedSetting
     case config::Source::kDynamicDefaultBroker:
       return kind == ConfigResource::kBroker && name.empty();
     default:
-      return false;
+      return kind == ConfigResource::kTopic && setting.read_only;  // A link has set it.
   }
 }
 

@@ -92,7 +92,9 @@ std::vector<Entry> describe_topic(const Layers& broker, const Values& overrides)
     const auto synonyms = broker_synonyms(key.name);
     if (!synonyms.empty()) entry.synonyms = broker.synonyms(synonyms.front().broker_key);
     entry.value = shown(key, own ? own : topic_fallback(broker, key));
-    fill(entry, key, own, Source::kTopic);
+    // Tools that keep topics as they are declared delete every other override.
+    entry.read_only = key.update == Update::kReadOnly;
+    fill(entry, key, own, entry.read_only ? Source::kDefault : Source::kTopic);
     entries.push_back(std::move(entry));
   }
   return entries;
