@@ -11,6 +11,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "config/access_settings.h"
 #include "metadata/acl_set.h"
+#include "metadata/set_aside.h"
 #include "survey/access.h"
 #include "survey/acl_words.h"
 #include "wire/create_acls_response.h"
@@ -254,9 +255,21 @@ rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
   const auto asked = acl_asked_by(*options);
   if (!asked) co_return wrong_acl_words(asked.error());
   std::vector<AclFilter> filters{acls_about(asked->target)};
+  const std::string& name = asked->target.name;
+  const bool aside =
+      asked->target.type == metadata::AclResource::kTopic && metadata::may_be_set_aside(name);
+  const std::string origin(aside ? metadata::named_origin(name) : "");
+  if (!origin.empty()) filters.push_back(acls_about({.type = asked->target.type, .name = origin}));
   const auto acls = co_await read_acls(cluster, std::move(filters));
   if (!acls) co_return failed(acls.error());
   AclSettings settings = co_await read_acl_settings(cluster);
+  if (aside) {
+    settings.notes.push_back(
+        origin == name
+            ? "if a merge keeps its conflicts there, the ACLs of the merged topic hold too"
+            : "this includes the ACLs of topic " + origin +
+                  ", which hold if its records were set aside there");
+  }
   metadata::AclSet set;
   std::set<std::string> hosts;
   for (const Acl& acl : *acls) {
@@ -264,9 +277,9 @@ rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
     if (options->address.empty()) hosts.insert(acl.entry.host);
   }
   const auto decide_from = [&](std::string_view address) {
-    return set.decide(
-        {.super_users = settings.super_users, .open_without_acls = settings.open_without_acls},
-        {asked->principal, address, asked->operation, asked->target.type, asked->target.name});
+    return metadata::decide_access(
+        set, {.super_users = settings.super_users, .open_without_acls = settings.open_without_acls},
+        {asked->principal, address, asked->operation, asked->target.type, name}, origin);
   };
   const metadata::AclDecision decision = decide_from(options->address);
   for (const std::string& host : hosts) {

@@ -10,10 +10,12 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/security/allowed_operations.h"
+#include "config/residency.h"
 #include "controller/topic_name.h"
 #include "membership/metadata_publisher.h"
 #include "metadata/replica_status.h"
 #include "metadata/reserved_topics.h"
+#include "metadata/set_aside.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "wire/hidden_topics.h"
@@ -88,6 +90,12 @@ void leave_out_unreachable(const metadata::Image& image, const std::string& list
   }
 }
 
+// These clients, of every release, subscribe to no pattern.
+bool is_own_tool(std::string_view client_id) {
+  return client_id == "moldau-cli" || client_id == "moldau-console" || client_id == "moldau-http" ||
+         config::LinkCaller::of(client_id);
+}
+
 class MetadataAnswer {
  public:
   MetadataAnswer(ApiContext& shard, const RequestContext& context,
@@ -95,7 +103,17 @@ class MetadataAnswer {
       : shard_(shard), context_(context), request_(request), image_(std::move(image)) {}
 
   wire::MetadataResponse all_topics() {
-    for (const auto& [name, id] : image_->topic_names()) add(*image_->topic(id));
+    for (const auto& [name, id] : image_->topic_names()) {
+      const std::size_t listed = response_.topics.size();
+      // Consumers hold their patterns against this list.
+      const bool hidden =
+          !metadata::set_aside_from(*image_, name).empty() && !is_own_tool(context_.client_id);
+      if (hidden && !context_.client_id.starts_with("adminclient-")) continue;
+      add(*image_->topic(id));
+      // Of the users of Java's admin client, Kafka's tools list internal topics, and the patterns
+      // of Spark and Flink leave them out.
+      if (hidden && response_.topics.size() > listed) response_.topics.back().is_internal = true;
+    }
     return finish();
   }
 

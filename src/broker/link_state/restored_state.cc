@@ -28,6 +28,7 @@ void note_restore(config::Values& settings, const config::Values& old, const Res
       next.history.forked_at = restore.forked_at;
     next.history.compacted = before.history.compacted;
     next.history.committers = restore.committers;
+    next.conflicts_of = before.conflicts_of;
     take_disputes(next, before);
   }
   next.history.spared = before.history.spared;

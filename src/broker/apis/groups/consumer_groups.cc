@@ -8,6 +8,7 @@
 #include "apis/ask_coordinator.h"
 #include "apis/broker_services.h"
 #include "apis/match_names.h"
+#include "metadata/set_aside.h"
 
 namespace moldau::broker {
 namespace {
@@ -34,6 +35,7 @@ rt::Task<coord::MatchedNames> match_topics(ApiContext* shard, const RequestConte
                                               .stop = rt::StopToken(shard->matching())});
     if (!found) co_return std::unexpected(found.error());
     for (const std::size_t i : *found) {
+      if (!metadata::set_aside_from(*match->image, names[i]).empty()) continue;
       base::TopicName topic(names[i]);
       if (!may_see(*shard, *context, topic)) continue;
       bytes += names[i].size();

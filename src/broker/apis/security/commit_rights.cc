@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "apis/ask_as.h"
+#include "metadata/set_aside.h"
 #include "server/account.h"
 #include "wire/tag_content.h"
 
@@ -53,8 +54,8 @@ bool CommitRights::allows(const RequestContext& context, Operation operation, Re
   const config::AccessSettings& access = broker_->config().access;
   if (!access.acls) return true;
   const std::string principal = context.principal.to_string();
-  return image_->acl_set()
-      .decide(policy_at_commit(access), {principal, context.peer.host, operation, type, name})
+  return metadata::decide_access(*image_, policy_at_commit(access),
+                                 {principal, context.peer.host, operation, type, name})
       .allowed;
 }
 

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "apis/broker_services.h"
+#include "metadata/set_aside.h"
 
 namespace moldau::broker {
 namespace {
@@ -54,9 +55,12 @@ bool StandardAuthorizer::allows(const RequestContext& context, Operation operati
     return true;
   }
   const std::string principal = who.to_string();
-  if (!acls_.decide(policy(), {principal, context.peer.host, operation, type, name}).allowed) {
-    return false;
+  const metadata::AclQuestion question{principal, context.peer.host, operation, type, name};
+  // This decision is not remembered, since it also changes when such a topic is created.
+  if (metadata::may_be_set_aside(name)) {
+    return metadata::decide_access(*broker_->image(), policy(), question).allowed;
   }
+  if (!acls_.decide(policy(), question).allowed) return false;
   if (name.size() + principal.size() <= kGrantBytesMax) {
     grant = {operation, type, std::string(name), who.type, who.name, context.peer.host};
   }
@@ -67,11 +71,13 @@ bool StandardAuthorizer::authorize(const RequestContext& context, Operation oper
                                    ResourceType type, std::string_view name) const {
   if (allows(context, operation, type, name)) return true;
   const std::string principal = context.principal.to_string();
-  tell_denial(
-      context, operation, to_text(metadata::AclTarget{.type = type, .name = std::string(name)}),
-      broker_->acls_loaded()
-          ? acls_.decide(policy(), {principal, context.peer.host, operation, type, name}).why()
-          : "the ACLs are not loaded yet");
+  tell_denial(context, operation,
+              to_text(metadata::AclTarget{.type = type, .name = std::string(name)}),
+              broker_->acls_loaded()
+                  ? metadata::decide_access(*broker_->image(), policy(),
+                                            {principal, context.peer.host, operation, type, name})
+                        .why()
+                  : "the ACLs are not loaded yet");
   return false;
 }
 

@@ -83,6 +83,7 @@ void take_lineage(TopicState& next, const Situation& situation, const LocalTopic
   next.history.forked_peers = source.state.history.forked_peers;
   if (!source.state.history.forked_at.empty())
     next.history.forked_at = source.state.history.forked_at;
+  if (next.conflicts_of.empty()) next.conflicts_of = source.state.conflicts_of;
   take_disputes(next, source.state);
   if (whole) next.merge.imported = source.state.merge.imported;
 }

@@ -1,0 +1,62 @@
+#include "metadata/set_aside.h"
+
+#include "config/link_settings.h"
+
+namespace moldau::metadata {
+
+bool may_be_set_aside(std::string_view topic) {
+  return topic.ends_with(".conflicts") || named_origin(topic) != topic;
+}
+
+std::string_view named_origin(std::string_view topic) {
+  constexpr std::string_view kRehearsal = "__rehearsal.";
+  if (topic.starts_with(kRehearsal)) topic.remove_prefix(kRehearsal.size());
+  // The mirror of a topic that is set aside can diverge too.
+  for (;;) {
+    const std::string_view stem = topic.substr(0, topic.find_last_not_of("-0123456789") + 1);
+    if (stem == topic || !(stem.ends_with(".diverged") || stem.ends_with(".rescued"))) return topic;
+    topic = stem.substr(0, stem.rfind('.'));
+  }
+}
+
+std::string_view set_aside_from(const Image& image, std::string_view topic) {
+  if (!may_be_set_aside(topic)) return {};
+  const config::Values& settings = image.configs(ResourceType::kTopic, topic);
+  const std::string_view tail_of = config::text_at(settings, config::kLinkTailOfKey);
+  // A mirror, a restored topic and a fork have only their name to tell the origin. A topic that a
+  // client has created with such a name is none of them.
+  const bool is_copy =
+      settings.contains(config::kLinkNameKey) || settings.contains("moldau.fork.epoch");
+  std::string_view origin = topic;
+  if (is_copy || !tail_of.empty())
+    origin = named_origin(tail_of.empty() ? topic : tail_of.substr(0, tail_of.find(';')));
+  const std::string_view table =
+      config::text_at(image.configs(ResourceType::kTopic, origin), config::kLinkConflictsOfKey);
+  if (!table.empty()) return table;
+  return origin == topic ? std::string_view() : origin;
+}
+
+AclDecision decide_access(const AclSet& acls, const AclPolicy& policy, AclQuestion question,
+                          std::string_view origin) {
+  const auto denies = [](const AclDecision& one) { return one.entry != nullptr && !one.allowed; };
+  const AclDecision own = acls.decide(policy, question);
+  if (origin.empty() || denies(own)) return own;
+  // A prefix such as "TOPIC." is meant for other topics, and gives no right to the origin's
+  // records.
+  const auto names = [&](std::string_view word) { return own.target->name.contains(word); };
+  const bool is_named = own.target != nullptr && (names(".diverged") || names(".rescued") ||
+                                                  names(".conflicts") || names("__rehearsal"));
+  question.name = origin;
+  const AclDecision inherited = acls.decide(policy, question);
+  const bool is_open = inherited.allowed && inherited.ground == AclDecision::Ground::kNoAcls;
+  return is_open || (is_named && !denies(inherited)) ? own : inherited;
+}
+
+AclDecision decide_access(const Image& image, const AclPolicy& policy,
+                          const AclQuestion& question) {
+  const bool of_topic = question.type == AclResource::kTopic;
+  return decide_access(image.acl_set(), policy, question,
+                       of_topic ? set_aside_from(image, question.name) : std::string_view());
+}
+
+}  // namespace moldau::metadata
