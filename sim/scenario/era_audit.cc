@@ -15,13 +15,13 @@ namespace {
 
 class EraAudit {
  public:
-  EraAudit(EraWorld& world, EraOperator& person, const RecordSet& torn)
-      : world_(&world), person_(&person), owner_(world.owner()), torn_(&torn) {}
+  EraAudit(EraWorld& world, EraOperator& person, const RecordSet& unmarked)
+      : world_(&world), person_(&person), owner_(world.owner()), unmarked_(&unmarked) {}
 
   bool run() {
     EraLedger& ledger = world_->ledger();
     missing_ = ledger.owed() - owner_->history.held - owner_->set_aside();
-    missing_ = missing_ - (world_->read(*owner_, false).records() & *torn_);
+    missing_ = missing_ - (world_->read(*owner_, false).records() & *unmarked_);
     const std::int32_t own_life = find_places();
     if (!restore_own(own_life)) return false;
     // A restore may name further places.
@@ -78,7 +78,7 @@ class EraAudit {
     std::optional<EraRestore> restored = person_->restore(place);
     if (!restored) return restored;
     add_named_places(restored->response, place);
-    missing_ = missing_ - restored->served.records() - (restored->with_aborted & *torn_);
+    missing_ = missing_ - restored->served.records() - (restored->with_aborted & *unmarked_);
     return restored;
   }
 
@@ -102,15 +102,15 @@ class EraAudit {
   EraWorld* world_;
   EraOperator* person_;
   EraSite* owner_;
-  const RecordSet* torn_;
+  const RecordSet* unmarked_;
   RecordSet missing_;
   std::vector<RestoreFlags> places_;
 };
 
 }  // namespace
 
-bool audit_eras(EraWorld& world, EraOperator& person, const RecordSet& torn) {
-  return EraAudit(world, person, torn).run();
+bool audit_eras(EraWorld& world, EraOperator& person, const RecordSet& unmarked) {
+  return EraAudit(world, person, unmarked).run();
 }
 
 }  // namespace moldau::sim

@@ -86,6 +86,7 @@ void EraLedger::acknowledge(History& history, std::size_t number) {
 
 void EraLedger::give_up(History& history, const RecordSet& records) {
   history.given_up += records;
+  ever_given_up_ += records;
   if (history.owns_store) release(records);
 }
 
@@ -144,6 +145,23 @@ std::string EraLedger::wrongly_served(const Served& served, const RecordSet& del
     return replaced.contains(number) && (records_[number].tombstone || has_successor(number, all));
   });
   return back.empty() ? "" : "deleted, and back: " + text_of(back);
+}
+
+std::string EraLedger::torn(const RecordSet& served, const RecordSet& expected) const {
+  std::map<std::size_t, RecordSet> transactions;
+  for (const std::size_t number : expected) {
+    const EraRecord& one = records_.at(number);
+    if (one.transaction && !ever_untiered.contains(one.topic)) {
+      transactions[*one.transaction].insert(number);
+    }
+  }
+  for (const auto& [first, records] : transactions) {
+    const RecordSet present = records & served;
+    const RecordSet absent = records - served - ever_given_up_;
+    if (present.empty() || absent.empty()) continue;
+    return "a transaction is torn: it has " + text_of(present) + ", and lacks " + text_of(absent);
+  }
+  return {};
 }
 
 std::string EraLedger::observe(History& history, const Served& served, const RecordSet& kept) {

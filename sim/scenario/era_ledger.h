@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include <optional>
 
 namespace moldau::sim {
 
@@ -31,7 +32,7 @@ struct EraRecord {
   base::PartitionIndex partition{0};
   std::string key;
   bool tombstone = false;
-  bool transactional = false;
+  std::optional<std::size_t> transaction;  // the number of its first record
   bool compactable = false;  // it was in its topic while an operator had that compacted
   base::Offset offset = base::kNoOffset;
   Fate fate = Fate::kUnknown;
@@ -62,6 +63,7 @@ class EraLedger {
  public:
   [[nodiscard]] std::size_t add(EraRecord record);
   [[nodiscard]] EraRecord& at(std::size_t number) { return records_.at(number); }
+  [[nodiscard]] std::size_t size() const { return records_.size(); }
   [[nodiscard]] RecordSet of_topic(std::string_view topic) const;
   // All that a command about the topic concerns.
   [[nodiscard]] RecordSet in_log(const History& history, std::string_view topic) const {
@@ -83,12 +85,15 @@ class EraLedger {
   void take_over(History& history);
   void release(const RecordSet& records) { released_ += records; }
 
-  // These two yield the broken rule, or nothing. `kept`: some disk or object has them.
+  // These three yield the broken rule, or nothing. `kept`: some disk or object has them.
   [[nodiscard]] std::string observe(History& history, const Served& served, const RecordSet& kept);
   [[nodiscard]] std::string wrongly_served(const Served& served, const RecordSet& deleted,
                                            const RecordSet& replaced) const;
+  // No transaction has one record served, and lacks another of `expected` that nobody has given up.
+  [[nodiscard]] std::string torn(const RecordSet& served, const RecordSet& expected) const;
 
   RecordSet ever_stored;
+  std::set<std::string> ever_untiered;  // topics
   // As of the last `moldau tier sync`. It goes back with the store.
   History synced;
   RecordSet ever_synced;
@@ -99,6 +104,7 @@ class EraLedger {
   std::vector<EraRecord> records_;
   RecordSet acknowledged_;
   RecordSet released_;
+  RecordSet ever_given_up_;
 };
 
 }  // namespace moldau::sim

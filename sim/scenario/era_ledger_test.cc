@@ -27,6 +27,15 @@ struct TwoEraRecords : ::testing::Test {
   History owner{.owns_store = true};
 };
 
+TEST_F(TwoEraRecords, ATransactionIsWholeOrAbsentUnlessAPartWasGivenUp) {
+  ledger.at(0).transaction = ledger.at(1).transaction = 0;
+  EXPECT_EQ(ledger.torn({0, 1}, {0, 1}), "");
+  EXPECT_EQ(ledger.torn({}, {0, 1}), "");
+  EXPECT_NE(ledger.torn({1}, {0, 1}), "");
+  ledger.give_up(owner, {0});
+  EXPECT_EQ(ledger.torn({1}, {0, 1}), "");
+}
+
 TEST(RecordTags, AreFoundOnlyWhole) {
   EXPECT_EQ(records_in("x" + record_tag(7) + record_tag(12) + "<record 3"), (RecordSet{7, 12}));
 }

@@ -124,8 +124,10 @@ std::string EraLoad::send(EraSite& site, EraWrite write) {
   const auto done = world_->ask(site, &write_era_records, &ledger(), write);
   const bool counts = write.end == EraWrite::End::kCommit;
   for (const std::size_t number : write.records) {
-    ledger().at(number).transactional = !write.transactional_id.empty();
-    if (!counts) ledger().at(number).fate = EraRecord::Fate::kAborted;
+    EraRecord& one = ledger().at(number);
+    if (!write.transactional_id.empty()) one.transaction = *write.records.begin();
+    if (!has_tier(site, one.topic)) ledger().ever_untiered.insert(one.topic);
+    if (!counts) one.fate = EraRecord::Fate::kAborted;
     if (counts) site.history.held.insert(number);
     // A mirror owes a record once it has served it.
     if (counts && done && &site != source_) ledger().acknowledge(site.history, number);
@@ -203,6 +205,7 @@ bool EraLoad::create_topic(EraSite& site) {
 }
 
 bool EraLoad::switch_tier(EraSite& site, const std::string& topic) {
+  ledger().ever_untiered.insert(topic);
   if (!has_tier(site, topic)) return person_->set(site, topic, {{kEraTierKey, "true"}});
   const std::string consent = "remote.log.delete.on.disable";
   if (!person_->set(site, topic, {{kEraTierKey, "false"}, {consent, "true"}})) return false;

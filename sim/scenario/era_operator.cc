@@ -14,6 +14,7 @@
 #include "metadata/era_of.h"
 #include "tier/names.h"
 #include "tiering/era_gate.h"
+#include <array>
 
 namespace moldau::sim {
 namespace {
@@ -61,6 +62,25 @@ rt::Task<client::ReassignmentAdmin::Rejected> elect_next_replica(client::Cluster
   client::ReassignmentAdmin admin(cluster);
   CO_TRY(co_await admin.alter({{id, replicas}}));
   co_return co_await admin.elect_leaders({id});
+}
+
+// Empty if the operator can follow all that the finding advises. What it does is held against the
+// ledger, which no deletion by hand would pass.
+std::string unfit_advice(std::string_view text) {
+  for (const char* by_hand : {"delete the topic", "delete the folder", "delete the objects"}) {
+    if (text.contains(by_hand)) return by_hand;
+  }
+  constexpr std::array<std::string_view, 7> kFollowed = {
+      "tier status", "tier check",  "tier sync",       "tier restore",
+      "topic trim", "tier remove", "config set topic"};
+  constexpr std::string_view kCommand = "`moldau ";
+  for (auto at = text.find(kCommand); at != text.npos; at = text.find(kCommand)) {
+    text.remove_prefix(at + kCommand.size());
+    if (std::ranges::none_of(kFollowed, [&](auto one) { return text.starts_with(one); })) {
+      return std::string(text.substr(0, text.find('`')));
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -155,6 +175,12 @@ wire::ManageTierResponse EraOperator::run(const EraSite& site,
   for (const auto& one : response.findings) {
     world_->note(
         fmt::format("{}{} {}: {}", one.unsafe ? "unsafe: " : "", one.kind, one.subject, one.text));
+    if (const std::string advice = unfit_advice(one.text); !advice.empty()) {
+      world_->fail(fmt::format("the advice '{}' may destroy a last copy: {}", advice, one.text));
+    }
+    if (request.take_over && (one.text.contains("can be torn") || one.text.contains("can tear"))) {
+      may_be_torn_below = world_->ledger().size();
+    }
   }
   return response;
 }

@@ -57,6 +57,7 @@ class EraOperator {
 
   // Else no finding may advise to give records up.
   bool may_have_holes = false;
+  std::size_t may_be_torn_below = 0;  // the number of a record
   bool source_has_compacted = false;  // the mirror's
 
  private:

@@ -11,6 +11,7 @@
 #include "sim/scenario/era_load.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/quiet_rule.h"
+#include "tier/names.h"
 
 namespace moldau::sim {
 namespace {
@@ -44,6 +45,7 @@ class EraScript {
 
   WorldReport run() {
     bool well = begin();
+    if (well && rng().chance(1, 4)) well = everyday();
     for (std::uint64_t left = 1 + rng().below(3); well && left > 0; --left) well = round();
     static_cast<void>(well && end());
     return world_.report();
@@ -62,13 +64,34 @@ class EraScript {
            load_.begin(original);
   }
 
+  // Restarts, crashes and outages of the store need no operator.
+  bool everyday() {
+    world_.mark("only everyday faults");
+    EraSite& site = *world_.owner();
+    if (!work(6) || !restart(site) || !work(6)) return false;
+    site.crash(power_or_process(rng()));
+    ++world_.crashes;
+    if (!world_.start(site) || !set_store_away(false) || !person_.make_safe(site)) return false;
+    if (metadata::doubt_of(*site.image()) != metadata::kNoDoubt) {
+      return world_.fail("everyday faults have caused a hold");
+    }
+    for (const auto& [key, object] : world_.store().objects()) {
+      if (!key.starts_with(tier::rescue_folder(world_.cluster_id()))) continue;
+      return world_.fail("everyday faults have set records aside in " + key);
+    }
+    return true;
+  }
+
   bool round() {
     if (!work(3)) return false;
     const bool store_first = rng().chance(1, 2);
     if (store_first) copy_store();
     if (!work(2) || !copy_disks() || !work(2)) return false;
     if (!store_first) copy_store();
-    if (!work(5) || !world_.run_for(up_to(rng(), 6s)) || !world_.verify_all()) return false;
+    if (!work(5) || !world_.run_for(up_to(rng(), 6s))) return false;
+    // The store may get only a part of this one.
+    if (rng().chance(1, 2) && !load_.transact(*world_.owner(), nullptr)) return false;
+    if (!world_.run_for(up_to(rng(), 1s)) || !world_.verify_all()) return false;
     known_to_owner_ = world_.owner()->history.held + world_.owner()->history.deleted;
     using Fault = bool (EraScript::*)();
     const auto fault =
@@ -79,12 +102,12 @@ class EraScript {
 
   bool end() {
     // Compaction removes what is aborted.
-    for (const std::size_t number : torn_ - world_.owner()->history.held) {
+    for (const std::size_t number : unmarked_ - world_.owner()->history.held) {
       if (ledger().at(number).compactable) ledger().release({number});
     }
     EraSite& owner = *world_.owner();
     return person_.make_safe(owner) && load_.end(owner) && discard_copies() &&
-           person_.make_safe(owner) && audit_eras(world_, person_, torn_) && is_quiet(owner);
+           person_.make_safe(owner) && audit_eras(world_, person_, unmarked_) && is_quiet(owner);
   }
 
   bool is_quiet(const EraSite& site) {
@@ -109,13 +132,13 @@ class EraScript {
     return true;
   }
 
-  // A log may have gone on from the store, and aborted a torn transaction. Its operator's trims
+  // A log may have gone on from the store, and aborted a transaction. Its operator's trims
   // and settings concern those records too.
   bool look_again() {
     if (!world_.verify_all()) return false;
     if (world_.store_is_away) return true;
     for (EraSite* site : world_.twins()) {
-      const RecordSet unseen = (torn_ & ledger().owed() & world_.in_store()) - site->history.held -
+      const RecordSet unseen = (unmarked_ & ledger().owed() & world_.in_store()) - site->history.held -
                                site->history.undecided;
       if (!unseen.empty()) site->history.undecided += unseen & world_.read(*site, false).records();
     }
@@ -145,7 +168,20 @@ class EraScript {
     EraSite& site = any_twin();
     if (site.history.owns_store) return true;
     if (world_.twins().size() > 1) world_.mark("take-over from a running owner");
-    return world_.verify_all() && person_.take_over(site) && world_.verify_all();
+    return world_.verify_all() && person_.take_over(site) && world_.verify_all() &&
+           has_whole_transactions(site);
+  }
+
+  // Unless a command has warned of them, or the store has lost records.
+  bool has_whole_transactions(const EraSite& site) {
+    if (person_.may_have_holes) return true;
+    RecordSet expected = world_.tiered_at(site);
+    expected.erase(expected.begin(), expected.lower_bound(person_.may_be_torn_below));
+    const Served served = world_.read(site);
+    if (expected.empty() || !served.obstacle.empty()) return true;
+    world_.mark("transactions whole after a take-over");
+    const std::string broken = ledger().torn(served.records(), expected);
+    return broken.empty() || world_.fail(site.name() + ": " + broken);
   }
 
   bool discard_copies() {
@@ -154,8 +190,8 @@ class EraScript {
       if (!world_.store_is_away && !world_.verify(*site)) return false;
       // A take-over may have ended its uploads before a transaction's marker.
       for (const std::size_t number : site->history.held - ledger().ever_synced) {
-        if (ledger().at(number).transactional && !world_.owner()->history.held.contains(number)) {
-          torn_.insert(number);
+        if (ledger().at(number).transaction && !world_.owner()->history.held.contains(number)) {
+          unmarked_.insert(number);
         }
       }
       world_.destroy([&] { world_.discard(*site); });
@@ -202,9 +238,9 @@ class EraScript {
   // --- Faults
 
   // A transaction counts as whole in the store only from the next sync on.
-  void note_torn_transactions(const History& surviving) {
+  void note_unmarked_records(const History& surviving) {
     for (const std::size_t number : ledger().owed() - ledger().synced.held - surviving.held) {
-      if (ledger().at(number).transactional) torn_.insert(number);
+      if (ledger().at(number).transaction) unmarked_.insert(number);
     }
   }
 
@@ -216,7 +252,7 @@ class EraScript {
     site.history = copy.history;
     site.history.owns_store = false;
     site.history.brought = site.in_files({""});
-    note_torn_transactions(site.history);
+    note_unmarked_records(site.history);
     only_in_freed_files_ = copy.being_freed - world_.in_store();
     // They have left records to the store that were given up since. An owner with another history
     // has no log start that could tell them so.
@@ -232,7 +268,7 @@ class EraScript {
     world_.store().objects() = stores_[number].objects;
     ledger().synced = stores_[number].synced;
     person_.may_have_holes = true;
-    note_torn_transactions({});
+    note_unmarked_records({});
   }
 
   bool start_copy(EraSite& site) {
@@ -281,6 +317,7 @@ class EraScript {
       return start_copy(*site);
     // Without a later step in the store, nothing tells this from a restart or a move.
     world_.mark("copy without a witness");
+    person_.may_be_torn_below = ledger().size();
     site->history.owns_store = true;
     return start_copy(*site) && set_store_away(false) && person_.take_over(*site);
   }
@@ -298,7 +335,7 @@ class EraScript {
   EraLoad load_{world_, person_};
   std::vector<DisksCopy> disks_;
   std::vector<StoreCopy> stores_;
-  RecordSet torn_;
+  RecordSet unmarked_;
   RecordSet known_to_owner_;       // before the last fault
   RecordSet only_in_freed_files_;  // of the disks that were last put in
 };

@@ -9,13 +9,16 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 10> kEraMarks = {
+inline constexpr std::array<std::string_view, 13> kEraMarks = {
     "copy beside the original",
     "copy after the original",
     "cluster goes back",
     "store goes back",
     "take-over from a running owner",
     "tiered mirror",
+    "only everyday faults",
+    "transactions whole after a take-over",
+    "log ends at the cut",
     "leader begins from the store",
     "trimmed as a finding advises",
     "restored from the rescue folder",
