@@ -6,8 +6,8 @@
 
 namespace moldau::sim {
 
-// Right after the only twin has become safe. `unmarked`: records of transactions whose markers a fault
-// may have taken, so that a restore has their bytes, and aborts them. False with a problem.
+// Right after the only twin has become safe. `unmarked`: records of transactions whose markers a
+// fault may have taken, so that a restore has their bytes, and aborts them. False with a problem.
 [[nodiscard]] bool audit_eras(EraWorld& world, EraOperator& person, const RecordSet& unmarked);
 
 }  // namespace moldau::sim

@@ -5,13 +5,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/ids.h"
-#include <optional>
 
 namespace moldau::sim {
 

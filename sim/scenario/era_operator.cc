@@ -1,6 +1,7 @@
 #include "sim/scenario/era_operator.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
@@ -14,7 +15,6 @@
 #include "metadata/era_of.h"
 #include "tier/names.h"
 #include "tiering/era_gate.h"
-#include <array>
 
 namespace moldau::sim {
 namespace {
@@ -72,7 +72,7 @@ std::string unfit_advice(std::string_view text) {
   }
   constexpr std::array<std::string_view, 7> kFollowed = {
       "tier status", "tier check",  "tier sync",       "tier restore",
-      "topic trim", "tier remove", "config set topic"};
+      "topic trim",  "tier remove", "config set topic"};
   constexpr std::string_view kCommand = "`moldau ";
   for (auto at = text.find(kCommand); at != text.npos; at = text.find(kCommand)) {
     text.remove_prefix(at + kCommand.size());

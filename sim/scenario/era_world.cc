@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "metadata/era_of.h"
 #include "sim/scenario/era_clients.h"
 #include "sim/scenario/plan.h"
 #include "tier/era_mark.h"
@@ -23,6 +24,17 @@ base::Offset start_of_manifest_beside(Bucket& store, const std::string& key) {
   return tier::decode<tier::Manifest>(found->second.bytes.span()).value_or(tier::Manifest()).start;
 }
 
+// A broker that writes a step into the mark has ended the doubt first, as the owner of its era.
+bool only_asks_for_step(const EraSite& site, const rt::Loop& loop) {
+  for (std::size_t i = 0; i < site.shape().nodes; ++i) {
+    if (!site.machines()[i]->alive() || &site.machines()[i]->loop(0) != &loop) continue;
+    const broker::ImagePtr image = site.process(i).broker().image();
+    return metadata::doubt_of(*image) == metadata::kOpenDoubt ||
+           metadata::era_of(*image).value_or(config::Era()).is_copy;
+  }
+  return false;
+}
+
 }  // namespace
 
 EraWorld::EraWorld(const WorldOptions& options)
@@ -37,7 +49,9 @@ EraWorld::EraWorld(const WorldOptions& options)
   store_.choose_fault = [this](const rt::Loop& loop, BucketCall call, const std::string& key) {
     if (store_is_away) return BucketFault::kFail;
     if (call <= BucketCall::kRemove) check_writer(loop, key);
-    return BucketFault::kNone;
+    const bool stuck = call < BucketCall::kRemove && !stuck_folder.empty() &&
+                       key.starts_with(stuck_folder) && key.ends_with(tier::kBatchesSuffix);
+    return stuck ? BucketFault::kFail : BucketFault::kNone;
   };
   store_.changed = [this](const std::string& key) {
     if (!key.ends_with(tier::kBatchesSuffix)) return;
@@ -51,6 +65,7 @@ void EraWorld::check_writer(const rt::Loop& loop, const std::string& key) {
   if (!key.starts_with(cluster_id_) || !problems_.empty()) return;
   for (const EraSite& site : sites_) {
     if (!site.has(loop) || site.history.owns_store || &site == contender) continue;
+    if (key.starts_with(tier::eras_prefix(cluster_id_)) && only_asks_for_step(site, loop)) continue;
     // A restore gathers the orphans there.
     if (site.shape().cluster_id != cluster_id_ && key.starts_with(tier::rescue_folder(cluster_id_)))
       continue;

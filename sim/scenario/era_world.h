@@ -76,6 +76,7 @@ class EraWorld {
   [[nodiscard]] std::string places_of(std::size_t number);
 
   bool store_is_away = false;
+  std::string stuck_folder;            // uploads of records fail there
   const EraSite* contender = nullptr;  // it is taking over, and may write beside the owner
   std::uint64_t crashes = 0;
 

@@ -89,15 +89,30 @@ class EraScript {
     if (!work(2) || !copy_disks() || !work(2)) return false;
     if (!store_first) copy_store();
     if (!work(5) || !world_.run_for(up_to(rng(), 6s))) return false;
-    // The store may get only a part of this one.
-    if (rng().chance(1, 2) && !load_.transact(*world_.owner(), nullptr)) return false;
-    if (!world_.run_for(up_to(rng(), 1s)) || !world_.verify_all()) return false;
+    if (rng().chance(1, 3) && !tear_in_store()) return false;
+    if (!world_.verify_all()) return false;
+    world_.stuck_folder.clear();
     known_to_owner_ = world_.owner()->history.held + world_.owner()->history.deleted;
     using Fault = bool (EraScript::*)();
     const auto fault =
         one_of<Fault>(rng(), {&EraScript::copy_beside, &EraScript::copy_after,
                               &EraScript::cluster_goes_back, &EraScript::store_goes_back});
     return (this->*fault)() && look_again() && work(6) && choose_owner();
+  }
+
+  // The store gets transactions without their records in one partition.
+  bool tear_in_store() {
+    EraSite& site = *world_.owner();
+    const std::vector<std::string> topics = site.topics();
+    if (topics.empty()) return true;
+    const base::TopicId id = site.image()->topic(topics[rng().below(topics.size())])->id;
+    world_.stuck_folder =
+        tier::partition_prefix(world_.cluster_id(), {id, base::PartitionIndex(0)});
+    world_.note("the store takes no records in " + world_.stuck_folder);
+    for (int count = 0; count < 3; ++count) {
+      if (!load_.transact(site, nullptr)) return false;
+    }
+    return world_.run_for(6s);
   }
 
   bool end() {
@@ -138,8 +153,8 @@ class EraScript {
     if (!world_.verify_all()) return false;
     if (world_.store_is_away) return true;
     for (EraSite* site : world_.twins()) {
-      const RecordSet unseen = (unmarked_ & ledger().owed() & world_.in_store()) - site->history.held -
-                               site->history.undecided;
+      const RecordSet unseen = (unmarked_ & ledger().owed() & world_.in_store()) -
+                               site->history.held - site->history.undecided;
       if (!unseen.empty()) site->history.undecided += unseen & world_.read(*site, false).records();
     }
     return true;

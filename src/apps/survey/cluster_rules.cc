@@ -140,7 +140,8 @@ constexpr HealthRule kHealthRules[] = {
      "remove the cause; the broker goes on by itself"},
     {broker::HealthKind::kTierStore, Gravity::kDanger,
      "While the store fails, nothing is copied and no local record of a tiered topic is deleted, "
-     "so the disks fill. Consumers of older records wait.",
+     "so the disks fill. Consumers of older records wait. While deletions are on hold, expired and "
+     "deleted records stay in the store.",
      "remove the cause; the broker goes on by itself. `moldau tier status` shows what is not "
      "copied, and `moldau tier check` what is damaged"},
     {broker::HealthKind::kTierLag, Gravity::kWarning,

@@ -82,14 +82,6 @@ void keep_deleted_topics(const metadata::Image& image, const wire::TierBackup& p
   deleted.resize(std::min(deleted.size(), kDeletedTopicsMax));
 }
 
-std::optional<config::Era> era_in(const wire::TierBackup& backup) {
-  for (const auto& resource : backup.resources) {
-    if (resource.type != config::kEraResourceType) continue;
-    return config::Era::parse(config::text_at(values_of(resource.settings), config::kEraKey));
-  }
-  return std::nullopt;
-}
-
 base::SharedBytes framed_as(std::int16_t version, const base::ByteChain& body) {
   base::ByteBuffer object(kFrameBytes + body.size());
   object.append(base::as_bytes(kBackupMagic));
@@ -134,6 +126,14 @@ std::map<base::TopicId, std::int64_t> tier_switches_in(const wire::TierBackup& b
         base::parse_integer(config::text_at(values, metadata::kTierSwitchesKey)).value_or(0);
   }
   return switches;
+}
+
+std::optional<config::Era> era_in(const wire::TierBackup& backup) {
+  for (const auto& resource : backup.resources) {
+    if (resource.type != config::kEraResourceType) continue;
+    return config::Era::parse(config::text_at(values_of(resource.settings), config::kEraKey));
+  }
+  return std::nullopt;
 }
 
 bool was_held(const wire::TierBackup& backup) {

@@ -7,12 +7,14 @@
 #include <cstdint>
 #include <expected>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "config/era.h"
 #include "config/layers.h"
 #include "metadata/image.h"
 #include "wire/frame.h"
@@ -32,6 +34,7 @@ inline constexpr std::int8_t kTokensResourceType = 0;
 // metadata::tier_switches() of the topics that have any.
 [[nodiscard]] std::map<base::TopicId, std::int64_t> tier_switches_in(
     const wire::TierBackup& backup);
+[[nodiscard]] std::optional<config::Era> era_in(const wire::TierBackup& backup);
 // Whether its cluster had deletions on hold.
 [[nodiscard]] bool was_held(const wire::TierBackup& backup);
 

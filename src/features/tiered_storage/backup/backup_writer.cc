@@ -32,6 +32,8 @@ constexpr base::Duration kBackupPauseMin = std::chrono::seconds(10);
 constexpr int kCutLooksInSyncTime = 30;
 constexpr base::Duration kCutLookPauseMin = std::chrono::milliseconds(100);
 constexpr int kBackupRacesMax = 5;
+// An idle cluster renews its backup so often, which shows that it runs and can write.
+constexpr base::Milliseconds64 kIdleBackupTime = std::chrono::minutes(45);
 
 std::unexpected<std::string> no_newest_metadata(const broker::BrokerServices& node) {
   return std::unexpected("broker " + std::to_string(node.node_id().value()) +
@@ -85,6 +87,32 @@ bool restores_alike(const metadata::Image& a, const metadata::Image& b) {
   return a.topic_names().same_as(b.topic_names()) && a.partition_count() == b.partition_count() &&
          same_settings(a, b) && a.acls().same_as(b.acls()) && a.scram().same_as(b.scram()) &&
          a.quotas().same_as(b.quotas()) && a.tokens().same_as(b.tokens());
+}
+
+// Without what changes while the cluster is idle.
+std::pair<wire::TierBackup, std::vector<wire::Cut>> substance_of(wire::TierBackup backup) {
+  std::vector<wire::Cut> cuts = cuts_in(backup);
+  for (wire::Cut& cut : cuts)
+    cut = {.topics = std::move(cut.topics), .groups = std::move(cut.groups)};
+  for (auto& one : backup.coordinators) {
+    if (one.time == backup.time) one.time = {};
+  }
+  std::erase_if(backup.resources,
+                [](const auto& one) { return one.type == config::kEraResourceType; });
+  backup.cuts.clear();
+  backup.time = {};
+  backup.metadata_offset = {};
+  return {std::move(backup), std::move(cuts)};
+}
+
+// A step beyond the last backup's own counts as a change. Brokers before 0.14.0 take one every few
+// seconds, and judge a backup by its time alone.
+bool is_still_current(const wire::TierBackup& last, const wire::TierBackup& next) {
+  const std::optional<config::Era> then = era_in(last);
+  const std::optional<config::Era> now = era_in(next);
+  return then && now && now->step == then->step + 1 && was_held(last) == was_held(next) &&
+         last.time <= next.time && next.time - kIdleBackupTime.count() < last.time &&
+         substance_of(last) == substance_of(next);
 }
 
 // Yields the partitions that did not respond.
@@ -184,7 +212,7 @@ rt::Task<> BackupWriter::keep_writing() {
     }
     began = loop.now();
     outdated_ = false;
-    const auto silent = co_await write({.token = scope_.token()});
+    const auto silent = co_await write({.token = scope_.token()}, true);
     outdated_ = outdated_ || (silent && !silent->empty()) || !cuts_.problem.empty();
     awaited = cuts_.awaited;
   }
@@ -192,7 +220,7 @@ rt::Task<> BackupWriter::keep_writing() {
 }
 
 rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_once(
-    objects::Limit limit) {
+    objects::Limit limit, bool if_changed) {
   CO_TRY(co_await check_store(node_, limit));
   Shelf shelf(node_->loop0(), tier_of(*node_).store(), node_->cluster_id(), limit);
   CO_TRY(co_await shelf.list());
@@ -215,10 +243,8 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   const broker::ImagePtr image = node_->image();
   const base::Offset offset = node_->image_offset();
   if (last.backup && !continues(*last.backup, *image, offset)) co_return std::nullopt;
-  CO_TRY(co_await step_beyond(node_, image, limit));
-  const std::int32_t life = last.life;
-  wire::TierBackup backup = co_await rt::run_work(
-      node_->loop0(), [image, layers = node_->publisher().layers(), last = std::move(last)] {
+  wire::TierBackup backup =
+      co_await rt::run_work(node_->loop0(), [image, layers = node_->publisher().layers(), &last] {
         wire::TierBackup made = backup_of(*image, layers, last.backup ? &*last.backup : nullptr);
         if (!last.backup) return made;
         made.coordinators = last.backup->coordinators;
@@ -231,17 +257,26 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   backup.metadata_offset = offset;
   RenewedCuts renewed = co_await renew_cuts(node_, taker_, &backup, limit.token);
   std::vector<std::int32_t> silent = co_await add_groups(node_, image, &backup);
-  const bool held = tier_of(*node_).tenure().is_held;
-  if (!CO_TRY(co_await shelf.append(life, std::move(backup), held))) co_return std::nullopt;
+  const bool stays =
+      if_changed && last.damaged.empty() && co_await rt::run_work(node_->loop0(), [&] {
+        return last.backup && is_still_current(*last.backup, backup);
+      });
+  if (!stays) {
+    CO_TRY(co_await step_beyond(node_, image, limit));
+    const bool held = tier_of(*node_).tenure().is_held;
+    if (!CO_TRY(co_await shelf.append(last.life, std::move(backup), held))) co_return std::nullopt;
+  }
+  if (stays && silent.empty()) tier_of(*node_).counters().backed_up = time;
   cuts_ = std::move(renewed);
   if (silent.empty()) written_ = std::max(written_, time);
   co_return std::move(silent);
 }
 
-rt::Task<Outcome<std::vector<std::int32_t>>> BackupWriter::write(objects::Limit limit) {
+rt::Task<Outcome<std::vector<std::int32_t>>> BackupWriter::write(objects::Limit limit,
+                                                                 bool if_changed) {
   std::string problem = "other brokers have written a backup first, again and again";
   for (int race = 0; race < kBackupRacesMax; ++race) {
-    auto written = co_await write_once(limit);
+    auto written = co_await write_once(limit, if_changed);
     if (!written) {
       problem = std::move(written.error());
       break;

@@ -36,8 +36,8 @@ class BackupWriter {
   rt::Task<> join() { co_await scope_.join(); }
 
   // Yields the partitions of __consumer_offsets that did not respond. Their groups are in the new
-  // backup as they were in the last.
-  rt::Task<Outcome<std::vector<std::int32_t>>> write(objects::Limit limit);
+  // backup as they were in the last. With `if_changed`, a backup that is still current stays.
+  rt::Task<Outcome<std::vector<std::int32_t>>> write(objects::Limit limit, bool if_changed = false);
   // Of the last backup that this broker has written.
   [[nodiscard]] const RenewedCuts& last_cuts() const { return cuts_; }
 
@@ -48,7 +48,8 @@ class BackupWriter {
   [[nodiscard]] bool is_due_here() const;
   rt::Task<> keep_writing();
   // Nothing when another writer was first.
-  rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> write_once(objects::Limit limit);
+  rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> write_once(objects::Limit limit,
+                                                                         bool if_changed);
 
   broker::BrokerServices* node_;
   cuts::Cuts* taker_;

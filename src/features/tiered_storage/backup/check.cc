@@ -326,6 +326,9 @@ rt::Task<Outcome<void>> Check::run() {
 }  // namespace
 
 rt::Task<Outcome<void>> check_objects(Job* job) {
+  if (tier_of(*job->node()).tenure().is_held) {
+    job->alarm(word::kOwed, job->store()->url(), tiering::kHeldStore);
+  }
   Check check(job);
   co_return co_await check.run();
 }

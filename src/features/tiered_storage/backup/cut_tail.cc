@@ -125,6 +125,8 @@ class TailCutter {
         whole_(std::move(whole)) {}
 
   rt::Task<objects::Result<CutPartition>> run();
+  // Nothing when the cut takes nothing from the partition.
+  rt::Task<objects::Result<std::optional<base::Offset>>> find_end(base::Offset least);
 
  private:
   // Nothing when the cut does not speak of the partition.
@@ -224,18 +226,24 @@ rt::Task<objects::Result<std::int64_t>> TailCutter::set_aside(const tier::Manife
   co_return records;
 }
 
-rt::Task<objects::Result<CutPartition>> TailCutter::run() {
-  CutPartition uncut{.manifest = whole_};
+rt::Task<objects::Result<std::optional<base::Offset>>> TailCutter::find_end(base::Offset least) {
   const std::optional<base::Offset> listed = end_in_cut();
-  const base::Offset from = listed.value_or(base::Offset(0));
-  if (from >= whole_.end && whole_.open.empty()) co_return uncut;
-  if (!CO_TRY(co_await may_have_commits())) co_return uncut;
+  const base::Offset from = std::max(listed.value_or(least), least);
+  if (from >= whole_.end && whole_.open.empty()) co_return std::nullopt;
+  if (!CO_TRY(co_await may_have_commits())) co_return std::nullopt;
   if (!listed) {
     job_->remark(word::kTransaction, partition_text(terms_.topic->topic.name, terms_.partition),
                  "the cut does not cover it, so its last transactions can be torn");
-    co_return uncut;
+    co_return std::nullopt;
   }
-  const base::Offset end = CO_TRY(co_await first_commit_from(from));
+  co_return CO_TRY(co_await first_commit_from(from));
+}
+
+rt::Task<objects::Result<CutPartition>> TailCutter::run() {
+  CutPartition uncut{.manifest = whole_};
+  const std::optional<base::Offset> found = CO_TRY(co_await find_end(base::Offset(0)));
+  if (!found) co_return uncut;
+  const base::Offset end = *found;
   // Leaders copy only decided transactions, but nothing says how those at a fork's end have ended.
   if (end == whole_.end && (whole_.open.empty() || whole_.was_cut)) co_return uncut;
   tiering::Stored stored = CO_TRY(co_await archive_.load());
@@ -271,6 +279,18 @@ rt::Task<Outcome<CutPartition>> end_at_cut(Job* job, TailTerms terms, tier::Mani
   auto done = co_await cutter.run();
   if (done || !tiering::is_loss(done.error())) co_return outcome_of(std::move(done));
   co_return CutPartition{.manifest = std::move(adopted), .obstacle = done.error().message};
+}
+
+rt::Task<objects::Result<base::Offset>> find_end_at_cut(Job* job, TailTerms terms,
+                                                        tier::Manifest manifest,
+                                                        base::Offset from) {
+  TailCutter cutter(job, terms, manifest);
+  const auto end = co_await cutter.find_end(from);
+  if (end) co_return end->value_or(manifest.end);
+  if (!tiering::is_loss(end.error())) co_return std::unexpected(end.error());
+  job->remark(word::kTransaction, partition_text(terms.topic->topic.name, terms.partition),
+              "its last transactions can be torn: " + end.error().message);
+  co_return manifest.end;
 }
 
 rt::Task<Outcome<void>> complete_tails(Job* job, TailTerms terms) {

@@ -28,6 +28,9 @@ struct CutPartition {
 // Only if the old cluster has a cut.
 rt::Task<Outcome<CutPartition>> end_at_cut(Job* job, TailTerms terms, tier::Manifest adopted);
 
+// Where end_at_cut() would end the partition, but not below `from`. It changes nothing.
+rt::Task<objects::Result<base::Offset>> find_end_at_cut(Job* job, TailTerms terms,
+                                                        tier::Manifest manifest, base::Offset from);
 // Gives the topic in the rescue folder the partitions that it lacks. Only if it has any.
 rt::Task<Outcome<void>> complete_tails(Job* job, TailTerms terms);
 [[nodiscard]] std::string tails_name(const OldTopic& topic, base::Timestamp cut_time);

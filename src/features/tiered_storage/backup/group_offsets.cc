@@ -16,6 +16,7 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "config/residency.h"
+#include "metadata/era_of.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "rt/call_all.h"
@@ -161,6 +162,11 @@ rt::Task<std::expected<wire::TierGroups, ErrorCode>> read_groups_here(broker::Lo
   co_return groups;
 }
 
+// Only a take-over fills the groups of a copy, and their offsets are then those of older disks.
+bool raises_offsets(const broker::ApiContext& shard) {
+  return metadata::era_of(*shard.image()).value_or(config::Era()).is_copy;
+}
+
 struct Filled {
   ErrorCode error = ErrorCode::kNone;
   KeptGroup own = {};  // the first offset that the group has, and that differs
@@ -177,7 +183,7 @@ void note_own_offset(KeptGroup& own, const wire::TierGroups::Topic& topic,
 
 std::vector<wire::OffsetCommitRequest> commits_for(const KeptGroup& group,
                                                    const coord::OffsetFetchResponseGroup& present,
-                                                   KeptGroup& own) {
+                                                   bool raises, KeptGroup& own) {
   std::map<base::TopicPartition, base::Offset> has;
   for (const auto& topic : present.topics) {
     for (const auto& partition : topic.partitions) {
@@ -192,7 +198,7 @@ std::vector<wire::OffsetCommitRequest> commits_for(const KeptGroup& group,
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       const auto at = has.find({.topic = topic.name, .partition = partition.partition_index});
-      if (at != has.end()) {
+      if (at != has.end() && (!raises || at->second >= partition.offset)) {
         note_own_offset(own, topic, partition, at->second);
         continue;
       }
@@ -221,11 +227,14 @@ rt::Task<ErrorCode> fill_share_group_here(broker::Located at, KeptGroup group, K
   std::map<base::TopicIdPartition, base::Offset> has;
   for (const coord::ShareStart& start : *present) has[start.place] = start.offset;
   coord::ShareReset reset;
+  const bool raises = raises_offsets(*at.shard);
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       const base::TopicIdPartition place{topic.topic_id, partition.partition_index};
       const auto [start, added] = has.emplace(place, partition.offset);
-      if (added) reset.starts.push_back({place, partition.offset});
+      if (added || (raises && start->second < partition.offset)) {
+        reset.starts.push_back({place, partition.offset});
+      }
       note_own_offset(*own, topic, partition, start->second);
     }
   }
@@ -241,7 +250,8 @@ rt::Task<ErrorCode> fill_consumer_group_here(broker::Located at, KeptGroup group
   const auto present = co_await broker::serve_group(*at.shard, at.id, backup_caller(),
                                                     all_offsets_of(group.group_id), false);
   if (present.error_code != ErrorCode::kNone) co_return present.error_code;
-  for (wire::OffsetCommitRequest& commit : commits_for(group, present, *own)) {
+  for (wire::OffsetCommitRequest& commit :
+       commits_for(group, present, raises_offsets(*at.shard), *own)) {
     const auto response =
         co_await broker::serve_group(*at.shard, at.id, backup_caller(), std::move(commit));
     for (const auto& topic : response.topics) {
@@ -301,7 +311,8 @@ rt::Task<wire::ReportTierResponse> fill_groups(broker::ApiContext* shard,
   std::vector<Filled> results = co_await calls;
   for (Filled& filled : results) {
     response.group_errors.push_back(filled.error);
-    if (!filled.own.topics.empty()) own.groups.push_back(std::move(filled.own));
+    if (filled.own.topics.empty() || raises_offsets(*shard)) continue;
+    own.groups.push_back(std::move(filled.own));
   }
   if (const auto bytes = wire::encoded(own, 0)) response.groups = bytes->flatten();
   co_return response;

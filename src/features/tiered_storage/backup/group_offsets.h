@@ -14,6 +14,7 @@ rt::Task<wire::ReportTierResponse> read_groups(broker::ApiContext* shard,
                                                base::PartitionIndex index);
 
 // Commits those of the offsets in a wire::TierGroups that their groups lack. One error a group.
+// A copy of the disks also commits those that are higher than its own.
 // The response's `groups` has, for each group that keeps another offset, the first of these.
 rt::Task<wire::ReportTierResponse> fill_groups(broker::ApiContext* shard, base::SharedBytes groups);
 

@@ -23,6 +23,8 @@
 namespace moldau::backup {
 namespace {
 
+constexpr base::Milliseconds64 kWayBackPatience = std::chrono::seconds(30);
+
 rt::Task<> introduce_original(broker::ApiContext* shard, tiering::Original* original) {
   broker::find_tier(shard->replicas())->set_original(original);
   co_return;
@@ -79,6 +81,9 @@ std::string OlderRules::path() const {
 
 rt::Task<> OlderRules::start() {
   if (!node_->config().is_broker || !tier_is_on(*node_)) co_return;
+  const broker::ListenerInfo none;
+  job_ = std::make_unique<Job>(*node_, broker::RequestContext{.listener = &none},
+                               wire::ManageTierRequest{.timeout_ms = kWayBackPatience});
   for (std::size_t i = 0; i < node_->shard_count(); ++i) {
     broker::ApiContext* shard = &node_->shard(i);
     co_await rt::call(node_->loop0(), shard->loop(), introduce_original(shard, this));
@@ -90,6 +95,11 @@ rt::Task<> OlderRules::start() {
   if (!saved) co_return;
   inherited_ = Rules::of(*saved);
   inherited_in_ = base::Uuid::parse(saved->cluster_id).value_or(base::Uuid());
+}
+
+void OlderRules::stop() {
+  scope_.stop();
+  if (job_ != nullptr) job_->stop();
 }
 
 void OlderRules::image_applied() {
@@ -129,8 +139,10 @@ rt::Task<> OlderRules::note_inherited() {
 rt::Task<Outcome<void>> OlderRules::read_original(Shelf* shelf) {
   CO_TRY(co_await shelf->list());
   const base::Uuid era = present_era(*node_).id;
-  if (shelf->lives() == lives_ && era == read_in_) co_return Outcome<void>();
-  Rules found;
+  // An original that runs may yet reach its newest cut. The records of a new owner must not count.
+  const bool may_reach_more = present_era(*node_).is_copy && !way_back_->held_back.empty();
+  if (shelf->lives() == lives_ && era == read_in_ && !may_reach_more) co_return Outcome<void>();
+  NewestBackup found;
   for (const auto& [life, numbers] : shelf->lives() | std::views::reverse) {
     NewestBackup last = CO_TRY(co_await shelf->newest(life));
     const broker::ImagePtr image = node_->image();
@@ -146,11 +158,15 @@ rt::Task<Outcome<void>> OlderRules::read_original(Shelf* shelf) {
     // A copy of a stopped cluster is in its original's era until it takes over.
     const bool doubted = tier_of(*node_).tenure().is_copy || tier_of(*node_).tenure().is_held;
     if (!doubted && continues(*last.backup, *image, node_->image_offset())) continue;
-    found = co_await rt::run_work(node_->loop0(),
-                                  [backup = std::move(*last.backup)] { return Rules::of(backup); });
+    found = std::move(last);
     break;
   }
-  original_ = std::move(found);
+  if (!found.backup || found.backup->time != way_back_->old.backup.time || may_reach_more) {
+    way_back_ =
+        std::make_shared<WayBack>(CO_TRY(co_await find_way_back(job_.get(), std::move(found))));
+  }
+  original_ = co_await rt::run_work(node_->loop0(),
+                                    [way = way_back_] { return Rules::of(way->old.backup); });
   lives_ = shelf->lives();
   read_in_ = era;
   co_return Outcome<void>();
@@ -256,6 +272,18 @@ rt::Task<objects::Result<bool>> OlderRules::compare_on_loop0(Topic topic) {
     co_return tiering::refusal("the original's last backup cannot be read: " + read.error());
   }
   co_return !needed_by(inherited, topic).empty();
+}
+
+rt::Task<objects::Result<base::Offset>> OlderRules::end_on_loop0(Resumption log) {
+  if (const auto read = co_await look({.token = scope_.token()}); !read) {
+    co_return tiering::refusal("the original's last backup cannot be read: " + read.error());
+  }
+  const std::shared_ptr<const WayBack> way = way_back_;
+  co_return co_await way->end_for(job_.get(), std::move(log));
+}
+
+rt::Task<objects::Result<base::Offset>> OlderRules::end_for(rt::Loop* loop, Resumption log) {
+  co_return co_await rt::call(*loop, node_->loop0(), end_on_loop0(std::move(log)));
 }
 
 rt::Task<objects::Result<void>> OlderRules::check_rules(rt::Loop* loop, Topic topic) {

@@ -1,10 +1,11 @@
 // OlderRules holds the rules that a copy of the disks has inherited against those in its original's
-// last backup. The file moldau.tier-inherited keeps the former over restarts. Loop 0, except for
-// the calls of partitions.
+// last backup, and tells its partitions where that backup's cut ends them. The file
+// moldau.tier-inherited keeps the former over restarts. Loop 0, except for the calls of partitions.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "apis/broker_services.h"
 #include "backup/rules.h"
 #include "backup/shelf.h"
+#include "backup/way_back.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
 #include "tiering/original.h"
@@ -34,15 +36,17 @@ class OlderRules final : public tiering::Original {
 
   rt::Task<> start();
   void image_applied();
-  void stop() { scope_.stop(); }
+  void stop();
   rt::Task<> join() { co_await scope_.join(); }
 
-  // Reads the original's last backup, for steps_for().
+  // Reads the original's last backup, and chooses its cut, for the calls below.
   rt::Task<Outcome<void>> look(objects::Limit limit);
   [[nodiscard]] Steps steps_for(const Topic& topic) const;
-  [[nodiscard]] bool original_was_held() const { return original_.deletions_held; }
+  [[nodiscard]] const Rules& inherited() const { return inherited_; }
+  [[nodiscard]] std::shared_ptr<const WayBack> way_back() const { return way_back_; }
 
   rt::Task<objects::Result<void>> check_rules(rt::Loop* loop, Topic topic) override;
+  rt::Task<objects::Result<base::Offset>> end_for(rt::Loop* loop, Resumption log) override;
   rt::Task<objects::Result<bool>> has_kept_more(rt::Loop* loop, Topic topic) override;
 
  private:
@@ -51,6 +55,7 @@ class OlderRules final : public tiering::Original {
   rt::Task<Outcome<void>> read_original(Shelf* shelf);
   [[nodiscard]] config::Values needed_by(const config::Values& settings, const Topic& topic) const;
   rt::Task<objects::Result<void>> check_on_loop0(Topic topic);
+  rt::Task<objects::Result<base::Offset>> end_on_loop0(Resumption log);
   rt::Task<objects::Result<bool>> compare_on_loop0(Topic topic);
 
   broker::BrokerServices* node_;
@@ -62,6 +67,8 @@ class OlderRules final : public tiering::Original {
   Rules original_;           // without topics if the store has no backup of an original
   Shelf::Lives lives_;       // from which original_ was read,
   base::Uuid read_in_;       // and in which era
+  std::shared_ptr<const WayBack> way_back_ = std::make_shared<WayBack>();
+  std::unique_ptr<Job> job_;  // for the steps of a restore that partitions ask for
   std::uint64_t looks_ = 0;
   Outcome<void> last_look_;
   std::map<base::TopicId, std::string> logged_;

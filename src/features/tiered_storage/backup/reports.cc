@@ -50,6 +50,10 @@ Authorizer authorizer_of(const config::AccessSettings& access) {
   return access.open_without_acls ? Authorizer::kOpenWithoutAcls : Authorizer::kClosedWithoutAcls;
 }
 
+rt::Task<base::Timestamp> backup_time(broker::BrokerServices* node) {
+  co_return tier_is_on(*node) ? tier_of(*node).counters().backed_up : base::Timestamp(0);
+}
+
 }  // namespace
 
 rt::Task<wire::ReportTierResponse> report(broker::ApiContext* shard,
@@ -66,6 +70,9 @@ rt::Task<wire::ReportTierResponse> report(broker::ApiContext* shard,
   } else if (!request.scan_topic.is_zero()) {
     response =
         co_await scan_log(shard, {request.scan_topic, request.scan_partition}, request.scan_from);
+  } else if (request.topics.empty()) {
+    broker::BrokerServices* node = &shard->broker();
+    response.backed_up = co_await rt::call(shard->loop(), node->loop0(), backup_time(node));
   } else {
     response.partitions =
         co_await report_partitions(shard, std::move(request.topics), request.copy_now);

@@ -29,6 +29,10 @@ using RestoredTopics = std::map<base::TopicId, RestoredTopic>;
 rt::Task<Outcome<RestoredTopics>> restore_topics(Job* job, const OldCluster* old);
 rt::Task<> restore_missing_objects(Job* job, const RestoredTopics* topics);
 rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics);
+// The same in a copy of the disks, whose groups have older offsets: for those that commit in
+// transactions, or for `all`. False when one of the former stays behind.
+rt::Task<bool> raise_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics,
+                             bool all);
 rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup);
 rt::Task<> restore_links(Job* job, const wire::TierBackup* backup);
 // The ACLs that guard what is restored next, then users and quotas. False when that would not be

@@ -219,7 +219,8 @@ rt::Task<std::size_t> fill_once(Job* job, std::vector<Filling>* fillings) {
 
 std::string filling_problem(wire::ErrorCode error) {
   if (error == wire::ErrorCode::kUnknownMemberId || error == wire::ErrorCode::kNonEmptyGroup) {
-    return "it has members in this cluster; stop them, and run the restore again";
+    return "it has members in this cluster; stop them, wait until their sessions have ended, and "
+           "run the command again";
   }
   if (error == wire::ErrorCode::kCoordinatorNotAvailable) {
     return "it has no coordinator; offsets.topic.replication.factor may ask for more brokers than "
@@ -228,10 +229,9 @@ std::string filling_problem(wire::ErrorCode error) {
   return "its coordinator has responded with " + wire::to_string(error);
 }
 
-}  // namespace
-
-rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics) {
-  std::vector<Filling> fillings = fillings_of(*job, *old, *topics);
+// Yields the groups that have failed.
+rt::Task<std::map<base::GroupId, wire::ErrorCode>> fill_all(Job* job,
+                                                            std::vector<Filling> fillings) {
   job->begin_phase("restoring the offsets of groups", fillings.size());
   base::Instant deadline = job->loop().now() + job->patience();
   for (std::size_t left = fillings.size(); left > 0;) {
@@ -241,19 +241,51 @@ rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics
     if (settled > 0) deadline = job->loop().now() + job->patience();
     if (left > 0 && !co_await job->pause(deadline)) break;
   }
-  job->count("groups", 0);
   std::map<base::GroupId, wire::ErrorCode> errors;
   for (const Filling& filling : fillings) {
     wire::ErrorCode& error = errors.emplace(filling.group.group_id, filling.error).first->second;
     if (error == wire::ErrorCode::kNone) error = filling.error;
   }
-  for (const auto& [group, error] : errors) {
-    if (error == wire::ErrorCode::kNone) {
-      job->count("groups");
+  job->count("groups", std::erase_if(errors, [](const auto& one) {
+               return one.second == wire::ErrorCode::kNone;
+             }));
+  co_return errors;
+}
+
+}  // namespace
+
+rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics) {
+  const auto failed = co_await fill_all(job, fillings_of(*job, *old, *topics));
+  for (const auto& [group, error] : failed) {
+    job->alarm(word::kNotRestored, "group " + group.value(), filling_problem(error));
+  }
+}
+
+rt::Task<bool> raise_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics,
+                             bool all) {
+  std::set<base::GroupId> exact;
+  for (std::size_t i = 0; old->cut && i < old->cut->groups.size(); ++i) {
+    const wire::Cut::Group& group = old->cut->groups[i];
+    if (std::ranges::any_of(group.offsets, &wire::Cut::Committed::transactional))
+      exact.insert(group.group_id);
+  }
+  std::vector<Filling> fillings = fillings_of(*job, *old, *topics);
+  std::erase_if(fillings,
+                [&](const Filling& one) { return !all && !exact.contains(one.group.group_id); });
+  const auto failed = co_await fill_all(job, std::move(fillings));
+  for (const auto& [group, error] : failed) {
+    if (exact.contains(group)) {
+      job->alarm(word::kNotRestored, "group " + group.value(),
+                 "the store was not taken over, because the group would repeat transactions: " +
+                     filling_problem(error));
     } else {
-      job->alarm(word::kNotRestored, "group " + group.value(), filling_problem(error));
+      job->remark(word::kNotRestored, "group " + group.value(),
+                  "it has members or no coordinator, so it may keep the offsets of the disks, and "
+                  "read records again");
     }
   }
+  co_return std::ranges::none_of(failed,
+                                 [&](const auto& one) { return exact.contains(one.first); });
 }
 
 }  // namespace moldau::backup

@@ -180,7 +180,7 @@ void compare_residency(const RuleSides& sides, const metadata::Topic& topic,
 
 Rules Rules::of(const wire::TierBackup& backup) {
   Rules rules;
-  rules.deletions_held = was_held(backup);
+  rules.era = era_in(backup).value_or(config::Era());
   for (const base::SharedBytes& bytes : backup.access) {
     const auto item = metadata::decode_item(bytes.text());
     if (!item) continue;

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "config/era.h"
 #include "config/value.h"
 #include "metadata/access_item.h"
 #include "metadata/acl_set.h"
@@ -26,7 +27,7 @@ struct Rules {
   std::optional<config::Values> tokens;  // expiries by token_digest(); not in an older backup
   std::map<base::TopicId, config::Values> topics;  // their own settings, and those in force
   config::Values bindings;                         // of principals to regions, by broker
-  bool deletions_held = false;
+  config::Era era;
 };
 
 // The values of `there` that `here` needs in order to delete no more. Both have those in force.

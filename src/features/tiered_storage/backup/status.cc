@@ -79,6 +79,18 @@ rt::Task<Outcome<void>> tell_backup(Job* job) {
   if (job->request().command == std::to_underlying(wire::TierCommand::kStatus)) {
     co_await look_at_cut(job, &*found.backup);
   }
+  // The writer leaves a backup in place while nothing changes.
+  if (told.age_ms > sync_time(*node)) {
+    const auto responses = co_await ask_brokers(node, {});
+    for (const wire::ReportTierResponse& one : responses) {
+      if (one.backed_up <= told.time) continue;
+      told.time = told.offsets_time = one.backed_up;
+      const base::Milliseconds64 age(std::max(job->loop().wall_now(), told.time) - told.time);
+      if (told.cut_age_ms >= age && told.cut_age_ms <= told.age_ms + kStatusPatience)
+        told.cut_age_ms = age;
+      told.age_ms = age;
+    }
+  }
   const base::Milliseconds64 offsets_age(job->loop().wall_now().value() -
                                          told.offsets_time.value());
   if (told.age_ms > overdue_after(*node)) {
@@ -244,6 +256,7 @@ rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules*
   if (!co_await broker::catch_up(job->node())) {
     job->alarm(word::kUnknown, "metadata", "this broker may not know the newest topics");
   }
+  co_await await_tenure(job);
   if (job->request().take_over) CO_TRY(co_await take_over_store(job, rules));
   if (tell_tenure(*job)) co_return Outcome<void>();
   co_await await_offsets_in_transactions(job);

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "apis/forward.h"
+#include "backup/backup_file.h"
 #include "backup/older_rules.h"
 #include "backup/tiered.h"
 #include "base/result.h"
@@ -34,7 +35,7 @@ struct RuleCheck {
 
 rt::Task<Outcome<void>> RuleCheck::run() {
   CO_TRY(co_await rules->look(limit));
-  if (rules->original_was_held() && tier_of(*job->node()).tenure().is_copy) {
+  if (was_held(rules->way_back()->old.backup) && tier_of(*job->node()).tenure().is_copy) {
     job->remark(
         word::kNote, job->store()->url(),
         "the cluster that wrote it last had deletions on hold, and may have been a copy. Tiered "
@@ -115,6 +116,16 @@ rt::Task<Outcome<void>> drop_notes_of_own_topics(Job* job) {
 
 }  // namespace
 
+rt::Task<> await_tenure(Job* job) {
+  tiering::Tier& tier = tier_of(*job->node());
+  const base::Instant deadline = job->loop().now() + job->patience();
+  co_await tier.wait_judged(deadline, job->limit().token);
+  // A broker that has moved ends its wait by itself.
+  while (tier.read_trouble().empty() && (tier.tenure().is_waiting || tier.tenure().is_parting) &&
+         co_await job->pause(tier.tenure().is_waiting ? base::kNever : deadline)) {
+  }
+}
+
 rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
   job->begin_phase("taking over the store");
   const tiering::Tier& tier = tier_of(*job->node());
@@ -140,6 +151,11 @@ rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
     RuleCheck check{.job = job, .rules = rules, .takes_over = true, .limit = job->limit()};
     CO_TRY(co_await check.run());
     if (!check.told.empty()) co_return Outcome<void>();
+    const std::shared_ptr<const WayBack> way = rules->way_back();
+    if (sides.own && sides.own->is_copy) {
+      if (!CO_TRY(co_await end_way_back(job, way.get(), &rules->inherited())))
+        co_return Outcome<void>();
+    }
     job->begin_phase("taking over the store");
     const auto begun = co_await (barred ? eras.begin(sides, false) : eras.confirm(sides.own));
     if (begun) {

@@ -5,6 +5,8 @@
 
 namespace moldau::backup {
 
+// Until this broker has seen in the store whether it is a copy, unless the store fails.
+rt::Task<> await_tenure(Job* job);
 // Makes a copy of the disks the cluster that may change the store. It leaves any other as it is.
 rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules);
 // In a copy: adds a finding for each step that a topic waits for.

@@ -6,6 +6,7 @@
 #include "apis/on_partition.h"
 #include "config/tier_settings.h"
 #include "config/topic_config.h"
+#include "metadata/era_of.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/schemas_topic.h"
 #include "replication/topic_lookup.h"
@@ -142,6 +143,10 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
   // A new leader's high watermark may be below what its predecessor has acknowledged.
   told.known = status.confirmed && serves && knows_committed_end(*partition);
   if (told.known) told.leader_epoch = partition->replica()->leader_epoch();
+  if (copy_now && serves && metadata::era_of(*image).value_or(config::Era()).is_copy) {
+    const broker::Partition::Use use(*partition);
+    told.copied_offset = (co_await tiered->shared_end()).value_or(base::kNoOffset);
+  }
   co_return told;
 }
 

@@ -13,6 +13,9 @@
 namespace moldau::tier {
 
 inline constexpr std::size_t kMarkedTopicsMax = 64;
+// Among the topics: a broker that may be a copy asks the owner for a step. Every release drops it
+// with that step, since no topic has this id (frozen).
+inline constexpr std::string_view kStepWanted = "step-wanted";
 
 // encode() and decode() of manifest.h take it.
 struct EraMark {

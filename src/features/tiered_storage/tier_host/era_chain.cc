@@ -47,6 +47,10 @@ bool EraChain::Sides::parted() const {
   return config::compare_eras(stored->era, *own) == config::EraOrder::kParted;
 }
 
+bool EraChain::Sides::step_is_wanted() const {
+  return stored && std::ranges::count(stored->mark.topics, tier::kStepWanted) > 0;
+}
+
 objects::Store& EraChain::store() const { return broker_->object_stores().of(broker_->loop0()); }
 
 base::Uuid EraChain::draw() const { return base::Uuid::random(broker_->loop0().rng()); }
@@ -165,6 +169,16 @@ rt::Task<EraChain::Done> EraChain::step_beyond(std::int64_t step) const {
 rt::Task<EraChain::Done> EraChain::step_beyond(ImagePtr image) const {
   if (!metadata::takes_era_steps(*image)) co_return Done();
   co_return co_await step_beyond(metadata::era_of(*image).value_or(config::Era()).step);
+}
+
+rt::Task<EraChain::Done> EraChain::ask_for_step(Sides sides) const {
+  if (!sides.stored || sides.step_is_wanted()) co_return Done();
+  auto& [era, mark, version] = *sides.stored;
+  if (mark.topics.size() >= tier::kMarkedTopicsMax) mark.topics.pop_back();
+  mark.topics.emplace_back(tier::kStepWanted);
+  CO_TRY(co_await store().put_if(tier::eras_prefix(broker_->cluster_id()) + era.chain.to_string(),
+                                 tier::encode(mark), version, limit_));
+  co_return Done();
 }
 
 rt::Task<EraChain::Done> EraChain::begin(Sides sides, bool as_copy) const {

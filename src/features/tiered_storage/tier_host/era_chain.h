@@ -22,6 +22,7 @@ class EraChain {
 
     // The cluster has to begin an era as a copy, if `own` is its newest.
     [[nodiscard]] bool parted() const;
+    [[nodiscard]] bool step_is_wanted() const;
   };
 
   EraChain(BrokerServices& broker, objects::Limit limit) : broker_(&broker), limit_(limit) {}
@@ -34,6 +35,8 @@ class EraChain {
   [[nodiscard]] rt::Task<Done> step_beyond(std::int64_t step) const;
   // Beyond the step of that image, if its cluster takes steps.
   [[nodiscard]] rt::Task<Done> step_beyond(ImagePtr image) const;
+  // Notes in the mark that an owner which runs shall take a step. The era there stays as it is.
+  [[nodiscard]] rt::Task<Done> ask_for_step(Sides sides) const;
   // Begins an era above both sides, of which at least one exists. It writes only the metadata.
   [[nodiscard]] rt::Task<Done> begin(Sides sides, bool as_copy) const;
   // Stores a text of metadata::doubt_of(), if the era is still that one. A controller before

@@ -15,8 +15,11 @@ namespace {
 using Move = TierHome::Move;
 
 constexpr base::Duration kEraCallTimeout = std::chrono::seconds(10);
-// An original that runs takes a step within this time.
-constexpr base::Duration kWaitAtOtherPlace = 3 * kEraStepTime;
+// An original that runs takes a step within so many of its looks, when it is asked.
+constexpr int kLooksForAnswer = 3;
+// A store that has gone back lacks steps once.
+constexpr int kLagsOfOtherStore = 3;
+constexpr base::Duration kLagsApartMax = 6 * kEraLookTime;
 constexpr std::string_view kNotProven = "this broker has not shown yet that the store is its own";
 
 std::int64_t step_in(const metadata::Image& image) {
@@ -62,8 +65,11 @@ bool retention_differs(const metadata::Image& before, const metadata::Image& aft
 
 }  // namespace
 
-EraKeeper::EraKeeper(BrokerServices& broker)
-    : broker_(&broker), home_(broker), tenure_{.barred = std::string(kNotProven)} {}
+EraKeeper::EraKeeper(BrokerServices& broker, base::Duration look_interval)
+    : broker_(&broker),
+      look_interval_(look_interval),
+      home_(broker),
+      tenure_{.barred = std::string(kNotProven)} {}
 
 EraChain EraKeeper::chain(rt::StopToken token) const {
   return {*broker_, {.token = token, .timeout = kEraCallTimeout}};
@@ -78,7 +84,10 @@ bool EraKeeper::is_outdated() const {
 
 bool EraKeeper::take_settings() {
   const ImagePtr before = std::exchange(seen_, broker_->image());
-  const bool differs = takes_steps_ && before != nullptr && retention_differs(*before, *seen_);
+  if (!takes_steps_ || before == nullptr) return false;
+  // In a held cluster a new broker cannot open a doubt to get its step.
+  const bool differs = retention_differs(*before, *seen_) ||
+                       (is_held(*broker_) && !before->brokers().same_as(seen_->brokers()));
   owes_step_ = owes_step_ || differs;
   return differs;
 }
@@ -102,32 +111,48 @@ rt::Task<> EraKeeper::tell_of_move(rt::StopToken token) {
   if (home_.move() != Move::kNone && home_.move() != Move::kNewDisk) co_await open_doubt(token);
 }
 
-// A new disk says nothing of the cluster, and a step by its broker would admit all the others. It
-// need not wait for one of theirs if the last one is only seconds old.
-rt::Task<bool> EraKeeper::may_have_joined_copy(rt::StopToken token) const {
-  if (metadata::doubt_of(*broker_->image()) != metadata::kNoDoubt) co_return true;
-  if (!sides_.stored) co_return false;
-  if (broker_->image()->brokers().size() < 2) co_return true;
-  rt::Loop& loop = broker_->loop0();
-  const std::string prefix = tier::eras_prefix(broker_->cluster_id());
-  const std::string key = prefix + sides_.stored->era.chain.to_string();
-  const auto marks = co_await broker_->object_stores().of(loop).list(
-      {.prefix = prefix}, {.token = token, .timeout = kEraCallTimeout});
-  co_return !marks || std::ranges::none_of(marks->entries, [&](const objects::Entry& mark) {
-    const base::Milliseconds64 age(loop.wall_now() - mark.modified);
-    return mark.key == key &&
-           std::chrono::abs(age) < std::chrono::floor<base::Milliseconds64>(kWaitAtOtherPlace);
-  });
+// Only the last step can be missing in the store that all brokers use.
+void EraKeeper::measure_lag(const config::Era& before) {
+  const bool same_era = sides_.stored && sides_.stored->era.id == before.id;
+  lag_ = same_era ? before.step - sides_.stored->era.step : 0;
+  if (lag_ <= 1 || std::exchange(lagged_at_, before.step) == before.step) return;
+  const base::Instant now = broker_->loop0().now();
+  lags_ = now < lags_count_until_ ? lags_ + 1 : 1;
+  lags_count_until_ = now + kLagsApartMax;
+}
+
+bool EraKeeper::sees_other_store() const {
+  return lags_ >= kLagsOfOtherStore && broker_->loop0().now() < lags_count_until_;
 }
 
 rt::Task<tiering::Tenure> EraKeeper::judge_move(rt::StopToken token) {
   const Move move = home_.move();
-  if (move == Move::kNewDisk && !co_await may_have_joined_copy(token)) {
+  const auto doubt_is = [this](std::string_view doubt) {
+    return metadata::doubt_of(*broker_->image()) == doubt;
+  };
+  // A new disk says nothing of the cluster, and a step by its broker would admit all the others.
+  if (move == Move::kNewDisk && !sides_.stored && doubt_is(metadata::kNoDoubt)) {
     // Some broker must be able to take the first step after a restart.
     if (!sides_.own) co_await home_.save(false);
     co_return tiering::Tenure();
   }
   co_await open_doubt(token);
+  const EraChain eras = chain(token);
+  const bool has_peers = broker_->image()->brokers().size() > 1;
+  const bool asks = sides_.own && (move == Move::kOtherPlace || move == Move::kOtherFiles);
+  // At another place the settings may differ from the original's.
+  const bool same_looks = !has_peers && move == Move::kOtherFiles;
+  const base::Duration look = same_looks ? std::min(look_interval_, kEraLookTime) : kEraLookTime;
+  if (takes_steps_ && (has_peers || asks) && started_ &&
+      broker_->loop0().now() < *started_ + kLooksForAnswer * look) {
+    // The next look tries again.
+    if (asks && !doubt_is(metadata::kNoDoubt)) std::ignore = co_await eras.ask_for_step(sides_);
+    co_return tiering::Tenure{
+        .barred =
+            "this broker has a new disk, address or path, and waits some seconds for a sign of the "
+            "store's owner",
+        .is_waiting = true};
+  }
   if (move == Move::kCopiedToOtherPlace) {
     co_return tenure_of_copy(
         "this broker runs on a copy of the disks at another address or path, and no other broker "
@@ -135,20 +160,11 @@ rt::Task<tiering::Tenure> EraKeeper::judge_move(rt::StopToken token) {
   }
   // Beside an older broker nobody can vouch yet.
   if (!takes_steps_) co_return tiering::Tenure{.is_held = true};
-  const bool may_get_sign =
-      broker_->image()->brokers().size() > 1 || (sides_.own && move == Move::kOtherPlace);
-  if (may_get_sign && started_ && broker_->loop0().now() < *started_ + kWaitAtOtherPlace) {
-    co_return tiering::Tenure{
-        .barred =
-            "this broker has a new disk, address or path, and waits some seconds for a sign of the "
-            "store's owner"};
-  }
   if (move == Move::kNewDisk && sides_.own && has_other_active_broker(*broker_)) {
     co_return tenure_of_copy(
         "this broker has a new disk, and no other broker has shown that this cluster owns the "
         "store");
   }
-  const EraChain eras = chain(token);
   const EraChain::Done held = co_await eras.set_doubt(sides_.own, metadata::kHeldDoubt);
   if (!held) co_return tiering::Tenure{.barred = held.error().message};
   co_await home_.save(true);
@@ -159,9 +175,11 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
   ASSERT(loaded_);
   started_ = started_.value_or(broker_->loop0().now());
   const EraChain eras = chain(token);
+  const config::Era before = metadata::era_of(*broker_->image()).value_or(config::Era());
   auto sides = co_await eras.read();
   takes_steps_ = metadata::takes_era_steps(*broker_->image());
   sides_ = sides.value_or(EraChain::Sides{.own = metadata::era_of(*broker_->image())});
+  measure_lag(before);
   tiering::Tenure next;
   if (sides_.own && sides_.own->is_copy) {
     next = tenure_of_copy(
@@ -208,14 +226,25 @@ rt::Task<> EraKeeper::step(rt::StopToken token) {
   if (!takes_steps_) co_return;
   rt::Loop& loop = broker_->loop0();
   const std::int64_t now = step_in(*broker_->image());
-  if (std::exchange(last_step_, now) != now) step_due_ = loop.now() + kEraStepTime;
+  const base::Duration pause = std::max(look_interval_, kEraLookTime);
+  const bool is_new = std::exchange(last_step_, now) != now;
+  if (is_new) step_due_ = loop.now() + pause;
+  // A new step may still be on its way to the store.
+  const bool lacks_steps = !sides_.stored || lag_ > (is_new ? 1 : 0);
+  const std::uint64_t changes = changes_;
+  const bool has_changed = changes != changes_at_step_ && loop.now() >= step_due_;
   const bool takes_over = sides_.stored && sides_.own && sides_.stored->era.id != sides_.own->id;
   // A broker that has moved waits for this step, and this broker may be the next to move.
-  const bool awaited = metadata::doubt_of(*broker_->image()) == metadata::kOpenDoubt;
+  const bool awaited =
+      metadata::doubt_of(*broker_->image()) == metadata::kOpenDoubt || sides_.step_is_wanted();
   const bool owed = proven_ && std::exchange(owes_step_, false);
-  if (proven_ && !takes_over && !awaited && !owed && loop.now() < step_due_) co_return;
+  if (proven_ && !takes_over && !awaited && !owed && !lacks_steps && !has_changed) {
+    co_return co_await home_.save(tenure_.is_held || is_held(*broker_));
+  }
   const EraChain eras = chain(token);
-  const EraChain::Done done = co_await eras.step_beyond(proven_ ? now : step_at_start_);
+  // Two steps show in the other store, if that is where the missing one has gone.
+  const std::int64_t last = lag_ > 0 ? now + 1 : now;
+  const EraChain::Done done = co_await eras.step_beyond(proven_ ? last : step_at_start_);
   // Once it is proven, a broker goes on copying while the controller is away.
   if (!done) {
     owes_step_ = owes_step_ || owed;
@@ -227,7 +256,8 @@ rt::Task<> EraKeeper::step(rt::StopToken token) {
   if (takes_over) co_await rt::sleep_for(loop, tiering::kEraLease, token);
   if (!tenure_.era) tenure_.era = metadata::era_of(*broker_->image());
   last_step_ = step_in(*broker_->image());
-  step_due_ = loop.now() + kEraStepTime;
+  step_due_ = loop.now() + pause;
+  changes_at_step_ = changes;
   proven_ = true;
   tenure_.barred.clear();
   co_await home_.save(tenure_.is_held || is_held(*broker_));

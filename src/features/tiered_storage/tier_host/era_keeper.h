@@ -13,12 +13,12 @@
 
 namespace moldau::broker {
 
-// A snapshot of the disks is behind the store after so long.
-inline constexpr base::Duration kEraStepTime = std::chrono::seconds(5);
+// A broker reads the mark at least so often.
+inline constexpr base::Duration kEraLookTime = std::chrono::seconds(5);
 
 class EraKeeper {
  public:
-  explicit EraKeeper(BrokerServices& broker);
+  EraKeeper(BrokerServices& broker, base::Duration look_interval);
 
   [[nodiscard]] const tiering::Tenure& tenure() const { return tenure_; }
   // The metadata has another era, level or doubt than at the last compare().
@@ -27,10 +27,15 @@ class EraKeeper {
   // disks with the former settings must not pass for the original.
   [[nodiscard]] bool take_settings();
 
+  // How often this broker has changed the store. A step follows a change, at most once in a look
+  // interval, so that older disks are behind the mark too. An idle cluster takes none.
+  void take_changes(std::uint64_t count) { changes_ = count; }
+  // The steps of other brokers do not arrive in this broker's store, again and again.
+  [[nodiscard]] bool sees_other_store() const;
   // Each look begins so, also while the store is away: the controller must know of a move before
   // anybody lowers moldau.version.
   rt::Task<> tell_of_move(rt::StopToken token);
-  // It writes nothing to the store. True when step() is to follow.
+  // It takes no step. True when step() is to follow.
   [[nodiscard]] rt::Task<bool> compare(rt::StopToken token);
   // While the tenure is parting: begins an era as a copy. False when that has failed.
   [[nodiscard]] rt::Task<bool> part(rt::StopToken token);
@@ -41,18 +46,25 @@ class EraKeeper {
 
  private:
   [[nodiscard]] EraChain chain(rt::StopToken token) const;
-  [[nodiscard]] rt::Task<bool> may_have_joined_copy(rt::StopToken token) const;
+  void measure_lag(const config::Era& before);
   rt::Task<> open_doubt(rt::StopToken token) const;
   // For a broker that has moved, and has seen no step since.
   [[nodiscard]] rt::Task<tiering::Tenure> judge_move(rt::StopToken token);
 
   BrokerServices* broker_;
+  base::Duration look_interval_;
   TierHome home_;
   bool loaded_ = false;
   std::optional<base::Instant> started_;  // the first compare()
   std::int64_t step_at_start_ = 0;
   std::int64_t last_step_ = 0;
   base::Instant step_due_;
+  std::uint64_t changes_ = 0;
+  std::uint64_t changes_at_step_ = 0;
+  std::int64_t lag_ = 0;        // steps that the mark has lacked at the last compare()
+  int lags_ = 0;                // looks at which it lacked several, each soon after the one before
+  std::int64_t lagged_at_ = 0;  // the step of the last of those looks
+  base::Instant lags_count_until_;
   bool takes_steps_ = false;
   std::string doubt_;  // in the metadata
   bool proven_ = false;

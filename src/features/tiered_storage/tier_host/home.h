@@ -22,7 +22,7 @@ class TierHome {
   // Since the last save(), in this run or an earlier one.
   [[nodiscard]] Move move() const { return move_; }
   // This broker has been here while the cluster was in no doubt.
-  [[nodiscard]] bool vouches() const { return saved_ == text_; }
+  [[nodiscard]] bool vouches() const { return vouches_; }
   // Writes the file if it differs. A failure is logged, and the next call tries again.
   rt::Task<> save(bool held);
 
@@ -31,7 +31,9 @@ class TierHome {
 
   BrokerServices* broker_;
   std::string text_;
+  std::string listeners_;  // the end of the file
   std::string saved_;
+  bool vouches_ = false;
   Move move_ = Move::kNewDisk;
   bool warned_ = false;
 };

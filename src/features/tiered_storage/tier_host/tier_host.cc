@@ -60,7 +60,7 @@ class TierHost final : public Feature {
       : broker_(&broker),
         settings_(config::resolve_tier(broker.config().layers)),
         proof_(broker),
-        eras_(broker),
+        eras_(broker, look_interval()),
         changed_(broker.loop0()),
         topics_changed_(broker.loop0()),
         scope_(broker.loop0()) {}
@@ -128,11 +128,18 @@ class TierHost final : public Feature {
   rt::Task<> join() override { co_await scope_.stop_and_join(); }
 
   void check_health(Health& health) const override {
-    if (runs_ && trouble_.judged && !trouble_.writing.empty()) {
+    if (runs_ && trouble_.judged && !trouble_.writing.empty() && !trouble_.tenure.is_waiting) {
       health.add(HealthKind::kTierStore, broker_->object_stores().url(), trouble_.writing);
     }
     if (is_held()) {
       health.add(HealthKind::kDeletionOwed, broker_->object_stores().url(), tiering::kHeldStore);
+      health.add(HealthKind::kTierStore, "deletions are on hold", tiering::kHeldStore);
+    }
+    if (eras_.sees_other_store()) {
+      health.add(
+          HealthKind::kTierStore, broker_->object_stores().url(),
+          "what other brokers write does not arrive in this store, so they use a copy of it. "
+          "Give all brokers a moldau.tier.url that leads to the same bucket or directory");
     }
     health.merge(health_);
     if (can_write() && !erase_problem_.empty()) {
@@ -184,7 +191,9 @@ class TierHost final : public Feature {
   rt::Task<> report() {
     while (co_await rt::sleep_for(loop(), std::min(look_interval(), kReportPauseMax),
                                   scope_.token())) {
-      health_ = (co_await gather()).health;
+      TierReport report = co_await gather();
+      eras_.take_changes(report.copied_segments + report.deleted_objects);
+      health_ = std::move(report.health);
     }
   }
 
@@ -194,7 +203,9 @@ class TierHost final : public Feature {
         LOG_INFO(loop().log(), "tier", "tiered storage uses {url}", store().url());
       } else if (trouble.tenure.is_copy && trouble.reading.empty()) {
         LOG_ERROR(loop().log(), "tier", "tiered storage is read-only: {error}", trouble.writing);
-      } else if (trouble_.writing.empty()) {
+      } else if (trouble.tenure.is_waiting && trouble.reading.empty()) {
+        LOG_INFO(loop().log(), "tier", "tiered storage waits: {cause}", trouble.writing);
+      } else if (trouble_.writing.empty() || trouble_.tenure.is_waiting) {
         LOG_WARN(loop().log(), "tier",
                  "tiered storage cannot be used: {error}; local records stay until it can",
                  trouble.writing);
@@ -258,7 +269,7 @@ class TierHost final : public Feature {
           {.reading = reading, .writing = writing, .judged = true, .tenure = eras_.tenure()});
       if (writing.empty()) backoff = base::Backoff(kProofPauseMin, kProofPauseMax);
       const base::Duration pause =
-          writing.empty() ? std::min(look_interval(), kEraStepTime) : backoff.next();
+          writing.empty() ? std::min(look_interval(), kEraLookTime) : backoff.next();
       if (!outdated_) co_await changed_.wait(loop().now() + pause, scope_.token());
     }
   }

@@ -7,6 +7,7 @@
 #include "objects/store.h"
 #include "rt/loop.h"
 #include "rt/task.h"
+#include "tier/manifest.h"
 
 namespace moldau::tiering {
 
@@ -17,10 +18,20 @@ class Original {
     config::Values written_with;  // the settings in a manifest, which may be newer than a backup
   };
 
+  // A log that has less than a manifest of the original.
+  struct Resumption {
+    base::TopicIdPartition id;
+    tier::Manifest manifest;
+    base::Offset from{0};  // the log has the manifest's batches below it
+    bool in_transaction = false;
+  };
+
   virtual ~Original() = default;
 
   // Fails while this cluster's older rules would expose or delete the store's newer records.
   virtual rt::Task<objects::Result<void>> check_rules(rt::Loop* loop, Topic topic) = 0;
+  // How far it may go on: as far as `moldau tier restore` would, and at least to `from`.
+  virtual rt::Task<objects::Result<base::Offset>> end_for(rt::Loop* loop, Resumption log) = 0;
   // Whether older settings may have deleted from the disks what the original has kept.
   virtual rt::Task<objects::Result<bool>> has_kept_more(rt::Loop* loop, Topic topic) = 0;
 };

@@ -37,6 +37,7 @@ struct Counters {
   std::uint64_t copied_segments = 0;
   std::uint64_t deleted_objects = 0;
   std::map<objects::Error::Kind, std::uint64_t> failures;  // of visits
+  base::Timestamp backed_up{0};  // loop 0: when this broker last found the backup whole and current
 };
 
 // A write begins only so long after the store has shown that nobody has taken it over.
@@ -52,6 +53,7 @@ struct Tenure {
   std::string barred;       // why not, as a clause; empty when it may
   bool is_unread = false;   // the store has not yielded its mark
   bool is_parting = false;  // the store is ahead of the metadata, and a new era has not begun yet
+  bool is_waiting = false;  // this broker has moved, and gives the owner time to show itself
   bool is_copy = false;     // the store belongs to another cluster
   bool is_held = false;     // it may belong to another: this one adds records, and gives up none
 

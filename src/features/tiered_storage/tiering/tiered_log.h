@@ -66,6 +66,8 @@ class TieredLog {
   [[nodiscard]] Status status() const;
   // Soon copies all that is below the last stable offset now.
   void copy_now();
+  // In a copy, which claims no manifest: below which offset the store has this log's history.
+  [[nodiscard]] rt::Task<Result<base::Offset>> shared_end();
 
   // --- For the owner. The log must outlive the tasks, which end soon after interrupt() or close().
   enum class Outcome : std::uint8_t { kDone, kMore, kFailed };
@@ -184,12 +186,15 @@ class TieredLog {
   // tiered_log_begin.cc
   rt::Task<Done> compare_and_begin(Visit* visit, Look* look);
   rt::Task<Done> complete_backup(Visit* visit, Stored* stored);
-  rt::Task<Done> begin_from(Visit* visit, tier::Manifest stored);
+  // False when the log stays as it is, since the original's cut allows it no more.
+  rt::Task<Result<bool>> go_on(Visit* visit, const tier::Manifest* stored, bool acknowledged);
+  rt::Task<Done> begin_from(Visit* visit, tier::Manifest stored, base::Offset end);
   rt::Task<Done> keep_what_is_lost(Visit* visit, tier::Manifest stored);
   rt::Task<Result<storage::Seed>> seed_at(Visit* visit, tier::Manifest stored, base::Offset least);
   rt::Task<Result<storage::Seed>> seed_of_leader(Visit* visit, base::Offset least);
   rt::Task<Done> cut_and_begin(Visit* visit, base::Offset end);
-  rt::Task<Done> download(Visit* visit, tier::Manifest stored);
+  rt::Task<Done> download(Visit* visit, tier::Manifest stored, base::Offset end);
+  rt::Task<Done> append_stored(Visit* visit, tier::Manifest stored, base::Offset end);
 
   Tier* tier_;
   base::TopicIdPartition id_;

@@ -103,14 +103,6 @@ rt::Task<Result<void>> drop_other_history(Copies copies, bool may_have_gone_back
   co_return Result<void>();
 }
 
-// Only here do records that are newer than its disks get into a copy.
-rt::Task<Result<void>> check_rules_of_original(const Tier* tier, base::TopicId topic,
-                                               const tier::Manifest* stored) {
-  if (tier->original() == nullptr) co_return Result<void>();
-  co_return co_await tier->original()->check_rules(
-      &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}});
-}
-
 bool may_be_foreign(const Tier& tier, const tier::Manifest& stored, const Facts& facts) {
   return tier.tenure().is_copy ||
          config::begins_between(facts.era_epoch, stored.leader_epoch, facts.epoch);
@@ -198,14 +190,10 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const Copies copies{&tier_->loop(), log_, &visit->store(), &found};
   bool has_less = false;
   if (usable && !went_on) has_less = CO_TRY(co_await lacks_records_of(copies, acknowledged));
-  const bool begins = usable && (partial || has_less);
+  bool begins = usable && (partial || has_less);
   if (begins) {
     *look = Look::kMust;
-    CO_TRY(co_await check_rules_of_original(tier_, id_.topic_id, &found));
-    const bool gone_back = acknowledged || visit->facts.era_epoch > base::LeaderEpoch(0);
-    if (!partial) CO_TRY(co_await drop_other_history(copies, gone_back));
-    CO_TRY(co_await begin_from(visit, found));
-    opened_end_ = log_->end_offset();
+    begins = CO_TRY(co_await go_on(visit, &found, acknowledged));
   } else if (partial) {
     CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(log_->log_start_offset())));
   } else if (usable && found.state == tier::State::kLive) {
@@ -248,12 +236,60 @@ rt::Task<TieredLog::Done> TieredLog::complete_backup(Visit* visit, Stored* store
   co_return Done();
 }
 
-rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest stored) {
+// Only here do records that are newer than its disks get into a copy.
+rt::Task<Result<bool>> TieredLog::go_on(Visit* visit, const tier::Manifest* stored,
+                                        bool acknowledged) {
+  const bool partial = access_.standing() == storage::Standing::kPartial;
+  Original* original = tier_->original();
+  base::Offset end = stored->end;
+  if (original != nullptr) {
+    CO_TRY(co_await original->check_rules(
+        &tier_->loop(), {id_.topic_id, {stored->settings.begin(), stored->settings.end()}}));
+  }
+  // A manifest without a leader is this cluster's own restore or fork.
+  if (original != nullptr && stored->leader_epoch != base::kNoLeaderEpoch &&
+      may_be_foreign(*tier_, *stored, visit->facts)) {
+    CO_TRY(of_log(co_await access_.load()));
+    const base::Offset from =
+        tier::common_end(*stored, log_->epochs().entries(), log_->end_offset());
+    const bool intact = !partial && !log_->lost_from() && from == log_->end_offset();
+    end = CO_TRY(co_await original->end_for(
+        &tier_->loop(), {id_, *stored, from, intact && log_->producers().has_open_transactions()}));
+    if (end < stored->end) tier_->loop().mark("log ends at the cut");
+    if (intact && end == from) co_return false;
+  }
+  const Copies copies{&tier_->loop(), log_, &visit->store(), stored};
+  const bool gone_back = acknowledged || visit->facts.era_epoch > base::LeaderEpoch(0);
+  if (!partial) CO_TRY(co_await drop_other_history(copies, gone_back));
+  CO_TRY(co_await begin_from(visit, *stored, end));
+  // Compaction may have removed the values that keys had at the cut. The take-over says so.
+  if (end < stored->end && stored->compacted_upto > log_->last_stable_offset()) {
+    CO_TRY(co_await append_stored(visit, *stored, stored->end));
+  }
+  opened_end_ = log_->end_offset();
+  co_return true;
+}
+
+rt::Task<Result<base::Offset>> TieredLog::shared_end() {
+  Visit visit{.stop = stop_};
+  const auto guard = co_await mutex_.lock();
+  CO_TRY(open_archive(visit, false));
+  const tier::Manifest stored = CO_TRY(co_await visit.store().load()).manifest;
+  CO_TRY(of_log(co_await access_.load()));
+  const base::Offset end = log_->end_offset();
+  // A log that has trimmed all its records does not go on from the store.
+  if (log_->log_start_offset() == end && end < stored.end) co_return std::min(end, stored.start);
+  co_return co_await same_upto({&tier_->loop(), log_, &visit.store(), &stored},
+                               tier::common_end(stored, log_->epochs().entries(), end));
+}
+
+rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest stored,
+                                                base::Offset end) {
   LOG_INFO(tier_->loop().log(), "tier",
            "{topic}-{partition} ends at offset {end}, and goes on at {offset} from the store",
-           visit->facts.topic, id_.partition, log_->end_offset(), stored.end);
+           visit->facts.topic, id_.partition, log_->end_offset(), end);
   tier_->loop().mark("leader begins from the store");
-  if (visit->config().cleanup_compact) co_return co_await download(visit, std::move(stored));
+  if (visit->config().cleanup_compact) co_return co_await download(visit, std::move(stored), end);
   const storage::OffsetRange local{log_->local_log_start_offset(), log_->end_offset()};
   if (local.from < local.upto && stored.state == tier::State::kLive) {
     co_await wait_for_probe(tier_, visit->token());
@@ -269,8 +305,20 @@ rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest sto
                 visit->facts.topic, id_.partition);
     }
   }
-  storage::Seed seed = CO_TRY(co_await seed_at(visit, stored, stored.end));
-  co_return of_log(co_await access_.begin_at(std::move(seed)));
+  // The store knows the producers only between segments, so the log takes the rest as batches.
+  base::Offset border = end;
+  if (end < stored.end) {
+    const auto last = CO_TRY(co_await visit->store().segment_at(&stored, end));
+    if (last) border = std::min(end, last->id.base);
+    stored.start = std::max(stored.start, log_->log_start_offset());
+    if (border <= stored.start) {
+      CO_TRY(co_await download(visit, stored, end));
+      co_return of_log(co_await access_.raise_start(stored.start));
+    }
+  }
+  storage::Seed seed = CO_TRY(co_await seed_at(visit, stored, border));
+  CO_TRY(of_log(co_await access_.begin_at(std::move(seed))));
+  co_return end < stored.end ? co_await append_stored(visit, std::move(stored), end) : Done();
 }
 
 // For a log that leads as it is. With other replicas it forgets its loss then, and they copy it.
@@ -338,15 +386,24 @@ rt::Task<Result<storage::Seed>> TieredLog::seed_from(base::Offset leader_local_s
   co_return seed;
 }
 
-rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest stored) {
-  const storage::CompactionMarks marks{.compacted_upto = stored.compacted_upto,
-                                       .purged_upto = stored.purged_upto};
+rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest stored,
+                                              base::Offset end) {
   const bool revives_keys = is_compacted_further(*log_, stored);
   CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(stored.start)));
-  for (base::Offset from = stored.start; from < stored.end;) {
+  CO_TRY(co_await append_stored(visit, std::move(stored), end));
+  // The cleaner has to remove them again, and never takes the active segment.
+  co_return revives_keys && log_->prepared() ? of_log(log_->roll()) : Done();
+}
+
+rt::Task<TieredLog::Done> TieredLog::append_stored(Visit* visit, tier::Manifest stored,
+                                                   base::Offset end) {
+  const storage::CompactionMarks marks{.compacted_upto = stored.compacted_upto,
+                                       .purged_upto = stored.purged_upto};
+  CO_TRY(of_log(co_await log_->prepare()));
+  for (base::Offset from = log_->end_offset(); from < end;) {
     if (visit->stop->stop_requested()) co_return stopped();
-    auto read = co_await view_->read(
-        {.from = from, .upto = stored.end, .bytes_max = kDownloadReadBytes}, stored.end, false);
+    auto read = co_await view_->read({.from = from, .upto = end, .bytes_max = kDownloadReadBytes},
+                                     stored.end, false);
     std::optional<base::Offset> lost;
     if (!read) lost = CO_TRY(co_await end_of_loss(&visit->store(), &stored, from));
     if (lost) {
@@ -376,8 +433,7 @@ rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest store
     from = part.next_offset;
   }
   log_->set_high_watermark(log_->end_offset());
-  // The cleaner has to remove them again, and never takes the active segment.
-  co_return revives_keys && log_->prepared() ? of_log(log_->roll()) : Done();
+  co_return Done();
 }
 
 rt::Task<bool> TieredLog::cut_back(Facts facts, base::Offset end) {
