@@ -21,5 +21,8 @@ inline constexpr std::int16_t kTiersLevel = 5;
 // From this level on, only the cluster with the newest era changes the store. Release 0.7.0 serves
 // up to 5.
 inline constexpr std::int16_t kErasLevel = 6;
+// From this level on, a tier's manifests may hold the indexes of small segments. Release 0.13.0
+// serves up to 6.
+inline constexpr std::int16_t kInlineIndexesLevel = 7;
 
 }  // namespace moldau::metadata

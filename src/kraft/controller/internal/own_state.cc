@@ -349,8 +349,8 @@ void add_own_level(const View& view, std::vector<metadata::Record>& records) {
   if (std::ranges::any_of(records, begins_tier) && !why_no_tier(view)) {
     wire::FeatureLevelRecord level;
     level.name = kMoldauVersionFeature;
-    const bool eras = !reason_not_supported(view, kMoldauVersionFeature, metadata::kErasLevel);
-    level.feature_level = eras ? metadata::kErasLevel : metadata::kTiersLevel;
+    level.feature_level = metadata::kInlineIndexesLevel;
+    while (reason_not_supported(view, level.name, level.feature_level)) --level.feature_level;
     records.insert(records.begin(), view.record(std::move(level)));
     return;
   }
