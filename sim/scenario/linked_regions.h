@@ -43,13 +43,16 @@ inline constexpr std::array<std::string_view, 2> kResidencyMarks = {"reassignmen
 // An operator draws from all commands for links and topics, restores regions and elects stale
 // replicas. A model checks the records, the groups' offsets, and what each command has claimed.
 [[nodiscard]] WorldReport run_operator(const WorldOptions& options);
-inline constexpr std::array<std::string_view, 8> kOperatorMarks = {"operator: switched over",
-                                                                   "operator: switchover cancelled",
-                                                                   "operator: switchover refused",
-                                                                   "operator: failed over",
-                                                                   "operator: stop ended",
-                                                                   "operator: restore",
-                                                                   "unclean election",
-                                                                   "divergent tail cut"};
+inline constexpr std::array<std::string_view, 10> kOperatorMarks = {
+    "operator: switched over",
+    "operator: switchover cancelled",
+    "operator: switchover refused",
+    "operator: switchover revoked",
+    "operator: rehearsed",
+    "operator: failed over",
+    "operator: stop ended",
+    "operator: restore",
+    "unclean election",
+    "divergent tail cut"};
 
 }  // namespace moldau::sim

@@ -87,7 +87,7 @@ void OperatorWorld::take_steps() {
     std::size_t weight;
   };
   using W = OperatorWorld;
-  constexpr std::array<Step, 27> kSteps = {{{&W::commit, 4},
+  constexpr std::array<Step, 29> kSteps = {{{&W::commit, 4},
                                             {&W::transact, 3},
                                             {&W::join, 1},
                                             {&W::create_topic, 2},
@@ -112,6 +112,8 @@ void OperatorWorld::take_steps() {
                                             {&W::switch_over, 6},
                                             {&W::look_at_switchover, 1},
                                             {&W::abandon_switchover, 1},
+                                            {&W::revoke_switchover, 1},
+                                            {&W::rehearse, 2},
                                             {&W::fail_over, 4},
                                             {&W::verify, 1}}};
   // A world has only some kinds of step, so that these meet each other often.

@@ -108,6 +108,13 @@ std::string loss_in(const CommandScene& scene, const std::string& name, SeenTopi
   const SeenTopic* source = scene.after.topic(scene.route.from, name);
   if (source == nullptr) return "its source has no such topic";
   if (scene.settled && source->writable) return "its source takes writes too";
+  // A mirror may be trimmed, but then it has not all that its source has kept.
+  for (const SeenRecord& one : source->records) {
+    if (!gave_way && one.partition < copy.logs.size() &&
+        one.offset < copy.logs[one.partition].start) {
+      return "it begins behind " + one.value;
+    }
+  }
   std::string wrong = scene.model->lack(*source, copy, name, {}, false);
   const SeenTopic* earlier = scene.before.topic(scene.route.from, name);
   if (wrong.empty() && scene.settled && earlier != nullptr) {

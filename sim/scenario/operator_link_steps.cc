@@ -17,6 +17,7 @@ constexpr base::Duration kPromotionWait = std::chrono::seconds(6);
 constexpr std::size_t kRacingRecords = 40;
 // One remedy may bring the next stop to light, in the same topic or further down a chain.
 constexpr int kRemedyRounds = 8;
+constexpr int kLooksForFenceMax = 400;
 
 client::PromotionOrder order_for(const CommandScene& scene) {
   client::PromotionOrder order{.link = scene.route.name(), .wait = kPromotionWait};
@@ -138,13 +139,20 @@ void OperatorWorld::skip_or_rejoin() {
   }
 }
 
-void OperatorWorld::forget() {
-  const std::size_t region = rng().below(kRegions);
-  BriefClient other(world_, (region + 1 + rng().below(kRegions - 1)) % kRegions);
+// The source of the route forgets the other region.
+void OperatorWorld::forget_at(LinkRoute route) {
+  BriefClient other(world_, route.into);
   std::ignore = world_.run(other.get()->refresh(std::nullopt, other.get()->default_deadline()));
-  if (manage(region, client::link_request(wire::LinkCommand::kForget, other.get()->cluster_id()))) {
+  const std::string cluster_id = other.get()->cluster_id();
+  model_.forgot(desk_.glance(), route.from, cluster_id);
+  if (manage(route.from, client::link_request(wire::LinkCommand::kForget, cluster_id))) {
     mark("cluster forgotten");
   }
+}
+
+void OperatorWorld::forget() {
+  const std::size_t region = rng().below(kRegions);
+  forget_at({.into = (region + 1 + rng().below(kRegions - 1)) % kRegions, .from = region});
 }
 
 void OperatorWorld::undelete() {
@@ -310,12 +318,85 @@ void OperatorWorld::abandon_switchover() {
   if (claims && !claims->topics.empty()) mark("switchover cancelled by hand");
 }
 
+std::optional<std::pair<LinkRoute, std::string>> OperatorWorld::any_standby() {
+  rest();
+  std::vector<std::pair<LinkRoute, std::string>> found;
+  for (const auto& [route, seen] : view_.links) {
+    for (const auto& [name, told] : seen.topics) {
+      const SeenTopic* source = view_.topic(route.from, name);
+      if (!seen.merges && !seen.paused && told.is_current() && source != nullptr &&
+          source->writable) {
+        found.emplace_back(route, name);
+      }
+    }
+  }
+  if (found.empty() || world_.failed()) return std::nullopt;
+  return found[rng().below(found.size())];
+}
+
+void OperatorWorld::revoke_switchover() {
+  const auto standby = any_standby();
+  if (!standby) return;
+  const auto& [route, name] = *standby;
+  const TopicAt source{route.from, name};
+  const auto takes_writes = [&] { return desk_.glance().topics[source].writable; };
+  if (!manage(route.into, client::link_request(wire::LinkCommand::kSwitchover, route.name(),
+                                               {base::TopicName(name)}))) {
+    return;
+  }
+  model_.promoted({route.into, name}, false);
+  for (int looks = 0; looks < kLooksForFenceMax && takes_writes(); ++looks) {
+    pause(std::chrono::milliseconds(5));
+  }
+  world_.cut(route.into, route.from);
+  cut_off_ = true;
+  forget_at(route);
+  // A way back may have been faster than the cut.
+  if (!world_.run_for(std::chrono::milliseconds(100)) || !takes_writes()) return;
+  write_to(source);
+  rest();
+  if (!takes_writes()) expect("revoked: a switchover that was ended has closed " + source.text());
+  mark("switchover revoked");
+}
+
+void OperatorWorld::rehearse() {
+  const auto standby = any_standby();
+  if (!standby) return;
+  const auto& [route, name] = *standby;
+  const TopicAt copy{route.into, name};
+  // The model does not follow a copy into a third region; the search of all states does.
+  if (view_.links.contains({kRegions - route.from - route.into, route.into})) return;
+  const TopicSet pattern = view_.links.at(route).pattern;
+  const LinkRoute back{.into = route.from, .from = route.into};
+  if (!view_.links.contains(back) && rng().chance(3, 4)) link(back, false, {name});
+  if (!manage(route.into, client::link_request(wire::LinkCommand::kDelete, route.name()))) return;
+  auto failover =
+      client::link_request(wire::LinkCommand::kFailover, route.name(), {base::TopicName(name)});
+  const bool begun = manage(route.into, failover);
+  link(route, false, pattern);
+  if (!begun) return;
+  model_.rehearsed(copy);
+  rest();
+  write_to(copy);
+  write_to({route.from, name});
+  rest();
+  if (world_.failed()) return;
+  mark("rehearsed");
+  failover.takes_over = true;
+  if (rng().chance(1, 3) && manage(route.into, failover)) return model_.promoted(copy, true);
+  remove(copy);
+  rest();
+  if (!view_.topics.contains(copy)) expect("rehearsal: " + copy.text() + " is not mirrored again");
+}
+
 bool OperatorWorld::fail_over_at(LinkRoute route, TopicSet topics) {
   CommandScene scene = scene_of(route, std::move(topics));
   world_.note("failover of " + route.text() + " " + pattern_of(scene.topics));
   client::ClientResult<client::FailoverClaims> claims;
   play(scene, rng().chance(1, 6), [&](client::Cluster* cluster) {
-    claims = world_.run(client::fail_over(cluster, order_for(scene)));
+    client::PromotionOrder order = order_for(scene);
+    order.takes_over = !scene.before.links.contains(route);
+    claims = world_.run(client::fail_over(cluster, std::move(order)));
   });
   world_.note("the failover ends: " + (claims ? claims->trouble : claims.error().message));
   if (!claims && is_refusal(claims.error())) {
@@ -372,6 +453,12 @@ bool OperatorWorld::remedy(LinkRoute route, const std::string& topic, const std:
   const bool merges = view_.links.at(route).merges;
   const std::optional<Remedy> named = remedy_in(problem);
 
+  const std::size_t third = kRegions - route.from - route.into;
+  if (problem.contains("The writer has moved") && !view_.links.contains({route.from, third})) {
+    link({route.from, third}, false, names_);
+    // That region may have lost the topic, or passed it on.
+    return false;
+  }
   if (named && (merges || rng().chance(3, 4))) {
     if (manage(route.into, remedy_request(*named, route, topic)) && named == Remedy::kRejoin) {
       model_.rejoined(place);

@@ -72,8 +72,11 @@ void OperatorModel::deleted(const RegionsView& view, const TopicAt& place) {
   Life& known = life_of(view, place);
   const SeenTopic& seen = view.topics.at(place);
   known.held.clear();
-  known.deleted_as_writer = seen.writable;
-  for (const SeenRecord& one : seen.records) destroyed_.insert(one.value);
+  known.deleted_as_writer = rehearsing_.erase(place) == 0 && seen.writable;
+  for (const SeenRecord& one : seen.records) {
+    destroyed_.insert(one.value);
+    if (!one.imported) known.deleted_with.insert(one.value);
+  }
 }
 
 void OperatorModel::undeleted(const TopicAt& place) {
@@ -134,11 +137,27 @@ void OperatorModel::allowed(std::size_t region, const TopicSet& topics) {
 
 void OperatorModel::promoted(const TopicAt& place, bool done) {
   promoted_[place] = ++stamp_;
+  rehearsing_.erase(place);
   if (!done) promoting_.insert(place);
   forget_following(place.topic);
 }
 
 void OperatorModel::rejoined(const TopicAt& place) { forget_following(place.topic); }
+
+void OperatorModel::rehearsed(const TopicAt& place) {
+  rehearsing_.insert(place);
+  forget_following(place.topic);
+}
+
+void OperatorModel::forgot(const RegionsView& view, std::size_t region,
+                           const std::string& cluster_id) {
+  for (const auto& [place, seen] : view.topics) {
+    // The fence of a switchover that is under way may have come after the view.
+    const bool may_lift = seen.fence.starts_with(cluster_id) ||
+                          std::ranges::count(promoting_, place.topic, &TopicAt::topic) > 0;
+    if (place.region == region && may_lift) life_of(view, place).revoked_switchover = true;
+  }
+}
 
 void OperatorModel::forget_following(const std::string& topic) {
   for (auto& [id, known] : lives_) {
@@ -154,6 +173,7 @@ void OperatorModel::accept(const RegionsView& view) {
     known.held.clear();
     for (const SeenRecord& one : seen.records) known.held[one.value] = one;
     known.residency = seen.residency;
+    known.writable = seen.writable;
   }
   for (const auto& [route, link] : view.links) {
     if (link.paused) continue;
@@ -165,6 +185,7 @@ void OperatorModel::accept(const RegionsView& view) {
       // A mirror has one source at a time.
       if (!link.merges && !known.follows.contains(source->id)) known.follows.clear();
       known.follows.try_emplace(source->id, ++stamp_);
+      if (!link.merges && source->writable) known.mirrored_writer[route.from] = stamp_;
     }
   }
 }
@@ -181,6 +202,17 @@ OperatorModel::Stamp OperatorModel::promoted_at(const TopicAt& place) const {
   if (promoting_.contains(place)) return stamp_ + 1;
   const auto found = promoted_.find(place);
   return found == promoted_.end() ? 0 : found->second;
+}
+
+// A promotion that the topic has mirrored belongs to its past. Any other may win, by its clock.
+bool OperatorModel::may_have_successor(const Life& known) const {
+  for (std::size_t region = 0; region < kRegions; ++region) {
+    const auto mirrored = known.mirrored_writer.find(region);
+    const Stamp past = mirrored == known.mirrored_writer.end() ? 0 : mirrored->second;
+    if (region != known.place.region && promoted_at({region, known.place.topic}) > past)
+      return true;
+  }
+  return known.restored;
 }
 
 // In a table another value of the key may stand in for the record.
@@ -232,11 +264,6 @@ std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
       if (one.imported || !one.committed || one.offset >= source.logs[one.partition].stable) {
         continue;
       }
-    } else if (source.has(one.value) && destroyed_.contains(one.value) &&
-               std::ranges::none_of(copy.records, [&](const SeenRecord& own) {
-                 return own.partition == one.partition && own.offset < one.offset;
-               })) {
-      continue;  // The copy began with a source that did not have it.
     }
     return "it lacks " + record_text(one);
   }
@@ -318,9 +345,24 @@ std::string OperatorModel::misplaced(const RegionsView& view, const TopicAt& pla
   return "";
 }
 
+std::string OperatorModel::gave_way(const RegionsView& view, const TopicAt& place) const {
+  const SeenTopic& seen = view.topics.at(place);
+  const Life& known = life(seen);
+  if (seen.writable || !known.writable || may_have_successor(known)) return "";
+  return "gave way: " + place.text() + " takes no writes, although nobody was to take it over";
+}
+
 std::string OperatorModel::came_back(const RegionsView& view, const TopicAt& place) const {
   for (const SeenRecord& one : view.topics.at(place).records) {
     const Origin& origin = origins_.at(one.value);
+    // A fork in another region has the same values, and is another topic.
+    for (const auto& [id, former] : lives_) {
+      if (former.place == place && former.deleted_as_writer && !one.imported &&
+          origin.place.topic == place.topic && former.deleted_with.contains(one.value) &&
+          !may_have_successor(former)) {
+        return "came back: " + place.text() + " was deleted with " + record_text(one);
+      }
+    }
     const Life& home = lives_.at(origin.topic_id);
     if (origin.place != place || !home.deleted_as_writer || one.imported) continue;
     // Who has taken the topic over has a history of its own, which may be mirrored.
@@ -345,6 +387,10 @@ std::string OperatorModel::wrong_copy(const RegionsView& view, LinkRoute route,
   // A mirror that is restored has forgotten its switchover, and must not lift that fence.
   if (source->is_fenced_for(*copy) && !life(*copy).restored)
     return "its source is still fenced for it";
+  const SeenTopic* third = view.topic(kRegions - route.from - route.into, name);
+  if (third != nullptr && third->writable && source->is_fenced_for(*third)) {
+    return "its source is fenced for a writer whose records it does not get";
+  }
   if (copy->logs.size() < source->logs.size()) return "it has too few partitions";
   for (std::size_t i = 0; i < source->logs.size(); ++i) {
     if (copy->logs[i].end == source->logs[i].end) continue;
@@ -383,11 +429,12 @@ std::string OperatorModel::two_writers(const RegionsView& view, LinkRoute route,
   // A source that refuses the link by its rule tells nothing of its lineage.
   const bool met =
       theirs->residency.empty() || theirs->residency.contains(kRegionNames.at(route.into));
+  const bool stays = rehearsing_.contains({route.from, name}) || life(*own).revoked_switchover;
   for (const SeenRecord& one : theirs->records) {
     const Origin& origin = origins_.at(one.value);
     if (one.imported || origin.place.topic != name || !own->has(one.value)) continue;
     // The other one has copied what this one wrote, and has been promoted since; this one has not.
-    if (met && origin.topic_id == own->id && promoted_at(here) < origin.stamp) {
+    if (met && !stays && origin.topic_id == own->id && promoted_at(here) < origin.stamp) {
       return "two writers: " + here.text() + " takes writes, although it has met its successor";
     }
     if (view.copy(route, name)->problem.empty()) {
@@ -404,6 +451,7 @@ std::string OperatorModel::judge(const RegionsView& view) const {
     if (std::string wrong = misplaced(view, place); !wrong.empty()) return wrong;
     if (std::string wrong = came_back(view, place); !wrong.empty()) return wrong;
     if (std::string wrong = circle_of_mirrors(view, place); !wrong.empty()) return wrong;
+    if (std::string wrong = gave_way(view, place); !wrong.empty()) return wrong;
   }
   for (const auto& [route, link] : view.links) {
     for (const auto& [name, told] : link.topics) {

@@ -40,6 +40,10 @@ class OperatorModel {
   // By a switchover or a failover, which may still be under way unless it is `done`.
   void promoted(const TopicAt& place, bool done);
   void rejoined(const TopicAt& place);
+  // The mirror becomes a writable copy that replaces no writer, until it is promoted() or deleted.
+  void rehearsed(const TopicAt& place);
+  // `link forget` in that region, which may have lifted the fence of a switchover.
+  void forgot(const RegionsView& view, std::size_t region, const std::string& cluster_id);
 
   // --- Regions at rest
   // The first rule that the view breaks; empty when it keeps all.
@@ -78,6 +82,11 @@ class OperatorModel {
     std::vector<SeenRecord> trimmed;
     std::map<std::string, Stamp> follows;  // by the id of a source: since when
     std::string residency;                 // at the last rest
+    // By region: when it last was a current mirror of the writer there.
+    std::map<std::size_t, Stamp> mirrored_writer;
+    std::set<std::string> deleted_with;  // values that no merge had brought
+    bool writable = false;               // at the last rest
+    bool revoked_switchover = false;
     bool deleted_as_writer = false;
     bool restored = false;
   };
@@ -87,10 +96,12 @@ class OperatorModel {
   [[nodiscard]] bool holds(const SeenTopic& topic, const std::string& name,
                            const SeenRecord& record) const;
   [[nodiscard]] Stamp promoted_at(const TopicAt& place) const;
+  [[nodiscard]] bool may_have_successor(const Life& known) const;
   void forget_following(const std::string& topic);
 
   [[nodiscard]] std::string vanished(const RegionsView& view) const;
   [[nodiscard]] std::string misplaced(const RegionsView& view, const TopicAt& place) const;
+  [[nodiscard]] std::string gave_way(const RegionsView& view, const TopicAt& place) const;
   [[nodiscard]] std::string came_back(const RegionsView& view, const TopicAt& place) const;
   [[nodiscard]] std::string wrong_copy(const RegionsView& view, LinkRoute route,
                                        const std::string& name) const;
@@ -108,6 +119,7 @@ class OperatorModel {
   std::set<TopicAt> allowed_;              // at some time since the last rest
   std::map<TopicAt, Stamp> promoted_;
   std::set<TopicAt> promoting_;
+  std::set<TopicAt> rehearsing_;
 };
 
 }  // namespace moldau::sim

@@ -144,6 +144,40 @@ TEST_F(OperatorModelTest, ADeletedTopicStaysAwayUnlessAnotherRegionHasTakenItOve
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(OperatorModelTest, ADeletedTopicDoesNotReturnFromItsFormerWriter) {
+  promote_uk();
+  model.deleted(view, uk);
+  view.topics[uk].id = "third";
+  view.topics[uk].writable = false;
+  link(kEuIntoUk, "mirroring");
+  EXPECT_EQ(broken(), "came back");
+  model.undeleted(uk);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(OperatorModelTest, AWriterDoesNotGiveWayToARehearsal) {
+  model.rehearsed(uk);
+  view.topics[uk].writable = true;
+  view.links.clear();
+  link(kUkIntoEu, "refused").problem = "It has two writers.";
+  EXPECT_EQ(broken(), "");
+  view.topics[eu].writable = false;
+  EXPECT_EQ(broken(), "gave way");
+  model.promoted(uk, true);
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(OperatorModelTest, AMirrorOfAFencedFormerWriterIsNotCurrent) {
+  const TopicAt us{2, "bets"};
+  view.topics[us] = {.id = "third", .logs = {{}}};
+  model.promoted(us, true);
+  view.topics[eu].writable = false;
+  view.topics[eu].fence = "cluster;third;1";
+  EXPECT_EQ(broken(), "wrong copy");
+  link(kEuIntoUk, "stopped");
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(OperatorModelTest, MirrorsAreNotEachOthersSource) {
   view.topics[eu].writable = false;
   link(kUkIntoEu, "mirroring");
@@ -220,6 +254,14 @@ TEST_F(OperatorClaimsTest, NothingIsLostOnlyWhenTheMirrorHasAll) {
   EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "lost");
   done.nothing_lost = false;
   EXPECT_EQ(judge_switchover(switched(), done), "");
+}
+
+TEST_F(OperatorClaimsTest, AMirrorThatBeginsBehindItsSourceHasNotAll) {
+  model.trimmed(view, uk, 0, 2);
+  view.topics[uk].records.clear();
+  view.topics[uk].logs[0].start = 2;
+  EXPECT_EQ(broken(), "");
+  EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "lost");
 }
 
 TEST_F(OperatorClaimsTest, ASideTopicCountsOnlyAfterThePromotedTopicHasGivenWay) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/scenario/operator_claims.h"
@@ -80,6 +81,9 @@ class OperatorWorld {
   bool fail_over_at(LinkRoute route, TopicSet topics);
   // False when the stop may be there again with good reason.
   bool remedy(LinkRoute route, const std::string& topic, const std::string& problem);
+  void forget_at(LinkRoute route);
+  // Of regions at rest: the link and the name of a current mirror whose source takes writes.
+  [[nodiscard]] std::optional<std::pair<LinkRoute, std::string>> any_standby();
   void link_anew(LinkRoute route, bool merges, const TopicSet& pattern);
   // What follows a promotion: the other regions turn to the new writer.
   void turn_to(LinkRoute promoted);
@@ -94,6 +98,10 @@ class OperatorWorld {
   void look_at_switchover();
   // As with a command that is killed; mostly the operator cancels then.
   void abandon_switchover();
+  // The standby is lost after it has fenced the source, which forgets it.
+  void revoke_switchover();
+  // By a failover of a deleted link. `link rehearse` only forks mirrors, as fork() does.
+  void rehearse();
   void fail_over();
   void verify();
   // Each by the command that its text names, or else the manual.

@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "linker/promotion_commands.h"
-#include "links/deletions.h"
+#include "linker/commands.h"
 #include "links/description.h"
 #include "links/filling_plan.h"
 #include "links/promotion_record.h"
@@ -155,13 +154,11 @@ links::Plan Brokers::plan_round(Site own, Site source) {
   wire::VisitSourceResponse::Topic response;
   links::answer_visit(topic_in(there), with_ends ? reports_of(source) : links::Reports(), response);
   links::SourceTopic seen = listed(there);
-  for (auto& setting : response.settings) seen.linked[setting.name] = std::move(setting.value);
-  seen.state = links::read_state(seen.linked);
-  seen.leader_epochs = response.leader_epochs;
-  const links::Phase ours = links::Fenced{{name_of(here.cluster), asked.copy_id, asked.fence}};
-  if (seen.state.phase == ours) seen.ends = response.ends;
-
+  links::take_visit(seen, response, asked, name_of(here.cluster), false);
   const links::Reports reports = reports_of(own, &source);
+  if (!seen.ends.empty() && links::needs_starts(topic_in(here), reports)) {
+    seen.starts = {base::Offset(source.log.start)};
+  }
   const links::Situation situation = situation_of(here, reports);
   links::Plan planned = links::plan_mirror(situation, link_from(there.cluster), seen);
   if (planned.drained) {
@@ -245,42 +242,18 @@ bool Brokers::may_switch_over(ImageId own, ImageId source) {
   });
 }
 
-std::vector<links::Change> Brokers::plan_command(LinkCommand command, ImageId own,
-                                                 Cluster other) const {
-  const metadata::Image& image = at(own).image;
-  const auto& topic = at(own).topic;
-  const links::LinkSpec link = link_from(other);
-  const std::vector<links::Change> none;
-  if (command == LinkCommand::kCreate || command == LinkCommand::kDelete) {
-    if (topic && topic->link() == link.name && topic->state() == LinkState::kDraining) return none;
-    const bool creates = command == LinkCommand::kCreate;
-    links::Change change = creates ? links::LinkSpec{.name = link.name}.change() : link.change();
-    for (const auto& [key, value] : link.settings) {
-      links::set(change, key, creates ? std::optional<std::string_view>(value) : std::nullopt);
-    }
-    return {change};
-  }
-  if (command == LinkCommand::kForget) {
-    const auto change = topic ? links::plan_forgetting(*topic, link.name) : std::nullopt;
-    return change ? std::vector{*change} : none;
-  }
-  if (command != LinkCommand::kFailover && !has_link(own, other)) return none;
-  if (command == LinkCommand::kUndelete) {
-    return links::plan_undeletion(image, link, {topic_name()}).value_or(none);
-  }
-  if (command == LinkCommand::kSkipGap || command == LinkCommand::kRejoin) {
-    return links::plan_end_of_stops(image, link.name, {}, command == LinkCommand::kRejoin)
-        .value_or(none);
-  }
-  const wire::ManageLinkRequest request{.command = std::to_underlying(command), .name = link.name};
-  return linker::plan_promotion(image, request, {.id = "1"}).value_or(linker::Intent()).changes;
-}
-
-ImageId Brokers::command(LinkCommand command, ImageId own, ImageId other) {
-  if (command == LinkCommand::kSwitchover && !may_switch_over(own, other)) return own;
+ImageId Brokers::command(Command command, ImageId own, ImageId other) {
+  if (command.kind == LinkCommand::kSwitchover && !may_switch_over(own, other)) return own;
   const Cluster named = at(other).cluster;
-  return commanded_.get({own, named, static_cast<std::uint32_t>(command)},
-                        [&] { return images_->store(own, plan_command(command, own, named)); });
+  const auto kind = static_cast<std::uint32_t>(command.kind);
+  return commanded_.get({own, named, kind, command.takes_over}, [&] {
+    const wire::ManageLinkRequest request{.command = std::to_underlying(command.kind),
+                                          .name = name_of(named),
+                                          .topics = {topic_name()},
+                                          .takes_over = command.takes_over};
+    auto intent = linker::plan_command(at(own).image, request, link_from(named), {.id = "1"}, {});
+    return intent ? images_->store(own, std::move(intent->changes)) : own;
+  });
 }
 
 bool Brokers::claims_current(Site own, Site source) {

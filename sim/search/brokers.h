@@ -39,6 +39,11 @@ using VisitId = std::uint32_t;
 // In the place of the image after a visit: the source responds with an error.
 inline constexpr ImageId kRefused = UINT32_MAX;
 
+struct Command {
+  wire::LinkCommand kind{};
+  bool takes_over = false;
+};
+
 class Brokers {
  public:
   explicit Brokers(Images& images) : images_(&images) {}
@@ -53,7 +58,7 @@ class Brokers {
   // The topic takes one step of a promotion or of failing back. `time` orders the promotions.
   [[nodiscard]] Site transit(Site own, std::uint8_t time);
   // The command names the link from `other`, or that cluster. A refusal changes nothing.
-  [[nodiscard]] ImageId command(wire::LinkCommand command, ImageId own, ImageId other);
+  [[nodiscard]] ImageId command(Command command, ImageId own, ImageId other);
 
   [[nodiscard]] bool has_link(ImageId own, Cluster source) const;
   // Whether `link describe` shows a mirror without lag and problem, after a round.
@@ -71,14 +76,12 @@ class Brokers {
   [[nodiscard]] links::Plan plan_round(Site own, Site source);
   [[nodiscard]] Site pull_once(Site own, Site source);
   [[nodiscard]] bool may_switch_over(ImageId own, ImageId source);
-  [[nodiscard]] std::vector<links::Change> plan_command(wire::LinkCommand command, ImageId own,
-                                                        Cluster other) const;
 
   Images* images_;
   std::vector<wire::VisitSourceRequest::Topic> visits_;
   Memo<Numbers, VisitId> asked_;
   Memo<Numbers, ImageId> received_;
-  Memo<Numbers, ImageId> commanded_;
+  Memo<std::array<std::uint32_t, 4>, ImageId> commanded_;
   Memo<Numbers, bool> checked_;
   Memo<Numbers, Site> transited_;
   Memo<Pair, ChangesId> planned_;

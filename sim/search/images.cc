@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "controller/bootstrap.h"
 #include "controller/controller.h"
+#include "links/controller_policy.h"
 #include "metadata/delta.h"
 #include "metadata/moldau_version.h"
 
@@ -40,7 +41,9 @@ std::string text_of(const Images::Entry& entry) {
 
 std::string name_of(Cluster cluster) { return std::array{"eu", "us", "asia"}.at(cluster); }
 
-Images::Images() : controller_(std::make_unique<controller::Controller>(controller::Settings())) {}
+Images::Images()
+    : controller_(std::make_unique<controller::Controller>(
+          controller::Settings{.links = &links::controller_policy()})) {}
 Images::~Images() = default;
 
 ImageId Images::first(Cluster cluster) {

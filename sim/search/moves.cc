@@ -19,17 +19,23 @@ constexpr auto kMoveKinds = std::to_array<MoveKind>({
     {"gets the slow request", Action::kDeliver},
     {"appends a record", Action::kAppend, &Budget::records},
     {"a record expires", Action::kExpire, &Budget::expiries},
-    {"link switchover ", Action::kCommand, &Budget::promotions, LinkCommand::kSwitchover},
-    {"link failover ", Action::kCommand, &Budget::promotions, LinkCommand::kFailover},
+    {"link switchover ", Action::kCommand, &Budget::promotions, {LinkCommand::kSwitchover}},
+    {"link failover ", Action::kCommand, &Budget::promotions, {LinkCommand::kFailover}},
+    {"link failover --take-over ",
+     Action::kCommand,
+     &Budget::promotions,
+     {LinkCommand::kFailover, true}},
     {"rehearses: link delete, failover ", Action::kRehearse, &Budget::promotions},
-    {"link switchover --cancel ", Action::kCommand, &Budget::commands,
-     LinkCommand::kCancelSwitchover},
-    {"link forget ", Action::kCommand, &Budget::commands, LinkCommand::kForget},
-    {"link create ", Action::kCommand, &Budget::commands, LinkCommand::kCreate},
-    {"link delete ", Action::kCommand, &Budget::commands, LinkCommand::kDelete},
-    {"link undelete ", Action::kCommand, &Budget::commands, LinkCommand::kUndelete},
-    {"link resume --skip-gap ", Action::kCommand, &Budget::commands, LinkCommand::kSkipGap},
-    {"link rejoin ", Action::kCommand, &Budget::commands, LinkCommand::kRejoin},
+    {"link switchover --cancel ",
+     Action::kCommand,
+     &Budget::commands,
+     {LinkCommand::kCancelSwitchover}},
+    {"link forget ", Action::kCommand, &Budget::commands, {LinkCommand::kForget}},
+    {"link create ", Action::kCommand, &Budget::commands, {LinkCommand::kCreate}},
+    {"link delete ", Action::kCommand, &Budget::commands, {LinkCommand::kDelete}},
+    {"link undelete ", Action::kCommand, &Budget::commands, {LinkCommand::kUndelete}},
+    {"link resume --skip-gap ", Action::kCommand, &Budget::commands, {LinkCommand::kSkipGap}},
+    {"link rejoin ", Action::kCommand, &Budget::commands, {LinkCommand::kRejoin}},
     {"topic delete", Action::kDeleteTopic, &Budget::commands},
     {"topic create", Action::kCreateTopic, &Budget::commands},
 });
@@ -38,9 +44,9 @@ constexpr auto kMoveKinds = std::to_array<MoveKind>({
 constexpr int kTurnsToRestMax = 50;
 constexpr int kWayOutCommandsMax = 2;
 
-void appoint(State& state, Cluster writer) {
-  state.writer = writer;
-  for (Memory& memory : state.memories) memory.deleted = false;
+// The fence after a failover names no attempt.
+std::uint8_t attempt_of(const links::Fence& fence) {
+  return fence.attempt < INT64_MAX ? static_cast<std::uint8_t>(fence.attempt) : 0;
 }
 
 }  // namespace
@@ -58,11 +64,13 @@ Moves::Moves(Cluster clusters) : clusters_(clusters) {
 State Moves::first(const Budget& budget) {
   ASSERT(budget.records <= kRecordsMax);
   State state{.left = budget};
+  state.meant.begin({.writer = 0});
   for (Cluster at = 0; at < clusters_; ++at) {
     ImageId& image = state.sites[at].image = images_.first(at);
-    if (at == state.writer) image = images_.create_topic(image);
+    if (at == state.meant.writer()) image = images_.create_topic(image);
     for (Cluster other = 0; other < clusters_; ++other) {
-      if (other != at) image = brokers_.command(LinkCommand::kCreate, image, images_.first(other));
+      if (other != at)
+        image = brokers_.command({LinkCommand::kCreate}, image, images_.first(other));
     }
   }
   return state;
@@ -143,10 +151,10 @@ void Moves::take_round(State& state, const Move& move) {
                         .from = move.at,
                         .to = move.at,
                         .lacks_records = drains && !own.log.has_all_of(source.log),
-                        .of_rehearsal = drains && state.memories[move.other].rehearses};
+                        .source_term = state.memories[move.other].term};
   if (action == Action::kRound) {
-    check_current(state, move);
     deliver(state, changes);
+    check_current(state, move);
   } else if (changes.id != kNoChanges) {
     state.delayed = changes;
   }
@@ -163,93 +171,130 @@ bool Moves::deliver(State& state, const Delayed& request) {
   image = next;
   const links::LocalTopic* after = topic(state, request.to);
   Memory& memory = state.memories[request.to];
-  if (memory.deleted) check(invariant::kDeleted, after == nullptr);
+  if (before == nullptr) check_return(state, request.to, request.source_term);
+  if (after != before && (before == nullptr || after->term() != before->term())) {
+    memory.term = request.source_term;
+  }
   if (before == nullptr) return true;
 
   const bool steps = after->step() != before->step();
   const auto* fenced = steps ? after->stored().in<links::Fenced>() : nullptr;
-  const std::int64_t attempt = fenced == nullptr ? 0 : fenced->by.attempt;
-  const bool by_switchover = attempt > 0 && attempt < INT64_MAX;
+  const std::uint8_t attempt = fenced == nullptr ? 0 : attempt_of(fenced->by);
   if (const std::uint8_t revoked = state.memories[request.from].revoked[request.to]) {
-    check(invariant::kRevoked, !by_switchover || attempt > revoked);
+    check(invariant::kRevoked, attempt == 0 || attempt > revoked);
   }
   if (!steps) return true;
-  if (after->state() == LinkState::kSaving || (fenced != nullptr && !by_switchover)) {
-    check(invariant::kWriter, request.to != state.writer);
+  if (after->state() == LinkState::kSaving || (fenced != nullptr && attempt == 0)) {
+    check(invariant::kWriter, request.to != state.meant.writer());
   }
-  if (after->state() == LinkState::kSaving) memory.rehearses = false;
+  if (after->state() == LinkState::kSaving) state.meant.retire(request.to);
   if (after->state() == LinkState::kSealing) {
     memory.lacks_records = request.lacks_records;
-    memory.rehearses = request.of_rehearsal;
+    memory.attempt = static_cast<std::uint8_t>(before->step());
   }
   return true;
 }
 
-// Only a fenced source knows that it is not the writer, and has no lag of its own to show for it.
+// A later writer has a topic of its own, which may be mirrored.
+void Moves::check_return(const State& state, Cluster at, TermNumber of_source) {
+  const Intentions& meant = state.meant;
+  for (TermNumber term = 0; term < meant.count; ++term) {
+    const bool related = (meant.terms[term].lineage & meant.terms[of_source].lineage) != 0;
+    if ((state.memories[at].deleted >> term & 1) == 0 || !related) continue;
+    if (of_source > term && meant.is_real(of_source)) continue;
+    check(invariant::kDeleted, topic(state, at) == nullptr);
+  }
+}
+
+// An open source cannot know that it was replaced, and a source that is a mirror shows its own lag.
 void Moves::check_current(const State& state, const Move& move) {
-  if (state.writer == kNobody || !is_in(state, move.at, LinkState::kMirror) ||
+  const Cluster writer = state.meant.writer();
+  if (writer == kNobody || !is_in(state, move.at, LinkState::kMirror) ||
       !is_in(state, move.other, LinkState::kFenced)) {
     return;
   }
   const Site& own = state.sites[move.at];
-  const Site& source = state.sites[move.other];
-  if (state.sites[state.writer].log.is_prefix_of(own.log)) return;
-  check(invariant::kCurrent, !brokers_.claims_current(own, source));
+  if (state.sites[writer].log.is_prefix_of(own.log)) return;
+  check(invariant::kCurrent, !brokers_.claims_current(own, state.sites[move.other]));
 }
 
 void Moves::transit(State& state, Cluster at) {
   const bool closes = is_in(state, at, LinkState::kClosing);
-  state.sites[at] = brokers_.transit(state.sites[at], state.terms);
+  state.sites[at] = brokers_.transit(state.sites[at], state.meant.count);
   if (!closes || !is_in(state, at, LinkState::kOpen)) return;
-  ++state.terms;
   Memory& memory = state.memories[at];
-  if (!memory.rehearses) appoint(state, at);
+  if (memory.attempt > 0 && std::ranges::count(memory.revoked, memory.attempt) > 0) {
+    memory.purpose = Purpose::kRevoked;
+  }
+  memory.term = state.meant.begin({.writer = at,
+                                   .purpose = std::exchange(memory.purpose, {}),
+                                   .attempt = std::exchange(memory.attempt, 0),
+                                   .lineage = state.meant.terms[memory.term].lineage});
   if (std::exchange(memory.lacks_records, false)) {
     check(invariant::kNothingLost, !brokers_.claims_nothing_lost(state.sites[at].image));
   }
 }
 
 void Moves::command(State& state, const Move& move) {
-  const LinkCommand given = move.kind->command;
+  const Command given = move.kind->command;
   const links::LocalTopic* before = topic(state, move.at);
   ImageId& image = state.sites[move.at].image;
   const ImageId next = brokers_.command(given, image, state.sites[move.other].image);
   if (std::exchange(image, next) == next) return;
-  if (given == LinkCommand::kUndelete) state.memories[move.at].deleted = false;
-  if (given != LinkCommand::kForget || !is_in(state, move.at, LinkState::kOpen)) return;
-  const auto* lifted = before->stored().in<links::Fenced>();
+  Memory& memory = state.memories[move.at];
+  if (given.takes_over) {
+    state.meant.take_over(memory.term);
+  } else if (given.kind == LinkCommand::kFailover && !brokers_.has_link(image, move.other)) {
+    memory.purpose = Purpose::kRehearsal;
+  } else if (given.kind == LinkCommand::kUndelete) {
+    memory.deleted = 0;
+  } else if (given.kind == LinkCommand::kForget && is_in(state, move.at, LinkState::kOpen)) {
+    if (const auto* lifted = before->stored().in<links::Fenced>()) revoke(state, move, lifted->by);
+  }
+}
+
+void Moves::revoke(State& state, const Move& move, const links::Fence& lifted) const {
+  const std::uint8_t attempt = attempt_of(lifted);
+  if (attempt == 0) return;
+  state.meant.revoke(state.memories[move.at].term, move.other, attempt);
   const links::LocalTopic* mirror = topic(state, move.other);
-  if (lifted != nullptr && lifted->by.attempt < INT64_MAX && mirror != nullptr &&
-      mirror->id() == lifted->by.copy_id) {
-    state.memories[move.other].revoked[move.at] = static_cast<std::uint8_t>(lifted->by.attempt);
+  if (mirror != nullptr && mirror->id() == lifted.copy_id) {
+    state.memories[move.other].revoked[move.at] = attempt;
   }
 }
 
 void Moves::rehearse(State& state, const Move& move) {
   ImageId& image = state.sites[move.at].image;
   const ImageId source = state.sites[move.other].image;
-  const ImageId unlinked = brokers_.command(LinkCommand::kDelete, image, source);
-  const ImageId next = brokers_.command(LinkCommand::kFailover, unlinked, source);
+  const ImageId unlinked = brokers_.command({LinkCommand::kDelete}, image, source);
+  const ImageId next = brokers_.command({LinkCommand::kFailover}, unlinked, source);
   if (unlinked == image || next == unlinked) return;
   image = next;
-  state.memories[move.at].rehearses = true;
+  state.memories[move.at].purpose = Purpose::kRehearsal;
 }
 
 void Moves::change_topic(State& state, const Move& move) {
   const bool creates = move.kind->action == Action::kCreateTopic;
   if (creates != (topic(state, move.at) == nullptr)) return;
   // A second topic of the name would leave open which of the two the operator means.
-  if (creates && state.writer != kNobody) return;
+  if (creates && state.meant.writer() != kNobody) return;
   Site& own = state.sites[move.at];
   const ImageId next = created_or_deleted_.get(own.image, [&] {
     return creates ? images_.create_topic(own.image) : images_.delete_topic(own.image);
   });
   if (next == own.image) return;
   own = {.image = next};
-  if (creates) return appoint(state, move.at);
-  state.memories[move.at] = {.deleted = state.writer == move.at};
-  for (Memory& memory : state.memories) memory.revoked[move.at] = 0;
-  if (state.writer == move.at) state.writer = kNobody;
+  Memory& memory = state.memories[move.at];
+  if (creates) {
+    memory.term = state.meant.begin({.writer = move.at});
+    return;
+  }
+  if (state.meant.writer() == move.at)
+    memory.deleted |= static_cast<std::uint8_t>(1 << memory.term);
+  memory = {.deleted = memory.deleted};
+  state.meant.retire(move.at);
+  // No request to the own controller is so slow that it outlasts the whole life of a topic.
+  if (state.delayed.from == move.at && state.delayed.to == move.at) state.delayed = {};
 }
 
 // The topic has to stay writable while all links run, and no topic may be deleted for it.
@@ -292,7 +337,7 @@ std::string Moves::text(const Move& move, const State& after) const {
   line.resize(std::max(line.size(), kMoveColumns), ' ');
   for (Cluster at = 0; at < clusters_; ++at) {
     const links::LocalTopic* found = topic(after, at);
-    line += " | " + name_of(at) + (at == after.writer ? "* " : " ");
+    line += " | " + name_of(at) + (at == after.meant.writer() ? "* " : " ");
     line += found == nullptr ? "none" : to_string(found->state());
     const Log& log = after.sites[at].log;
     for (std::size_t i = 0; i < log.end; ++i) {

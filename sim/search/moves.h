@@ -1,5 +1,4 @@
-// The state of a search, its moves, and the invariants that a move may break. What the operator
-// means is noted from the commands, and is never read from what the product stores. One thread.
+// The state of a search, its moves, and the invariants that a move may break. One thread.
 #pragma once
 
 #include <array>
@@ -10,12 +9,10 @@
 #include <vector>
 
 #include "sim/search/brokers.h"
+#include "sim/search/intentions.h"
 #include "sim/search/search.h"
 
 namespace moldau::sim::search {
-
-inline constexpr Cluster kClustersMax = 3;
-inline constexpr Cluster kNobody = kClustersMax;
 
 template <class Value>
 using ByCluster = std::array<Value, kClustersMax>;
@@ -25,19 +22,21 @@ struct Delayed {
   std::uint32_t id = 0;
   Cluster from = kNobody;
   Cluster to = kNobody;
-  bool lacks_records = false;
-  bool of_rehearsal = false;
+  bool lacks_records = false;  // that the source had in the round
+  TermNumber source_term = 0;
 
   friend bool operator==(const Delayed&, const Delayed&) = default;
 };
 
 // What the invariants remember of one cluster's topic.
 struct Memory {
-  bool rehearses = false;
-  bool lacks_records = false;         // that its source had when its switchover had drained
-  bool deleted = false;               // while it was the writer, and no writer has come since
-  bool failing_over = false;          // by an order that the operator means
-  ByCluster<std::uint8_t> revoked{};  // its last attempt whose fence was lifted there by a command
+  TermNumber term = 0;
+  std::uint8_t deleted = 0;           // a bit for each term in which it was deleted as the writer
+  ByCluster<std::uint8_t> revoked{};  // its last attempt whose fence a command has lifted there
+  // Of the promotion that is under way.
+  Purpose purpose = Purpose::kReal;
+  std::uint8_t attempt = 0;
+  bool lacks_records = false;
 
   friend bool operator==(const Memory&, const Memory&) = default;
 };
@@ -47,8 +46,8 @@ struct State {
   Delayed delayed;
   ByCluster<Memory> memories{};
   Budget left;
-  Cluster writer = 0;      // as the operator means it
-  std::uint8_t terms = 0;  // that promotions have begun; the clusters' clocks follow it
+  Intentions meant;
+  std::uint8_t padding = 0;  // A state is hashed by its bytes.
 
   friend bool operator==(const State&, const State&) = default;
 };
@@ -73,7 +72,7 @@ struct MoveKind {
   std::string_view text;  // it ends in a space if the name of another cluster follows
   Action action;
   std::uint8_t Budget::* cost = nullptr;
-  wire::LinkCommand command{};
+  Command command{};
 
   [[nodiscard]] bool is_automatic() const { return action <= Action::kTransit; }
 };
@@ -112,9 +111,11 @@ class Moves {
   void act(State& state, const Move& move);
   void take_round(State& state, const Move& move);
   bool deliver(State& state, const Delayed& request);
+  void check_return(const State& state, Cluster at, TermNumber of_source);
   void check_current(const State& state, const Move& move);
   void transit(State& state, Cluster at);
   void command(State& state, const Move& move);
+  void revoke(State& state, const Move& move, const links::Fence& lifted) const;
   void rehearse(State& state, const Move& move);
   void change_topic(State& state, const Move& move);
   [[nodiscard]] bool becomes_writable(State state, int commands);

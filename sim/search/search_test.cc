@@ -1,25 +1,31 @@
-// The searches that find the known faults of switchovers, failovers and deletions.
+// The searches of CI, and the long one of `./test search`.
 #include "sim/search/search.h"
+
+#include <initializer_list>
+#include <iostream>
 
 #include <gtest/gtest.h>
 
 namespace moldau::sim::search {
 namespace {
 
-TEST(LinkSearch, TwoClustersBreakFourInvariants) {
-  const Findings found =
-      search_links({.budget = {.records = 2, .expiries = 1, .promotions = 2, .commands = 1}});
-  EXPECT_TRUE(found.complete);
-  EXPECT_EQ(found.violations.size(), 4U) << found.text();
-  using namespace invariant;
-  for (const std::string_view broken : {kWriter, kNothingLost, kDeleted, kRevoked}) {
-    EXPECT_TRUE(found.violations.contains(broken)) << broken;
-  }
+using namespace invariant;
+
+// `tested`: the invariants that the bounds are meant for, and that must not hold by default.
+Findings expect_invariants(const Bounds& bounds, std::initializer_list<std::string_view> tested) {
+  Findings found = search_links(bounds);
+  std::cout << "     " << found.text();
+  EXPECT_TRUE(found.violations.empty());
+  for (const std::string_view one : tested) EXPECT_TRUE(found.tested.contains(one)) << one;
+  return found;
 }
 
-TEST(LinkSearch, AThirdClusterIsStaleAtLagZero) {
-  const Findings found = search_links({.clusters = 3, .budget = {.records = 1, .promotions = 1}});
-  EXPECT_TRUE(found.violations.contains(invariant::kCurrent)) << found.text();
+// Guards: one-writer
+TEST(LinkSearch, TwoClusters) {
+  const Budget budget{.records = 2, .expiries = 1, .promotions = 2, .commands = 1};
+  EXPECT_TRUE(
+      expect_invariants({.budget = budget}, {kWriter, kNothingLost, kDeleted, kRevoked, kWayOut})
+          .complete);
 }
 
 }  // namespace
