@@ -256,8 +256,9 @@ rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
   if (!asked) co_return wrong_acl_words(asked.error());
   std::vector<AclFilter> filters{acls_about(asked->target)};
   const std::string& name = asked->target.name;
-  const bool aside =
-      asked->target.type == metadata::AclResource::kTopic && metadata::may_be_set_aside(name);
+  const bool aside = asked->target.type == metadata::AclResource::kTopic
+                         ? metadata::may_be_set_aside(name)
+                         : name.starts_with("__rehearsal.");
   const std::string origin(aside ? metadata::named_origin(name) : "");
   if (!origin.empty()) filters.push_back(acls_about({.type = asked->target.type, .name = origin}));
   const auto acls = co_await read_acls(cluster, std::move(filters));
@@ -267,8 +268,8 @@ rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
     settings.notes.push_back(
         origin == name
             ? "if a merge keeps its conflicts there, the ACLs of the merged topic hold too"
-            : "this includes the ACLs of topic " + origin +
-                  ", which hold if its records were set aside there");
+            : "this includes the ACLs of " + origin +
+                  ", which hold for what the cluster sets aside from it");
   }
   metadata::AclSet set;
   std::set<std::string> hosts;

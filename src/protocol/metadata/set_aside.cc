@@ -3,13 +3,17 @@
 #include "config/link_settings.h"
 
 namespace moldau::metadata {
+namespace {
+
+constexpr std::string_view kRehearsal = "__rehearsal.";
+
+}  // namespace
 
 bool may_be_set_aside(std::string_view topic) {
   return topic.ends_with(".conflicts") || named_origin(topic) != topic;
 }
 
 std::string_view named_origin(std::string_view topic) {
-  constexpr std::string_view kRehearsal = "__rehearsal.";
   if (topic.starts_with(kRehearsal)) topic.remove_prefix(kRehearsal.size());
   // The mirror of a topic that is set aside can diverge too.
   for (;;) {
@@ -28,8 +32,8 @@ std::string_view set_aside_from(const Image& image, std::string_view topic) {
   const bool is_copy =
       settings.contains(config::kLinkNameKey) || settings.contains("moldau.fork.epoch");
   std::string_view origin = topic;
-  if (is_copy || !tail_of.empty())
-    origin = named_origin(tail_of.empty() ? topic : tail_of.substr(0, tail_of.find(';')));
+  if (!tail_of.empty()) origin = tail_of.substr(0, tail_of.find(';'));
+  if (is_copy || !tail_of.empty()) origin = named_origin(origin);
   const std::string_view table =
       config::text_at(image.configs(ResourceType::kTopic, origin), config::kLinkConflictsOfKey);
   if (!table.empty()) return table;
@@ -54,9 +58,14 @@ AclDecision decide_access(const AclSet& acls, const AclPolicy& policy, AclQuesti
 
 AclDecision decide_access(const Image& image, const AclPolicy& policy,
                           const AclQuestion& question) {
-  const bool of_topic = question.type == AclResource::kTopic;
-  return decide_access(image.acl_set(), policy, question,
-                       of_topic ? set_aside_from(image, question.name) : std::string_view());
+  std::string_view origin;
+  if (question.type == AclResource::kTopic) {
+    origin = set_aside_from(image, question.name);
+  } else if (question.type != AclResource::kUser && question.name.starts_with(kRehearsal)) {
+    // An application rehearses with the rights that it has to its groups and transactional ids.
+    origin = question.name.substr(kRehearsal.size());
+  }
+  return decide_access(image.acl_set(), policy, question, origin);
 }
 
 }  // namespace moldau::metadata

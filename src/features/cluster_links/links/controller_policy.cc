@@ -70,9 +70,8 @@ std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
   note.term = lineage.last().id;
   // A restore that has left the writer before it alone does not speak for that writer.
   if (lineage.ends_as_copy()) return note;
-  for (const Term& term : lineage.terms()) {
-    if (term.id != note.term)
-      note.earlier_terms += (note.earlier_terms.empty() ? "" : ",") + term.id;
+  for (std::size_t i = lineage.first_replaced(); i + 1 < lineage.terms().size(); ++i) {
+    note.earlier_terms += (note.earlier_terms.empty() ? "" : ",") + lineage.terms()[i].id;
   }
   return note;
 }
