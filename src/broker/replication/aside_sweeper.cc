@@ -10,11 +10,11 @@
 
 #include "base/result.h"
 #include "metadata/deletion_debts.h"
+#include "record/compare.h"
 #include "record/placeholder.h"
 #include "replication/absent_keys.h"
 #include "replication/hole_filler.h"
 #include "replication/replica_manager.h"
-#include "replication/reused_epoch.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
 #include "storage/aside_file.h"
@@ -325,9 +325,10 @@ BatchFate fate_of(const record::BatchHeader& own, const record::BatchHeader* the
   if (own.next_offset() <= other.log_start) return BatchFate::kDeleted;
   const bool same_history = other.epoch_end.epoch == own.partition_leader_epoch &&
                             other.epoch_end.end_offset >= own.next_offset();
-  const bool is_compacted =
-      overlaps ? !record::is_placeholder(*theirs) && !are_different_writes(own, *theirs)
-               : own.base_offset < other.compacted_upto;
+  const bool is_compacted = overlaps
+                                ? !record::is_placeholder(*theirs) &&
+                                      record::compare(own, *theirs) != record::Match::kDifferent
+                                : own.base_offset < other.compacted_upto;
   if (!same_history || !is_compacted) return BatchFate::kLacking;
   return overlaps ? BatchFate::kCompacted : BatchFate::kAbsent;
 }

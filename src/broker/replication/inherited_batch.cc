@@ -1,18 +1,15 @@
 #include "replication/inherited_batch.h"
 
-#include <algorithm>
 #include <utility>
 
+#include "record/compare.h"
 #include "record/linked.h"
-#include "record/reader.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
 
 namespace moldau::broker {
 namespace {
 
-// Of each of the two batches, unpacked.
-constexpr std::size_t kComparedBytesMax = std::size_t{32} << 20;
 // The partition's other producers wait meanwhile. The download goes on for the next attempt.
 constexpr base::Duration kNamesakePatience = std::chrono::seconds(2);
 constexpr base::Duration kNamesakePause = std::chrono::milliseconds(10);
@@ -28,34 +25,22 @@ std::optional<logstate::BatchMetadata> namesake_in(const logstate::ProducerEntry
   return std::nullopt;
 }
 
-bool is_same_field(std::optional<base::Bytes> one, std::optional<base::Bytes> other) {
-  return one && other ? std::ranges::equal(*one, *other) : one.has_value() == other.has_value();
-}
-
 // By the sequences that both have: compaction removes records, and a client may batch them anew.
-Likeness likeness_of(const base::SharedBytes& read, const record::StoredBatch& sent) {
+Likeness likeness_of(const base::SharedBytes& read, record::StoredBatch sent) {
   const auto stored = record::BatchView::parse(read);
   if (!stored || !stored->check_crc() || stored->header().producer_id != sent.header.producer_id ||
       stored->header().base_sequence != sent.header.base_sequence) {
     return Likeness::kUnknown;
   }
-  record::CodecContexts contexts;
-  auto earlier = record::RecordReader::open(*stored, contexts, kComparedBytesMax);
-  auto later = record::RecordReader::open(sent, contexts, kComparedBytesMax);
-  Likeness found = Likeness::kUnknown;
-  record::RecordView kept;
-  record::RecordView offered;
-  while (earlier && later && earlier->next(kept).value_or(false)) {
-    while (offered.sequence != kept.sequence) {
-      if (!later->next(offered).value_or(false)) return found;
-    }
-    if (!is_same_field(kept.key, offered.key) || !is_same_field(kept.value, offered.value)) {
-      return Likeness::kOther;
-    }
-    const bool same = std::ranges::equal(kept.header_bytes, offered.header_bytes);
-    found = std::max(found, same ? Likeness::kSame : Likeness::kOtherHeaders);
-  }
-  return found;
+  sent.header.base_offset = stored->header().base_offset;
+  const auto offered = record::BatchView::parse(sent.flatten());
+  if (!offered) return Likeness::kUnknown;
+  using enum record::Match;
+  const record::Match whole = record::compare_records(*stored, *offered, {.timestamps = false});
+  if (whole != kDifferent) return whole == kSame ? Likeness::kSame : Likeness::kUnknown;
+  const auto bare =
+      record::compare_records(*stored, *offered, {.timestamps = false, .headers = false});
+  return bare == kSame ? Likeness::kOtherHeaders : Likeness::kOther;
 }
 
 // A restored log inherits its producers only with its first own batch.

@@ -5,11 +5,8 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 
-#include "base/bytes.h"
 #include "base/ids.h"
-#include "record/batch.h"
 #include "rt/task.h"
 
 namespace moldau::broker {
@@ -21,19 +18,6 @@ class ReplicaManager;
 [[nodiscard]] bool may_end_in_reused_epoch(const ReplicaManager& replicas, Partition& partition);
 // `last`: of the follower's last record.
 [[nodiscard]] bool may_be_reused(base::LeaderEpoch last, base::LeaderEpoch current, bool in_sync);
-
-// Of two batches that share an offset. Compaction keeps a batch's offsets and its producer.
-[[nodiscard]] bool are_different_writes(const record::BatchHeader& a, const record::BatchHeader& b);
-
-struct BatchComparison {
-  std::optional<bool> different;  // nothing: no intact batches share an offset
-  bool damaged = false;
-  std::optional<base::Offset> next;  // where both logs have to be read on
-};
-
-// Of what two logs have from the same offset on.
-[[nodiscard]] BatchComparison compare_batches(const base::SharedBytes& own,
-                                              const base::SharedBytes& theirs);
 
 struct EpochComparison {
   enum class Kind : std::uint8_t { kNoDifference, kDifferent, kAskAgain };
