@@ -10,6 +10,7 @@
 #include "config/topic_config.h"
 #include "linker/abort_markers.h"
 #include "linker/home.h"
+#include "links/checkpoints.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
 #include "links/restored_term.h"
@@ -187,6 +188,7 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
   for (PullTarget& target : led_of(topic)) {
     target.source_id = state.source.value_or(base::TopicId());
     target.tombstones_ms = state.mirror.tombstones_ms;
+    target.is_archive = std::ranges::count(state.mirror.own_settings, "retention.ms") > 0;
     target.synced = state.mirror.synced.value_or(base::Timestamp(0));
     if (state.link == links::kOwnCluster) {
       if (mirror == nullptr || !state.tail_of) return;

@@ -5,9 +5,12 @@
 #include <chrono>
 #include <utility>
 
-#include "linker/append_rules.h"
+#include "base/result.h"
 #include "linker/awaited_positions.h"
-#include "replication/partition_copies.h"
+#include "linker/home.h"
+#include "linker/source_start.h"
+#include "rt/call.h"
+#include "rt/sleep.h"
 #include "rt/timed_event.h"
 #include "wire/link_commands.h"
 
@@ -19,6 +22,8 @@ constexpr std::size_t kUnreplicatedBytesMax = std::size_t{16} << 20;
 constexpr base::Duration kHaltedLook = std::chrono::seconds(5);
 constexpr base::Duration kEmptiedLook = std::chrono::seconds(5);
 constexpr std::uint32_t kPullLinesMax = 10;
+// The controller takes each request as one decision.
+constexpr std::size_t kNotesInRequestMax = 1'000;
 
 std::int64_t milliseconds_in(base::Duration duration) {
   return std::chrono::duration_cast<base::Milliseconds64>(duration).count();
@@ -33,33 +38,43 @@ void tell_waiting_consumers(const broker::Partition* partition, base::Instant ca
 
 Puller::Puller(broker::ReplicaManager& replicas, Home& home, OwnCluster& own, links::LinkSpec link,
                PullKind kind, std::string region)
-    : replicas_(&replicas),
+    : context_{.replicas = &replicas,
+               .loop = &replicas.loop(),
+               .own = &own,
+               .link = std::move(link),
+               .kind = kind,
+               .log = broker::PacedLog(replicas.loop(), "link", kPullLinesMax)},
       loop_(&replicas.loop()),
       home_(&home),
-      own_(&own),
-      link_(std::move(link)),
-      kind_(kind),
       region_(std::move(region)),
-      log_(*loop_, "link", kPullLinesMax),
       scope_(*loop_) {
+  context_.store_notes = [this] {
+    if (!std::exchange(storing_, true)) scope_.spawn(store_notes());
+  };
   scope_.spawn(run());
+  if (kind == PullKind::kMirror && !context_.is_local()) {
+    scope_.spawn(follow_purges(&context_, &pulls_, scope_.token()));
+  }
 }
 
 void Puller::follow(links::LinkSpec link, std::vector<PullTarget> targets) {
-  const bool resumed = link != link_;
-  link_ = std::move(link);
-  std::map<base::TopicIdPartition, PullRef> before = std::exchange(pulls_, {});
+  const bool resumed = link != context_.link;
+  context_.link = std::move(link);
+  Pulls before = std::exchange(pulls_, {});
   for (PullTarget& target : targets) {
-    ASSERT((target.table != nullptr) == (kind_ == PullKind::kTable));
+    ASSERT((target.table != nullptr) == (context_.kind == PullKind::kTable));
     PullRef& pull = pulls_[target.id];
     const auto known = before.find(target.id);
     if (known != before.end() && known->second->target.epoch == target.epoch &&
         known->second->target.source_id == target.source_id &&
         known->second->target.stored.note.rejoined == target.stored.note.rejoined) {
       pull = std::move(before.extract(known).mapped());
-      take_note(*pull, target.stored);
+      pull->take_note(target.stored);
     } else {
       pull = std::make_shared<Pull>();
+      pull->context = &context_;
+      pull->sink =
+          context_.kind == PullKind::kMirror ? make_mirror_sink(*pull) : make_merge_sink(*pull);
       pull->caught_up_at = loop_->now();
     }
     pull->target = std::move(target);
@@ -76,37 +91,29 @@ std::optional<links::PullReport> Puller::report(const broker::Partition& partiti
   Pull& pull = *found->second;
   if (pull.target.epoch != partition.replica()->leader_epoch()) return std::nullopt;
   links::PullReport told;
-  told.link = link_.name;
+  told.link = context_.link.name;
   told.source_id = pull.target.source_id;
-  if (kind_ == PullKind::kMirror) {
-    told.position = partition.log()->high_watermark();
-  } else if (pull.prepared) {
-    if (writable(pull) != nullptr) note_committed(pull, *partition.log());
-    told.position = pull.committed.last.end;
-    // No epoch is stored before its witness.
-    const bool witnessed = intended(pull).witness == pull.target.stored.note.witness;
-    told.checkpoint = (witnessed ? pull.committed : pull.target.checkpoint).text();
-  }
+  pull.sink->report(partition, told);
   const std::optional<links::Stop>& stop = pull.target.stored.note.stop;
   // Of a partition that exists only here there is nothing to prove, and it is in no lane.
   const bool shown = pull.leader == base::kNoBroker
                          ? pull.last.end == base::Offset(0)
                          : pull.target.stored.note.owed_from >= base::Offset(0);
-  const bool skips_stored =
-      pull.lower_start.looks_left == 0 && intended(pull).skips == pull.target.stored.note.skips;
+  const bool skips_stored = pull.intended().skips == pull.target.stored.note.skips;
   told.unproved = !pull.prepared || pull.proving || stop || !shown || !skips_stored;
   told.source_end = pull.source_end;
-  told.compacted_upto = std::min(pull.compacted_upto, pull.source_end);
   told.source_end_age_ms = milliseconds_in(loop_->now() - pull.heard_at);
   told.behind_ms = milliseconds_in(loop_->now() - pull.caught_up_at);
   told.stopped = pull.stopped || stop;
   told.problem =
-      stop ? links::stop_text(*stop, link_.name, kind_ != PullKind::kMirror) : pull.problem;
+      stop ? links::stop_text(*stop, context_.link.name, context_.kind != PullKind::kMirror)
+           : pull.problem;
   return told;
 }
 
 rt::Task<> Puller::stop() {
   scope_.stop();
+  for (const auto& [id, pull] : pulls_) pull->dropped = true;
   if (source_ != nullptr) co_await source_->close();
   if (examiner_ != nullptr) co_await examiner_->close();
   co_await scope_.join();
@@ -117,15 +124,18 @@ rt::Task<> Puller::run() {
     changed_ = false;
     std::vector<PullRef> fresh;
     for (const auto& [id, pull] : pulls_) {
-      if (!pull->prepared && !pull->doubt && pull->retry_at <= loop_->now()) fresh.push_back(pull);
+      if (!pull->prepared && !pull->doubted && pull->retry_at <= loop_->now())
+        fresh.push_back(pull);
     }
-    for (const PullRef& pull : fresh) co_await prepare(pull);
-    if (!link_.paused()) co_await find_leaders();
-    base::Instant next = kind_ == PullKind::kMirror ? loop_->now() + kEmptiedLook : base::kNever;
+    for (const PullRef& pull : fresh) goes_on(*pull, co_await prepare(pull));
+    if (!context_.link.paused()) co_await find_leaders();
+    base::Instant next =
+        context_.kind == PullKind::kMirror ? loop_->now() + kEmptiedLook : base::kNever;
     for (const auto& [id, pull] : pulls_) {
-      if (kind_ == PullKind::kMirror && !scope_.stop_requested()) note_last_batch(*pull);
-      const bool waits = !pull->prepared || (pull->leader == base::kNoBroker && !link_.paused());
-      if (waits && !pull->doubt) next = std::min(next, pull->retry_at);
+      if (context_.kind == PullKind::kMirror && !scope_.stop_requested()) pull->note_last_batch();
+      const bool waits =
+          !pull->prepared || (pull->leader == base::kNoBroker && !context_.link.paused());
+      if (waits && !pull->doubted) next = std::min(next, pull->retry_at);
     }
     if (changed_) continue;
     co_await pause_.wait(next, scope_.token());
@@ -134,11 +144,13 @@ rt::Task<> Puller::run() {
 
 rt::Task<> Puller::connect() {
   std::expected<client::ClusterOptions, std::string> options = std::unexpected("");
-  if (!link_.settings.empty()) {
-    const config::LinkCaller caller{
-        .link = link_.name, .region = region_, .skips_imports = kind_ == PullKind::kUnion};
-    options = co_await source_options(loop_, &replicas_->node().config(), link_, caller);
-  } else if (std::optional<client::ClusterOptions> own = own_options(*replicas_)) {
+  if (!context_.is_local()) {
+    const config::LinkCaller caller{.link = context_.link.name,
+                                    .region = region_,
+                                    .skips_imports = context_.kind == PullKind::kUnion};
+    options =
+        co_await source_options(loop_, &context_.replicas->node().config(), context_.link, caller);
+  } else if (std::optional<client::ClusterOptions> own = own_options(*context_.replicas)) {
     options = std::move(*own);
   }
   if (!options) {
@@ -149,32 +161,28 @@ rt::Task<> Puller::connect() {
   }
 }
 
-rt::Task<> Puller::prepare(PullRef pull) {
-  if (scope_.stop_requested()) co_return;
-  broker::Partition* partition = replicas_->partitions().find(pull->target.id);
-  if (partition == nullptr || !partition->is_leader()) co_return retry(*pull);
+rt::Task<Pulled<>> Puller::prepare(PullRef pull) {
+  if (scope_.stop_requested()) co_return try_again();
+  broker::Partition* partition = context_.replicas->partitions().find(pull->target.id);
+  if (partition == nullptr || !partition->is_leader()) co_return try_again();
   const broker::Partition::Use use(*partition);
   if (const auto loaded = co_await partition->log()->prepare(); !loaded) {
-    co_return retry(*pull, loaded.error().message);
+    co_return try_again(loaded.error().message);
   }
   pull->tails_lost = partition->tails_lost();
-  if (writable(*pull) != partition || partition->log()->failure() != nullptr)
-    co_return retry(*pull);
+  if (pull->writable() != partition || partition->log()->failure() != nullptr)
+    co_return try_again();
   pull->leader = base::kNoBroker;
-  if (kind_ == PullKind::kMirror) {
-    if (!co_await prepare_mirror(pull, partition)) co_return retry(*pull);
-  } else {
-    prepare_merge(*pull, *partition);
-    co_await recall_last_import(pull, partition);
-  }
+  CO_TRY(co_await pull->sink->prepare(partition));
   pull->prepared = true;
+  co_return {};
 }
 
 rt::Task<> Puller::find_leaders() {
   std::vector<PullRef> lost;
   std::set<base::TopicName> names;
   for (const auto& [id, pull] : pulls_) {
-    if (!pull->prepared || pull->leader != base::kNoBroker || pull->doubt ||
+    if (!pull->prepared || pull->leader != base::kNoBroker || pull->doubted ||
         pull->retry_at > loop_->now()) {
       continue;
     }
@@ -197,7 +205,7 @@ rt::Task<> Puller::find_leaders() {
       retry(*pull, "The source's topic of that name is another one now.");
     } else if (index >= info->partitions.size()) {
       // The partition exists only here; its mirror is complete. One with records was lost there.
-      if (pull->last.end > base::Offset(0) && !link_.settings.empty()) {
+      if (pull->last.end > base::Offset(0) && !context_.is_local()) {
         halt(*pull,
              "The source has no such partition any more, as after a restore. Give its "
              "topic as many partitions as this one has.");
@@ -211,7 +219,7 @@ rt::Task<> Puller::find_leaders() {
       retry(*pull, "It has no leader at the source.");
     } else {
       pull->leader_epoch = info->partitions[index].leader_epoch;
-      begin_proof(*pull);
+      pull->begin_proof();
       join_lane(*pull, info->partitions[index].leader);
     }
   }
@@ -223,43 +231,34 @@ void Puller::join_lane(Pull& pull, base::BrokerId leader) {
 }
 
 rt::Task<> Puller::take(PullRef pull, FetchedData data) {
-  if (pull->dropped || link_.paused() || scope_.stop_requested()) co_return;
+  if (pull->dropped || context_.link.paused() || scope_.stop_requested()) co_return;
   if (data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
     co_return pull->proving ? doubt(*pull, std::nullopt) : retry(*pull);
   }
   if (data.error_code != wire::ErrorCode::kNone) co_return take_error(*pull, data.error_code);
   if (data.diverging_epoch.end_offset != base::kNoOffset) co_return retry(*pull);
-  pull->source_end = kind_ == PullKind::kMirror ? data.high_watermark : data.last_stable_offset;
+  pull->source_end =
+      context_.kind == PullKind::kMirror ? data.high_watermark : data.last_stable_offset;
   pull->heard_at = loop_->now();
   auto batches = links::whole_batches(data.records.value_or(base::ByteChain()));
   if (!batches) co_return halt(*pull, batches.error());
   if (pull->proving && !take_proof(*pull, *batches)) co_return;
-  note_source_start(*pull, data.log_start_offset);
-  note_witness(*pull, *batches);
+  pull->source_start = data.log_start_offset;
+  pull->note_witness(*batches);
   const base::LeaderEpoch epoch =
       batches->empty() ? pull->fetched_epoch : batches->back().header().partition_leader_epoch;
   if (!batches->empty() && !co_await wait_for_room(pull)) co_return retry(*pull);
-  bool taken = false;
-  if (kind_ == PullKind::kMirror) {
-    const auto purged = co_await find_purged(pull, &*batches, data.log_start_offset);
-    if (!purged) co_return retry(*pull, "The source has yet to show which transactions it has.");
-    taken = take_mirrored(*pull, std::move(*batches), data.high_watermark, *purged);
-    if (pull->new_start >= base::Offset(0)) co_await move_start(pull);
-  } else {
-    std::vector<links::AbortedFrom> aborted;
-    if (data.aborted_transactions) aborted = links::aborted_from(*data.aborted_transactions);
-    taken = co_await take_merged(pull, std::move(*batches), std::move(aborted));
-  }
-  if (!taken) co_return;
+  if (!goes_on(*pull, co_await pull->sink->take(std::move(*batches), &data))) co_return;
   pull->fetched_epoch = epoch;
   pull->backoff.reset();
+  pull->gap_failures = 0;
   pull->problem.clear();
   pull->stopped = false;
   if (pull->cursor >= pull->source_end) {
     pull->caught_up_at = pull->heard_at;
     pull->complete_at = loop_->wall_now();
-    pull->takes_own = false;
-    tell_waiting_consumers(replicas_->partitions().find_awake(pull->target.id), pull->heard_at);
+    tell_waiting_consumers(context_.replicas->partitions().find_awake(pull->target.id),
+                           pull->heard_at);
   }
 }
 
@@ -279,9 +278,9 @@ void Puller::take_error(Pull& pull, wire::ErrorCode error) {
 
 rt::Task<bool> Puller::wait_for_room(PullRef pull) {
   const base::Instant deadline = loop_->now() + kPullBackoffMax;
-  storage::LogStore& store = replicas_->log_store();
+  storage::LogStore& store = context_.replicas->log_store();
   while (!scope_.stop_requested() && loop_->now() < deadline) {
-    broker::Partition* partition = writable(*pull);
+    broker::Partition* partition = pull->writable();
     if (partition == nullptr) co_return false;
     if (partition->log()->high_watermark() >= pull->flow_mark) {
       pull->flow_mark = partition->log()->end_offset();
@@ -301,44 +300,48 @@ rt::Task<bool> Puller::wait_for_room(PullRef pull) {
   co_return false;
 }
 
-broker::Partition* Puller::writable(const Pull& pull) const {
-  broker::Partition* partition = replicas_->partitions().find_awake(pull.target.id);
-  if (pull.dropped || partition == nullptr || !partition->is_leader() ||
-      partition->replica()->leader_epoch() != pull.target.epoch || !partition->log()->prepared() ||
-      partition->tails_lost() != pull.tails_lost) {
-    return nullptr;
+rt::Task<> Puller::store_notes() {
+  base::Backoff pauses(kPullBackoffMin, kPullBackoffMax);
+  while (co_await rt::sleep_for(*loop_, pauses.next(), scope_.token())) {
+    std::vector<links::Change> changes;
+    std::size_t notes = 0;
+    for (const auto& [id, pull] : pulls_) {
+      const std::optional<links::CopyNote>& wanted = pull->wanted;
+      if (!wanted || ++notes > kNotesInRequestMax) continue;
+      if (changes.empty() || changes.back().topic_id != id.topic_id) {
+        changes.push_back(pull->target.change);
+      }
+      pull->target.stored.replace(changes.back(), *wanted);
+      pull->sent = wanted;
+    }
+    if (changes.empty()) break;
+    // A note stays wanted until the metadata has it, or has another.
+    const std::vector<Home::Result> results =
+        co_await rt::call(*loop_, home_->loop(), home_->store(std::move(changes)));
+    if (std::ranges::count(results, wire::ErrorCode::kNone, &Home::Result::error_code) > 0) {
+      pauses.reset();
+    }
   }
-  const config::TopicLink& link = partition->config().link;
-  if (kind_ != PullKind::kMirror) {
-    const bool fits = link.state == config::LinkState::kOpen && link.merged &&
-                      is_merged_table(partition->config()) == (kind_ == PullKind::kTable);
-    return fits ? partition : nullptr;
-  }
-  // A partition that has just been opened may lead by newer metadata than its settings are of.
-  const broker::ImagePtr image = replicas_->image();
-  const bool current = links::step_of(image->configs(metadata::ResourceType::kTopic,
-                                                     partition->topic().view())) == link.step;
-  return current && config::is_copying(link.state) ? partition : nullptr;
+  storing_ = false;
 }
 
-bool Puller::append(Pull& pull, broker::Partition& partition,
-                    std::vector<record::StoredBatch> batches) {
-  ASSERT(!pull.dropped);
-  ASSERT(partition.id() == pull.target.id);
-  ASSERT(partition.is_leader());
-  ASSERT(partition.replica()->leader_epoch() == pull.target.epoch);
-  if (batches.empty()) return true;
-  for (const record::StoredBatch& batch : batches) pull.bytes_since_mark += batch.size();
-  const broker::ProduceOutcome outcome =
-      broker::Partition::Copies(partition).append(std::move(batches));
-  if (outcome.error == wire::ErrorCode::kNone) return true;
-  retry(pull, "It cannot be appended to here: " +
-                  (outcome.message.empty() ? wire::to_string(outcome.error) : outcome.message));
+bool Puller::goes_on(Pull& pull, Pulled<> outcome) {
+  if (outcome) return true;
+  Setback& setback = outcome.error();
+  if (setback.stop) {
+    stop_at(pull, *setback.stop);
+  } else if (setback.doubted) {
+    doubt(pull, setback.doubted);
+  } else if (setback.halts) {
+    halt(pull, std::move(setback.problem));
+  } else {
+    retry(pull, std::move(setback.problem));
+  }
   return false;
 }
 
 void Puller::retry(Pull& pull, std::string problem) {
-  const broker::Partition* partition = replicas_->partitions().find_awake(pull.target.id);
+  const broker::Partition* partition = context_.replicas->partitions().find_awake(pull.target.id);
   if (partition != nullptr && partition->tails_lost() != pull.tails_lost) pull.prepared = false;
   if (!pull.stopped) pull.problem = std::move(problem);
   pull.leader = base::kNoBroker;
@@ -347,15 +350,41 @@ void Puller::retry(Pull& pull, std::string problem) {
 }
 
 void Puller::halt(Pull& pull, std::string problem) {
-  if (!std::exchange(pull.stopped, true) && !link_.settings.empty()) {
+  if (!std::exchange(pull.stopped, true) && !context_.is_local()) {
     loop_->mark("link stopped");
-    log_.write(base::LogLevel::kWarn,
-               "link {link} has stopped copying {topic}-{partition}: {error}",
-               {link_.name, pull.target.source_name, pull.target.id.partition, problem});
+    context_.log.write(
+        base::LogLevel::kWarn, "link {link} has stopped copying {topic}-{partition}: {error}",
+        {context_.link.name, pull.target.source_name, pull.target.id.partition, problem});
   }
   pull.problem = std::move(problem);
   retry(pull);
   pull.retry_at = loop_->now() + kHaltedLook;
+}
+
+void Puller::stop_at(Pull& pull, const links::Stop& stop) {
+  std::string problem =
+      links::stop_text(stop, context_.link.name, context_.kind != PullKind::kMirror);
+  if (context_.is_local()) return halt(pull, std::move(problem));
+  links::CopyNote note = pull.intended();
+  const std::optional<links::Stop>& stored = pull.target.stored.note.stop;
+  if (!links::is_loss(stop.kind) && context_.link.is_on(wire::link_setting::kSkipLost)) {
+    note.skip(stop);
+    if (note != pull.intended()) {
+      context_.log.write(
+          base::LogLevel::kWarn,
+          "link {link} passes over deleted records of {topic}-{partition} from {offset} on",
+          {context_.link.name, pull.target.source_name, pull.target.id.partition, stop.from.end});
+    }
+    problem.clear();
+  } else if (stored && stored->kind == stop.kind && stored->from.end == stop.from.end &&
+             stored->to.end == stop.to.end) {
+    return halt(pull, std::move(problem));
+  } else {
+    note.stop = stop;
+  }
+  pull.want(std::move(note));
+  // It counts as stopped once the stop is stored, for only then can a command end it.
+  retry(pull, std::move(problem));
 }
 
 }  // namespace moldau::linker

@@ -43,8 +43,8 @@ rt::Task<> Puller::run_lane(base::BrokerId leader) {
     std::vector<PullRef> pulls;
     for (const auto& [id, pull] : pulls_) {
       if (pull->leader != leader) continue;
-      if (link_.paused()) pull->leader = base::kNoBroker;
-      if (!link_.paused()) pulls.push_back(pull);
+      if (context_.link.paused()) pull->leader = base::kNoBroker;
+      if (!context_.link.paused()) pulls.push_back(pull);
     }
     if (pulls.empty()) break;
     if (rate_ != nullptr && rate_->free_at() > loop_->now()) {
@@ -74,7 +74,7 @@ wire::FetchRequest Puller::request_for(const std::vector<PullRef>& pulls,
   // A power of two changes seldom, and each change is sent for all partitions.
   const auto partition_bytes = static_cast<std::int32_t>(
       std::bit_ceil(static_cast<std::uint32_t>(channel.fetch_bytes(kNearPullPartitionBytes))));
-  request.isolation_level = kind_ == PullKind::kMirror ? 0 : 1;
+  request.isolation_level = context_.kind == PullKind::kMirror ? 0 : 1;
   for (const PullRef& pull : pulls) {
     if (request.topics.empty() || request.topics.back().topic != pull->target.source_name) {
       request.topics.emplace_back().topic = pull->target.source_name;
@@ -86,7 +86,7 @@ wire::FetchRequest Puller::request_for(const std::vector<PullRef>& pulls,
     asked.fetch_offset = pull->cursor;
     if (version >= kFetchEpochVersion) asked.last_fetched_epoch = pull->fetched_epoch;
     asked.partition_max_bytes =
-        kind_ == PullKind::kTable ? kTablePartitionBytesMax : partition_bytes;
+        context_.kind == PullKind::kTable ? kTablePartitionBytesMax : partition_bytes;
   }
   return request;
 }
@@ -97,7 +97,12 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
   };
   const auto channel = co_await source_->channel(leader);
   if (!channel) co_return retry_all(channel.error().message);
-  for (const PullRef& pull : pulls) fetches_over(*pull, *channel);
+  for (const PullRef& pull : pulls) {
+    // A source may be restored between two fetches, and have the same leader epoch afterwards.
+    if (pull->channel.lock() == *channel) continue;
+    pull->channel = *channel;
+    pull->begin_proof();
+  }
   const std::string untold = co_await ask_pasts(channel->get(), &pulls);
   if (!untold.empty()) co_return retry_all(untold);
   const bool has_ids = std::ranges::none_of(

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "config/link_filling.h"
-#include "links/common_batch.h"
+#include "record/divergence.h"
 #include "record/placeholder.h"
 #include "rt/call_all.h"
 #include "rt/work.h"
@@ -14,6 +14,10 @@ namespace moldau::linker {
 namespace {
 
 constexpr std::size_t kTableSearchesAtOnceMax = 8;
+// So that a large table does not hold up its link.
+constexpr int kTableReadsInVainMax = 16;
+constexpr std::int64_t kTableOffsetsInReadMax = 1 << 10;
+constexpr std::int64_t kTableBytesPerOffset = 1 << 10;
 constexpr std::int32_t kTableScanBytes = 4 << 20;
 constexpr base::Duration kTableScanInRoundMax = std::chrono::seconds(1);
 
@@ -51,22 +55,21 @@ rt::Task<std::expected<base::Offset, std::string>> shown_upto(const TableCopy* o
   if (std::ranges::min(edges) < base::Offset(0)) {
     co_return std::unexpected(which + ": A leader has not told its offsets.");
   }
-  links::CommonBatchSearch search(std::max(edges[0], edges[1]),
-                                  std::min({edges[2], edges[3], boundary}));
+  const base::Offset upto = std::min({edges[2], edges[3], boundary});
+  record::DivergenceSearch search(std::max(edges[0], edges[1]), upto, kTableReadsInVainMax);
   while (const std::optional<base::Offset> at = search.next()) {
-    auto here = co_await fetch_batches(own->cluster, own->at(partition, *at, search.fetch_bytes()));
+    const auto bytes = static_cast<std::int32_t>(
+        std::min(search.upto() - *at, kTableOffsetsInReadMax) * kTableBytesPerOffset);
+    auto here = co_await fetch_batches(own->cluster, own->at(partition, *at, bytes));
     if (!here) co_return std::unexpected(which + " here: " + here.error());
-    auto there =
-        co_await fetch_batches(theirs->cluster, theirs->at(partition, *at, search.fetch_bytes()));
+    auto there = co_await fetch_batches(theirs->cluster, theirs->at(partition, *at, bytes));
     if (!there) co_return std::unexpected(which + " at the source: " + there.error());
-    auto compare = [before = search, ours = std::move(*here), others = std::move(*there)] {
-      links::CommonBatchSearch after = before;
-      after.take(ours, others);
-      return after;
+    auto compare = [ours = std::move(*here), others = std::move(*there), upto] {
+      return record::compare_reads(ours, others, upto);
     };
-    search = co_await rt::run_work(own->cluster->loop(), std::move(compare));
+    search.take(co_await rt::run_work(own->cluster->loop(), std::move(compare)));
   }
-  co_return search.result();
+  co_return search.common_end().value_or(base::Offset(0));
 }
 
 // The table is copied afresh, so what damage has taken from the source has to be saved as well.

@@ -1,5 +1,6 @@
-// Before a table fails back, its source has to show how much of it need not be saved
-// (links/common_batch.h). The steps that follow then need no source. Loop 0.
+// Before a table fails back, its source has to show how much of it need not be saved. The end of
+// its term is not enough to go by: a writer that was restored has other records below it. The steps
+// that follow then need no source. Loop 0.
 #pragma once
 
 #include <map>

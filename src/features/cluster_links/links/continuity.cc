@@ -5,10 +5,10 @@
 #include <array>
 #include <limits>
 
-#include "base/assert.h"
 #include "base/hash.h"
 #include "base/number_text.h"
 #include "config/link_settings.h"
+#include "record/compare.h"
 #include "record/linked.h"
 
 namespace moldau::links {
@@ -17,14 +17,9 @@ namespace {
 // An import has lost its producer, and tells only that a client of the source wrote it (frozen).
 constexpr std::int64_t kAnyClient = 1;
 
-bool is_rewritten(const record::BatchHeader& header) {
-  return header.record_count != std::int64_t{header.last_offset_delta} + 1 ||
-         header.attributes.delete_horizon();
-}
-
 // The newest record's time changes with that record, unless a broker has set one time for all.
 base::Timestamp lasting_time(const record::BatchHeader& header) {
-  const bool lasts = !is_rewritten(header) ||
+  const bool lasts = record::is_as_written(header) ||
                      header.attributes.timestamp_type() == record::TimestampType::kLogAppendTime;
   return lasts ? header.max_timestamp : base::kNoTimestamp;
 }
@@ -37,7 +32,7 @@ std::int64_t maker_of(const record::BatchHeader& header) {
   return static_cast<std::int64_t>(hash.value() >> 40) + kAnyClient + 1;
 }
 
-// The source's batch shares an offset with the mark's.
+// As record::compare(), with what a mark has stored of a header. The batches share an offset.
 Continuity compare_with_mark(const Mark& last, const record::BatchHeader& header) {
   const Mark there = Mark::of(header);
   if (last.span > 0) {
@@ -90,7 +85,7 @@ Mark Mark::of(const record::BatchHeader& header) {
                         lasting_time(header));
   mark.epoch = std::max(header.partition_leader_epoch, base::kNoLeaderEpoch);
   mark.maker = maker_of(header);
-  if (!is_rewritten(header)) mark.checksum = header.crc;
+  if (record::is_as_written(header)) mark.checksum = header.crc;
   return mark;
 }
 
@@ -156,43 +151,7 @@ Continuity judge_continuity(const Mark& last, const Shown& shown) {
   return shown.past == SourcePast::kUnsure ? Continuity::kUnknown : found;
 }
 
-bool contradicts(const record::BatchHeader& own, const record::BatchHeader& there) {
-  // Each cluster may put markers and placeholders of its own where it lacks records.
-  const auto has_data = [](const record::BatchHeader& header) {
-    return header.record_count > 0 && !header.attributes.control();
-  };
-  const bool overlap =
-      own.base_offset < there.next_offset() && there.base_offset < own.next_offset();
-  Mark mark = Mark::of(own);
-  mark.epoch = base::kNoLeaderEpoch;
-  return overlap && has_data(own) && has_data(there) &&
-         compare_with_mark(mark, there) == Continuity::kLost;
-}
-
-std::optional<base::Offset> DivergenceSearch::next() const {
-  if (low_ >= high_) return std::nullopt;
-  const std::int64_t left = high_ - low_;
-  return stride_ == 0 ? low_ + left / 2 : high_ - std::min(stride_, left);
-}
-
-void DivergenceSearch::found_same(const Mark& mark, base::Offset behind) {
-  same_ = mark;
-  found_deleted(behind);
-}
-
-void DivergenceSearch::found_deleted(base::Offset behind) {
-  ASSERT(behind > low_);
-  low_ = behind;
-  stride_ = 0;
-}
-
-void DivergenceSearch::found_other() {
-  high_ = next().value_or(high_);
-  stride_ = std::min(stride_, kStoredNumberMax / 2) * 2;
-}
-
-Mark DivergenceSearch::result(const Mark& last, const Shown& shown) const {
-  if (same_) return *same_;
+Mark presumed_divergence(const Mark& last, const Shown& shown) {
   // A source that has lost records of its present epoch was restored, and has begun that epoch
   // anew: its end is merely how far it has written since.
   const bool by_epoch = epoch_ends_early(last, shown) && shown.leader_epoch != last.epoch;

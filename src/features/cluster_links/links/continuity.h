@@ -75,37 +75,8 @@ enum class Continuity : std::uint8_t {
 
 [[nodiscard]] Continuity judge_continuity(const Mark& last, const Shown& shown);
 
-// Whether two batches cannot be of one history, whatever compaction has done to either log. `own`
-// is a mirror's.
-[[nodiscard]] bool contradicts(const record::BatchHeader& own, const record::BatchHeader& there);
-
-// Finds the newest batch of this cluster's log that the source still has. It looks back from the
-// end in growing steps, since a source seldom loses much, and then halves.
-class DivergenceSearch {
- public:
-  // The log here has the offsets from `start` up to `end`.
-  DivergenceSearch(base::Offset start, base::Offset end) : low_(start), high_(end) {}
-
-  // The next batch to compare is the first one from this offset on, and below upto(). Nothing when
-  // the search is over.
-  [[nodiscard]] std::optional<base::Offset> next() const;
-  [[nodiscard]] base::Offset upto() const { return high_; }
-
-  // Each answers next(). `behind` is the offset here that follows the compared batch.
-  void found_same(const Mark& mark, base::Offset behind);
-  void found_deleted(base::Offset behind);
-  // Also when there is no such batch here, or when compaction has left nothing to compare.
-  void found_other();
-
-  [[nodiscard]] const std::optional<Mark>& newest_same() const { return same_; }
-  // From where the link has to copy again. In doubt that is too early, which repeats records.
-  [[nodiscard]] Mark result(const Mark& last, const Shown& shown) const;
-
- private:
-  base::Offset low_;
-  base::Offset high_;
-  std::int64_t stride_ = 1;  // 0 once it halves
-  std::optional<Mark> same_;
-};
+// From where the link has to copy again after a loss, if the logs have no batch in common. In doubt
+// that is too early, which repeats records.
+[[nodiscard]] Mark presumed_divergence(const Mark& last, const Shown& shown);
 
 }  // namespace moldau::links

@@ -1,4 +1,4 @@
-// What a source's answers prove about the last copied batch, and the search for a divergence.
+// What a source's answers prove about the last copied batch.
 #include "links/continuity.h"
 
 #include <gtest/gtest.h>
@@ -67,21 +67,6 @@ TEST(LinkContinuity, AThinnedBatchIsHeldToItsProducerAndEpoch) {
   EXPECT_EQ(thinned(4, 12), Continuity::kLost);
 }
 
-TEST(LinkContinuity, OnlyOtherRecordsAtTheSameOffsetsContradictAMirror) {
-  const record::BatchHeader own = copied_header();
-  record::BatchHeader there = own;
-  there.partition_leader_epoch = LeaderEpoch(9);
-  EXPECT_FALSE(contradicts(own, there));
-  there.crc = 78;
-  EXPECT_TRUE(contradicts(own, there));
-  there.record_count = 3;  // compaction explains the checksum
-  EXPECT_FALSE(contradicts(own, there));
-  there.base_offset = Offset(59);
-  EXPECT_TRUE(contradicts(own, there));
-  there.base_offset = Offset(60);
-  EXPECT_FALSE(contradicts(own, there));
-}
-
 TEST(LinkContinuity, AnImportIsKnownByItsOffsetsAndTime) {
   const Mark last = Mark::of_import(Offset(60), 10, base::Timestamp(1000));
   EXPECT_EQ(judged_with(last, [](auto&) {}), Continuity::kSameBatch);
@@ -109,30 +94,6 @@ TEST(LinkContinuity, TheEpochDecidesOnlyWhenTheBatchIsGone) {
   EXPECT_EQ(judge_continuity(last, compacted), Continuity::kLost);
 }
 
-TEST(LinkContinuity, TheSearchFindsEveryDivergenceInFewSteps) {
-  constexpr std::int64_t kSpan = 7;
-  constexpr std::int64_t kEnd = 300 * kSpan;
-  constexpr std::int64_t kStart = 20 * kSpan;
-  for (std::int64_t diverged = kStart; diverged < kEnd; diverged += kSpan) {
-    DivergenceSearch search(Offset(0), Offset{kEnd});
-    int steps = 0;
-    while (const std::optional<Offset> at = search.next()) {
-      ++steps;
-      const Offset behind((at->value() / kSpan + 1) * kSpan);
-      if (behind > Offset(diverged)) {
-        search.found_other();
-      } else if (behind <= Offset(kStart)) {
-        search.found_deleted(behind);
-      } else {
-        search.found_same({.end = behind}, behind);
-      }
-    }
-    EXPECT_EQ(search.result({.end = Offset(kEnd)}, shown_range(kStart, kEnd, -1)).end.value(),
-              diverged);
-    EXPECT_LE(steps, 24);
-  }
-}
-
 TEST(LinkContinuity, OnlyTheBatchVouchesForASourceThatHasGoneBack) {
   const Mark last = Mark::of(copied_header());
   Shown shown = shown_range(last.end.value(), 900, 900);
@@ -148,19 +109,17 @@ TEST(LinkContinuity, OnlyTheBatchVouchesForASourceThatHasGoneBack) {
 }
 
 TEST(LinkContinuity, WithoutACommonBatchTheEpochsEndIsTheDivergence) {
-  const DivergenceSearch search(Offset(60), Offset(60));
-  EXPECT_EQ(search.result(Mark::of(copied_header()), shown_range(5, 90, 30)).end, Offset(30));
-  EXPECT_EQ(search.result(Mark::of(copied_header()), shown_range(5, 90, 90)).end, Offset(5));
+  EXPECT_EQ(presumed_divergence(Mark::of(copied_header()), shown_range(5, 90, 30)).end, Offset(30));
+  EXPECT_EQ(presumed_divergence(Mark::of(copied_header()), shown_range(5, 90, 90)).end, Offset(5));
   Shown restored = shown_range(5, 30, 30);
   restored.leader_epoch = copied_header().partition_leader_epoch;
-  EXPECT_EQ(search.result(Mark::of(copied_header()), restored).end, Offset(5));
+  EXPECT_EQ(presumed_divergence(Mark::of(copied_header()), restored).end, Offset(5));
 }
 
 TEST(LinkContinuity, ADivergenceLiesNoLaterThanTheBatchInWhichTheSourceBegins) {
-  const DivergenceSearch search(Offset(60), Offset(60));
   Shown shown = shown_range(60, 90, 60);
   shown.batch = {.base_offset = Offset(58), .last_offset_delta = 4};
-  EXPECT_EQ(search.result(Mark::of(copied_header()), shown).end, Offset(58));
+  EXPECT_EQ(presumed_divergence(Mark::of(copied_header()), shown).end, Offset(58));
 }
 
 }  // namespace

@@ -1,0 +1,247 @@
+#include "linker/source_start.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/number_text.h"
+#include "base/result.h"
+#include "client/admin.h"
+#include "linker/whole_listing.h"
+#include "rt/sleep.h"
+#include "wire/describe_configs_request.h"
+#include "wire/describe_configs_response.h"
+#include "wire/describe_log_dirs_request.h"
+#include "wire/visit_source_request.h"
+#include "wire/visit_source_response.h"
+
+namespace moldau::linker {
+namespace {
+
+// Each look reads the offsets of all groups. Kafka Streams purges every 30 seconds.
+constexpr base::Duration kPurgeLook = std::chrono::seconds(10);
+// For about 15 seconds a source may fail to explain a gap. Then the link stops, and keeps asking.
+constexpr int kGapFailuresMax = 20;
+// A merge looks for a copy of its own records in so much of the source.
+constexpr std::int32_t kMergedGapBytes = 1 << 20;
+
+// False where the link has yet to reach the partition, or the source never had the records.
+bool owes_gap(const Pull& pull) {
+  const bool has_begun = pull.intended().owed_from >= base::Offset(0);
+  return !pull.context->is_local() && (pull.last.end > base::Offset(0) ||
+                                       (has_begun && pull.doubt.shown.start > pull.doubt.began));
+}
+
+bool mirrors_repartition(const PullRef& pull) {
+  return pull->context->kind == PullKind::kMirror &&
+         links::is_repartition_topic(pull->target.source_name.view());
+}
+
+// With `topics`, only the offsets of their applications.
+rt::Task<client::ClientResult<ReadOffsets>> offsets_of_groups(client::Cluster* cluster,
+                                                              std::vector<base::TopicName> topics) {
+  GroupListing listing = list_consumer_groups(cluster, nullptr);
+  Coordinators groups = CO_TRY(co_await whole_listing(cluster, std::move(listing)));
+  std::erase_if(groups, [&](const auto& group) {
+    return !topics.empty() && std::ranges::none_of(topics, [&](const base::TopicName& topic) {
+      return links::is_application_of(topic.view(), group.first);
+    });
+  });
+  ReadOffsets read = co_await read_offsets(cluster, std::move(groups), OffsetReading::kCommitted);
+  if (read.failure) co_return std::unexpected(*read.failure);
+  if (read.group_errors.empty()) co_return read;
+  const auto& [group, error] = *read.group_errors.begin();
+  co_return client::fail(error, group_error_text(group, error));
+}
+
+// The lowest offset of any group in the partition; -1 unless the topic's application has one.
+base::Offset processed_of(const ReadOffsets& read, const PullTarget& target) {
+  base::Offset lowest(INT64_MAX);
+  bool has_application = false;
+  for (const auto& [group, offsets] : read.offsets) {
+    const auto found = offsets.find({target.source_name, target.id.partition});
+    if (found == offsets.end()) continue;
+    lowest = std::min(lowest, found->second.committed.offset);
+    has_application = has_application || links::is_application_of(target.source_name.view(), group);
+  }
+  return has_application ? lowest : base::kNoOffset;
+}
+
+void take_link_state(Pull& pull, const wire::VisitSourceResponse& told) {
+  const auto index = static_cast<std::size_t>(pull.target.id.partition.value());
+  for (const auto& topic : told.topics) {
+    if (topic.name != pull.target.source_name) continue;
+    config::Values settings;
+    for (const auto& setting : topic.settings) settings[setting.name] = setting.value;
+    pull.doubt.began = links::offset_at(links::read_state(settings).began, index);
+    for (const links::Peer& peer : links::peers_of(settings)) {
+      if (peer.topic_id == pull.target.id.topic_id)
+        pull.doubt.merged = links::offset_at(peer.checkpoint, index);
+    }
+  }
+}
+
+void take_source_retention(Pull& pull, const wire::DescribeConfigsResponse& told) {
+  for (const auto& topic : told.results) {
+    if (topic.resource_name != pull.target.source_name.view() || topic.configs.empty()) continue;
+    pull.doubt.expiry.source_retention_ms =
+        base::parse_integer(topic.configs.front().value.value_or("")).value_or(-1);
+  }
+}
+
+// -1 if the source does not tell, as when the link's principal may not describe the cluster.
+rt::Task<std::int64_t> bytes_at_source(client::Cluster* source, PullRef pull) {
+  wire::DescribeLogDirsRequest request;
+  request.topics.emplace().push_back(
+      {.topic = pull->target.source_name, .partitions = {pull->target.id.partition}});
+  const auto told = co_await source->call_broker<wire::DescribeLogDirsResponse>(pull->doubt.leader,
+                                                                                std::move(request));
+  std::int64_t bytes = -1;
+  if (!told) co_return bytes;
+  for (const auto& directory : told->results) {
+    for (const auto& topic : directory.topics) {
+      for (const auto& partition : topic.partitions)
+        bytes = std::max(bytes, partition.partition_size);
+    }
+  }
+  co_return bytes;
+}
+
+// `found`: when the link met the gap. A loss does not turn into an expiry while its stop waits.
+rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storage::Log* log,
+                                   base::Timestamp found) {
+  const Doubt& doubt = pull->doubt;
+  if (!doubt.problem.empty()) co_return try_again(doubt.problem);
+  links::Batches first;
+  if (doubt.shown.start < doubt.shown.end && doubt.processed < base::Offset(0)) {
+    const std::int32_t bytes = pull->context->kind == PullKind::kUnion ? kMergedGapBytes : 1;
+    first = CO_TRY(co_await source_batches(source, pull, doubt.shown.start, bytes));
+  }
+  const std::optional<bool> can_pass = CO_TRY(co_await pull->sink->can_pass_gap(log, &first));
+  if (can_pass || !log->options().cleanup_delete) co_return can_pass.value_or(false);
+  const auto age = [found](base::Timestamp time) { return time.value() > 0 ? found - time : -1; };
+  links::ExpiryFacts facts = doubt.expiry;
+  facts.retention_ms = log->options().retention_time.count();
+  facts.retention_bytes = log->options().retention_bytes;
+  facts.behind_ms = age(std::max({pull->last.time, pull->complete_at, pull->target.synced}));
+  // An import may be older than the records before it.
+  if (!first.empty() && !record::Origin::of(first.front().header()))
+    facts.first_age_ms = age(first.front().header().max_timestamp);
+  if (facts.retention_bytes >= 0) facts.source_bytes = co_await bytes_at_source(source, pull);
+  co_return links::has_expired(facts);
+}
+
+}  // namespace
+
+rt::Task<> ask_about_gaps(client::Cluster* source, std::string own_cluster_id,
+                          std::vector<PullRef> pulls) {
+  std::erase_if(pulls, [](const PullRef& pull) { return !owes_gap(*pull); });
+  if (pulls.empty()) co_return;
+  wire::VisitSourceRequest visit{.cluster_id = std::move(own_cluster_id)};
+  wire::DescribeConfigsRequest describe;
+  std::vector<base::TopicName> names;
+  for (const PullRef& pull : pulls) {
+    const base::TopicName& name = pull->target.source_name;
+    if (!names.empty() && names.back() == name) continue;
+    names.push_back(name);
+    visit.topics.push_back({.name = name, .topic_id = pull->target.source_id, .copies = false});
+    describe.resources.push_back(
+        {.resource_type = std::to_underlying(client::ConfigResource::kTopic),
+         .resource_name = name.value(),
+         .configuration_keys = std::vector<std::string>{"retention.ms"}});
+  }
+  const auto states = co_await source->call_any<wire::VisitSourceResponse>(
+      std::move(visit), source->default_deadline());
+  // The source's log has all that it has merged only below an end that it tells afterwards.
+  links::EndsByTopic ends = co_await offsets_at(source, names, Edge::kEnd);
+  const auto settings = co_await source->call_any<wire::DescribeConfigsResponse>(
+      std::move(describe), source->default_deadline());
+  client::ClientResult<ReadOffsets> offsets;
+  if (std::ranges::any_of(pulls, mirrors_repartition))
+    offsets = co_await offsets_of_groups(source, std::move(names));
+  for (const PullRef& pull : pulls) {
+    Doubt& doubt = pull->doubt;
+    const auto index = static_cast<std::size_t>(pull->target.id.partition.value());
+    // Apache Kafka has no state of links.
+    if (states) take_link_state(*pull, *states);
+    if (links::offset_at(ends[pull->target.source_name], index) != doubt.shown.end)
+      doubt.merged = base::Offset(0);
+    if (settings) take_source_retention(*pull, *settings);
+    if (!settings)
+      doubt.problem = "The source does not tell its retention: " + settings.error().message;
+    if (!mirrors_repartition(pull)) continue;
+    if (offsets) doubt.processed = processed_of(*offsets, pull->target);
+    if (!offsets)
+      doubt.problem = "The source does not tell committed offsets: " + offsets.error().message;
+  }
+}
+
+rt::Task<Setback> meet_gap(client::Cluster* source, PullRef pull, storage::Log* log) {
+  PullContext& context = *pull->context;
+  const links::StoredNote before = pull->target.stored;
+  const std::optional<links::Stop>& stop = before.note.stop;
+  const links::Stop gap{.kind = links::StopKind::kGap,
+                        .from = {.end = pull->last.end},
+                        .to = {.end = pull->doubt.shown.start},
+                        .time = stop ? stop->time : context.loop->wall_now()};
+  const bool owes = owes_gap(*pull);
+  if (owes) {
+    const auto finished = co_await is_finished(source, pull, log, gap.time);
+    // A command may have skipped the gap meanwhile.
+    if (pull->writable() == nullptr || pull->target.stored.text != before.text) co_return Setback();
+    if (!finished && pull->gap_failures < kGapFailuresMax) {
+      ++pull->gap_failures;
+      co_return finished.error();
+    }
+    if (!finished.value_or(false)) co_return gap;
+  }
+  links::CopyNote note = pull->intended();
+  note.stop.reset();
+  if (!owes || note.owed_from < base::Offset(0)) note.partitions = pull->target.partitions;
+  note.owed_from = gap.to.end;
+  if (owes && note != pull->intended()) {
+    context.log.write(base::LogLevel::kInfo,
+                      "link {link} goes on with {topic}-{partition} at offset {offset}, since its "
+                      "source has finished with the records from offset {} on",
+                      {context.link.name, pull->target.source_name, pull->target.id.partition,
+                       gap.to.end, gap.from.end});
+  }
+  pull->want(std::move(note));
+  if (!owes) pull->advance(gap.to);
+  co_return Setback();
+}
+
+rt::Task<> follow_purges(PullContext* context, const Pulls* pulls, rt::StopToken token) {
+  const auto is_due = [](const PullRef& pull) {
+    if (!mirrors_repartition(pull) || pull->target.is_archive || pull->proving) return false;
+    const broker::Partition* partition = pull->writable();
+    return partition != nullptr && !partition->config().cleanup_compact &&
+           partition->log()->log_start_offset() < pull->source_start;
+  };
+  while (co_await rt::sleep_for(*context->loop, kPurgeLook, token)) {
+    std::vector<PullRef> due;
+    for (const auto& [id, pull] : *pulls) {
+      if (is_due(pull)) due.push_back(pull);
+    }
+    if (due.empty() || context->link.paused() || context->own->get() == nullptr) continue;
+    const auto offsets = co_await offsets_of_groups(context->own->get(), {});
+    std::string problem = offsets ? "" : offsets.error().message;
+    for (const PullRef& pull : due) {
+      if (!offsets || !is_due(pull)) continue;
+      const broker::Partition::Use use(*pull->writable());
+      storage::Log* log = pull->writable()->log();
+      // A failover at the cut reads the log from its last stable offset on.
+      const base::Offset start = std::min(
+          {pull->source_start, processed_of(*offsets, pull->target), log->last_stable_offset()});
+      if (start <= log->log_start_offset()) continue;
+      if (const auto moved = co_await log->delete_records_to(start); !moved)
+        problem = moved.error().message;
+    }
+    if (problem.empty() || token.stop_requested()) continue;
+    context->log.write(base::LogLevel::kWarn,
+                       "link {link} purges its repartition topics later: {error}",
+                       {context->link.name, problem});
+  }
+}
+
+}  // namespace moldau::linker
