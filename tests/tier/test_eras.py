@@ -142,6 +142,7 @@ def test_crashes_a_moved_broker_and_an_older_store_need_no_operator(folder):
         node.settings["log.dirs"] = shutil.copytree(node.data, folder / "moved")
         site.start()
         site.wait("the moved broker writes", lambda: node.metric("moldau_tier_usable") == 1)
+        expect("--take-over" not in node.log.read_text(), "it has advised a take-over")
         for each in site:
             each.kill()
         mark.write_bytes(older)

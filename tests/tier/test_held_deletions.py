@@ -10,8 +10,6 @@ TIER = "remote.log.storage.system.enable"
 
 
 def is_held(site):
-    # A sync tells what its broker knows at its beginning, which may precede any look at the store.
-    site.tier("sync")
     return "--take-over" in "".join(found(site.tier("sync"), "owed"))
 
 
@@ -50,7 +48,7 @@ def test_an_original_loses_nothing_to_a_copy_at_its_own_place(folder):
         site.run("config", "set", "topic", "emptied", "remote.storage.enable=true")
         site.write("table", ["key:other"], "-K", ":")
         site.tier("sync")
-        owed = site.tier("check")
+        owed = site.tier("check", status=1)
         go_back(site, original)
         wait_until_read_only(site)
         site.take_over()

@@ -1,0 +1,106 @@
+"""Older disks come back as a restore does, and a move that needs an operator is a problem."""
+
+import shutil
+
+from cut_wire import Transactions
+from harness import expect, guards
+from sites import Site, found, moved_away
+from test_eras import go_back, snapshot, stop, twin, wait_until_read_only
+from test_restore import committed
+from test_restore_at_cut import transfer, visible
+
+PROBLEM = 'moldau_problems{kind="tier-store"}'
+
+
+def outgrow_disks(site, older):
+    """The disks have one transfer, the cut two, and the store also the credit of a third."""
+    for topic in ("orders", "debits", "credits"):
+        site.tiered(topic)
+    site.write("orders", "abc")
+    bank = Transactions(site, "bank")
+    transfer(bank, "first", 1)
+    site.run("group", "reset", "plain", "-t", "orders", "--to", 1, "--execute")
+    site.tier("sync")
+    snapshot(site, older)
+    transfer(bank, "second", 2)
+    site.run("group", "reset", "plain", "-t", "orders", "--to", 2, "--execute")
+    site.tier("sync")
+    Transactions(site, "fees").send("debits", "fee")
+    transfer(bank, "third", 3)
+    site.wait("the store has the credit", lambda: site.tier(
+        "sync", "credits", "--timeout", 1, status=None)["partitions"][0]["copied"] == 6)
+    site.lose()
+
+
+@guards("one-owner", "restore", short=True)
+def test_older_disks_end_at_the_cut_with_its_offsets(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        outgrow_disks(site, older)
+        go_back(site, older)
+        wait_until_read_only(site)
+        expect(visible(site, "credits") == ["first", "second"], visible(site, "credits"))
+        site[1].kill()
+        site.start()
+        result = site.take_over()
+        expect(not found(result, "transaction"), result)
+        for topic in ("debits", "credits"):
+            expect(visible(site, topic) == ["first", "second"], visible(site, topic))
+        offsets = [committed(site, group)["orders", 0] for group in ("bank", "plain")]
+        expect(offsets == [2, 2], offsets)
+        site.tier("check", "--read-all")
+        [rescued] = site.tier("restore", "--from", f"{site.id}.rescued")["partitions"]
+        expect(visible(site, rescued["topic"]) == ["third"], "the credit behind the cut")
+
+
+@guards("one-owner", "restore")
+def test_a_job_skips_nothing_when_its_output_does_not_reach_the_cut(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        outgrow_disks(site, older)
+        with moved_away(site.store):
+            go_back(site, older)
+            site.write("debits", ["own"])
+        wait_until_read_only(site)
+        expect(visible(site, "debits") == ["first", "own"], visible(site, "debits"))
+        result = site.take_over()
+        expect("can be torn" in "".join(found(result, "transaction", "debits-0")), result)
+        expect(committed(site, "bank")["orders", 0] == 1, "the job skips the second order")
+
+
+@guards("deletion")
+def test_a_listener_comes_and_goes_without_a_hold_and_copied_files_are_a_problem(folder):
+    with Site(folder, "main") as site, twin(folder, site) as other:
+        site.tiered("orders")
+        site.tier("sync")
+        node = site[1]
+        listeners = node.settings["listeners"]
+        node.settings["listener.security.protocol.map"] += ",APPS:PLAINTEXT"
+        for more in (f",APPS://{other[1].bootstrap}", ""):
+            stop(site)
+            node.settings["listeners"] = listeners + more
+            site.start()
+            expect(not found(site.tier("sync"), "owed"), f"a hold with {listeners}{more}")
+            site.wait("there is no problem", lambda: not node.metric(PROBLEM))
+        stop(site)
+        shutil.copytree(node.data.rename(folder / "disk"), node.data)
+        site.start()
+        expect(found(site.tier("sync"), "owed"), "the sync names no hold")
+        expect(found(site.tier("check", status=1), "owed"), "the check names no hold")
+        expect(node.metric(PROBLEM), "the metric shows no hold")
+        expect("on hold" in site.run("check", status=1).stdout, "moldau check names no hold")
+        site.take_over()
+        site.wait("the problem ends", lambda: not node.metric(PROBLEM))
+
+
+@guards("tier")
+def test_a_broker_that_is_left_on_a_copy_of_the_store_is_a_problem(folder):
+    with Site(folder, "main", ["broker,controller", "broker"]) as site:
+        site.tiered("orders")
+        site.tier("sync")
+        site.wait("both write", lambda: all(node.metric("moldau_tier_usable") for node in site))
+        site.wait("there is no problem", lambda: not any(node.metric(PROBLEM) for node in site))
+        stop(site)
+        site[1].settings["moldau.tier.url"] = shutil.copytree(site.store, folder / "new").as_uri()
+        site.start()
+        site.wait("the check says so", lambda: "moldau.tier.url that leads to the same" in " ".join(
+            site.run("check", status=None).stdout.split()))
+        expect(any(node.metric(PROBLEM) for node in site), "the metric shows nothing")
