@@ -110,7 +110,6 @@ void EraLoad::apply_settings(EraSite& site, const std::string& topic, const Reco
     bool expires = keeps_little(site, topic);
     for (const EraSite* twin : world_->twins()) expires = expires || keeps_little(*twin, topic);
     if (expires) ledger().release(records);
-    if (compacts(site, topic)) person_->source_has_compacted = true;
   } else if (compacts(site, topic)) {
     for (const std::size_t number : records) ledger().at(number).compactable = true;
     ledger().compact(site.history, topic);

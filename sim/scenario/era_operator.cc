@@ -70,9 +70,9 @@ std::string unfit_advice(std::string_view text) {
   for (const char* by_hand : {"delete the topic", "delete the folder", "delete the objects"}) {
     if (text.contains(by_hand)) return by_hand;
   }
-  constexpr std::array<std::string_view, 7> kFollowed = {
-      "tier status", "tier check",  "tier sync",       "tier restore",
-      "topic trim",  "tier remove", "config set topic"};
+  constexpr std::array<std::string_view, 8> kFollowed = {
+      "tier status",           "tier check", "tier sync",       "tier restore", "tier give-up",
+      "topic trim` to offset", "check`",     "config set topic"};
   constexpr std::string_view kCommand = "`moldau ";
   for (auto at = text.find(kCommand); at != text.npos; at = text.find(kCommand)) {
     text.remove_prefix(at + kCommand.size());
@@ -226,56 +226,39 @@ bool EraOperator::save_orphans(const wire::ManageTierResponse& response) {
   return std::ranges::none_of(response.findings, names_it) || restore({.from = folder}).has_value();
 }
 
-// Before a gap a leader does not serve what it or its source has compacted, but a restore does.
-bool EraOperator::save_compacted(EraSite& site) {
-  EraLedger& ledger = world_->ledger();
-  RecordSet unserved = (site.history.held & ledger.owed()) - world_->read(site, false).records();
-  std::erase_if(unserved, [&](std::size_t number) {
-    const EraRecord& one = ledger.at(number);
-    return !(one.topic == kEraMirror ? source_has_compacted : one.compactable);
-  });
-  if (unserved.empty()) return true;
-  const auto listed = run(site, client::tier_request(wire::TierCommand::kListClusters));
-  for (const auto& backup : listed.backups) {
-    if (!backup.own) continue;
-    const auto restored = restore({.from = backup.cluster_id, .life = backup.life});
-    if (!restored) return false;
-    ledger.release(unserved & restored->with_aborted);
-  }
-  return true;
-}
-
-bool EraOperator::follow_trims(EraSite& site, const wire::ManageTierResponse& response) {
-  std::optional<RecordSet> saved;
-  std::set<std::string> seen;
+// The ledger releases nothing here: the advice may give up only what a fault has destroyed.
+bool EraOperator::follow_give_ups(EraSite& site, const wire::ManageTierResponse& response) {
+  std::set<std::vector<std::string>> seen;
   for (const auto& finding : response.findings) {
-    if (!finding.text.contains("`moldau topic trim`")) continue;
+    // TOPIC --partition N --offset N
+    const auto words = words_behind(finding.text, "`moldau tier give-up ");
+    if (words.size() != 5 || !seen.insert(words).second) continue;
     if (!may_have_holes) return world_->fail("a hole without a cause: " + alarms_of(response));
-    auto words = words_behind(finding.text, "the records below offset ");
-    if (words.empty()) words = words_behind(finding.text, "has only the offsets from ");
-    const std::size_t dash = finding.subject.rfind('-');
-    const auto index = base::parse_integer(finding.subject.substr(dash + 1));
-    const auto below = base::parse_integer(words.empty() ? "" : words.front());
-    if (!index || !below) continue;
-    world_->mark("trimmed as a finding advises");
-    if (!saved) {
-      if (!save_orphans(response) || !save_compacted(site)) return false;
-      saved = world_->read(site, false).records();
-    }
-    const base::TopicPartition id{base::TopicName(finding.subject.substr(0, dash)),
-                                  base::PartitionIndex(static_cast<std::int32_t>(*index))};
-    if (!seen.insert(finding.subject).second) continue;
+    world_->mark("range given up as a finding advises");
+    if (seen.size() == 1 && !save_orphans(response)) return false;
+    const auto number = [](const std::string& word) {
+      return base::parse_integer(word).value_or(0);
+    };
+    const base::TopicPartition id{
+        base::TopicName(words[0]),
+        base::PartitionIndex(static_cast<std::int32_t>(number(words[2])))};
     const bool rotates =
         site.shape().nodes > 1 && finding.text.contains("let each other replica lead");
     for (std::size_t turn = 0; rotates && turn < site.shape().nodes; ++turn) {
       const auto elected = world_->ask(site, &elect_next_replica, id);
       if (!elected) return world_->fail("no election: " + elected.error().message);
       if (!world_->run_for(2s)) return false;
-      const Served served = world_->read(site, false);
-      if (served.obstacle.empty()) world_->mark("another replica has what the store lost");
-      *saved += served.records();
+      if (world_->read(site, false).obstacle.empty())
+        world_->mark("another replica has what the store lost");
     }
-    trim(site, id, base::Offset(*below), *saved);
+    auto request = client::tier_request(wire::TierCommand::kGiveUp, kEraJobPatience);
+    request.topics = {id.topic};
+    request.partition = id.partition;
+    request.offset = base::Offset(number(words[4]));
+    request.execute = true;
+    const auto below =
+        words_behind(alarms_of(run(site, request)), "`moldau topic trim` to offset ");
+    if (!below.empty()) trim(site, id, base::Offset(number(below.front())), {});
   }
   return true;
 }
@@ -323,7 +306,7 @@ bool EraOperator::make_safe(EraSite& site) {
     }
     // The brokers get one round to mend what they can.
     checked.findings.insert(checked.findings.end(), synced.findings.begin(), synced.findings.end());
-    if (round > 0 && !follow_trims(site, checked)) return false;
+    if (round > 0 && !follow_give_ups(site, checked)) return false;
     if (!world_->run_for(2s)) return false;
   }
   return world_->fail(site.name() + " does not become safe: " + alarms);

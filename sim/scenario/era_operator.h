@@ -58,12 +58,10 @@ class EraOperator {
   // Else no finding may advise to give records up.
   bool may_have_holes = false;
   std::size_t may_be_torn_below = 0;  // the number of a record
-  bool source_has_compacted = false;  // the mirror's
 
  private:
   [[nodiscard]] bool follow_settings(EraSite& site, const wire::ManageTierResponse& response);
-  [[nodiscard]] bool follow_trims(EraSite& site, const wire::ManageTierResponse& response);
-  [[nodiscard]] bool save_compacted(EraSite& site);
+  [[nodiscard]] bool follow_give_ups(EraSite& site, const wire::ManageTierResponse& response);
   [[nodiscard]] bool save_orphans(const wire::ManageTierResponse& response);
 
   EraWorld* world_;

@@ -4,11 +4,11 @@
 
 #include <gtest/gtest.h>
 
+#include "client/tier_admin.h"
+#include "metadata/era_of.h"
+#include "sim/scenario/era_load.h"
 #include "sim/scenario/era_operator.h"
 #include "sim/scenario/era_world.h"
-#include "sim/scenario/era_load.h"
-#include "metadata/era_of.h"
-#include "client/tier_admin.h"
 
 namespace moldau::sim {
 namespace {

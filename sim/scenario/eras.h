@@ -20,7 +20,7 @@ inline constexpr std::array<std::string_view, 13> kEraMarks = {
     "transactions whole after a take-over",
     "log ends at the cut",
     "leader begins from the store",
-    "trimmed as a finding advises",
+    "range given up as a finding advises",
     "restored from the rescue folder",
     "restored from an earlier life",
 };
