@@ -151,7 +151,12 @@ void TierWatch::take_manifest(const std::string& prefix, base::Bytes bytes) {
   bool first = true;
   for (const tier::Segment& segment : segments_of(prefix, known)) {
     const std::string key = tier::object_key(prefix, segment.id, tier::kBatchesSuffix);
-    known.needs.insert({key, tier::object_key(prefix, segment.id, tier::kIndexSuffix)});
+    known.needs.insert(key);
+    const std::string index = tier::object_key(prefix, segment.id, tier::kIndexSuffix);
+    // A commit that failed may have written an inline index as an object too.
+    if (segment.inline_index.empty() || bucket_->objects().contains(index)) {
+      known.needs.insert(index);
+    }
     if (has_gap_before(segment.id.base) || (!first && segment.id.base < reached)) {
       problem(fmt::format("has offset {} where {} comes next", segment.id.base.value(),
                           reached.value()));

@@ -79,6 +79,7 @@ rt::Task<objects::Result<tier::Manifest>> Adopter::take_over(tiering::Stored old
   tier::set_homes(old.manifest, terms_.from);
   // An earlier topic of this cluster has owned them, and may have deleted some.
   if (taken && !terms_.resumes) CO_TRY(co_await check_present(old.manifest));
+  CO_TRY(co_await to_.note_inheritance(terms_.from));
   job_->step(old.manifest.bytes());
   co_return std::move(old.manifest);
 }
@@ -97,11 +98,7 @@ rt::Task<objects::Result<void>> Adopter::name_lost_page(tier::PageRef lost, tier
   // Only pages can come before a page.
   if (!into->segments.empty()) {
     const tier::Page page{.segments = std::exchange(into->segments, {})};
-    const tier::ObjectId id = to_.new_id(page.segments.front().id.base, lost.id.writer);
-    CO_TRY(co_await objects::put_bytes(job_->store(),
-                                       tier::object_key(terms_.to, id, tier::kPageSuffix),
-                                       tier::encode(page), job_->limit()));
-    into->pages.push_back(tier::page_ref(id, page));
+    into->pages.push_back(CO_TRY(co_await to_.write_page(page, lost.id.writer)));
   }
   lost.id.home.clear();
   into->pages.push_back(std::move(lost));
@@ -128,6 +125,7 @@ rt::Task<objects::Result<void>> Adopter::copy_segments(std::vector<tier::Segment
     const tier::ObjectId old = segment.id;
     segment.id.home.clear();
     for (const auto suffix : {tier::kIndexSuffix, tier::kBatchesSuffix}) {
+      if (suffix == tier::kIndexSuffix && !segment.inline_index.empty()) continue;
       ObjectCopy one{.id = old,
                      .from = tier::object_key(terms_.to, old, suffix),
                      .to = tier::object_key(terms_.to, segment.id, suffix),

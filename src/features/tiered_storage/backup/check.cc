@@ -112,8 +112,11 @@ rt::Task<std::optional<Fault>> Check::check_size(Subject* subject, std::string k
 rt::Task<std::optional<Fault>> Check::check_segment(Subject* subject, tier::Segment segment) {
   const tiering::Archive* archive = &subject->archive;
   const std::string& prefix = archive->prefix();
-  auto fault = co_await check_size(
-      subject, tier::object_key(prefix, segment.id, tier::kIndexSuffix), segment.index_bytes);
+  std::optional<Fault> fault;
+  if (segment.inline_index.empty()) {
+    fault = co_await check_size(subject, tier::object_key(prefix, segment.id, tier::kIndexSuffix),
+                                segment.index_bytes);
+  }
   // Of two faults, that of the records tells more.
   if (auto worse = co_await check_size(
           subject, tier::object_key(prefix, segment.id, tier::kBatchesSuffix), segment.bytes())) {

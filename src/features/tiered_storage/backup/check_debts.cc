@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "backup/copies.h"
 #include "backup/tiered.h"
 #include "base/result.h"
@@ -83,6 +85,25 @@ std::string debt_of_untiered(const metadata::Image& image, const metadata::Topic
          "the topic has remote.log.delete.on.disable=true";
 }
 
+// Rescued records may be the last copy of acknowledged ones, so no broker deletes them.
+rt::Task<Outcome<void>> add_rescued(Job* job, std::vector<Debtor>* debtors) {
+  const std::string rescued = tier::rescue_folder(job->node()->cluster_id());
+  const objects::Page all = CO_TRY(co_await job->list(tier::cluster_prefix(rescued)));
+  for (const std::string& folder : all.folders) {
+    const auto stored = co_await job->archive(folder + "0/").load();
+    const std::string name = stored && stored->version ? stored->manifest.topic.value() : folder;
+    // The name of a rescued topic is that of its source with one suffix.
+    if (!job->is_about(base::TopicName(name.substr(0, name.rfind('.'))))) continue;
+    debtors->emplace_back(
+        folder, name,
+        fmt::format(
+            "no deletion in their topic reaches these rescued records. `moldau tier restore --from "
+            "{0}` brings them back, and after that `moldau tier remove {0}` deletes them",
+            rescued));
+  }
+  co_return Outcome<void>();
+}
+
 }  // namespace
 
 rt::Task<Outcome<void>> check_debts(Job* job) {
@@ -114,6 +135,7 @@ rt::Task<Outcome<void>> check_debts(Job* job) {
                                  "it is deleted, and the brokers have yet to empty " + folder);
     }
   }
+  CO_TRY(co_await add_rescued(job, &check.debtors));
   job->begin_phase("checking deletions", check.debtors.size());
   co_await for_each_index(job, check.debtors.size(), kStoreCallsAtOnce, &check,
                           &DebtCheck::check_nth);

@@ -118,7 +118,9 @@ rt::Task<objects::Result<void>> Completion::run(base::Offset end) {
     const std::vector<tier::Segment> segments = CO_TRY(std::move(read));
     for (const tier::Segment& segment : segments) {
       if (segment.id.base >= end) co_return {};
-      CO_TRY(co_await complete_object(segment, tier::kIndexSuffix));
+      if (segment.inline_index.empty()) {
+        CO_TRY(co_await complete_object(segment, tier::kIndexSuffix));
+      }
       CO_TRY(co_await complete_object(segment, tier::kBatchesSuffix));
     }
   }

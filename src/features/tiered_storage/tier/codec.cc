@@ -1,6 +1,7 @@
 // The bytes of manifests, pages, indexes and the marker: a magic number, the version, the fields in
 // big-endian order, and a CRC-32C of all that. A list or text begins with its length in 32 bits.
 // One list of fields serves both directions, and its order is frozen.
+// In version 2 a manifest's fields are followed by the inline index of each segment.
 #include <algorithm>
 #include <concepts>
 #include <string_view>
@@ -186,14 +187,24 @@ bool is_valid(const Index& /*index*/) { return true; }
 bool is_valid(const EraMark& mark) { return mark.highest_epoch >= base::LeaderEpoch(0); }
 bool is_valid(const Marker& marker) { return base::Uuid::parse(marker.store_id).has_value(); }
 
+std::int16_t version_of(const auto& /*object*/) { return kFormatVersion; }
+std::int16_t version_of(const Manifest& manifest) {
+  return manifest.inline_bytes() > 0 ? kInlineIndexesVersion : kFormatVersion;
+}
+
 }  // namespace
 
 template <class T>
 base::SharedBytes encode(const T& object) {
   FieldWriter out;
   out.bytes.append(base::as_bytes(kMagic<T>));
-  out.put(kFormatVersion);
+  out.put(version_of(object));
   out.put(object);
+  if constexpr (std::same_as<T, Manifest>) {
+    if (version_of(object) == kInlineIndexesVersion) {
+      for (const Segment& segment : object.segments) out.put(segment.inline_index);
+    }
+  }
   out.put(base::crc32c(out.bytes.span()));
   return out.bytes.freeze();
 }
@@ -210,13 +221,21 @@ std::expected<T, std::string> decode(base::Bytes bytes) {
     return std::unexpected("its checksum is wrong");
   }
   const auto version = base::load_be<std::int16_t>(bytes.subspan(kMagicBytes).data());
-  if (version != kFormatVersion) {
+  if (version != kFormatVersion &&
+      (version != kInlineIndexesVersion || !std::same_as<T, Manifest>)) {
     return std::unexpected("its version " + std::to_string(version) + " needs a newer release");
   }
   T object;
   FieldReader in(checked.subspan(kHeadBytes));
   in.get(object);
-  if (!in.complete() || !is_valid(object)) return std::unexpected("its fields do not fit together");
+  if constexpr (std::same_as<T, Manifest>) {
+    if (version == kInlineIndexesVersion) {
+      for (Segment& segment : object.segments) in.get(segment.inline_index);
+    }
+  }
+  if (!in.complete() || !is_valid(object) || version != version_of(object)) {
+    return std::unexpected("its fields do not fit together");
+  }
   return object;
 }
 

@@ -37,6 +37,12 @@ std::uint64_t Manifest::segment_count() const {
   return count;
 }
 
+std::size_t Manifest::inline_bytes() const {
+  std::size_t sum = 0;
+  for (const Segment& segment : segments) sum += segment.inline_index.size();
+  return sum;
+}
+
 bool Manifest::names(const ObjectId& id) const {
   const auto is_it = [&id](const auto& one) {
     return one.id.nonce == id.nonce && one.id.base == id.base && one.id.writer == id.writer;

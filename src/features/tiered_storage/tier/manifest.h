@@ -19,10 +19,13 @@
 namespace moldau::tier {
 
 inline constexpr std::int16_t kFormatVersion = 1;
+inline constexpr std::int16_t kInlineIndexesVersion = 2;  // only of a manifest that has some
 inline constexpr std::size_t kPageSegments = 128;
 // A segment ends with the batch that reaches this size, and a chunk with the one that reaches that.
 inline constexpr std::size_t kSegmentBytes = std::size_t{16} << 20;
 inline constexpr std::size_t kChunkBytes = std::size_t{1} << 20;
+// Segment::merges of a segment in or behind which an operator has given up lost offsets (frozen).
+inline constexpr std::int8_t kGivenUp = 100;
 
 // Names a segment's two objects, or a page. See names.h.
 struct ObjectId {
@@ -55,6 +58,7 @@ struct Segment {
   std::int8_t merges = 0;    // how often its records were merged into a larger segment
   base::Timestamp first_copied{0};
   base::Timestamp last_copied{0};
+  base::SharedBytes inline_index;  // in place of the second object; never in a page
 
   [[nodiscard]] base::Offset end() const { return chunks.back().end; }
   [[nodiscard]] std::uint64_t bytes() const;
@@ -158,6 +162,7 @@ struct Manifest {
 
   [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] std::uint64_t segment_count() const;
+  [[nodiscard]] std::size_t inline_bytes() const;
   // Whether that is one of `pages` or `segments`, wherever it lies. It does not see into pages.
   [[nodiscard]] bool names(const ObjectId& id) const;
   // A topic that begins from it needs a moldau.fork.epoch above this.

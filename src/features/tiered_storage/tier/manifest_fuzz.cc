@@ -18,11 +18,12 @@ using namespace moldau;
 namespace {
 
 template <class T>
-std::expected<T, std::string> read_as(std::string_view magic, base::Bytes fields) {
+std::expected<T, std::string> read_as(std::string_view magic, base::Bytes fields,
+                                      std::int16_t version = tier::kFormatVersion) {
   static_cast<void>(tier::decode<T>(fields));
   base::ByteBuffer object;
   object.append(base::as_bytes(magic));
-  base::store_be(object.extend(sizeof tier::kFormatVersion).data(), tier::kFormatVersion);
+  base::store_be(object.extend(sizeof version).data(), version);
   if (!fields.empty()) object.append(fields);
   const std::uint32_t crc = base::crc32c(object.span());
   base::store_be(object.extend(sizeof crc).data(), crc);
@@ -45,6 +46,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const tier::ObjectId id = tier::page_ref(page->segments.front().id, *page).id;
     ASSERT(tier::parse_object_key(tier::object_key("a/b/0/", id, tier::kPageSuffix)).has_value());
   }
+  std::ignore = read_as<tier::Manifest>("MTMF", bytes, tier::kInlineIndexesVersion);
   std::ignore = read_as<tier::Index>("MTIX", bytes);
   std::ignore = read_as<tier::Marker>("MTMK", bytes);
   std::ignore = read_as<tier::EraMark>("MTER", bytes);

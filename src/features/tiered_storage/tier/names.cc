@@ -67,6 +67,10 @@ std::string partition_prefix(std::string_view cluster_id, const base::TopicIdPar
 
 std::string manifest_key(std::string_view prefix) { return std::string(prefix) + "manifest"; }
 
+std::string inheritance_key(std::string_view prefix) {
+  return std::string(prefix.substr(0, prefix.size() - 1)).insert(prefix.find('/'), "/inherited");
+}
+
 std::string object_key(std::string_view prefix, const ObjectId& id, std::string_view suffix) {
   const std::string base = std::to_string(id.base.value());
   std::string key(id.home.empty() ? prefix : std::string_view(id.home));

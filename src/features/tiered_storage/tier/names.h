@@ -3,6 +3,7 @@
 //   CLUSTER/marker
 //   CLUSTER/deleted/TOPIC-ID
 //   CLUSTER/forks/TOPIC-ID
+//   CLUSTER/inherited/TOPIC-ID/PARTITION
 //   CLUSTER/TOPIC-ID/PARTITION/manifest
 //   CLUSTER/TOPIC-ID/PARTITION/BASE-WRITER-NONCE.{log,idx,page}
 //   CLUSTER.rescued/TOPIC-ID/0/...
@@ -33,6 +34,8 @@ inline constexpr std::string_view kPageSuffix = ".page";
 [[nodiscard]] std::string partition_prefix(std::string_view cluster_id,
                                            const base::TopicIdPartition& partition);
 [[nodiscard]] std::string manifest_key(std::string_view prefix);
+// That object holds the prefix whose objects the partition has taken over.
+[[nodiscard]] std::string inheritance_key(std::string_view prefix);
 // `prefix` counts when the id has no home.
 [[nodiscard]] std::string object_key(std::string_view prefix, const ObjectId& id,
                                      std::string_view suffix);

@@ -52,7 +52,7 @@ std::size_t segments_to_merge(const Manifest& manifest, std::size_t segment_byte
   const auto last = std::span(manifest.segments).last(kMergedSegments);
   std::uint64_t bytes = 0;
   for (const Segment& segment : last) {
-    if (segment.merges != last.back().merges) return 0;
+    if (segment.merges != last.back().merges || segment.merges == kGivenUp) return 0;
     bytes += segment.bytes();
   }
   const bool close = last.back().last_copied - last.front().first_copied <= span_ms;

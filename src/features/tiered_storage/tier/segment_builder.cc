@@ -1,6 +1,7 @@
 #include "tier/segment_builder.h"
 
 #include <algorithm>
+#include <map>
 #include <tuple>
 #include <utility>
 
@@ -41,6 +42,20 @@ void sort_aborted(std::vector<logstate::AbortedTxn>& aborted) {
   };
   std::ranges::sort(aborted, {}, key);
   aborted.erase(std::ranges::unique(aborted, {}, key).begin(), aborted.end());
+  std::map<base::ProducerId, logstate::AbortedTxn> latest;
+  for (const logstate::AbortedTxn& txn : std::exchange(aborted, {})) {
+    logstate::AbortedTxn& before = latest.try_emplace(txn.producer_id, txn).first->second;
+    if (txn.first_offset <= before.first_offset && before.last_offset < txn.last_offset) continue;
+    before = txn;
+    aborted.push_back(txn);
+  }
+}
+
+void BuiltSegment::set_index(const Index& content) {
+  index = encode(content);
+  segment.inline_index = {};
+  segment.index_bytes = static_cast<std::uint32_t>(index.size());
+  segment.has_aborted = !content.aborted.empty();
 }
 
 SegmentBuilder::SegmentBuilder(Manifest& manifest, logstate::ProducerState& producers,
@@ -117,14 +132,10 @@ BuiltSegment SegmentBuilder::finish(ObjectId id, std::vector<logstate::AbortedTx
 
   BuiltSegment built{.segment = {.id = std::move(id),
                                  .chunks = std::move(chunks_),
-                                 .has_aborted = !aborted.empty(),
                                  .first_copied = now,
                                  .last_copied = now},
-                     .batches = std::move(batches_),
-                     .index = {}};
-  built.index = encode(Index{.aborted = std::move(aborted),
-                             .producers = logstate::encode_producers_for_store(*producers_)});
-  built.segment.index_bytes = static_cast<std::uint32_t>(built.index.size());
+                     .batches = std::move(batches_)};
+  built.set_index({std::move(aborted), logstate::encode_producers_for_store(*producers_)});
   manifest.segments.push_back(built.segment);
   manifest.end = end_;
   manifest.was_cut = false;

@@ -18,6 +18,8 @@ struct BuiltSegment {
   Segment segment;
   base::ByteChain batches;
   base::SharedBytes index;
+
+  void set_index(const Index& content);
 };
 
 // The producers at the end of the segment that has this index.
@@ -26,7 +28,8 @@ struct BuiltSegment {
 
 // Appends the chunk, or joins it to the last one while that is smaller than `chunk_bytes`.
 void add_chunk(std::vector<Chunk>& chunks, const Chunk& next, std::size_t chunk_bytes);
-// In the order of their markers, each once.
+// In the order of their markers, each once. It drops an entry that reaches beyond an abort marker
+// of its producer: a restore or a fork has ended that transaction sooner than its source did.
 void sort_aborted(std::vector<logstate::AbortedTxn>& aborted);
 
 class SegmentBuilder {

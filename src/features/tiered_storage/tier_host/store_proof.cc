@@ -7,6 +7,7 @@
 #include "objects/probe.h"
 #include "objects/stores.h"
 #include "tier/names.h"
+#include "tiering/tier.h"
 #include "wire/incremental_alter_configs_request.h"
 #include "wire/incremental_alter_configs_response.h"
 
@@ -98,7 +99,7 @@ rt::Task<std::string> StoreProof::check_conditions(rt::StopToken token) {
     } else {
       was_unsafe_ = was_unsafe_ || objects::is_unsafe(probed.error());
       found_full_ = !was_unsafe_ && probed.error().kind == objects::Error::Kind::kFull;
-      co_return probed.error().message;
+      co_return probed.error().message + (found_full_ ? tiering::kFullStore : "");
     }
   }
   co_return final_refusal_;

@@ -64,6 +64,8 @@ tiering::Facts TieredPartition::facts(base::LeaderEpoch epoch) const {
                        .topic = partition_->topic()};
   const ImagePtr image = all_->replicas().image();
   facts.era_epoch = metadata::era_epoch_of(*image);
+  facts.inlines_indexes =
+      image->feature_level(metadata::kMoldauVersionFeature) >= metadata::kInlineIndexesLevel;
   // Of a topic that is gone, the image may have the settings of its successor.
   const metadata::Topic* topic = image->topic(partition_->id().topic_id);
   facts.leads = facts.leads && topic != nullptr;
@@ -187,7 +189,7 @@ void TieredPartition::leader_has(base::Offset high_watermark) {
 void TieredPartition::setup_changed() {
   if (closed_) return;
   if (!has_stopped()) {
-    log_.interrupt();
+    log_.reconfigure(facts(base::kNoLeaderEpoch));
     return visit_soon();
   }
   const base::TopicIdPartition& id = partition_->id();

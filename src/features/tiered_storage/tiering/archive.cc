@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <set>
 #include <utility>
 
 #include "base/crc32c.h"
@@ -71,6 +70,8 @@ std::unexpected<objects::Error> refusal(std::string message) {
   return std::unexpected(objects::Error{.kind = Kind::kRefused, .message = std::move(message)});
 }
 
+bool is_loss(const objects::Error& error) { return error.kind == Kind::kAbsent || error.is_damage; }
+
 rt::Task<Result<void>> find_marker(objects::Store* store, std::string key, objects::Limit limit) {
   const auto size = co_await store->size(key, limit);
   if (size) co_return Result<void>();
@@ -119,7 +120,18 @@ rt::Task<Result<Stored>> Archive::load() const {
   co_return Stored{.manifest = std::move(manifest), .version = std::move(object->version)};
 }
 
-rt::Task<Result<Stored>> Archive::commit(Stored next) const {
+rt::Task<Result<void>> Archive::write_indexes(std::vector<tier::Segment>* segments) const {
+  for (tier::Segment& segment : *segments) {
+    if (segment.inline_index.empty()) continue;
+    const std::string key = tier::object_key(prefix_, segment.id, tier::kIndexSuffix);
+    CO_TRY(co_await objects::put_bytes(store_, key, segment.inline_index, limit_));
+    segment.inline_index = {};
+  }
+  co_return Result<void>();
+}
+
+rt::Task<Result<Stored>> Archive::commit(Stored next, bool keeps_inline) const {
+  if (!keeps_inline) CO_TRY(co_await write_indexes(&next.manifest.segments));
   ++next.manifest.sequence;
   next.manifest.nonce = loop_->rng().next();
   const std::string key = tier::manifest_key(prefix_);
@@ -178,9 +190,12 @@ rt::Task<Result<std::optional<tier::Segment>>> Archive::segment_at(const tier::M
 
 rt::Task<Result<tier::Index>> Archive::read_index(tier::Segment segment) const {
   const std::string key = tier::object_key(prefix_, segment.id, tier::kIndexSuffix);
-  const objects::Object object = CO_TRY(co_await store_->get(key, limit_));
+  objects::Object object{.bytes = segment.inline_index};
+  if (object.bytes.empty()) object = CO_TRY(co_await store_->get(key, limit_));
   if (object.bytes.size() != segment.index_bytes) co_return damaged(key, "its size is wrong");
-  co_return decoded<tier::Index>(key, object.bytes.span());
+  tier::Index index = CO_TRY(decoded<tier::Index>(key, object.bytes.span()));
+  tier::sort_aborted(index.aborted);
+  co_return index;
 }
 
 rt::Task<Result<logstate::ProducerState>> Archive::last_producers(
@@ -255,10 +270,12 @@ rt::Task<Result<void>> Archive::write_segment(tier::BuiltSegment built) const {
       [chain = std::move(built.batches)]() mutable { return std::exchange(chain, {}).flatten(); });
   Result<void> outcome;
   rt::Scope beside(*loop_);
-  beside.spawn(
-      keep_error(objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kIndexSuffix),
-                                    built.index, limit_),
-                 &outcome));
+  if (built.segment.inline_index.empty()) {
+    beside.spawn(
+        keep_error(objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kIndexSuffix),
+                                      built.index, limit_),
+                   &outcome));
+  }
   co_await keep_error(
       objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kBatchesSuffix),
                          std::move(batches), limit_),
@@ -268,6 +285,15 @@ rt::Task<Result<void>> Archive::write_segment(tier::BuiltSegment built) const {
   co_return outcome;
 }
 
+rt::Task<Result<tier::PageRef>> Archive::write_page(tier::Page page, base::LeaderEpoch writer,
+                                                    std::uint32_t dropped) const {
+  CO_TRY(co_await write_indexes(&page.segments));
+  const tier::ObjectId id = new_id(page.segments.front().id.base, writer);
+  CO_TRY(co_await objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kPageSuffix),
+                                     tier::encode(page), limit_));
+  co_return tier::page_ref(id, page, dropped);
+}
+
 rt::Task<Result<void>> Archive::seal_pages(tier::Manifest* manifest,
                                            base::LeaderEpoch writer) const {
   std::vector<tier::Segment>& segments = manifest->segments;
@@ -275,10 +301,7 @@ rt::Task<Result<void>> Archive::seal_pages(tier::Manifest* manifest,
   constexpr auto kInPage = static_cast<std::ptrdiff_t>(tier::kPageSegments);
   for (; segments.end() - sealed >= kInPage + std::ptrdiff_t{kUnsealedMin}; sealed += kInPage) {
     const tier::Page page{.segments = {sealed, sealed + kInPage}};
-    const tier::ObjectId id = new_id(sealed->id.base, writer);
-    CO_TRY(co_await objects::put_bytes(store_, tier::object_key(prefix_, id, tier::kPageSuffix),
-                                       tier::encode(page), limit_));
-    manifest->pages.push_back(tier::page_ref(id, page));
+    manifest->pages.push_back(CO_TRY(co_await write_page(page, writer)));
   }
   segments.erase(segments.begin(), sealed);
   co_return Result<void>();
@@ -317,16 +340,67 @@ rt::Task<Result<void>> Archive::cut_last_segment(tier::Manifest* manifest, CutTe
     if (old.chunks[i].end >= terms.end) break;
   }
   if (builder.bytes() == 0) co_return Result<void>();
-  const tier::Index index = CO_TRY(co_await read_index(old));
-  auto aborted = logstate::collect_aborted(index.aborted, old.id.base, builder.end()).txns;
+  auto aborted = CO_TRY(co_await read_index(old)).aborted;
+  std::erase_if(aborted, [&](const auto& txn) { return txn.last_offset >= manifest->end; });
   tier::BuiltSegment built =
       builder.finish(new_id(old.id.base, terms.writer), std::move(aborted), old.last_copied);
   manifest->segments.push_back(built.segment);
   co_return co_await write_segment(std::move(built));
 }
 
+rt::Task<Result<void>> Archive::replace(tier::Manifest* manifest, tier::Segment fresh,
+                                        base::Timestamp garbage_due) const {
+  const auto ref =
+      std::ranges::upper_bound(manifest->pages, fresh.id.base, {}, &tier::PageRef::end);
+  tier::Page page;
+  if (ref != manifest->pages.end()) page = CO_TRY(co_await read_page(*ref));
+  auto& segments = page.segments.empty() ? manifest->segments : page.segments;
+  const auto old = std::ranges::upper_bound(segments, fresh.id.base, {}, &tier::Segment::end);
+  ASSERT(old != segments.end() && old->id.base == fresh.id.base && old->end() == fresh.end());
+  manifest->garbage.emplace_back(tier::Garbage::Kind::kSegment, old->id, garbage_due);
+  *old = fresh;
+  if (page.segments.empty()) co_return Result<void>();
+  manifest->garbage.emplace_back(tier::Garbage::Kind::kPage, ref->id, garbage_due);
+  *ref = CO_TRY(co_await write_page(std::move(page), fresh.id.writer, ref->dropped));
+  co_return Result<void>();
+}
+
+// The history behind a cut may end an open transaction at another offset, or commit it.
+rt::Task<Result<void>> Archive::forget_later_aborts(tier::Manifest* manifest,
+                                                    CutTerms terms) const {
+  const auto is_later = [&terms](const auto& txn) { return txn.last_offset >= terms.end; };
+  std::erase_if(manifest->late_aborts, is_later);
+  base::Offset at = manifest->end;
+  for (const tier::OpenTxn& txn : manifest->open) at = std::min(at, txn.first_offset);
+  at = std::max(at, manifest->start);
+  while (const auto old = CO_TRY(co_await segment_at(manifest, at))) {
+    at = old->end();
+    if (!old->has_aborted) continue;
+    auto read = co_await read_index(*old);
+    if (!read && is_loss(read.error())) continue;  // Its readers get errors.
+    tier::Index index = CO_TRY(std::move(read));
+    if (std::erase_if(index.aborted, is_later) == 0) continue;
+    tier::BuiltSegment built{.segment = *old};
+    built.segment.id = new_id(old->id.base, terms.writer);
+    built.set_index(index);
+    auto copied = co_await store_->copy(
+        tier::object_key(prefix_, old->id, tier::kBatchesSuffix),
+        tier::object_key(prefix_, built.segment.id, tier::kBatchesSuffix), limit_);
+    if (!copied && is_loss(copied.error())) continue;
+    CO_TRY(std::move(copied));
+    built.segment.inline_index = built.index;  // The commit or the page writes it.
+    CO_TRY(
+        co_await replace(manifest, built.segment, terms.garbage_due.value_or(base::Timestamp(0))));
+  }
+  co_return Result<void>();
+}
+
 rt::Task<Result<tier::Manifest>> Archive::cut(tier::Manifest manifest, CutTerms terms) const {
-  if (terms.end >= manifest.end) co_return manifest;
+  // An index may list an abort marker that lies behind the manifest's end.
+  if (terms.end >= manifest.end && std::ranges::none_of(manifest.open, &tier::OpenTxn::aborted)) {
+    co_return manifest;
+  }
+  terms.end = std::min(terms.end, manifest.end);
   const base::Timestamp due = terms.garbage_due.value_or(base::Timestamp(0));
   const std::size_t garbage_before = manifest.garbage.size();
   if (terms.end <= manifest.start) tier::discard_all(manifest, terms.end, due);
@@ -339,54 +413,90 @@ rt::Task<Result<tier::Manifest>> Archive::cut(tier::Manifest manifest, CutTerms 
   while (!manifest.segments.empty() && manifest.segments.back().end() > terms.end) {
     CO_TRY(co_await cut_last_segment(&manifest, terms));
   }
-  if (!terms.garbage_due) manifest.garbage.resize(garbage_before);
   terms.end = manifest.end;
   manifest.start = std::min(manifest.start, terms.end);
   manifest.was_cut = true;
   manifest.compacted_upto = std::min(manifest.compacted_upto, terms.end);
   manifest.purged_upto = std::min(manifest.purged_upto, terms.end);
   std::erase_if(manifest.epochs, [&](const auto& one) { return one.start_offset >= terms.end; });
-  std::erase_if(manifest.late_aborts,
-                [&](const auto& txn) { return txn.first_offset >= terms.end; });
   manifest.open.clear();
   const logstate::ProducerState producers = CO_TRY(co_await last_producers(&manifest));
   for (const auto& [first, producer] : producers.open_transactions()) {
     manifest.open.emplace_back(producer, first);
   }
+  CO_TRY(co_await forget_later_aborts(&manifest, terms));
+  if (!terms.garbage_due) manifest.garbage.resize(garbage_before);
   co_return manifest;
 }
 
-rt::Task<Result<tier::Manifest>> Archive::merge(tier::Manifest manifest, std::size_t count,
-                                                base::LeaderEpoch writer,
-                                                base::Timestamp garbage_due) const {
-  const auto first = manifest.segments.end() - static_cast<std::ptrdiff_t>(count);
-  tier::BuiltSegment built{.segment = {.id = new_id(first->id.base, writer),
-                                       .chunks = {},
-                                       .merges = static_cast<std::int8_t>(first->merges + 1),
-                                       .first_copied = first->first_copied,
-                                       .last_copied = manifest.segments.back().last_copied},
-                           .batches = {},
-                           .index = {}};
-  tier::Index merged;
-  for (auto old = first; old != manifest.segments.end(); ++old) {
-    for (std::size_t i = 0; i < old->chunks.size(); ++i) {
-      built.batches.append(CO_TRY(co_await read_chunk(*old, i)));
-      tier::add_chunk(built.segment.chunks, old->chunks[i], tier::kChunkBytes);
-    }
-    manifest.garbage.emplace_back(tier::Garbage::Kind::kSegment, old->id, garbage_due);
-    if (!old->has_aborted && old + 1 != manifest.segments.end()) continue;
-    const tier::Index index = CO_TRY(co_await read_index(*old));
+rt::Task<Result<void>> Archive::merge(tier::Manifest* manifest, std::size_t count,
+                                      base::ByteChain batches, tier::BuiltSegment* newest,
+                                      base::Timestamp garbage_due) const {
+  ASSERT(count > 1 && manifest->segments.back() == newest->segment);
+  const auto older = std::span(manifest->segments).last(count).first(count - 1);
+  tier::BuiltSegment built{.segment = {.id = new_id(older[0].id.base, newest->segment.id.writer),
+                                       .merges = static_cast<std::int8_t>(older[0].merges + 1),
+                                       .first_copied = older[0].first_copied,
+                                       .last_copied = newest->segment.last_copied},
+                           .batches = std::move(batches)};
+  tier::Index merged = CO_TRY(decoded<tier::Index>("that is being merged", newest->index.span()));
+  for (const tier::Segment& old : older) {
+    if (!old.has_aborted) continue;
+    const tier::Index index = CO_TRY(co_await read_index(old));
     merged.aborted.insert(merged.aborted.end(), index.aborted.begin(), index.aborted.end());
-    merged.producers = index.producers;
   }
+  built.batches.append(newest->batches);
+  for (const tier::Segment& one : std::span(manifest->segments).last(count)) {
+    for (const tier::Chunk& chunk : one.chunks) {
+      tier::add_chunk(built.segment.chunks, chunk, tier::kChunkBytes);
+    }
+  }
+  ASSERT(built.batches.size() == built.segment.bytes());
   tier::sort_aborted(merged.aborted);
-  built.index = tier::encode(merged);
-  built.segment.index_bytes = static_cast<std::uint32_t>(built.index.size());
-  built.segment.has_aborted = !merged.aborted.empty();
-  manifest.segments.erase(first, manifest.segments.end());
-  manifest.segments.push_back(built.segment);
-  CO_TRY(co_await write_segment(std::move(built)));
-  co_return manifest;
+  built.set_index(merged);
+  for (const tier::Segment& old : older) {
+    manifest->garbage.emplace_back(tier::Garbage::Kind::kSegment, old.id, garbage_due);
+  }
+  manifest->segments.resize(manifest->segments.size() - count);
+  manifest->segments.push_back(built.segment);
+  *newest = std::move(built);
+  co_return Result<void>();
+}
+
+rt::Task<Result<void>> Archive::note_inheritance(std::string from) const {
+  auto put = co_await store_->put_if(tier::inheritance_key(prefix_),
+                                     base::SharedBytes::copy_of(from), std::nullopt, limit_);
+  if (put || put.error().kind == Kind::kConditionFailed) co_return Result<void>();
+  co_return std::unexpected(std::move(put).error());
+}
+
+rt::Task<Result<std::set<std::string>>> Archive::inherited_prefixes(
+    const tier::Manifest* manifest) const {
+  std::set<std::string> found;
+  for (std::string at = prefix_; tier::is_partition_prefix(at) && found.insert(at).second;) {
+    auto note = co_await store_->get(tier::inheritance_key(at), limit_);
+    if (!note && note.error().kind == Kind::kAbsent) break;
+    at = std::string(CO_TRY(std::move(note)).bytes.text());
+  }
+  // A release before 0.14.0 notes no take-over.
+  for (const tier::Segment& segment : manifest->segments) found.insert(segment.id.home);
+  for (const tier::Garbage& garbage : manifest->garbage) found.insert(garbage.id.home);
+  for (const std::string& home : std::exchange(found, {})) {
+    if (home.empty() || home == prefix_) continue;
+    // Somebody may have put a manifest back there, which owns the objects again.
+    const Archive former(*loop_, *store_, home, limit_);
+    const auto stored = co_await former.load();
+    if (!stored && !is_loss(stored.error())) co_return std::unexpected(stored.error());
+    if (stored && stored->manifest.state == tier::State::kTakenOver) found.insert(home);
+  }
+  co_return found;
+}
+
+rt::Task<Result<tier::Page>> Archive::segments_in(tier::Garbage garbage) const {
+  if (garbage.kind != tier::Garbage::Kind::kPageAndSegments) co_return tier::Page();
+  auto page = co_await read_page_at(garbage.id);
+  if (!page && is_loss(page.error())) co_return tier::Page();
+  co_return page;
 }
 
 rt::Task<Result<void>> Archive::remove_all(std::vector<std::string> keys) const {
@@ -412,31 +522,16 @@ rt::Task<Result<void>> Archive::remove(std::vector<tier::Garbage> garbage) const
       add_segment(one.id);
       continue;
     }
-    if (one.kind == tier::Garbage::Kind::kPageAndSegments) {
-      const auto page = co_await read_page_at(one.id);
-      if (!page && page.error().kind != Kind::kAbsent) co_return std::unexpected(page.error());
-      for (const tier::Segment& segment : page.value_or(tier::Page()).segments) {
-        add_segment(segment.id);
-      }
-      CO_TRY(co_await remove_all(std::exchange(keys, {})));
-    }
+    const tier::Page page = CO_TRY(co_await segments_in(one));
+    for (const tier::Segment& segment : page.segments) add_segment(segment.id);
+    CO_TRY(co_await remove_all(std::exchange(keys, {})));
     keys.push_back(tier::object_key(prefix_, one.id, tier::kPageSuffix));
   }
   co_return co_await remove_all(std::move(keys));
 }
 
-rt::Task<Result<std::vector<std::string>>> Archive::list_keys() const {
-  std::vector<std::string> keys;
-  objects::ListRequest request{.prefix = prefix_};
-  do {
-    objects::Page page = CO_TRY(co_await store_->list(request, limit_));
-    for (objects::Entry& entry : page.entries) keys.push_back(std::move(entry.key));
-    request.from = std::move(page.next);
-  } while (!request.from.empty());
-  co_return keys;
-}
-
-rt::Task<Result<std::vector<std::string>>> Archive::list_orphans(tier::Manifest manifest) const {
+rt::Task<Result<std::vector<std::string>>> Archive::list_orphans(
+    tier::Manifest manifest, std::set<std::string> prefixes) const {
   // Nonces are random. Should two be equal, an orphan stays.
   std::set<std::uint64_t> named;
   for (const tier::Segment& segment : manifest.segments) named.insert(segment.id.nonce);
@@ -447,23 +542,22 @@ rt::Task<Result<std::vector<std::string>>> Archive::list_orphans(tier::Manifest 
   }
   for (const tier::Garbage& garbage : manifest.garbage) {
     named.insert(garbage.id.nonce);
-    if (garbage.kind != tier::Garbage::Kind::kPageAndSegments) continue;
-    const auto page = co_await read_page_at(garbage.id);
-    if (!page && page.error().kind != Kind::kAbsent) co_return std::unexpected(page.error());
-    for (const tier::Segment& segment : page.value_or(tier::Page()).segments) {
-      named.insert(segment.id.nonce);
-    }
+    const tier::Page page = CO_TRY(co_await segments_in(garbage));
+    for (const tier::Segment& segment : page.segments) named.insert(segment.id.nonce);
   }
   std::vector<std::string> orphans;
-  objects::ListRequest request{.prefix = prefix_};
-  do {
-    objects::Page page = CO_TRY(co_await store_->list(request, limit_));
-    for (objects::Entry& entry : page.entries) {
-      const auto id = tier::parse_object_key(entry.key);
-      if (id && !named.contains(id->nonce)) orphans.push_back(std::move(entry.key));
-    }
-    request.from = std::move(page.next);
-  } while (!request.from.empty());
+  prefixes.insert(prefix_);
+  for (const std::string& prefix : prefixes) {
+    objects::ListRequest request{.prefix = prefix};
+    do {
+      objects::Page page = CO_TRY(co_await store_->list(request, limit_));
+      for (objects::Entry& entry : page.entries) {
+        const auto id = tier::parse_object_key(entry.key);
+        if (id && !named.contains(id->nonce)) orphans.push_back(std::move(entry.key));
+      }
+      request.from = std::move(page.next);
+    } while (!request.from.empty());
+  }
   co_return orphans;
 }
 
@@ -498,11 +592,17 @@ rt::Task<Result<void>> Archive::erase() const {
   if (stored.manifest.state != tier::State::kDeleted) {
     stored = CO_TRY(co_await close(std::move(stored)));
   }
-  // Only the manifest knows of objects under other prefixes.
   CO_TRY(co_await remove(stored.manifest.garbage));
-  std::vector<std::string> keys = CO_TRY(co_await list_keys());
-  std::erase(keys, tier::manifest_key(prefix_));
-  CO_TRY(co_await remove_all(std::move(keys)));
+  auto inherited = CO_TRY(co_await inherited_prefixes(&stored.manifest));
+  inherited.insert(prefix_);
+  for (const std::string& prefix : inherited) {
+    objects::Page all = CO_TRY(co_await list_all(store_, prefix, false, limit_));
+    std::vector<std::string> keys;
+    for (objects::Entry& entry : all.entries) {
+      if (entry.key != tier::manifest_key(prefix)) keys.push_back(std::move(entry.key));
+    }
+    CO_TRY(co_await remove_all(std::move(keys)));
+  }
   if (stored.manifest.garbage.empty()) co_return Result<void>();
   stored.manifest.garbage.clear();
   CO_TRY(co_await commit(std::move(stored)));

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,8 @@ using objects::Result;
 
 // An error that an operator has to look into.
 [[nodiscard]] std::unexpected<objects::Error> refusal(std::string message);
+
+[[nodiscard]] bool is_loss(const objects::Error& error);
 
 // A mount that is gone looks like an empty store. So an absence counts only if the cluster's marker
 // is found after it.
@@ -53,7 +56,8 @@ class Archive {
   [[nodiscard]] rt::Task<Result<Stored>> load() const;
   // Replaces the version that `next` has, or creates the manifest. After a write whose outcome is
   // unknown it reads the manifest to learn it. After any error, load() again.
-  [[nodiscard]] rt::Task<Result<Stored>> commit(Stored next) const;
+  // Without `keeps_inline`, inline indexes become objects first, which every release can read.
+  [[nodiscard]] rt::Task<Result<Stored>> commit(Stored next, bool keeps_inline = false) const;
 
   // With the dropped segments. Where the page has a home, its segments have one too.
   [[nodiscard]] rt::Task<Result<tier::Page>> read_page(tier::PageRef page) const;
@@ -77,21 +81,36 @@ class Archive {
   [[nodiscard]] tier::ObjectId new_id(base::Offset base, base::LeaderEpoch writer) const;
   // These write new objects, which count only once a commit names them.
   [[nodiscard]] rt::Task<Result<void>> write_segment(tier::BuiltSegment built) const;
+  [[nodiscard]] rt::Task<Result<tier::PageRef>> write_page(tier::Page page,
+                                                           base::LeaderEpoch writer,
+                                                           std::uint32_t dropped = 0) const;
   // Moves older segments of the manifest into pages, when it has many.
   [[nodiscard]] rt::Task<Result<void>> seal_pages(tier::Manifest* manifest,
                                                   base::LeaderEpoch writer) const;
   // The manifest without the offsets from terms.end on. A segment that holds that offset is written
-  // anew, under this prefix.
+  // anew, under this prefix, and so is each whose index lists an abort marker that is cut off.
   [[nodiscard]] rt::Task<Result<tier::Manifest>> cut(tier::Manifest manifest, CutTerms terms) const;
-  // The last `count` segments as one.
-  [[nodiscard]] rt::Task<Result<tier::Manifest>> merge(tier::Manifest manifest, std::size_t count,
-                                                       base::LeaderEpoch writer,
-                                                       base::Timestamp garbage_due) const;
+  // Puts the segment in the place of the one with its base offset, which becomes garbage.
+  [[nodiscard]] rt::Task<Result<void>> replace(tier::Manifest* manifest, tier::Segment fresh,
+                                               base::Timestamp garbage_due) const;
+  // Makes the last `count` segments one. `newest` is the last of them before and after the call,
+  // and is not written yet, so a merge costs no write. An error leaves both as they were.
+  // `batches` are those of the others.
+  [[nodiscard]] rt::Task<Result<void>> merge(tier::Manifest* manifest, std::size_t count,
+                                             base::ByteChain batches, tier::BuiltSegment* newest,
+                                             base::Timestamp garbage_due) const;
+
+  // A partition owns all objects under the prefixes that it or a predecessor has taken over, also
+  // when its manifest names none there.
+  [[nodiscard]] rt::Task<Result<void>> note_inheritance(std::string from) const;
+  [[nodiscard]] rt::Task<Result<std::set<std::string>>> inherited_prefixes(
+      const tier::Manifest* manifest) const;
 
   [[nodiscard]] rt::Task<Result<void>> remove(std::vector<tier::Garbage> garbage) const;
-  // The keys of the segments and pages under the prefix that the manifest does not name, ascending.
+  // The keys of the segments and pages that the manifest does not name, ascending, under this
+  // prefix and the further ones.
   [[nodiscard]] rt::Task<Result<std::vector<std::string>>> list_orphans(
-      tier::Manifest manifest) const;
+      tier::Manifest manifest, std::set<std::string> prefixes = {}) const;
   // The batches of such a segment. Their checksum is not known, so two downloads must agree.
   [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_unnamed(tier::ObjectId id) const;
   // Only for those listed right after a commit, with no write under way, and none of a later
@@ -104,6 +123,7 @@ class Archive {
   [[nodiscard]] rt::Task<Result<void>> erase() const;
 
  private:
+  [[nodiscard]] rt::Task<Result<void>> write_indexes(std::vector<tier::Segment>* segments) const;
   // Fewer bytes where the object ends.
   [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_range(std::string key,
                                                                std::uint64_t position,
@@ -112,7 +132,10 @@ class Archive {
                                                         CutTerms terms) const;
   [[nodiscard]] rt::Task<Result<void>> cut_last_segment(tier::Manifest* manifest,
                                                         CutTerms terms) const;
-  [[nodiscard]] rt::Task<Result<std::vector<std::string>>> list_keys() const;
+  [[nodiscard]] rt::Task<Result<void>> forget_later_aborts(tier::Manifest* manifest,
+                                                           CutTerms terms) const;
+  // The segments of a page that is garbage with them. Those of a lost page are orphans.
+  [[nodiscard]] rt::Task<Result<tier::Page>> segments_in(tier::Garbage garbage) const;
   [[nodiscard]] rt::Task<Result<void>> remove_all(std::vector<std::string> keys) const;
   [[nodiscard]] rt::Task<Result<tier::Page>> read_page_at(tier::ObjectId id) const;
 

@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "base/result.h"
+#include "logstate/producer_snapshot.h"
+#include "record/placeholder.h"
 
 namespace moldau::tiering {
 namespace {
@@ -92,11 +94,114 @@ rt::Task<Result<Border>> first_border(const Archive* archive, const tier::Manife
   co_return Border{.offset = segment->end(), .producers = std::move(producers)};
 }
 
-}  // namespace
-
-bool is_loss(const objects::Error& error) {
-  return error.kind == objects::Error::Kind::kAbsent || error.is_damage;
+// Ends the transactions whose markers may have been among the lost offsets: else a producer's next
+// marker would decide them. Each abort lies at or behind the offset that other indexes give for it.
+base::SharedBytes placeholders_for(storage::OffsetRange lost, const tier::Manifest& manifest,
+                                   const logstate::ProducerState& producers,
+                                   std::vector<logstate::AbortedTxn>& aborted) {
+  std::erase_if(aborted, [lost](const auto& txn) {
+    return txn.first_offset >= lost.from && txn.last_offset < lost.upto;
+  });
+  // A transaction that begins among the lost offsets must not take these markers for its own.
+  for (logstate::AbortedTxn& txn : aborted) {
+    if (txn.first_offset >= lost.from) txn.first_offset = std::max(txn.first_offset, lost.upto);
+  }
+  std::multimap<base::Offset, record::EndedTxn> ends;
+  for (const logstate::AbortedTxn& txn : aborted) {
+    if (txn.last_offset >= lost.from && txn.last_offset < lost.upto)
+      ends.insert({txn.last_offset, {txn.producer_id, false}});
+  }
+  for (const auto& [first, producer] : producers.open_transactions()) {
+    const auto is_it = [&](const auto& txn) {
+      return txn.producer_id == producer && txn.first_offset <= first;
+    };
+    const auto aborts_it = [&](const auto& txn) { return is_it(txn) && txn.last_offset >= first; };
+    if (std::ranges::none_of(aborted, aborts_it) && std::ranges::none_of(manifest.open, is_it)) {
+      ends.insert({base::kNoOffset, {producer, true}});
+    }
+  }
+  while (std::ssize(ends) > lost.upto - lost.from) ends.erase(ends.begin());
+  record::LostOffsets next{.from = lost.from, .upto = lost.upto - std::ssize(ends)};
+  base::ByteChain batches;
+  const auto add = [&] {
+    for (const logstate::EpochEntry& entry : manifest.epochs) {
+      if (entry.start_offset <= next.from) next.leader_epoch = entry.epoch;
+    }
+    batches.append(record::placeholder_batch(next, record::kPlaceholderBytes));
+  };
+  if (next.from < next.upto) add();
+  for (const auto& [at, ended] : ends) {
+    next = {.from = next.upto, .upto = next.upto + 1, .ended = ended};
+    add();
+  }
+  return batches.flatten();
 }
+
+// Writes the segment anew, with placeholders for its empty chunks. `index` is its own, if known.
+rt::Task<Result<tier::Segment>> write_with_placeholders(const Archive* archive,
+                                                        const tier::Manifest* manifest,
+                                                        tier::Segment old,
+                                                        std::vector<base::SharedBytes> chunks,
+                                                        std::optional<tier::Index> index) {
+  tier::Manifest scratch{.end = old.id.base, .epochs = manifest->epochs};
+  std::vector<logstate::AbortedTxn> aborted = index.value_or(tier::Index()).aborted;
+  std::optional<tier::Segment> before;
+  if (old.id.base > manifest->start)
+    before = CO_TRY(co_await archive->segment_at(manifest, old.id.base - 1));
+  if (before && before->end() <= old.id.base) {
+    scratch.segments = {*before};
+    if (!index && before->has_aborted)
+      aborted = CO_TRY(co_await archive->read_index(*before)).aborted;
+  }
+  aborted.insert(aborted.end(), manifest->late_aborts.begin(), manifest->late_aborts.end());
+  tier::sort_aborted(aborted);
+  logstate::ProducerState producers = CO_TRY(co_await producers_at_end(archive, &scratch, {}));
+  tier::SegmentBuilder builder(scratch, producers, {}, tier::kChunkBytes);
+  bool has_loss = false;
+  for (std::size_t i = 0; i < chunks.size(); ++i) {
+    // Lost chunks that follow each other are one range.
+    if (chunks[i].empty() && i + 1 < chunks.size() && chunks[i + 1].empty()) continue;
+    if (chunks[i].empty()) {
+      has_loss = true;
+      chunks[i] =
+          placeholders_for({builder.end(), old.chunks[i].end}, *manifest, producers, aborted);
+    }
+    if (const auto added = builder.add(chunks[i]); !added) co_return refusal(added.error());
+  }
+  tier::BuiltSegment built =
+      builder.finish(archive->new_id(old.id.base, manifest->highest_epoch()), {}, old.last_copied);
+  if (has_loss) {
+    // With an outdated sequence number, a producer's next batch would be refused.
+    producers.clear(old.end());
+    if (old.end() == manifest->end) scratch.open = manifest->open;
+    take_open_transactions(scratch, producers);
+  }
+  built.set_index(
+      {aborted, index ? index->producers : logstate::encode_producers_for_store(producers)});
+  built.segment.merges = has_loss ? tier::kGivenUp : old.merges;
+  CO_TRY(co_await archive->write_segment(built));
+  co_return built.segment;
+}
+
+// The leader passes over the gap behind a manifest that was cut.
+rt::Task<Result<void>> accept_gap(const Archive* archive, tier::Manifest* manifest,
+                                  base::Offset upto) {
+  if (!manifest->open.empty()) {
+    const tier::Segment gap{
+        .id = {.base = manifest->end}, .chunks = {{.end = upto}}, .last_copied = manifest->synced};
+    // Leaders copy only decided transactions, but nothing says how those at a cut have ended.
+    if (manifest->was_cut) co_return refusal("a transaction is open before the lost offsets");
+    manifest->open.clear();
+    manifest->segments.push_back(CO_TRY(co_await write_with_placeholders(
+        archive, manifest, gap, std::vector<base::SharedBytes>(1), {})));
+    manifest->end = upto;
+  }
+  manifest->segments.back().merges = tier::kGivenUp;
+  manifest->was_cut = true;
+  co_return Result<void>();
+}
+
+}  // namespace
 
 rt::Task<Result<std::optional<base::Offset>>> end_of_loss(const Archive* archive,
                                                           const tier::Manifest* manifest,
@@ -148,6 +253,63 @@ rt::Task<Result<Border>> border_from(const Archive* archive, const tier::Manifes
   if (first || !is_loss(first.error())) co_return first;
   logstate::ProducerState producers = CO_TRY(co_await producers_at_end(archive, manifest, fork));
   co_return Border{.offset = manifest->end, .producers = std::move(producers)};
+}
+
+rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(const Archive* archive,
+                                                            storage::OffsetRange range,
+                                                            bool commits) {
+  Stored stored = CO_TRY(co_await archive->load());
+  tier::Manifest& manifest = stored.manifest;
+  if (manifest.state != tier::State::kLive || manifest.segments.empty()) {
+    co_return refusal(
+        "no manifest of this cluster names older records, so `moldau topic trim` to offset " +
+        std::to_string(range.upto.value()) + " gives up only the lost ones");
+  }
+  std::vector<storage::OffsetRange> lost;
+  range.from = std::max(range.from, manifest.start);
+  if (range.from >= range.upto) co_return lost;
+  auto found = co_await archive->segment_at(&manifest, range.from);
+  if (range.from >= manifest.end) {
+    lost.push_back({manifest.end, range.upto});
+    if (commits) CO_TRY(co_await accept_gap(archive, &manifest, range.upto));
+  } else if (!found && is_loss(found.error())) {
+    // The segments of a lost page stay, as orphans.
+    tier::PageRef& ref =
+        *std::ranges::upper_bound(manifest.pages, range.from, {}, &tier::PageRef::end);
+    const auto again = co_await archive->read_page(ref);
+    if (again || !is_loss(again.error())) co_return std::unexpected(found.error());
+    lost.push_back({std::max(ref.id.base, manifest.start), ref.end});
+    if (!commits) co_return lost;
+    const tier::Segment all{.id = {.base = lost[0].from},
+                            .chunks = {{.end = ref.end}},
+                            .last_copied = ref.max_timestamp};
+    manifest.garbage.emplace_back(tier::Garbage::Kind::kPage, ref.id);
+    const tier::Segment fresh = CO_TRY(co_await write_with_placeholders(
+        archive, &manifest, all, std::vector<base::SharedBytes>(1), {}));
+    ref = CO_TRY(co_await archive->write_page({.segments = {fresh}}, fresh.id.writer));
+  } else if (const std::optional<tier::Segment> old = CO_TRY(std::move(found))) {
+    std::vector<base::SharedBytes> chunks;
+    for (base::Offset from = old->id.base; const tier::Chunk& chunk : old->chunks) {
+      const auto read = CO_TRY(co_await chunk_unless_lost(archive, *old, chunks.size()));
+      if (!read && (lost.empty() || lost.back().upto < from)) lost.push_back({.from = from});
+      if (!read) lost.back().upto = chunk.end;
+      chunks.push_back(read.value_or(base::SharedBytes()));
+      from = chunk.end;
+    }
+    const auto index = co_await archive->read_index(*old);
+    if (!index && !is_loss(index.error())) co_return std::unexpected(index.error());
+    if (!index && old->has_aborted && !std::ranges::all_of(chunks, &base::SharedBytes::empty)) {
+      co_return refusal(index.error().message +
+                        ", and only that index says which of the segment's intact records were "
+                        "aborted. Put it back");
+    }
+    if (!commits || (index && lost.empty())) co_return lost;
+    const tier::Segment fresh = CO_TRY(co_await write_with_placeholders(
+        archive, &manifest, *old, std::move(chunks), index ? std::optional(*index) : std::nullopt));
+    CO_TRY(co_await archive->replace(&manifest, fresh, base::Timestamp(0)));
+  }
+  if (commits) CO_TRY(co_await archive->commit(std::move(stored)));
+  co_return lost;
 }
 
 }  // namespace moldau::tiering

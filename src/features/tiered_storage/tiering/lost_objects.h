@@ -3,12 +3,12 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
+#include "storage/remote_part.h"
 #include "tiering/archive.h"
 
 namespace moldau::tiering {
-
-[[nodiscard]] bool is_loss(const objects::Error& error);
 
 // The end of the segment or page with this offset, if the records there cannot be read.
 [[nodiscard]] rt::Task<Result<std::optional<base::Offset>>> end_of_loss(
@@ -30,5 +30,11 @@ struct Border {
 [[nodiscard]] rt::Task<Result<Border>> border_from(const Archive* archive,
                                                    const tier::Manifest* manifest,
                                                    base::Offset least, logstate::ForkEpochs fork);
+
+// Yields the offsets that cannot be read in the segment or page at range.from, or the range itself
+// if it lies behind the manifest's end. With `commits`, readers pass over them from then on.
+// Earlier losses have to be given up first.
+[[nodiscard]] rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(
+    const Archive* archive, storage::OffsetRange range, bool commits);
 
 }  // namespace moldau::tiering

@@ -93,5 +93,55 @@ TEST(LostObjects, ATransactionWhoseLastSegmentIsLostIsAborted) {
   EXPECT_EQ(replica.read_all(true), written);
 }
 
+// Guards: tier
+TEST(LostObjects, ALeaderWritesAgainWhatItsDiskHas) {
+  for (const std::string suffix : {".log", ".idx", ".page"}) {
+    for (const bool damaged : {false, true}) {
+      SCOPED_TRACE(suffix + (damaged ? " damaged" : " missing"));
+      World world;
+      world.config.local_retention_bytes = -1;
+      world.config.segment_bytes = 250;
+      Replica replica(world);
+      Values written;
+      replica.fill(suffix == ".page" ? 170 : 5, &written);
+      ASSERT_TRUE(replica.sync());
+      const std::string key = world.keys(suffix).at(suffix == ".page" ? 0 : 2);
+      world.spoil(key);
+      if (!damaged) world.bucket.objects().erase(key);
+      const Offset from = tier::parse_object_key(key).value_or(tier::ObjectId()).base;
+      replica.tiered().mend({from, from + 1});
+      replica.tiered().copy_now();
+      EXPECT_EQ(replica.tiered().status().copied_upto, from);
+      ASSERT_TRUE(replica.visit()) << replica.tiered().status().error;
+      EXPECT_EQ(replica.tiered().status().copied_upto, replica.log().end_offset());
+      world.simulation.run_for(20min);
+      ASSERT_TRUE(replica.visit()) << replica.tiered().status().error;
+      EXPECT_EQ(world.keys(".idx").size(), written.size());
+      Replica restored(world);
+      ASSERT_TRUE(begins_from_the_store(restored));
+      EXPECT_EQ(restored.read_all(), written);
+    }
+  }
+}
+
+TEST(LostObjects, AFollowerWritesAgainOnlyWhatIsLost) {
+  World world;
+  Replica leader(world);
+  Replica follower(world);
+  Values written;
+  leader.fill(35, &written);
+  follower.follow(leader, Offset(35));
+  ASSERT_TRUE(leader.sync());
+  const std::string key = world.keys(".log").at(1);
+  world.bucket.objects().erase(key);
+  std::vector<std::string> changed;
+  world.bucket.changed = [&](const std::string& one) { changed.push_back(one); };
+  follower.tiered().mend({Offset(0), Offset(35)});
+  world.simulation.run_for(1min);
+  ASSERT_TRUE(follower.visit(false));
+  EXPECT_EQ(changed, std::vector{key});
+  EXPECT_EQ(leader.read_all(), written);
+}
+
 }  // namespace
 }  // namespace moldau::tiering::testing

@@ -45,7 +45,8 @@ std::vector<tier::ObjectId> segments_among(const std::vector<std::string>& keys)
   std::vector<tier::ObjectId> ids;
   for (const std::string& key : keys) {
     const auto id = tier::parse_object_key(key);
-    if (id && key.ends_with(tier::kBatchesSuffix)) ids.push_back(*id);
+    if (!id || !key.ends_with(tier::kBatchesSuffix)) continue;
+    ids.emplace_back(*id).home = key.substr(0, key.rfind('/') + 1);
   }
   return ids;
 }

@@ -21,7 +21,7 @@ struct Orphan {
   }
 };
 
-// Of the keys, those of batches.
+// Of the keys, those of batches, each with its home.
 [[nodiscard]] std::vector<tier::ObjectId> segments_among(const std::vector<std::string>& keys);
 
 // One that is gone has no batches.

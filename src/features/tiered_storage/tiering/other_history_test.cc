@@ -91,8 +91,8 @@ TEST(TieredLog, TakesAnotherHistoryNotForWhatItHasCompactedAway) {
 
 // Guards: set-aside
 TEST(TieredLog, SetsAsideACompactedHistoryThatPartsWithinOneEpoch) {
-  enum class Proof : std::uint8_t { kEarlierBatch, kTombstone, kKey, kEra };
-  for (const Proof proof : {Proof::kEarlierBatch, Proof::kTombstone, Proof::kKey, Proof::kEra}) {
+  enum class Proof : std::uint8_t { kEarlierBatch, kTombstone, kEra };
+  for (const Proof proof : {Proof::kEarlierBatch, Proof::kTombstone, Proof::kEra}) {
     SCOPED_TRACE(static_cast<int>(proof));
     World world;
     world.config.cleanup_compact = true;
@@ -100,7 +100,7 @@ TEST(TieredLog, SetsAsideACompactedHistoryThatPartsWithinOneEpoch) {
     Replica second(world);
     first.append({.key = "common", .value = "in both"});
     second.follow(first, Offset(1));
-    first.append({.key = proof == Proof::kKey ? "own" : "k", .value = "only in the store"});
+    first.append({.key = "k", .value = "only in the store"});
     first.fill(3);
     ASSERT_TRUE(first.sync());
     if (proof == Proof::kEarlierBatch) second.append({.key = "other", .value = "only here"});
@@ -120,26 +120,6 @@ TEST(TieredLog, SetsAsideACompactedHistoryThatPartsWithinOneEpoch) {
     EXPECT_EQ(world.rescued().front().start, Offset(1));
     EXPECT_EQ(world.rescued().front().end, Offset(5));
   }
-}
-
-// Guards: set-aside
-TEST(TieredLog, SetsAsideACommittedKeyBesideAnAbortedOne) {
-  World world;
-  world.config.cleanup_compact = true;
-  Replica first(world);
-  Replica second(world);
-  for (const bool commits : {false, true}) {
-    const base::ProducerId producer(commits ? 1 : 2);
-    first.append(
-        {.key = "own", .value = "v", .producer = producer, .sequence = 0, .transactional = true});
-    first.end_transaction(producer, commits);
-  }
-  ASSERT_TRUE(first.sync());
-  second.fill(40);
-  world.simulation.run_for(2min);
-  ASSERT_TRUE(second.sync());
-  ASSERT_EQ(world.rescued().size(), 1U);
-  EXPECT_EQ(world.rescued().front().end, Offset(4));
 }
 
 TEST(TieredLog, SetsNothingAsideThatItsOwnCompactionHasRemoved) {

@@ -7,21 +7,6 @@
 
 namespace moldau::tiering {
 
-rt::Task<Result<void>> check_has_marker(objects::Store* store, std::string cluster_id,
-                                        objects::Limit limit) {
-  CO_TRY(co_await store->size(tier::marker_key(cluster_id), limit));
-  co_return Result<void>();
-}
-
-rt::Task<Result<void>> check_has_manifest(objects::Store* store, std::string prefix,
-                                          objects::Limit limit) {
-  auto size = co_await store->size(tier::manifest_key(prefix), limit);
-  if (size) co_return Result<void>();
-  if (size.error().kind == objects::Error::Kind::kAbsent)
-    size.error().kind = objects::Error::Kind::kConditionFailed;
-  co_return std::unexpected(std::move(size).error());
-}
-
 rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string prefix,
                                             base::Offset from, objects::Limit limit) {
   objects::ListRequest request{.prefix = prefix};

@@ -6,16 +6,6 @@
 
 namespace moldau::tiering {
 
-// A directory may have been unmounted since the broker's last look, and its place takes writes too.
-[[nodiscard]] rt::Task<Result<void>> check_has_marker(objects::Store* store, std::string cluster_id,
-                                                      objects::Limit limit);
-
-// For a leader that knows of a manifest. In a store that has gone back to before it, an upload
-// would look like the rest of a lost manifest, and MinIO would take a commit that names absent
-// objects.
-[[nodiscard]] rt::Task<Result<void>> check_has_manifest(objects::Store* store, std::string prefix,
-                                                        objects::Limit limit);
-
 // For a partition without a manifest: an error if it has an object from this offset on. A leader
 // commits a manifest before its first upload, so the manifest is lost, and the objects are no
 // orphans.

@@ -1,25 +1,17 @@
 #include "tiering/same_batches.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 #include <vector>
 
 #include "base/result.h"
-#include "record/outline_reader.h"
+#include "record/compare.h"
 #include "record/placeholder.h"
-#include "record/reader.h"
 #include "rt/work.h"
-#include "tiering/lost_objects.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::tiering {
 namespace {
-
-// A compacted batch that unpacks to more is no witness.
-constexpr std::size_t kComparedBytesMax = std::size_t{8} << 20;
-// More keys than these are not looked up, and count as another history's.
-constexpr std::size_t kDoubtedKeysMax = 200'000;
 
 struct Witness {
   storage::OffsetRange offsets;
@@ -37,11 +29,7 @@ struct ComparisonRules {
 struct StoredChunk {
   base::Offset from{0};
   base::SharedBytes batches;
-  tier::Segment segment;
 };
-
-// The offset of a key's last record, by the key's hash.
-using KeyOffsets = std::map<std::size_t, base::Offset>;
 
 // Those with records.
 std::vector<record::BatchView> batches_within(const base::SharedBytes& bytes,
@@ -56,48 +44,16 @@ std::vector<record::BatchView> batches_within(const base::SharedBytes& bytes,
   return batches;
 }
 
-// Compaction changes a batch only to take records out of it, or to give it a horizon.
-bool is_as_written(const record::BatchHeader& header) {
-  return header.magic == record::kMagic2 && !header.attributes.delete_horizon() &&
-         header.record_count == header.next_offset() - header.base_offset;
-}
-
-// Nothing unless they have records at one offset.
-std::optional<bool> records_differ(const record::BatchView& local,
-                                   const record::BatchView& stored) {
-  record::CodecContexts contexts;
-  auto ours = record::RecordReader::open(local, contexts, kComparedBytesMax);
-  auto theirs = record::RecordReader::open(stored, contexts, kComparedBytesMax);
-  if (!ours || !theirs) return std::nullopt;
-  const auto equal = [](std::optional<base::Bytes> a, std::optional<base::Bytes> b) {
-    return a && b ? std::ranges::equal(*a, *b) : a.has_value() == b.has_value();
-  };
-  std::optional<bool> differs;
-  record::RecordView our;
-  record::RecordView their;
-  while ((our.offset < their.offset ? ours->next(our) : theirs->next(their)).value_or(false)) {
-    if (our.offset != their.offset) continue;
-    if (our.timestamp != their.timestamp || !equal(our.key, their.key) ||
-        !equal(our.value, their.value)) {
-      return true;
-    }
-    differs = false;
-  }
-  return differs;
-}
-
-// Of two batches that overlap. Nothing when they are no witness.
-std::optional<bool> batches_differ(const record::BatchView& local, const record::BatchView& stored,
-                                   const ComparisonRules& rules) {
+// Of two batches that overlap. With kUnknown they are no witness.
+record::Match match_of(const record::BatchView& local, const record::BatchView& stored,
+                       const ComparisonRules& rules) {
   const record::BatchHeader& our = local.header();
   const record::BatchHeader& their = stored.header();
-  if (our.partition_leader_epoch < rules.fork_epoch) return false;
-  if (our.base_offset == their.base_offset && our.crc == their.crc) return false;
-  if (rules.log_has_loss && record::is_placeholder(our)) return std::nullopt;
-  if (our.base_offset >= rules.compacted_upto) return true;
-  if (is_as_written(our) && is_as_written(their)) return true;
-  if (record::is_placeholder(our) || record::is_placeholder(their)) return std::nullopt;
-  return records_differ(local, stored);
+  if (our.partition_leader_epoch < rules.fork_epoch) return record::Match::kSame;
+  if (our.base_offset == their.base_offset && our.crc == their.crc) return record::Match::kSame;
+  if (rules.log_has_loss && record::is_placeholder(our)) return record::Match::kUnknown;
+  if (our.base_offset >= rules.compacted_upto) return record::Match::kDifferent;
+  return record::compare(local, stored);
 }
 
 WitnessFound last_witness_of(const base::SharedBytes& local, const base::SharedBytes& stored,
@@ -110,9 +66,8 @@ WitnessFound last_witness_of(const base::SharedBytes& local, const base::SharedB
     const storage::OffsetRange both{std::max(our.base_offset, their.base_offset),
                                     std::min(our.next_offset(), their.next_offset())};
     if (both.from < both.upto) {
-      if (const auto differs = batches_differ(ours.back(), theirs.back(), rules)) {
-        return Witness{.offsets = both, .differs = *differs};
-      }
+      const record::Match match = match_of(ours.back(), theirs.back(), rules);
+      if (match != record::Match::kUnknown) return Witness{both, match != record::Match::kSame};
     }
     (our.base_offset > their.base_offset ? ours : theirs).pop_back();
   }
@@ -149,8 +104,7 @@ rt::Task<Result<StoredChunk>> last_chunk_within(Copies copies, storage::OffsetRa
   if (!batches && !is_loss(batches.error())) co_return std::unexpected(batches.error());
   co_return StoredChunk{
       .from = std::max(range.from, index == 0 ? segment->id.base : chunks[index - 1].end),
-      .batches = batches.value_or(base::SharedBytes()),
-      .segment = *segment};
+      .batches = batches.value_or(base::SharedBytes())};
 }
 
 // The next local batches, behind which it moves rest->from.
@@ -229,98 +183,6 @@ rt::Task<Result<Agreement>> agreement_below(Copies copies, base::Offset upto) {
   co_return agreement;
 }
 
-// `take` gets the hash of each key, and its offset.
-template <class Take>
-void for_each_key(const record::BatchView& batch, record::CodecContexts& contexts,
-                  const Take& take) {
-  if (batch.header().attributes.control()) return;
-  auto reader = record::OutlineReader::open(batch, contexts, record::OutlineReader::Keys::kWanted);
-  for (record::RecordView one; reader && reader->next(one).value_or(false);) {
-    if (one.key) take(std::hash<std::string_view>()(base::as_text(*one.key)), one.offset);
-  }
-}
-
-// The first offset of each transaction, by its producer and its last offset.
-using TxnStarts = std::map<std::pair<base::ProducerId, base::Offset>, base::Offset>;
-
-// Those that are aborted or open. A lost index explains no record.
-rt::Task<Result<TxnStarts>> uncommitted_in(Copies copies, tier::Segment segment) {
-  TxnStarts starts;
-  const auto add = [&starts](const std::vector<logstate::AbortedTxn>& aborted) {
-    for (const auto& txn : aborted) starts[{txn.producer_id, txn.last_offset}] = txn.first_offset;
-  };
-  if (segment.has_aborted) {
-    auto index = co_await copies.archive->read_index(segment);
-    // The first download may be what is damaged.
-    if (!index && is_loss(index.error())) index = co_await copies.archive->read_index(segment);
-    if (!index && !is_loss(index.error())) co_return std::unexpected(index.error());
-    if (index) add(index->aborted);
-  }
-  add(copies.manifest->late_aborts);
-  for (const tier::OpenTxn& txn : copies.manifest->open) {
-    starts[{txn.producer_id, copies.manifest->end}] = txn.first_offset;
-  }
-  co_return starts;
-}
-
-bool is_part_of(const record::BatchHeader& batch, const TxnStarts& txns) {
-  const auto txn = txns.lower_bound({batch.producer_id, batch.base_offset});
-  return batch.attributes.transactional() && txn != txns.end() &&
-         txn->first.first == batch.producer_id && txn->second <= batch.last_offset();
-}
-
-KeyOffsets with_keys_of(KeyOffsets keys, const StoredChunk& chunk, base::Offset upto,
-                        const TxnStarts& uncommitted) {
-  record::CodecContexts contexts;
-  for (const record::BatchView& batch : batches_within(chunk.batches, {chunk.from, upto})) {
-    // Compaction removes an aborted record without a successor.
-    if (is_part_of(batch.header(), uncommitted)) continue;
-    for_each_key(batch, contexts, [&](std::size_t key, base::Offset offset) {
-      if (keys.size() < kDoubtedKeysMax) keys[key] = std::max(keys[key], offset);
-    });
-  }
-  return keys;
-}
-
-KeyOffsets without_keys_of(KeyOffsets keys, const base::SharedBytes& local) {
-  record::CodecContexts contexts;
-  record::BatchIterator iterator(local);
-  while (const std::optional<record::BatchView> batch = iterator.next().value_or(std::nullopt)) {
-    for_each_key(*batch, contexts, [&](std::size_t key, base::Offset) { keys.erase(key); });
-  }
-  return keys;
-}
-
-// Compaction removes a record only for a later one with its key, which stays unless it is purged.
-rt::Task<Result<bool>> has_foreign_key(Copies copies, storage::OffsetRange range) {
-  storage::Log* log = copies.log;
-  range.from = std::max(range.from, log->compaction_marks().purged_upto);
-  KeyOffsets keys;
-  while (range.from < range.upto && keys.size() < kDoubtedKeysMax) {
-    const StoredChunk chunk = CO_TRY(co_await last_chunk_within(copies, range));
-    const TxnStarts uncommitted = CO_TRY(co_await uncommitted_in(copies, chunk.segment));
-    auto add = [keys = std::move(keys), chunk, range, uncommitted]() mutable {
-      return with_keys_of(std::move(keys), chunk, range.upto, uncommitted);
-    };
-    keys = co_await rt::run_work(*copies.loop, std::move(add));
-    range.upto = chunk.from;
-  }
-  if (keys.size() == kDoubtedKeysMax) co_return !log->lost_from();
-  // The cleaner goes on meanwhile, so a successor may lie behind the present end.
-  storage::OffsetRange rest{range.from, base::Offset(INT64_MAX)};
-  while (!keys.empty() && rest.from < rest.upto) {
-    const base::SharedBytes local = CO_TRY(co_await take_local(log, &rest));
-    auto remove = [keys = std::move(keys), local]() mutable {
-      return without_keys_of(std::move(keys), local);
-    };
-    keys = co_await rt::run_work(*copies.loop, std::move(remove));
-  }
-  const base::Offset kept_from =
-      std::max(log->local_log_start_offset(), log->compaction_marks().purged_upto);
-  co_return !log->lost_from() &&
-      std::ranges::any_of(keys, [kept_from](const auto& key) { return key.second >= kept_from; });
-}
-
 }  // namespace
 
 rt::Task<Result<bool>> differs_below(Copies copies, base::Offset upto) {
@@ -336,11 +198,8 @@ rt::Task<Result<base::Offset>> same_upto(Copies copies, base::Offset upto) {
 rt::Task<Result<base::Offset>> replaceable_upto(Copies copies, base::Offset upto, bool gone_back) {
   const Agreement agreement = CO_TRY(co_await agreement_below(copies, upto));
   const base::Offset proven = agreement.proven_upto;
-  if (agreement.parts) co_return proven;
-  if (proven >= std::min(upto, copies.log->compaction_marks().compacted_upto)) co_return upto;
-  if (gone_back) co_return proven;
-  const bool foreign = CO_TRY(co_await has_foreign_key(copies, {proven, upto}));
-  co_return foreign ? proven : upto;
+  const bool hidden = proven < std::min(upto, copies.log->compaction_marks().compacted_upto);
+  co_return agreement.parts || (gone_back && hidden) ? proven : upto;
 }
 
 bool may_be_compacted_beyond(const storage::Log& log, const tier::Manifest& stored,

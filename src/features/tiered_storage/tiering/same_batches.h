@@ -20,8 +20,8 @@ struct Copies {
 [[nodiscard]] rt::Task<Result<bool>> differs_below(Copies copies, base::Offset upto);
 // `upto`, or if they differ below it, the end of the last witness that is equal.
 [[nodiscard]] rt::Task<Result<base::Offset>> same_upto(Copies copies, base::Offset upto);
-// As same_upto(), for a log that is to replace the store's records. It also doubts those behind the
-// last witness: all if the cluster has gone back, else if the log's compaction cannot explain one.
+// As same_upto(), for a log that is to replace the store's records. If the cluster has gone
+// back, it also doubts those behind the last witness that the log's compaction may hide.
 [[nodiscard]] rt::Task<Result<base::Offset>> replaceable_upto(Copies copies, base::Offset upto,
                                                               bool gone_back);
 

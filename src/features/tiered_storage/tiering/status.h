@@ -23,10 +23,11 @@ struct Status {
   std::uint64_t uncopied_bytes = 0;  // an estimate within one local segment
   base::Duration uncopied_for{0};    // at most so long ago the store had all below `stable_end`
   bool copying_disabled = false;     // remote.log.copy.disable
-  bool overdue = false;              // it copies later than its settings allow
-  std::string error;                 // of the last attempt, as a clause; empty when that worked
-  std::string read_error;            // of the last download, likewise
-  std::string owed;                  // which deleted records the store may still have, as a clause
+  bool has_inline_indexes = false;
+  bool overdue = false;    // it copies later than its settings allow
+  std::string error;       // of the last attempt, as a clause; empty when that worked
+  std::string read_error;  // of the last download, likewise
+  std::string owed;        // which deleted records the store may still have, as a clause
 };
 
 }  // namespace moldau::tiering

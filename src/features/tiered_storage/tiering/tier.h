@@ -47,6 +47,10 @@ inline constexpr const char* kHeldStore =
     "this cluster has started at another address, path or disk, and may be a copy, so it deletes "
     "no record in the store. If it is or replaces the original, run `moldau tier sync --take-over`";
 
+// Follows the error of a full store. An object goes only after a commit has made it garbage.
+inline constexpr const char* kFullStore =
+    "; retention and trims cannot make room while the store takes no manifest, so raise its quota";
+
 // Whether this cluster may change the store.
 struct Tenure {
   std::optional<config::Era> era;

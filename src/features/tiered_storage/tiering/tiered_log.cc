@@ -21,11 +21,19 @@ namespace {
 constexpr std::int64_t kGarbageDelayMsMax = 365 * 86'400'000LL;
 constexpr std::size_t kExpiredPagesAtOnce = 8;
 constexpr std::size_t kGarbageAtOnce = 64;
+// A check that finds more has to be repeated.
+constexpr std::size_t kSuspectsMax = 4096;
+constexpr base::Duration kMendAfter = std::chrono::minutes(1);
 constexpr const char* kOfEarlierTier = "the manifest is from before the tier was turned on again";
 
 bool describes(const tier::Manifest& manifest, const Facts& facts) {
   return manifest.topic == facts.topic && manifest.partitions == facts.partitions &&
-         manifest.settings == facts.settings;
+         manifest.settings == facts.settings &&
+         (facts.inlines_indexes || manifest.inline_bytes() == 0);
+}
+
+config::Residency residency_of(const Facts& facts) {
+  return config::Residency::of_topic({facts.settings.begin(), facts.settings.end()});
 }
 
 bool is_of_earlier_era(const tier::Manifest& manifest, const Facts& facts) {
@@ -71,24 +79,20 @@ bool may_revive_values(const storage::Log& log, const tier::Manifest& stored) {
   return log.compaction_marks().purged_upto > stored.end;
 }
 
-// The first offset whose objects `next` gives up, other than by a merge.
+// The first offset whose objects `next` gives up.
 std::optional<base::Offset> given_up_from(const tier::Manifest& stored,
                                           const tier::Manifest& next) {
   if (next.garbage.size() <= stored.garbage.size()) return std::nullopt;
-  if (next.start != stored.start) return stored.start;
-  if (next.end < stored.end) return next.end;
-  if (next.end == stored.end && next.bytes() == stored.bytes()) return std::nullopt;
-  return stored.start;
+  return next.start == stored.start && next.end < stored.end ? next.end : stored.start;
 }
 
 std::string text(base::Offset offset) { return std::to_string(offset.value()); }
 
 std::unexpected<objects::Error> lacks(std::string what, base::Offset local_start) {
-  return refusal(std::move(what) + ", and this replica has only the offsets from " +
-                 text(local_start) +
-                 " on. Put the objects back, or give up the older records with `moldau topic "
-                 "trim`; first see whether `moldau tier check` finds orphans to restore, and let "
-                 "each other replica lead");
+  return refusal(
+      std::move(what) + ", and this replica has only the offsets from " + text(local_start) +
+      " on. Put the objects back. Else see whether `moldau tier check` finds orphans to "
+      "restore, let each other replica lead, and ask `moldau tier give-up` what it would give up");
 }
 
 }  // namespace
@@ -119,6 +123,16 @@ void TieredLog::interrupt() {
   if (!closed_) std::exchange(stop_, std::make_shared<rt::StopSource>())->request_stop();
 }
 
+void TieredLog::reconfigure(const Facts& facts) {
+  if (copying_ == nullptr || !facts.tiered || facts.config->remote_copy_disabled ||
+      facts.config->cleanup_compact != copying_->config().cleanup_compact ||
+      facts.switches != copying_->facts.switches ||
+      residency_of(facts) != residency_of(copying_->facts)) {
+    return interrupt();
+  }
+  copying_->reconfigured = true;
+}
+
 void TieredLog::close() {
   closed_ = true;
   stop_->request_stop();
@@ -127,7 +141,15 @@ void TieredLog::close() {
 
 void TieredLog::copy_now() {
   wanted_ = stable_end();
+  mend_at_ = {};
+  awaits_mending_ = !suspects_.empty();
   wants_visit_();
+}
+
+void TieredLog::mend(storage::OffsetRange range) {
+  if (range.upto <= log_->local_log_start_offset() || suspects_.size() == kSuspectsMax) return;
+  if (suspects_.empty()) mend_at_ = tier_->loop().now() + kMendAfter;
+  suspects_[range.from] = range.upto;
 }
 
 base::Offset TieredLog::stable_end() const {
@@ -141,6 +163,9 @@ std::string TieredLog::owed() const {
   if (stored != nullptr && !leading_.version) return {};
   if (leading_.winds_down && (stored == nullptr || stored->state == tier::State::kLive)) {
     return std::string(kRemovedTierDebt);
+  }
+  if (!leading_.spared.empty() && log_->cleaned_upto() > base::Offset(0)) {
+    return "orphans may have records that compaction has removed, until the log start passes them";
   }
   return stored == nullptr ? std::string() : debt_of(*log_, *stored, leading_.switches);
 }
@@ -162,6 +187,8 @@ Status TieredLog::status() const {
                        (stored->start >= status.log_start || tier_->tenure().is_held) &&
                        !is_of_removed_tier(*stored, leading.switches);
     status.copied_upto = stored->end;
+    if (awaits_mending_) status.copied_upto = std::min(stored->end, suspects_.begin()->first);
+    status.has_inline_indexes = stored->inline_bytes() > 0;
     status.stored_bytes = stored->bytes();
     status.stored_segments = stored->segment_count();
     const base::Timestamp known = std::max(stored->synced, leading.caught_up);
@@ -234,7 +261,7 @@ TieredLog::Outcome TieredLog::conclude(const Visit& visit, const Done& done) {
                visit.facts.topic, id_.partition, error.message);
     }
   }
-  error_ = error.message;
+  error_ = error.message + (error.kind == objects::Error::Kind::kFull ? kFullStore : "");
   return Outcome::kFailed;
 }
 
@@ -263,7 +290,13 @@ rt::Task<TieredLog::Outcome> TieredLog::visit(Facts facts) {
   leading_.winds_down = !visit.facts.tiered && (leading_.winds_down || visit.facts.switches ||
                                                 visit.config().remote_delete_on_disable);
   leading_.lag_allowed_ms = 2 * sync_ms + std::min(lag_ms, kGarbageDelayMsMax);
+  if (tier_->loop().now() >= mend_at_) {
+    visit.suspects = suspects_;
+    mend_at_ = tier_->loop().now() + kMendAfter;
+  }
   const Done done = co_await run(&visit);
+  if (done) std::erase_if(suspects_, [&](auto& one) { return visit.suspects.contains(one.first); });
+  awaits_mending_ = awaits_mending_ && !suspects_.empty();
   co_return conclude(visit, done);
 }
 
@@ -278,6 +311,7 @@ rt::Task<TieredLog::Done> TieredLog::run(Visit* visit) {
   }
   if (!co_await tier_->visits().acquire(1, visit->token())) co_return stopped();
   const Turn turn(tier_->visits());
+  if (!visit->suspects.empty()) CO_TRY(co_await mend_suspects(visit));
   if (facts.leads) co_return co_await lead(visit);
   const base::Offset expired = CO_TRY(of_log(co_await access_.locally_expired()));
   if (expired <= log_->local_log_start_offset() || log_->lost_from()) co_return Done();
@@ -287,8 +321,7 @@ rt::Task<TieredLog::Done> TieredLog::run(Visit* visit) {
 
 rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
   const Facts& facts = visit->facts;
-  const config::Values settings(facts.settings.begin(), facts.settings.end());
-  const config::Residency rule = config::Residency::of_topic(settings);
+  const config::Residency rule = residency_of(facts);
   const std::string& region = tier_->settings().region;
   if (rule.restricts() && (region.empty() || !rule.allows(region))) {
     auto refused =
@@ -313,8 +346,7 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
     }
   }
   CO_TRY(done);
-  CO_TRY(co_await clean_up(visit));
-  co_return co_await merge(visit);
+  co_return co_await clean_up(visit);
 }
 
 rt::Task<TieredLog::Done> TieredLog::only_delete(Visit* visit) {
@@ -340,7 +372,10 @@ rt::Task<TieredLog::Done> TieredLog::work(Visit* visit) {
   CO_TRY(co_await expire(visit));
   const base::Offset expired = CO_TRY(of_log(co_await access_.locally_expired()));
   Done copied;
+  copying_ = visit;
   if (!visit->config().remote_copy_disabled) copied = co_await copy(visit, expired);
+  copying_ = nullptr;
+  if (visit->reconfigured) co_return copied;
   // A full store still has what it had.
   if (!copied && copied.error().kind != objects::Error::Kind::kFull) co_return copied;
   if (std::min(expired, manifest().end) > log_->local_log_start_offset()) {
@@ -405,6 +440,16 @@ TieredLog::Done TieredLog::check_is_ours(const tier::Manifest& stored, base::Lea
   return {};
 }
 
+// In a store that has gone back to before the manifest, an upload would look like the rest of a
+// lost manifest, and MinIO would take a commit that names absent objects.
+rt::Task<TieredLog::Done> TieredLog::check_has_manifest(Visit* visit) {
+  auto size = co_await tier_->store().size(tier::manifest_key(visit->store().prefix()),
+                                           {.token = visit->token()});
+  if (!size && is_loss(size.error())) size.error().kind = objects::Error::Kind::kConditionFailed;
+  CO_TRY(std::move(size));
+  co_return Done();
+}
+
 rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
   if (tier_->tenure().is_held && leading_.version && manifest().state == tier::State::kLive) {
     // The original would drop these records from its disks, and the store has never had them.
@@ -422,10 +467,7 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
     // A lost page must not end the copying. It fails each sweep too.
     if (!kept && !is_loss(kept.error())) co_return kept;
   }
-  if (leading_.version) {
-    CO_TRY(co_await check_has_manifest(&tier_->store(), visit->store().prefix(),
-                                       {.token = visit->token()}));
-  }
+  if (leading_.version) CO_TRY(co_await check_has_manifest(visit));
   next.leader_epoch = visit->facts.epoch;
   next.topic = visit->facts.topic;
   next.partitions = visit->facts.partitions;
@@ -434,11 +476,12 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
   CO_TRY(co_await visit->store().seal_pages(&next, visit->facts.epoch));
   // What it has read from the log may be of another time than its leadership.
   if (visit->stop->stop_requested()) co_return stopped();
-  Stored stored = CO_TRY(
-      co_await visit->store().commit({.manifest = std::move(next), .version = leading_.version}));
+  Stored stored = CO_TRY(co_await visit->store().commit(
+      {.manifest = std::move(next), .version = leading_.version}, visit->facts.inlines_indexes));
   leading_.manifest = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
   leading_.version = std::move(stored.version);
   leading_.reload_at = tier_->loop().now() + tier_->settings().sync_time;
+  leading_.commit_at = base::kNever;
   view_->publish(leading_.manifest);
   co_return Done();
 }
@@ -452,8 +495,8 @@ rt::Task<Result<tier::Manifest>> TieredLog::reconcile(Visit* visit, tier::Manife
     co_return lacks("the store has no manifest of the partition", local_start);
   }
   if (!leading_.version) {
-    CO_TRY(
-        co_await check_has_marker(&tier_->store(), tier_->cluster_id(), {.token = visit->token()}));
+    CO_TRY(co_await find_marker(&tier_->store(), tier::marker_key(tier_->cluster_id()),
+                                {.token = visit->token()}));
     CO_TRY(co_await check_has_no_objects(&tier_->store(), visit->store().prefix(), base::Offset(0),
                                          {.token = visit->token()}));
   }
@@ -629,10 +672,9 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   const bool sweeps = !tier_->tenure().is_held &&
                       (began >= leading_.sweep_at ||
                        (leading_.sweep_above && log_->log_start_offset() > *leading_.sweep_above));
-  if (!sweeps && std::ranges::none_of(manifest().garbage, is_due) &&
-      std::ranges::none_of(manifest().garbage, is_late)) {
-    co_return Done();
-  }
+  const bool commits =
+      sweeps || began >= leading_.commit_at || std::ranges::any_of(manifest().garbage, is_late);
+  if (!commits && std::ranges::none_of(manifest().garbage, is_due)) co_return Done();
   if (visit->facts.tiered) CO_TRY(co_await claim(visit));
   tier::Manifest next = manifest();
   for (tier::Garbage& garbage : next.garbage) {
@@ -646,7 +688,13 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   });
   visit->more = visit->more || going.size() == kGarbageAtOnce;
   CO_TRY(co_await remove_garbage(visit, going));
-  CO_TRY(co_await commit(visit, std::move(next)));
+  if (commits || !visit->facts.tiered || !owed().empty()) {
+    CO_TRY(co_await commit(visit, std::move(next)));
+  } else {
+    // What a merge has left can stay listed until the next copy commits.
+    leading_.manifest = std::make_shared<const tier::Manifest>(std::move(next));
+    leading_.commit_at = began + tier_->settings().sync_time;
+  }
   tier_->counters().deleted_objects += going.size();
   if (!sweeps) co_return Done();
   if (!CO_TRY(co_await sweep(visit))) {

@@ -30,14 +30,16 @@
 
 namespace moldau::tiering {
 
-// What the partition is at the time of a call. The owner calls interrupt() when it changes.
+// What the partition is at the time of a call. The owner calls interrupt() or reconfigure() when it
+// changes.
 struct Facts {
   bool tiered = true;  // false: it was, and its objects are to be deleted
   bool leads = false;
-  bool sole = false;       // it has no other replica
-  bool first = false;      // among the replicas
-  bool last_hope = false;  // no other replica can have records that it has lost
-  bool caught_up = false;  // as a follower: with the leader's high watermark
+  bool sole = false;             // it has no other replica
+  bool first = false;            // among the replicas
+  bool last_hope = false;        // no other replica can have records that it has lost
+  bool caught_up = false;        // as a follower: with the leader's high watermark
+  bool inlines_indexes = false;  // every node can read such a manifest
   base::LeaderEpoch epoch{-1};
   base::LeaderEpoch era_epoch{0};  // the first of the cluster's era
   std::shared_ptr<const config::TopicConfig> config;
@@ -68,11 +70,16 @@ class TieredLog {
   void copy_now();
   // In a copy, which claims no manifest: below which offset the store has this log's history.
   [[nodiscard]] rt::Task<Result<base::Offset>> shared_end();
+  // Within a minute, or at copy_now(), checks the objects of the range, and writes again what the
+  // store has lost and this replica has.
+  void mend(storage::OffsetRange range);
 
   // --- For the owner. The log must outlive the tasks, which end soon after interrupt() or close().
   enum class Outcome : std::uint8_t { kDone, kMore, kFailed };
   [[nodiscard]] rt::Task<Outcome> visit(Facts facts);
   void interrupt();
+  // As interrupt(), but a copy that the new settings allow is committed first.
+  void reconfigure(const Facts& facts);
   void close();
   void stop_leading() { leads_ = false; }
   // This leadership has found a later leader epoch in the manifest from its beginning on.
@@ -95,8 +102,11 @@ class TieredLog {
     std::shared_ptr<rt::StopSource> stop;
     std::optional<Archive> archive;
     bool more = false;
-    bool reads_back = true;  // objects, before it frees their local segments
-    bool overtaken = false;  // the manifest that it checks has been replaced
+    bool reads_back = true;                         // objects, before it frees their local segments
+    bool overtaken = false;                         // the manifest that it checks has been replaced
+    bool reconfigured = false;                      // its facts have changed during its copy
+    std::map<base::Offset, base::Offset> suspects;  // the ranges that it mends
+    std::optional<base::Offset> copies_again_from;
 
     [[nodiscard]] rt::StopToken token() const { return rt::StopToken(*stop); }
     [[nodiscard]] const Archive& store() const {
@@ -125,6 +135,7 @@ class TieredLog {
     std::optional<base::Offset> sweep_above;       // a log start that ends the sparing of an orphan
     std::map<std::uint64_t, base::Offset> spared;  // the last offsets of orphans, by nonce
     base::Instant rewrite_at;
+    base::Instant commit_at = base::kNever;  // the stored manifest lists garbage that is gone
     std::int64_t switches = 0;
     bool winds_down = false;
     bool sweeps_removed = false;  // it has planned the sweeps of a tier that is off
@@ -146,6 +157,7 @@ class TieredLog {
   rt::Task<Done> only_delete(Visit* visit);
   rt::Task<Done> load(Visit* visit);
   rt::Task<Done> look_again(Visit* visit);
+  rt::Task<Done> check_has_manifest(Visit* visit);
   rt::Task<Done> commit(Visit* visit, tier::Manifest next);
   rt::Task<Done> claim(Visit* visit);
   rt::Task<Result<tier::Manifest>> reconcile(Visit* visit, tier::Manifest stored);
@@ -164,7 +176,7 @@ class TieredLog {
                                  std::size_t segments_max);
   rt::Task<Result<bool>> copy_segment(Visit* visit, tier::Manifest* next,
                                       logstate::ProducerState* producers, base::Offset upto);
-  rt::Task<Done> merge(Visit* visit);
+  rt::Task<Done> merge(Visit* visit, tier::Manifest* next, tier::BuiltSegment* newest);
 
   // tiered_log_free.cc
   [[nodiscard]] bool waits_for_rewrite(const tier::Manifest& stored);
@@ -173,8 +185,9 @@ class TieredLog {
                                storage::OffsetRange range, bool goes_on);
   rt::Task<Done> check_segment(Visit* visit, tier::Segment segment, storage::OffsetRange range);
   rt::Task<Done> write_again(Visit* visit, tier::Segment segment);
-  rt::Task<Result<std::optional<base::SharedBytes>>> local_chunk(base::Offset from,
-                                                                 tier::Chunk chunk);
+  rt::Task<Result<base::SharedBytes>> read_chunk(Visit* visit, tier::Segment segment,
+                                                 std::size_t index);
+  rt::Task<Done> mend_suspects(Visit* visit);
   rt::Task<Done> cover_loss(Visit* visit);
 
   // tiered_log_sweep.cc
@@ -211,6 +224,10 @@ class TieredLog {
   Leading leading_;
   std::uint64_t past_changes_;
   base::Offset wanted_{0};
+  Visit* copying_ = nullptr;
+  std::map<base::Offset, base::Offset> suspects_;  // the ranges given to mend()
+  base::Instant mend_at_;
+  bool awaits_mending_ = false;                // a caller of copy_now() does
   std::optional<base::Offset> uncleaned_end_;  // of the first manifest that lacked a compaction
   // For a log that is not loaded: the last stable offset at a high watermark, and what was left.
   mutable std::pair<base::Offset, base::Offset> stable_at_{base::kNoOffset, base::kNoOffset};

@@ -17,6 +17,8 @@ namespace {
 constexpr std::size_t kSegmentsInCommit = 4;
 // Between two reads the loop serves others.
 constexpr std::size_t kCopyReadBytes = std::size_t{512} << 10;
+// Of one manifest, which each commit uploads and its leader keeps in memory.
+constexpr std::size_t kInlineBytesMax = std::size_t{32} << 10;
 
 class HeldCompaction {
  public:
@@ -96,10 +98,10 @@ bool TieredLog::is_due_for_rewrite() const {
 
 rt::Task<TieredLog::Done> TieredLog::copy(Visit* visit, base::Offset expired) {
   if (manifest().end >= stable_end()) leading_.caught_up = tier_->loop().wall_now();
-  if (!is_due_for_rewrite() && plan(*visit, expired).full_upto <= manifest().end) co_return Done();
+  const bool rewrites = is_due_for_rewrite() || visit->copies_again_from;
+  if (!rewrites && plan(*visit, expired).full_upto <= manifest().end) co_return Done();
   CO_TRY(co_await claim(visit));
-  CO_TRY(co_await check_has_manifest(&tier_->store(), visit->store().prefix(),
-                                     {.token = visit->token()}));
+  CO_TRY(co_await check_has_manifest(visit));
   const HeldCompaction held(access_);
   co_await access_.hold_compaction(visit->token());
   CO_TRY(of_log(co_await access_.load()));
@@ -119,7 +121,7 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
   }
   // What would be appended may lack a tombstone for a record that the store has.
   const bool must_rewrite = is_backup(*log_) && marks.purged_upto > before;
-  const bool rewrites = must_rewrite || is_due_for_rewrite();
+  const bool rewrites = must_rewrite || is_due_for_rewrite() || visit->copies_again_from;
   const base::Offset wanted = first_wanted(*log_, rewrites ? log_->log_start_offset() : before);
   if (wanted < stable && (rewrites || wanted == before)) co_return awaits_lost_records(wanted);
   tier::Manifest next = manifest();
@@ -128,7 +130,14 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
     const base::Offset needed = std::max({before, log_->cleaned_upto(), marks.purged_upto});
     const base::Offset least = std::min(needed, log_->end_offset());
     if (stable < least) co_return Done();
-    tier::discard_all(next, log_->log_start_offset(), base::Timestamp(0));
+    if (visit->copies_again_from && !must_rewrite && !is_compacted_further(*log_, next)) {
+      const CutTerms terms{.end = std::max(*visit->copies_again_from, log_->log_start_offset()),
+                           .writer = visit->facts.epoch,
+                           .garbage_due = base::Timestamp(0)};
+      next = CO_TRY(co_await visit->store().cut(std::move(next), terms));
+    } else {
+      tier::discard_all(next, log_->log_start_offset(), base::Timestamp(0));
+    }
     const base::Offset upto =
         is_backup(*log_) ? stable : segment_border(access_.segment_bases(), least, stable);
     // Reading may be what finds the damage.
@@ -221,28 +230,38 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
   if (from < log_->local_log_start_offset()) co_return false;
   if (log_->prepared()) producers->follow_expiry_of(log_->producers());
   const std::size_t bytes = builder.bytes();
-  CO_TRY(co_await visit->store().write_segment(
-      builder.finish(visit->store().new_id(from, visit->facts.epoch), std::move(aborted),
-                     tier_->loop().time_bounds().stamp)));
+  tier::BuiltSegment built = builder.finish(visit->store().new_id(from, visit->facts.epoch),
+                                            std::move(aborted), loop.time_bounds().stamp);
+  // An older object that cannot be read must not keep these records out of the store.
+  std::ignore = co_await merge(visit, next, &built);
+  // The timer's small segments make up the bill, and most are merged before a page needs the index.
+  if (visit->facts.inlines_indexes && wanted_ <= from &&
+      built.batches.size() <= bytes_max / tier::kMergedSegments &&
+      next->inline_bytes() + built.index.size() <= kInlineBytesMax) {
+    built.segment.inline_index = built.index.compacted();
+    next->segments.back() = built.segment;
+  }
+  CO_TRY(co_await visit->store().write_segment(std::move(built)));
   tier_->counters().copied_bytes += bytes;
   ++tier_->counters().copied_segments;
   co_return true;
 }
 
-rt::Task<TieredLog::Done> TieredLog::merge(Visit* visit) {
-  while (leading_.claimed && !visit->config().remote_copy_disabled) {
-    const std::size_t count = tier::segments_to_merge(manifest(), segment_bytes(*visit),
-                                                      visit->config().segment_time.count());
+rt::Task<TieredLog::Done> TieredLog::merge(Visit* visit, tier::Manifest* next,
+                                           tier::BuiltSegment* newest) {
+  while (!tier_->tenure().is_held) {
+    const std::size_t count =
+        tier::segments_to_merge(*next, segment_bytes(*visit), visit->config().segment_time.count());
     if (count == 0) break;
-    if (!co_await tier_->copies().acquire(1, visit->token())) co_return stopped();
-    const Turn turn(tier_->copies());
-    auto merged =
-        co_await visit->store().merge(manifest(), count, visit->facts.epoch, garbage_due(*visit));
-    // One lost object must not fail every visit.
-    if (!merged && is_loss(merged.error())) break;
-    tier::Manifest next = CO_TRY(std::move(merged));
-    co_await tier_->copy_pace().admit(next.segments.back().bytes(), visit->token());
-    CO_TRY(co_await commit(visit, std::move(next)));
+    base::ByteChain older;
+    for (const tier::Segment& old : std::span(next->segments).last(count).first(count - 1)) {
+      for (std::size_t i = 0; i < old.chunks.size(); ++i) {
+        older.append(CO_TRY(co_await read_chunk(visit, old, i)));
+      }
+    }
+    CO_TRY(
+        co_await visit->store().merge(next, count, std::move(older), newest, garbage_due(*visit)));
+    co_await tier_->copy_pace().admit(newest->batches.size(), visit->token());
     tier_->loop().mark("small segments merged");
   }
   co_return Done();

@@ -18,37 +18,33 @@ namespace {
 // Reading them back holds up the partition's copies, and begins again after a failure.
 constexpr std::uint64_t kFreedBytesAtOnce = std::uint64_t{256} << 20;
 
-std::unexpected<objects::Error> unfit(const std::string& key, const tier::Segment& segment) {
+std::unexpected<objects::Error> unfit(const std::string& key) {
   return refusal("the object " + key +
                  " is missing or damaged, so the local records from there on stay. Put it back, or "
-                 "give up the records below offset " +
-                 std::to_string(segment.end().value()) + " with `moldau topic trim`");
+                 "ask `moldau tier give-up` what it would give up");
 }
 
 }  // namespace
 
-// Nothing unless the disk has the same bytes.
-rt::Task<Result<std::optional<base::SharedBytes>>> TieredLog::local_chunk(base::Offset from,
-                                                                          tier::Chunk chunk) {
+// From the disk if that has the same bytes, and else from the store.
+rt::Task<Result<base::SharedBytes>> TieredLog::read_chunk(Visit* visit, tier::Segment segment,
+                                                          std::size_t index) {
+  const tier::Chunk chunk = segment.chunks[index];
+  base::Offset from = index == 0 ? segment.id.base : segment.chunks[index - 1].end;
   base::ByteChain parts;
-  while (from < chunk.end) {
-    if (from < log_->local_log_start_offset() || chunk.end > log_->end_offset()) {
-      co_return std::nullopt;
-    }
+  while (from < chunk.end && from >= log_->local_log_start_offset() &&
+         chunk.end <= log_->end_offset()) {
     const storage::ReadResult part = CO_TRY(
         of_log(co_await access_.read({.from = from, .upto = chunk.end, .bytes_max = chunk.bytes})));
-    if (part.batches.empty()) co_return std::nullopt;
+    if (part.batches.empty()) break;
     parts.append(part.batches);
     from = part.next_offset;
   }
   base::SharedBytes bytes = parts.flatten();
-  if (bytes.size() != chunk.bytes || base::crc32c(bytes.span()) != chunk.crc) {
-    co_return std::nullopt;
-  }
-  co_return bytes;
+  if (bytes.size() == chunk.bytes && base::crc32c(bytes.span()) == chunk.crc) co_return bytes;
+  co_return co_await visit->store().read_chunk(std::move(segment), index);
 }
 
-// Each chunk comes from the disk, or else from what is left of the object.
 rt::Task<TieredLog::Done> TieredLog::write_again(Visit* visit, tier::Segment segment) {
   const std::string key =
       tier::object_key(visit->store().prefix(), segment.id, tier::kBatchesSuffix);
@@ -59,21 +55,14 @@ rt::Task<TieredLog::Done> TieredLog::write_again(Visit* visit, tier::Segment seg
     visit->overtaken = true;
     co_return Done();
   }
-  if (!visit->reads_back || !tier_->trouble().empty()) co_return unfit(key, segment);
+  if (!visit->reads_back || !tier_->trouble().empty()) co_return unfit(key);
   if (!co_await tier_->copies().acquire(1, visit->token())) co_return stopped();
   const Turn turn(tier_->copies());
   base::ByteChain batches;
   for (std::size_t i = 0; i < segment.chunks.size(); ++i) {
-    const base::Offset from = i == 0 ? segment.id.base : segment.chunks[i - 1].end;
-    const auto local = CO_TRY(co_await local_chunk(from, segment.chunks[i]));
-    if (local) {
-      batches.append(*local);
-      continue;
-    }
-    const auto left = co_await visit->store().read_chunk(segment, i);
-    if (!left)
-      co_return is_lasting(left.error()) ? unfit(key, segment) : std::unexpected(left.error());
-    batches.append(*left);
+    auto chunk = co_await read_chunk(visit, segment, i);
+    if (!chunk && is_lasting(chunk.error())) co_return unfit(key);
+    batches.append(CO_TRY(std::move(chunk)));
   }
   CO_TRY(co_await objects::put_bytes(&tier_->store(), key, batches.flatten(),
                                      {.token = visit->token()}));
@@ -104,7 +93,8 @@ rt::Task<TieredLog::Done> TieredLog::check_segment(Visit* visit, tier::Segment s
     }
   }
   if (!whole) CO_TRY(co_await write_again(visit, segment));
-  if (segment.has_aborted && !visit->overtaken) CO_TRY(co_await visit->store().read_index(segment));
+  const bool needs_index = segment.has_aborted || !visit->suspects.empty();
+  if (needs_index && !visit->overtaken) CO_TRY(co_await visit->store().read_index(segment));
   co_return Done();
 }
 
@@ -133,6 +123,26 @@ rt::Task<TieredLog::Done> TieredLog::check_objects(Visit* visit, const tier::Man
   co_return outcome;
 }
 
+// Any replica writes batches again under their old key. An index, a page, or batches that
+// compaction has changed take a new commit, for which the leader copies its log from there on.
+rt::Task<TieredLog::Done> TieredLog::mend_suspects(Visit* visit) {
+  CO_TRY(open_archive(*visit, true));
+  const Stored stored = CO_TRY(co_await visit->store().load());
+  CO_TRY(check_is_ours(stored.manifest, base::LeaderEpoch(INT32_MAX)));
+  CO_TRY(of_log(co_await access_.load()));
+  visit->reads_back = true;
+  for (const auto& [from, upto] : visit->suspects) {
+    const Done checked = co_await check_objects(visit, &stored.manifest, {from, upto}, true);
+    if (std::exchange(visit->overtaken, false) || checked) continue;
+    if (!is_lasting(checked.error()) || !tier_->trouble().empty()) co_return checked;
+    const bool has_rest =
+        std::max(from, log_->log_start_offset()) >= log_->local_log_start_offset();
+    if (has_rest && tier_->tenure().is_held) co_return refusal(kHeldStore);
+    if (has_rest && !visit->copies_again_from) visit->copies_again_from = from;
+  }
+  co_return Done();
+}
+
 // Once the topic is compacted no more, only the local segments can replace the store's. A leader
 // does that before it appends. So if the manifest grows as it is, the leader's log has its records.
 bool TieredLog::waits_for_rewrite(const tier::Manifest& stored) {
@@ -145,8 +155,8 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
   // The store's owner deletes objects without regard to a copy.
   if (whole_segments && !tier_->tenure().barred.empty()) co_return Done();
   const std::uint64_t past = log_->past_changes();
-  CO_TRY(
-      co_await check_has_marker(&tier_->store(), tier_->cluster_id(), {.token = visit->token()}));
+  CO_TRY(co_await find_marker(&tier_->store(), tier::marker_key(tier_->cluster_id()),
+                              {.token = visit->token()}));
   Stored stored = CO_TRY(co_await visit->store().load());
   if (leading_.claimed && stored.version != leading_.version) {
     co_return refusal("somebody else has changed the manifest");

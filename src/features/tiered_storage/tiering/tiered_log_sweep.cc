@@ -45,18 +45,21 @@ rt::Task<Result<std::optional<base::Offset>>> TieredLog::last_to_spare(Visit* vi
   const base::Offset start = std::max(log_->log_start_offset(), manifest().start);
   if (last < start) co_return std::nullopt;
   if (lacks_batch(last, id.writer)) co_return last;
+  // The epochs of an inherited orphan are another cluster's, so this log does not vouch for it.
+  const bool is_own = id.home == visit->store().prefix();
   const base::Offset cleaned =
       std::max(log_->compaction_marks().compacted_upto, manifest().compacted_upto);
-  const auto lacking =
-      CO_TRY(co_await first_lacking(&visit->store(), &manifest(), &orphan, start, cleaned));
+  const auto lacking = CO_TRY(co_await first_lacking(&visit->store(), &manifest(), &orphan, start,
+                                                     is_own ? cleaned : start));
   const bool is_intact = log_->lost_from().value_or(last + 1) > last && log_->wanted().empty();
-  if (!lacking || (*lacking >= manifest().end && is_intact)) co_return std::nullopt;
+  if (!lacking || (*lacking >= manifest().end && is_intact && is_own)) co_return std::nullopt;
   co_return last;
 }
 
 // False when it has left some to the next call.
 rt::Task<Result<bool>> TieredLog::sweep(Visit* visit) {
-  std::vector<std::string> keys = CO_TRY(co_await visit->store().list_orphans(manifest()));
+  const auto inherited = CO_TRY(co_await visit->store().inherited_prefixes(&manifest()));
+  auto keys = CO_TRY(co_await visit->store().list_orphans(manifest(), inherited));
   const auto id_of = [](const std::string& key) {
     return tier::parse_object_key(key).value_or(tier::ObjectId());
   };
@@ -73,6 +76,14 @@ rt::Task<Result<bool>> TieredLog::sweep(Visit* visit) {
       unread.insert(id.nonce);
     } else if (const auto last = CO_TRY(co_await last_to_spare(visit, id))) {
       spared.emplace(id.nonce, *last);
+      LOG_WARN(tier_->loop().log(), "tier",
+               "the segment of {topic}-{partition} at offset {offset} is in no manifest, and may "
+               "have records "
+               "that its leader lacks. `moldau tier restore --from {folder}` brings those back, "
+               "until the "
+               "log start passes them",
+               visit->facts.topic, id_.partition, id.base,
+               tier::rescue_folder(id.home.substr(0, id.home.find('/'))));
     }
   }
   // What it has read from the log may be of another time than its leadership.
@@ -88,15 +99,6 @@ rt::Task<Result<bool>> TieredLog::sweep(Visit* visit) {
   leading_.sweep_above.reset();
   for (const auto& [nonce, last] : leading_.spared) {
     leading_.sweep_above = std::min(leading_.sweep_above.value_or(last), last);
-  }
-  if (leading_.sweep_above && unread.empty()) {
-    LOG_WARN(
-        tier_->loop().log(), "tier",
-        "{count} segments of {topic}-{partition} are in no manifest, and may have records that "
-        "its leader lacks. `moldau tier restore --from {folder}` brings those back, until the "
-        "log start passes them",
-        leading_.spared.size(), visit->facts.topic, id_.partition,
-        tier::rescue_folder(tier_->cluster_id()));
   }
   co_return unread.empty();
 }

@@ -220,6 +220,7 @@ TEST(TieredLog, DeletesFromAStoreThatIsFull) {
     world.simulation.run_for(2s);
     EXPECT_FALSE(replica.sync());
     EXPECT_TRUE(world.keys(".log").empty()) << takes_manifests;
+    EXPECT_TRUE(replica.tiered().status().error.contains("cannot make room"));
   }
 }
 

@@ -173,7 +173,7 @@ class OwnTier : public OwnState {
 TEST_F(OwnTier, KeepsOutTheReleasesThatWouldLoseIt) {
   start_broker(1);
   ASSERT_EQ(create_tiered("a"), "");
-  EXPECT_EQ(own_level(), 6);
+  EXPECT_EQ(own_level(), 7);
   EXPECT_FALSE(broker_joins(2, Runs::kFourthRelease));
   EXPECT_TRUE(update(0, 3).contains("The topic a is tiered"));
   ASSERT_EQ(set_store("one"), "");
