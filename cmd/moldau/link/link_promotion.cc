@@ -259,8 +259,8 @@ void print_cut(const client::FailoverClaims& claims) {
                       ? ""
                       : ", with the offsets that the link copies")
               << ".\nA group that commits outside of transactions may read records again. It may "
-                 "also be ahead of output that is lost or set aside, if it has members here or the "
-                 "cut has not taken it back.\n";
+                 "also be ahead of output that is lost or set aside, if it has members here, is a "
+                 "share group, or writes a topic whose mirror was stopped.\n";
     return;
   }
   std::cout << "Without a cut a transaction may have survived in only some of its partitions.\n"

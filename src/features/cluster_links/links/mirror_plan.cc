@@ -300,8 +300,10 @@ Plan drain(const Situation& situation, const LocalTopic& local, const SourceTopi
     if (i >= reports.size() || reports[i]->high_watermark != source.ends[i]) {
       return mirror_ends_in(wire::link_word::kDraining);
     }
+  }
+  for (const PartitionReport* report : reports) {
     // A source that has lost records may have grown to the same end.
-    const PullReport* pull = pull_of(reports[i], local.link());
+    const PullReport* pull = pull_of(report, local.link());
     if (pull != nullptr && (pull->stopped || pull->unproved)) {
       return mirror_ends_in(wire::link_word::kDraining);
     }
@@ -519,8 +521,7 @@ std::optional<Plan> plan_left_out(const LinkSpec& link, const LocalTopic& topic)
   if (!config::is_copying(topic.state())) return std::nullopt;
   return mirror_ends_in(
       wire::link_word::kRefused,
-      why + "It stays read-only until you delete it, or run: moldau link failover " + link.name +
-          " --topic " + topic.name());
+      why + "It stays read-only until you delete it, or run: " + failover_of(topic));
 }
 
 }  // namespace moldau::links

@@ -1,7 +1,6 @@
 // Groups the draining topics by their switchover, and makes their plans agree.
 #include "links/switchover_plan.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "links/description.h"
@@ -10,16 +9,8 @@
 namespace moldau::links {
 namespace {
 
-// Equal ends prove nothing where a leader has found other records at the source.
-bool has_stopped_partition(const Reports& reports, const LocalTopic& topic) {
-  return std::ranges::any_of(reports.all_of(topic), [&](const PartitionReport* report) {
-    const PullReport* pull = pull_of(report, topic.link());
-    return pull != nullptr && pull->stopped;
-  });
-}
-
 // Whether all are drained.
-bool make_plans_agree(const Reports& reports, const Switchover& switchover, Plans& plans) {
+bool make_plans_agree(const Switchover& switchover, Plans& plans) {
   bool drained = true;
   const LocalTopic* cancelled = nullptr;
   for (const LocalTopic& topic : switchover) {
@@ -29,7 +20,7 @@ bool make_plans_agree(const Reports& reports, const Switchover& switchover, Plan
       continue;
     }
     const Plan& plan = found->second;
-    drained = drained && plan.drained && !has_stopped_partition(reports, topic);
+    drained = drained && plan.drained;
     if (plan.state == wire::link_word::kMirroring && !plan.changes.empty()) cancelled = &topic;
   }
   if (drained) return true;
@@ -63,7 +54,7 @@ std::vector<Switchover> drained_switchovers(const Situation& situation, std::str
   }
   std::vector<Switchover> drained;
   for (auto& [id, switchover] : running) {
-    if (make_plans_agree(*situation.reports, switchover, plans)) {
+    if (make_plans_agree(switchover, plans)) {
       drained.push_back(std::move(switchover));
     }
   }
