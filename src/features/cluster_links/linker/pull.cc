@@ -41,6 +41,7 @@ void Pull::begin_proof() {
   if (owed_from > last.end) last = {.end = owed_from};
   proving = true;
   past.reset();
+  source_start = empty_start = base::kNoOffset;
   cursor = last.identifies() ? last.end - 1 : last.end;
   fetched_epoch = base::kNoLeaderEpoch;
 }

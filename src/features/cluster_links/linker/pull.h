@@ -199,6 +199,7 @@ struct Pull {
   std::size_t bytes_since_mark = 0;
 
   base::Offset source_start{-1};
+  base::Offset empty_start{-1};  // a start from which the source has nothing that the link lacks
   base::Offset source_end{-1};
   base::Instant heard_at;
   base::Instant caught_up_at;

@@ -99,7 +99,8 @@ std::optional<links::PullReport> Puller::report(const broker::Partition& partiti
   const bool shown = pull.leader == base::kNoBroker
                          ? pull.last.end == base::Offset(0)
                          : pull.target.stored.note.owed_from >= base::Offset(0);
-  const bool skips_stored = pull.intended().skips == pull.target.stored.note.skips;
+  const bool skips_stored =
+      !may_lack_oldest(pull) && pull.intended().skips == pull.target.stored.note.skips;
   told.unproved = !pull.prepared || pull.proving || stop || !shown || !skips_stored;
   told.source_end = pull.source_end;
   told.source_end_age_ms = milliseconds_in(loop_->now() - pull.heard_at);
@@ -244,6 +245,8 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   if (!batches) co_return halt(*pull, batches.error());
   if (pull->proving && !take_proof(*pull, *batches)) co_return;
   pull->source_start = data.log_start_offset;
+  if (may_lack_oldest(*pull) && !goes_on(*pull, co_await note_oldest(source_.get(), pull)))
+    co_return;
   pull->note_witness(*batches);
   const base::LeaderEpoch epoch =
       batches->empty() ? pull->fetched_epoch : batches->back().header().partition_leader_epoch;

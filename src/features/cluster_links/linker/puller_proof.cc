@@ -262,6 +262,7 @@ rt::Task<Pulled<>> resume_pull(client::Cluster* source, PullRef pull) {
   if (step == kStayStopped && note.stop) co_return std::unexpected(*note.stop);
   if (step == kFetch) {
     CO_TRY(pull->go_on(links::judge_continuity(pull->last, pull->doubt.shown)));
+    pull->source_start = pull->doubt.shown.start;
     pull->context->loop->mark("continuity shown without the last batch");
     co_return {};
   }

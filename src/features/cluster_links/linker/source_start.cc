@@ -211,6 +211,34 @@ rt::Task<Setback> meet_gap(client::Cluster* source, PullRef pull, storage::Log* 
   co_return Setback();
 }
 
+bool may_lack_oldest(const Pull& pull) {
+  const links::CopyNote& note = pull.intended();
+  // After a skipped gap `owed_from` does not tell where the link began.
+  return pull.source_start < note.owed_from && pull.source_start >= base::Offset(0) &&
+         pull.source_start != pull.empty_start && !note.stop && note.earlier_skips == 0 &&
+         std::ranges::all_of(note.skips, &links::Skip::compacted);
+}
+
+rt::Task<Pulled<>> note_oldest(client::Cluster* source, PullRef pull) {
+  const auto batches = co_await source_batches(source, pull, pull->source_start, 1);
+  if (!batches && pull->gap_failures++ < kGapFailuresMax)
+    co_return std::unexpected(batches.error());
+  links::CopyNote note = pull->intended();
+  if (batches) {
+    // A source that is a mirror may start at 0 and have nothing there, or only its reset batch.
+    const record::BatchHeader& first = batches->front().header();
+    const base::Offset has_from =
+        first.attributes.control() ? first.next_offset() : first.base_offset;
+    if (has_from >= note.owed_from) pull->empty_start = pull->source_start;
+  }
+  if (pull->dropped || !may_lack_oldest(*pull)) co_return {};
+  note.skip({.from = {.end = pull->source_start},
+             .to = {.end = note.owed_from},
+             .time = pull->context->loop->wall_now()});
+  pull->want(std::move(note));
+  co_return {};
+}
+
 rt::Task<> follow_purges(PullContext* context, const Pulls* pulls, rt::StopToken token) {
   const auto is_due = [](const PullRef& pull) {
     if (!mirrors_repartition(pull) || pull->target.is_archive || pull->proving) return false;
