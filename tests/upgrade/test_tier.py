@@ -70,6 +70,40 @@ def test_a_cluster_with_an_era_rolls_back_and_stays_the_owner(folder):
         expect(not site.objects("0002-*"), "the cluster has begun a second life")
 
 
+@since(0, 8)
+@guards("upgrade")
+def test_a_release_reads_what_level_7_has_stored_after_a_downgrade(folder):
+    with Site(folder, "site", settings={"moldau.tier.sync.ms": 1000}, start=False) as site:
+        start_released(site)
+        site.tiered("orders")
+        site.tier("sync")
+        site[1].stop()
+        site[1].command[0] = MOLDAU
+        site.start()
+        site.run("cluster", "features", "upgrade", "moldau.version=7")
+        written = []
+
+        def has_inline_index():
+            written.append(f"order {len(written)}")
+            site.write("orders", written[-1:])
+            return any(path.read_bytes()[5] == 2 for path in site.objects("manifest"))
+
+        site.wait("a manifest has version 2", has_inline_index)
+        site.tier("check", "--read-all")
+        site.run("cluster", "features", "downgrade", "moldau.version=6")
+        site.wait("the broker has the level", lambda: any(
+            (each["feature"], each["finalized"]) == ("moldau.version", 6)
+            for each in site.query("cluster", "features")))
+        site.tier("sync")
+        site[1].stop()
+        site[1].command[0] = RELEASED
+        site.start()
+        site.run("config", "set", "topic", "orders", "local.retention.ms=1")
+        site.wait_until_cold("orders")
+        expect(site.read("orders") == written, "the orders")
+        site.tier("check", "--read-all")
+
+
 @since(0, 7)
 @before(0, 8)
 def test_partitions_lead_during_an_upgrade_after_a_copy_has_taken_over(folder):
