@@ -1,0 +1,157 @@
+"""What a source has finished with is no gap, and any other deleted range stops the link."""
+
+from cut_wire import Transactions
+from harness import expect, guards
+from regions import Region, merge_all, wait_until_merged
+from test_continuity import earliest, names, stops
+from test_cut import COMMITTED, begin, fail_over, hold_the_cut, wait_for_committed
+from test_cut_progress import OFTEN
+from test_promotion import reset, wait_for_offset
+
+TOTALS = "shop-totals-repartition"
+
+
+def trim(region, topic, before):
+    region.run("topic", "trim", topic, "--before", before, "--execute")
+
+
+def expect_no_gap(region, link, topic, state="mirroring"):
+    region.wait_for_no_lag(link, topic)
+    told = region.wait_for_state(link, topic, state)
+    expect(not told["skipped"] and not told["stops"], told)
+
+
+@guards("link-source")
+def test_only_a_repartition_topic_follows_a_trim_and_only_behind_its_groups(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        starts = {"shop-orders": 0, "foreign-repartition": 0, TOTALS: 6, "shop-b-repartition": 2}
+        for topic in starts:
+            eu.create_topic(topic, 1)
+            eu.write(topic, range(10))
+            reset(eu, "shop", topic, 8)
+        us.link_from(eu, ".*")
+        for topic in starts:
+            wait_for_offset(us, "shop", topic, 8)
+        reset(us, "audit", "shop-b-repartition", 2)
+        for topic in starts:
+            trim(eu, topic, 6)
+        us.wait("the starts", lambda: {each: earliest(us, each) for each in starts} == starts)
+
+
+@guards("link-source")
+def test_a_purge_is_no_gap_unless_it_passes_the_application(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        processed = {TOTALS: 7, "shop-early-repartition": 6, "shop-orders": 7}
+        for topic in processed:
+            eu.create_topic(topic, 1)
+            eu.write(topic, ["copied"])
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", *processed)
+        us[1].stop()
+        for topic, offset in processed.items():
+            eu.write(topic, range(6))
+            eu.write(topic, ["kept"])
+            reset(eu, "shop", topic, offset)
+            trim(eu, topic, 7)
+        us.start()
+        expect_no_gap(us, "eu", TOTALS)
+        for topic in ("shop-early-repartition", "shop-orders"):
+            expect(stops(us, "eu", topic) == [(0, "gap", 1, 6)], us.link("eu"))
+
+
+@guards("link-cut")
+def test_a_failover_at_a_cut_before_a_purge_has_the_records_to_process_again(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        def process(offset, *values):
+            for value in values:
+                shop.send(TOTALS, value)
+            shop.send_offset("shop", TOTALS, offset)
+            shop.end()
+            wait_for_offset(eu, "shop", TOTALS, offset)
+
+        begin(eu, us)
+        eu.create_topic(TOTALS, 1)
+        us.run("link", "alter", "eu", "--topics", ".*")
+        shop = Transactions(eu, "shop")
+        process(0, "unread", "unread too")
+        wait_for_committed(us, TOTALS, 2)
+        wait_for_offset(us, "shop", TOTALS, 0)
+        hold_the_cut(eu, us, tied=(TOTALS,))
+        us[1].stop()
+        process(2, "purged")
+        process(6, "later")
+        trim(eu, TOTALS, 6)
+        us.start()
+        expect_no_gap(us, "eu", TOTALS)
+        eu[1].kill()
+        fail_over(us, "eu")
+        expect(us.values(TOTALS, *COMMITTED) == ["unread", "unread too"], us.values(TOTALS))
+        expect(us.committed("shop") == {(TOTALS, 0): 0}, us.committed("shop"))
+
+
+@guards("link-source")
+def test_a_purge_of_fewer_offsets_than_open_transactions_is_no_gap(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic(TOTALS, 1)
+        threads = [Transactions(eu, name) for name in names("shop", 2)]
+        for thread in threads:
+            thread.send(TOTALS, "open")
+        us.link_from(eu, ".*")
+        us.wait("both records", lambda: len(us.values(TOTALS)) == 2)
+        us[1].stop()
+        for thread in threads:
+            thread.end()
+        wait_for_committed(eu, TOTALS, 2)
+        eu.write(TOTALS, ["next"])
+        reset(eu, "shop", TOTALS, 3)
+        trim(eu, TOTALS, 3)
+        us.start()
+        us.wait("no transaction stays open", lambda: "next" in us.values(TOTALS, *COMMITTED))
+
+
+@guards("link-source")
+def test_what_expires_during_an_outage_is_a_gap_only_for_an_archive(folder):
+    with (Region(folder, "eu", settings=OFTEN) as eu, Region(folder, "us") as us,
+          Region(folder, "vault") as vault):
+        limits = {"by-time": "retention.ms=500", "by-size": "retention.bytes=0"}
+        for topic, limit in limits.items():
+            eu.create_topic(topic, 1, "-c", limit)
+        us.link_from(eu, ".*")
+        vault.link_from(eu, ".*", "--own-settings", "retention.ms,retention.bytes")
+        for region in (us, vault):
+            region.wait_for_no_lag("eu", *limits)
+            region[1].stop()
+        for topic in limits:
+            eu.write(topic, range(5))
+        eu.wait("the records expire", lambda: all(earliest(eu, each) == 5 for each in limits))
+        for region in (us, vault):
+            region.start()
+        for topic in limits:
+            expect_no_gap(us, "eu", topic)
+            expect(stops(vault, "eu", topic) == [(0, "gap", 0, 4)], vault.link("eu"))
+        us.switch_over_without_loss("eu")
+
+
+@guards("link-source")
+def test_a_merge_passes_over_deleted_copies_of_its_own_records_and_no_other(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        starts = {"emptied": 5, "halved": 3, "mixed": 5}
+        for region in (eu, us):
+            for topic in starts:
+                region.create_topic(topic, 1)
+        merge_all((eu, us), ".*")
+        wait_until_merged((eu, us), *starts)
+        us.run("link", "pause", "eu")
+        us[1].stop()
+        us.start()
+        eu.write("mixed", ["missed"])
+        for topic, start in starts.items():
+            us.write(topic, names("own", 5))
+            eu.wait("the copies", lambda topic=topic: "own4" in eu.values(topic))
+            trim(eu, topic, start)
+            eu.write(topic, ["new"])
+        us.run("link", "resume", "eu")
+        for topic in ("emptied", "halved"):
+            expect_no_gap(us, "eu", topic, "merging")
+            expect(us.values(topic) == [*names("own", 5), "new"], us.values(topic))
+        expect(stops(us, "eu", "mixed") == [(0, "gap", 0, 4)], us.link("eu"))
