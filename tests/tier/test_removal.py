@@ -101,7 +101,7 @@ def test_a_lost_object_costs_only_its_offsets(folder):
                 done = new.run("get", "t", key, status=None)
                 expect(not done.stdout and "offsets 1 to 1" in done.stderr, done)
             expect("offsets 1 to 1" in found(new.tier(*advice), "give-up")[0], "the plan")
-        new.wait("the key is back", lambda: new.run("get", "t", "k", status=None).stdout == "lost\n")
+        new.wait("k is back", lambda: new.run("get", "t", "k", status=None).stdout == "lost\n")
         new.tier(*advice, "--execute", status=1)
         new[1].stop()
         lost.unlink()
@@ -144,3 +144,28 @@ def test_giving_up_a_gap_keeps_the_older_records(folder):
         store_each(site, "c")
         expect(site.read("t") == ["a", "c"], "the records around the gap")
         site.tier("check")
+
+
+@guards("tier")
+def test_giving_up_an_object_keeps_the_part_that_a_disk_has(folder):
+    with Site(folder, "site", 3) as site:
+        site.tiered("t", 1, "segment.ms=1", "remote.copy.lag.ms=3600000",
+                    "remote.copy.lag.bytes=1000000", "file.delete.delay.ms=0")
+        for value in ("a", "b" * 200):
+            site.write("t", [value])
+        site.tier("sync")
+        site.run("config", "set", "topic", "t", "local.retention.bytes=200",
+                 "remote.copy.lag.bytes=0")
+        wait_until_freed(site, 1)
+        (both,) = site.objects("*.log")
+        both.unlink()
+        advice = advised_give_up(site.tier("check", status=1))
+        site[3].stop()
+        expect("broker 3" in str(site.tier(*advice, "--execute", status=1)), "a replica is down")
+        site[3].start()
+        site.wait("every replica responds", lambda: site.tier(*advice, status=None)["safe"])
+        (text,) = found(site.tier(*advice, "--execute"), "give-up")
+        expect("offsets 0 to 0" in text, text)
+    with Site(folder, "new") as new:
+        new.restore(site)
+        expect(new.read("t") == ["b" * 200], "the record that only the disks had")

@@ -209,7 +209,7 @@ std::string_view tier_verdict(const TierResult& result, const TierOptions& optio
       return options.execute ? "The objects are removed."
                              : "Nothing was removed. Add --execute to do it.";
     case TierCommand::kGiveUp:
-      if (!safe) return "Nothing was given up.";
+      if (!safe) return "The command has failed.";
       return options.execute ? "Done." : "Nothing was given up. Add --execute to do it.";
     case TierCommand::kStatus:
       return safe ? "The store keeps up with the tiered topics." : "Not all is safe in the store.";

@@ -14,6 +14,7 @@
 #include "backup/lost_records.h"
 #include "backup/object_walk.h"
 #include "backup/restore_orphans.h"
+#include "backup/shortfall.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "objects/stores.h"
@@ -55,8 +56,9 @@ class Check {
     ListedSizes sizes;
     bool lacks_page = false;
     base::Offset start{0};
-    base::Offset covered{0};  // a segment that begins above it leaves a gap
-    Holes holes = {};         // in its objects
+    base::Offset covered{0};        // a segment that begins above it leaves a gap
+    bool follows_given_up = false;  // a gap there is no fault
+    Holes holes = {};               // in its objects
   };
   struct Suspect {
     tier::ObjectId id;
@@ -85,7 +87,7 @@ class Check {
 };
 
 void Check::cover(Subject& subject, base::Offset from, base::Offset upto) {
-  if (subject.covered < from) {
+  if (!std::exchange(subject.follows_given_up, false) && subject.covered < from) {
     job_->alarm(
         word::kMissing, subject.name,
         fmt::format("offsets {} to {}: a leader lacked them when it copied, so the manifest has no "
@@ -133,7 +135,7 @@ rt::Task<std::optional<Fault>> Check::check_segment(Subject* subject, tier::Segm
   for (std::size_t chunk = 0; chunk < segment.chunks.size(); ++chunk) {
     const auto bytes = co_await archive->read_chunk(segment, chunk);
     if (!bytes) co_return fault_of(bytes.error());
-    add_holes(*bytes, subject->start, subject->holes);
+    if (segment.merges != tier::kGivenUp) add_holes(*bytes, subject->start, subject->holes);
   }
   co_return std::nullopt;
 }
@@ -184,9 +186,18 @@ rt::Task<objects::Result<void>> Check::tell_faults(Subject* subject,
     if (CO_TRY(co_await named.use_of(suspect.id)) != NamedObjects::Use::kInUse) continue;
     const auto is_suspect = [&suspect](const tier::PageRef& page) { return page.id == suspect.id; };
     if (std::ranges::any_of(stored.manifest.pages, is_suspect)) subject->lacks_page = true;
-    job_->alarm(suspect.fault.kind, subject->name,
-                fmt::format("offsets {} to {}: {}", suspect.id.base.value(),
-                            suspect.end.value() - 1, suspect.fault.text));
+    const auto starts = co_await report_loss(job_, subject->id, {suspect.id.base, suspect.end});
+    const bool on_disk = std::ranges::any_of(starts, [&suspect](const auto& one) {
+      return one.second != base::kNoOffset && one.second <= suspect.id.base;
+    });
+    job_->alarm(
+        suspect.fault.kind, subject->name,
+        fmt::format(
+            "offsets {} to {}: {}. {}", suspect.id.base.value(), suspect.end.value() - 1,
+            suspect.fault.text,
+            on_disk
+                ? "A replica's disk reaches back to them, so `moldau tier sync` writes them again"
+                : "Put the object back. " + how_to_give_up(subject->name, suspect.id.base)));
   }
   co_return objects::Result<void>();
 }
@@ -206,6 +217,7 @@ rt::Task<objects::Result<void>> Check::check_part(Subject* subject, const tier::
   for (const tier::Segment& segment : *segments) {
     if (job_->stopped()) co_return objects::Result<void>();
     cover(*subject, segment.id.base, segment.end());
+    subject->follows_given_up = segment.merges == tier::kGivenUp;
     auto fault = co_await check_segment(subject, segment);
     job_->count("segments");
     job_->count("bytes", segment.bytes());

@@ -8,6 +8,8 @@
 #include "record/placeholder.h"
 #include "rt/call.h"
 #include "storage/tier_access.h"
+#include "tier_host/loop_tier.h"
+#include "tiering/tiered_log.h"
 
 namespace moldau::backup {
 namespace {
@@ -25,7 +27,8 @@ void add_hole(Holes& holes, base::Offset from, base::Offset upto) {
 }
 
 rt::Task<wire::ReportTierResponse> scan_on_loop(broker::ApiContext* shard,
-                                                base::TopicIdPartition id, base::Offset from) {
+                                                base::TopicIdPartition id, base::Offset from,
+                                                bool with_batches) {
   const auto found = co_await broker::prepared_partition(*shard, id, base::kNoLeaderEpoch);
   if (!found) co_return {.error_code = found.error()};
   broker::Partition* partition = *found;
@@ -44,11 +47,21 @@ rt::Task<wire::ReportTierResponse> scan_on_loop(broker::ApiContext* shard,
       .scanned_bytes = static_cast<std::int64_t>(part->batches.size())};
   if (response.error_code != wire::ErrorCode::kNone) co_return response;
   add_holes(part->batches.flatten(), from, response.holes);
+  if (with_batches) response.scanned_batches = part->batches.flatten();
   // Another replica is about to lead, or to give the records back.
   if (!response.holes.empty() && log->lost_from() && !partition->replica()->is_sole()) {
     response.error_code = wire::ErrorCode::kKafkaStorageError;
   }
   co_return response;
+}
+
+rt::Task<wire::ReportTierResponse> note_loss(broker::ApiContext* shard, base::TopicIdPartition id,
+                                             storage::OffsetRange range) {
+  broker::Partition* partition = shard->partitions().find(id);
+  tiering::TieredLog* tiered = partition == nullptr ? nullptr : broker::find_tiered_log(*partition);
+  if (tiered == nullptr) co_return {.error_code = wire::ErrorCode::kReplicaNotAvailable};
+  if (range.from < range.upto) tiered->mend(range);
+  co_return {.partitions = {{.local_start_offset = tiered->status().local_start}}};
 }
 
 }  // namespace
@@ -73,13 +86,38 @@ void tell_holes(Job& job, const std::string& partition, const Holes& holes) {
   }
 }
 
-rt::Task<wire::ReportTierResponse> scan_log(broker::ApiContext* shard, base::TopicIdPartition id,
-                                            base::Offset from) {
+rt::Task<wire::ReportTierResponse> scan_log(broker::ApiContext* shard,
+                                            wire::ReportTierRequest request) {
+  const base::TopicIdPartition id{request.scan_topic, request.scan_partition};
   const broker::ImagePtr image = shard->image();
   const auto at = broker::locate(*shard, image->topic(id.topic_id),
                                  wire::ErrorCode::kUnknownTopicId, id.partition);
   if (!at) co_return {.error_code = at.error()};
-  co_return co_await rt::call(shard->loop(), at->shard->loop(), scan_on_loop(at->shard, id, from));
+  co_return co_await rt::call(
+      shard->loop(), at->shard->loop(),
+      request.lost_upto == base::kNoOffset
+          ? scan_on_loop(at->shard, id, request.scan_from, request.with_batches)
+          : note_loss(at->shard, id, {request.scan_from, request.lost_upto}));
+}
+
+rt::Task<std::map<base::BrokerId, base::Offset>> report_loss(Job* job, base::TopicIdPartition id,
+                                                             storage::OffsetRange range) {
+  std::map<base::BrokerId, base::Offset> starts;
+  const broker::ImagePtr image = job->node()->image();
+  const metadata::Partition* partition = image->partition(id);
+  if (partition == nullptr) co_return starts;
+  for (const base::BrokerId replica : partition->replicas) {
+    starts[replica] = base::kNoOffset;
+    const auto* known = image->broker(replica);
+    if (known == nullptr || known->fenced) continue;
+    const auto told = co_await ask_broker(job->node(), replica,
+                                          {.scan_topic = id.topic_id,
+                                           .scan_partition = id.partition,
+                                           .scan_from = range.from,
+                                           .lost_upto = range.upto});
+    if (!told.partitions.empty()) starts[replica] = told.partitions.front().local_start_offset;
+  }
+  co_return starts;
 }
 
 rt::Task<> check_uncopied(Job* job, base::TopicIdPartition id, const Goal* goal, base::Offset from,

@@ -68,8 +68,7 @@ rt::Task<wire::ReportTierResponse> report(broker::ApiContext* shard,
     response.error_code = co_await rt::call(shard->loop(), node->loop0(),
                                             raise_producer_ids(node, request.lowest_producer_id));
   } else if (!request.scan_topic.is_zero()) {
-    response =
-        co_await scan_log(shard, {request.scan_topic, request.scan_partition}, request.scan_from);
+    response = co_await scan_log(shard, std::move(request));
   } else if (request.topics.empty()) {
     broker::BrokerServices* node = &shard->broker();
     response.backed_up = co_await rt::call(shard->loop(), node->loop0(), backup_time(node));

@@ -195,7 +195,7 @@ rt::Task<> OrphanGathering::gather_nth(std::size_t index) {
 rt::Task<Outcome<void>> OrphanGathering::run() {
   job_->begin_phase("listing partitions");
   CO_TRY(co_await learn_from_store());
-  if (tier::rescue_folder(job_->node()->cluster_id()) == job_->request().from) {
+  if (tier::rescue_folder(job_->node()->cluster_id()) == tier::rescue_folder(cluster_)) {
     co_await learn_from_cluster();
   }
   CO_TRY(co_await find_partitions());
@@ -211,6 +211,11 @@ rt::Task<Outcome<void>> gather_orphans(Job* job) {
   const std::string& from = job->request().from;
   if (!tier::is_rescue_folder(from) || !job->request().topics.empty()) co_return Outcome<void>();
   OrphanGathering gathering(job, from.substr(0, from.rfind('.')));
+  co_return co_await gathering.run();
+}
+
+rt::Task<Outcome<void>> gather_own_orphans(Job* job) {
+  OrphanGathering gathering(job, job->node()->cluster_id());
   co_return co_await gathering.run();
 }
 

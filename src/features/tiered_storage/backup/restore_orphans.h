@@ -11,6 +11,8 @@ namespace moldau::backup {
 
 // Does nothing for a restore from another folder, or of named topics.
 rt::Task<Outcome<void>> gather_orphans(Job* job);
+// The same for this cluster's orphans, whatever the request is.
+rt::Task<Outcome<void>> gather_own_orphans(Job* job);
 
 // A clause with the command.
 [[nodiscard]] std::string how_to_restore_orphans(std::string_view cluster_id);

@@ -194,7 +194,7 @@ rt::Task<> TierJobs::run(Job* job) {
       outcome = co_await remove_objects(job);
       break;
     case TierCommand::kGiveUp:
-      outcome = std::unexpected("this broker does not know the command");
+      outcome = co_await give_up_range(job);
       break;
   }
   job->finish(std::move(outcome));

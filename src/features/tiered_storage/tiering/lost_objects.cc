@@ -183,6 +183,41 @@ rt::Task<Result<tier::Segment>> write_with_placeholders(const Archive* archive,
   co_return built.segment;
 }
 
+base::SharedBytes batches_between(const base::SharedBytes& all, storage::OffsetRange range) {
+  base::ByteChain found;
+  record::BatchIterator batches(all);
+  while (const auto batch = batches.next().value_or(std::nullopt)) {
+    const base::Offset last = batch->header().last_offset();
+    if (last >= range.from && last < range.upto) found.append(batch->bytes());
+  }
+  return found.flatten();
+}
+
+// A lost chunk is empty. The one in which the tail begins is split there, also in the segment.
+rt::Task<Result<std::vector<base::SharedBytes>>> surviving_chunks(
+    const Archive* archive, tier::Segment* segment, LocalTail tail,
+    std::vector<storage::OffsetRange>* lost) {
+  const tier::Segment stored = *segment;
+  segment->chunks.clear();
+  std::vector<base::SharedBytes> chunks;
+  base::Offset from = stored.id.base;
+  const auto add = [&](base::Offset end, base::SharedBytes bytes) {
+    if (bytes.empty() && (lost->empty() || lost->back().upto < from))
+      lost->push_back({.from = from});
+    if (bytes.empty()) lost->back().upto = end;
+    segment->chunks.push_back({.end = end});
+    chunks.push_back(std::move(bytes));
+    from = end;
+  };
+  for (std::size_t i = 0; i < stored.chunks.size(); ++i) {
+    const base::Offset end = stored.chunks[i].end;
+    const auto read = CO_TRY(co_await chunk_unless_lost(archive, stored, i));
+    if (!read && from < tail.from && tail.from < end) add(tail.from, {});
+    add(end, read ? *read : batches_between(tail.batches, {from, end}));
+  }
+  co_return chunks;
+}
+
 // The leader passes over the gap behind a manifest that was cut.
 rt::Task<Result<void>> accept_gap(const Archive* archive, tier::Manifest* manifest,
                                   base::Offset upto) {
@@ -257,7 +292,7 @@ rt::Task<Result<Border>> border_from(const Archive* archive, const tier::Manifes
 
 rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(const Archive* archive,
                                                             storage::OffsetRange range,
-                                                            bool commits) {
+                                                            bool commits, LocalTail tail) {
   Stored stored = CO_TRY(co_await archive->load());
   tier::Manifest& manifest = stored.manifest;
   if (manifest.state != tier::State::kLive || manifest.segments.empty()) {
@@ -287,15 +322,8 @@ rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(const Archive* archi
     const tier::Segment fresh = CO_TRY(co_await write_with_placeholders(
         archive, &manifest, all, std::vector<base::SharedBytes>(1), {}));
     ref = CO_TRY(co_await archive->write_page({.segments = {fresh}}, fresh.id.writer));
-  } else if (const std::optional<tier::Segment> old = CO_TRY(std::move(found))) {
-    std::vector<base::SharedBytes> chunks;
-    for (base::Offset from = old->id.base; const tier::Chunk& chunk : old->chunks) {
-      const auto read = CO_TRY(co_await chunk_unless_lost(archive, *old, chunks.size()));
-      if (!read && (lost.empty() || lost.back().upto < from)) lost.push_back({.from = from});
-      if (!read) lost.back().upto = chunk.end;
-      chunks.push_back(read.value_or(base::SharedBytes()));
-      from = chunk.end;
-    }
+  } else if (std::optional<tier::Segment> old = CO_TRY(std::move(found))) {
+    auto chunks = CO_TRY(co_await surviving_chunks(archive, &*old, tail, &lost));
     const auto index = co_await archive->read_index(*old);
     if (!index && !is_loss(index.error())) co_return std::unexpected(index.error());
     if (!index && old->has_aborted && !std::ranges::all_of(chunks, &base::SharedBytes::empty)) {
@@ -303,7 +331,7 @@ rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(const Archive* archi
                         ", and only that index says which of the segment's intact records were "
                         "aborted. Put it back");
     }
-    if (!commits || (index && lost.empty())) co_return lost;
+    if (!commits || (index && lost.empty() && tail.batches.empty())) co_return lost;
     const tier::Segment fresh = CO_TRY(co_await write_with_placeholders(
         archive, &manifest, *old, std::move(chunks), index ? std::optional(*index) : std::nullopt));
     CO_TRY(co_await archive->replace(&manifest, fresh, base::Timestamp(0)));

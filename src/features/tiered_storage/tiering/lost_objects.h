@@ -31,10 +31,16 @@ struct Border {
                                                    const tier::Manifest* manifest,
                                                    base::Offset least, logstate::ForkEpochs fork);
 
+// The batches from `from` on, which only a disk still has.
+struct LocalTail {
+  base::Offset from{INT64_MAX};
+  base::SharedBytes batches = {};
+};
+
 // Yields the offsets that cannot be read in the segment or page at range.from, or the range itself
 // if it lies behind the manifest's end. With `commits`, readers pass over them from then on.
-// Earlier losses have to be given up first.
+// Earlier losses have to be given up first. A segment keeps the tail's batches.
 [[nodiscard]] rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(
-    const Archive* archive, storage::OffsetRange range, bool commits);
+    const Archive* archive, storage::OffsetRange range, bool commits, LocalTail tail = {});
 
 }  // namespace moldau::tiering

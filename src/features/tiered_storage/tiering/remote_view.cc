@@ -223,9 +223,8 @@ RemoteView::Step<Download*> RemoteView::arrived(Download* download) {
   if (download == nullptr || !download->ended) return awaited();
   const std::optional<objects::Error>& error = download->error;
   if (!error) return download;
-  // Merging and compaction replace objects.
-  if (error->kind == objects::Error::Kind::kAbsent) return reload(error->message);
-  return error->is_damage ? lacking(error->message) : std::unexpected(error->message);
+  // Merging, compaction and `moldau tier give-up` replace objects.
+  return is_loss(*error) ? reload(error->message) : std::unexpected(error->message);
 }
 
 RemoteView::Step<RemoteView::SegmentRef> RemoteView::segment_at(base::Offset offset, bool ahead) {

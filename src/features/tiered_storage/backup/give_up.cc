@@ -1,0 +1,150 @@
+// `moldau tier give-up`: lets readers pass over offsets that neither the store nor a replica has.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <fmt/core.h>
+
+#include "backup/job.h"
+#include "backup/lost_records.h"
+#include "backup/restore_orphans.h"
+#include "backup/tiered.h"
+#include "base/result.h"
+#include "tier/names.h"
+#include "tiering/debts.h"
+#include "tiering/lost_objects.h"
+
+namespace moldau::backup {
+namespace {
+
+struct LostPlace {
+  base::TopicIdPartition id;
+  base::BrokerId leader;
+  std::string name;
+};
+
+rt::Task<Outcome<tiering::LocalTail>> read_local_tail(Job* job, LostPlace place,
+                                                      storage::OffsetRange range) {
+  base::ByteChain batches;
+  for (base::Offset from = range.from; from < range.upto;) {
+    auto told = co_await ask_broker(job->node(), place.leader,
+                                    {.scan_topic = place.id.topic_id,
+                                     .scan_partition = place.id.partition,
+                                     .scan_from = from,
+                                     .with_batches = true});
+    if (told.error_code != wire::ErrorCode::kNone || told.scanned_upto <= from) {
+      co_return std::unexpected("the leader cannot read its part of them; see `moldau check`");
+    }
+    batches.append(std::move(told.scanned_batches));
+    from = told.scanned_upto;
+  }
+  tiering::LocalTail tail{.batches = batches.flatten()};
+  // After a trim, a log can start inside a batch.
+  if (const auto first = record::BatchView::parse(tail.batches))
+    tail.from = first->header().base_offset;
+  co_return tail;
+}
+
+// Yields the leader's local start, unless a replica may have records of the range that would go.
+rt::Task<Outcome<base::Offset>> ask_replicas(Job* job, LostPlace place,
+                                             storage::OffsetRange range) {
+  const auto starts = co_await report_loss(job, place.id, range);
+  if (!starts.contains(place.leader)) co_return std::unexpected("it has no leader");
+  const base::Offset local = starts.at(place.leader);
+  for (const auto& [replica, start] : starts) {
+    if (start == base::kNoOffset) {
+      co_return std::unexpected(
+          fmt::format("broker {} may have the records, and is down or runs a release before "
+                      "0.14.0. Start it, upgrade it or move its replica",
+                      replica.value()));
+    }
+    if (range.from < range.upto && (start <= range.from || start < std::min(local, range.upto))) {
+      co_return std::unexpected(fmt::format(
+          "broker {} has the offsets from {} on. Let it lead, and run `moldau tier sync`",
+          replica.value(), start.value()));
+    }
+  }
+  co_return local;
+}
+
+// False when the leader has changed the manifest meanwhile.
+rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
+  const std::string& cluster = job->node()->cluster_id();
+  const tiering::Archive archive = job->archive(tier::partition_prefix(cluster, place.id));
+  const base::Offset local = CO_TRY(co_await ask_replicas(job, place, {}));
+  const tier::Manifest manifest = CO_TRY(outcome_of(co_await archive.load())).manifest;
+  const base::Offset at = std::max(job->request().offset, manifest.start);
+  const storage::OffsetRange range{at, at < manifest.end ? at + 1 : local};
+  if (manifest.state != tier::State::kLive)
+    co_return std::unexpected("its manifest is not in use; see `moldau tier check`");
+  const std::string intact = "the store has lost nothing at that offset; see `moldau tier check`";
+  if (range.from >= range.upto) co_return std::unexpected(intact);
+  if (manifest.segments.empty()) {
+    // Only a trim helps here, and that would delete what replicas and orphans have.
+    CO_TRY(co_await ask_replicas(job, place, range));
+    if (!CO_TRY(outcome_of(
+            co_await tiering::has_only_manifests(job->store(), archive.prefix(), job->limit())))) {
+      if (job->request().execute) CO_TRY(co_await gather_own_orphans(job));
+      if (!job->request().execute || !job->result().findings.empty() || job->stopped()) {
+        co_return std::unexpected(
+            "its folder has objects that no manifest names. Put the manifest back. Else --execute "
+            "must first copy them all to the rescue folder");
+      }
+      job->remark(word::kOrphaned, place.name, how_to_restore_orphans(cluster));
+    }
+  }
+  auto lost = CO_TRY(outcome_of(co_await tiering::give_up(&archive, range, false)));
+  const auto segment = (co_await archive.segment_at(&manifest, at)).value_or(std::nullopt);
+  tiering::LocalTail tail;
+  if (lost.empty()) {
+    if (!segment) co_return std::unexpected(intact);
+    if (co_await archive.read_index(*segment)) co_return std::unexpected(intact);
+  } else {
+    const base::Offset upto = lost.back().upto;
+    const base::Offset from = CO_TRY(co_await ask_replicas(job, place, {lost.front().from, upto}));
+    if (segment) tail = CO_TRY(co_await read_local_tail(job, place, {from, upto}));
+  }
+  auto done = co_await tiering::give_up(&archive, range, job->request().execute, std::move(tail));
+  if (!done && done.error().kind == objects::Error::Kind::kConditionFailed) co_return false;
+  lost = CO_TRY(outcome_of(std::move(done)));
+  if (lost.empty())
+    job->remark(word::kGiveUp, place.name,
+                "no record is lost, and --execute writes the object anew");
+  for (const storage::OffsetRange& one : lost) {
+    const std::string offsets =
+        fmt::format("offsets {} to {}", one.from.value(), one.upto.value() - 1);
+    if (job->request().execute) job->audit("gave up the " + offsets + " of " + place.name);
+    job->remark(word::kGiveUp, place.name,
+                offsets +
+                    ". Without them, a key whose last record was there has its older value again, "
+                    "and a transaction can lack records");
+  }
+  co_return true;
+}
+
+}  // namespace
+
+rt::Task<Outcome<void>> give_up_range(Job* job) {
+  job->begin_phase("looking for copies of the records");
+  CO_TRY(co_await check_store(job->node(), job->limit()));
+  if (tier_of(*job->node()).tenure().is_held)
+    co_return std::unexpected("this cluster's deletions are on hold; see moldau tier status");
+  const Goals goals = tiered_partitions(*job);
+  const auto goal = std::ranges::find(goals, job->request().partition,
+                                      [](const auto& one) { return one.first.partition; });
+  if (goal == goals.end())
+    co_return std::unexpected("the topic is not tiered, or has no such partition");
+  const LostPlace place{.id = goal->first,
+                        .leader = job->node()->image()->partition(goal->first)->leader,
+                        .name = goal->second.name};
+  const base::Instant deadline = job->loop().now() + job->patience();
+  do {
+    const Outcome<bool> done = co_await try_to_give_up(job, place);
+    if (!done) job->alarm(word::kStore, place.name, done.error());
+    if (done.value_or(true)) co_return Outcome<void>();
+  } while (co_await job->pause(deadline));
+  co_return std::unexpected(
+      "the leader has changed the manifest again and again; repeat the command");
+}
+
+}  // namespace moldau::backup
