@@ -61,8 +61,7 @@ public final class Numbering {
     settings.setString("execution.checkpointing.interval", "2 s");
     settings.setString("execution.checkpointing.min-pause", "2 s");
     settings.setString("execution.checkpointing.dir", "file://" + folder.resolve("checkpoints"));
-    // The loss of one node must not fail the job, and a restart would hide that it did.
-    settings.setString("restart-strategy.type", "none");
+    settings.setString("execution.checkpointing.num-retained", "1000");
     settings.setString("heartbeat.timeout", "10 min");
     for (var key : new String[] {"rest.bind-address", "jobmanager.bind-host"}) {
       settings.setString(key, "127.0.0.1");
@@ -76,9 +75,12 @@ public final class Numbering {
       client.load(file);
     }
     var settings = settings(Path.of(arguments[1]));
+    // The loss of one node must not fail the job, and a restart would hide that it did.
+    settings.setString("restart-strategy.type", client.getProperty("numbering.restarts", "none"));
     if (arguments.length > 2) settings.setString("execution.state-recovery.path", arguments[2]);
     var text = new SimpleStringSchema();
-    var source = KafkaSource.<String>builder().setProperties(client).setTopics("orders")
+    var source = KafkaSource.<String>builder().setProperties(client)
+        .setTopics(client.getProperty("numbering.input", "orders"))
         .setGroupId("numbering").setValueOnlyDeserializer(text).build();
     var sink = KafkaSink.<String>builder().setKafkaProducerConfig(client)
         .setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE).setTransactionalIdPrefix("numbering")

@@ -1,5 +1,6 @@
 """The tiers. Each is a function that yields its jobs, and its docstring is in `./test --list`."""
 
+import functools
 import os
 import sys
 
@@ -166,11 +167,21 @@ def queues():
     yield from python_jobs("queues", [*all_clients(), tool("balancers")])
 
 
+def jars(name, *command, needs=()):
+    return Job("setup", name, list(command), needs=[tool("java"), *needs], step=Step.FETCHES,
+               holds=["maven"])
+
+
+@functools.cache
+def link_needs():
+    return (tool("balancers"), kafka(TOOLS), jars("connect", "tests/links/connect/worker.sh"),
+            *map(client, ("java", "go", "python")))
+
+
 @tier
 def links():
     """mirrors, merges and residency between live clusters, and from Apache Kafka"""
-    yield from python_jobs("links", [tool("balancers"), kafka(TOOLS),
-                                     *map(client, ("java", "go", "python"))])
+    yield from python_jobs("links", link_needs())
 
 
 def store_needs(server):
@@ -478,11 +489,9 @@ def examples():
 
 @tier
 def applications():
-    """Flink, and Debezium into Iceberg, under kills of three secured nodes; examples/lakehouse"""
-    installs = [Job("setup", name, command, needs=tools("java", "postgres"), step=Step.FETCHES,
-                    holds=["maven"])
-                for name, *command in (["flink", "tests/applications/flink.sh"],
-                                       ["lakehouse", "examples/lakehouse/pipeline", "install"])]
+    """Flink, and Debezium into Iceberg, under kills of nodes; Flink in the drill of links"""
+    installs = [jars("flink", "tests/applications/flink.sh"), *link_needs(),
+                jars("lakehouse", "examples/lakehouse/pipeline", "install", needs=tools("postgres"))]
     yield from python_jobs("applications", [*installs, *tools("node", "python")], holds=["jvms"],
                            load=Load.BUSY, is_long=True, seconds_max=2400)
 
