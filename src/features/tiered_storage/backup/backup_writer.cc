@@ -28,6 +28,8 @@ namespace {
 constexpr base::Duration kUnreadableLifePatience = std::chrono::seconds(20);
 // After a change of topics, settings or access, and after a failure.
 constexpr base::Duration kBackupPauseMin = std::chrono::seconds(10);
+// `moldau tier remove` takes a cluster that has written nothing for a day for lost.
+constexpr base::Duration kBackupPauseMax = std::chrono::hours(12);
 // Between two looks at the open transactions that keep the store from the newest cut.
 constexpr int kCutLooksInSyncTime = 30;
 constexpr base::Duration kCutLookPauseMin = std::chrono::milliseconds(100);
@@ -203,7 +205,7 @@ rt::Task<> BackupWriter::keep_writing() {
   while (is_due_here()) {
     awaited = co_await copy_upto(node_, std::move(awaited));
     // The last quarter is for the backup to reach the store.
-    base::Duration pause = sync_time(*node_) / 4 * 3;
+    base::Duration pause = std::min(sync_time(*node_) / 4 * 3, kBackupPauseMax);
     if (outdated_) pause = std::min(pause, kBackupPauseMin);
     if (began && loop.now() < *began + pause) {
       const base::Instant next_look = awaited.empty() ? base::kNever : loop.now() + look;
