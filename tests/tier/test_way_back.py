@@ -27,8 +27,9 @@ def outgrow_disks(site, older):
     site.tier("sync")
     Transactions(site, "fees").send("debits", "fee")
     transfer(bank, "third", 3)
-    site.wait("the store has the credit", lambda: site.tier(
-        "sync", "credits", "--timeout", 1, status=None)["partitions"][0]["copied"] == 6)
+    site.wait("the store has the credit", lambda: ("credits", 6) in [
+        (each["topic"], each["copied"])
+        for each in site.tier("sync", "--timeout", 1, status=1)["partitions"]])
     site.lose()
 
 

@@ -173,7 +173,7 @@ rt::Task<Outcome<void>> OlderRules::read_original(Shelf* shelf) {
 }
 
 // All who have asked before a look began share it.
-rt::Task<Outcome<void>> OlderRules::look(objects::Limit limit) {
+rt::Task<objects::Result<void>> OlderRules::look(objects::Limit limit) {
   const std::uint64_t before = looks_;
   co_await note_inherited();
   const auto turn = co_await looking_.lock();
@@ -182,7 +182,8 @@ rt::Task<Outcome<void>> OlderRules::look(objects::Limit limit) {
     Shelf shelf(node_->loop0(), tier_of(*node_).store(), node_->cluster_id(), limit);
     last_look_ = co_await read_original(&shelf);
   }
-  co_return last_look_;
+  if (last_look_) co_return objects::Result<void>();
+  co_return tiering::refusal("the original's last backup cannot be read: " + last_look_.error());
 }
 
 // Either of the manifest and the backup may be the newer.
@@ -245,9 +246,7 @@ rt::Task<objects::Result<void>> OlderRules::check_on_loop0(Topic topic) {
     }
     if (!present_era(*node_).is_copy) co_return objects::Result<void>();
   }
-  if (const auto read = co_await look({.token = scope_.token()}); !read) {
-    co_return tiering::refusal("the original's last backup cannot be read: " + read.error());
-  }
+  CO_TRY(co_await look({.token = scope_.token()}));
   const std::set<std::string> steps = steps_for(topic).to_go_on;
   const broker::ImagePtr image = node_->image();
   const metadata::Topic* found = image->topic(topic.id);
@@ -268,16 +267,12 @@ rt::Task<objects::Result<bool>> OlderRules::compare_on_loop0(Topic topic) {
   if (inherited.empty() || !deletes_without_store(node_->publisher().layers(), inherited)) {
     co_return false;
   }
-  if (const auto read = co_await look({.token = scope_.token()}); !read) {
-    co_return tiering::refusal("the original's last backup cannot be read: " + read.error());
-  }
+  CO_TRY(co_await look({.token = scope_.token()}));
   co_return !needed_by(inherited, topic).empty();
 }
 
 rt::Task<objects::Result<base::Offset>> OlderRules::end_on_loop0(Resumption log) {
-  if (const auto read = co_await look({.token = scope_.token()}); !read) {
-    co_return tiering::refusal("the original's last backup cannot be read: " + read.error());
-  }
+  CO_TRY(co_await look({.token = scope_.token()}));
   const std::shared_ptr<const WayBack> way = way_back_;
   co_return co_await way->end_for(job_.get(), std::move(log));
 }

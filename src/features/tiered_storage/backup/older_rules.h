@@ -40,7 +40,7 @@ class OlderRules final : public tiering::Original {
   rt::Task<> join() { co_await scope_.join(); }
 
   // Reads the original's last backup, and chooses its cut, for the calls below.
-  rt::Task<Outcome<void>> look(objects::Limit limit);
+  rt::Task<objects::Result<void>> look(objects::Limit limit);
   [[nodiscard]] Steps steps_for(const Topic& topic) const;
   [[nodiscard]] const Rules& inherited() const { return inherited_; }
   [[nodiscard]] std::shared_ptr<const WayBack> way_back() const { return way_back_; }

@@ -25,7 +25,6 @@ struct RuleCheck {
   Job* job = nullptr;
   OlderRules* rules = nullptr;
   bool takes_over = false;
-  objects::Limit limit;
   broker::ImagePtr image;
   std::vector<base::TopicIdPartition> partitions;
   PartitionReports reports;
@@ -34,7 +33,7 @@ struct RuleCheck {
 };
 
 rt::Task<Outcome<void>> RuleCheck::run() {
-  CO_TRY(co_await rules->look(limit));
+  CO_TRY(outcome_of(co_await rules->look(job->limit())));
   if (was_held(rules->way_back()->old.backup) && tier_of(*job->node()).tenure().is_copy) {
     job->remark(
         word::kNote, job->store()->url(),
@@ -51,7 +50,7 @@ rt::Task<Outcome<void>> RuleCheck::run() {
       partitions.push_back({.topic_id = id, .partition = index});
     }
   }
-  reports = co_await ask_leaders(job->node(), std::move(topics), false);
+  reports = co_await ask_leaders(job->node(), std::move(topics), takes_over);
   job->begin_phase("comparing the rules with the original's", partitions.size());
   co_await for_each_index(job, partitions.size(), kStoreCallsAtOnce, this, &RuleCheck::check_nth);
   if (job->stopped()) co_return std::unexpected("the job was stopped");
@@ -64,7 +63,7 @@ rt::Task<> RuleCheck::check_nth(std::size_t index) {
   const bool serves = report.local_start_offset >= base::Offset(0);
   job->step();
   if (!outcome || (serves && !takes_over)) co_return;
-  const tiering::Archive archive = tier_of(*job->node()).archive(id, limit);
+  const tiering::Archive archive = tier_of(*job->node()).archive(id, job->limit());
   const auto stored = co_await archive.load();
   // A damaged manifest must not bar the take-over of all other partitions.
   if (!stored && stored.error().kind != objects::Error::Kind::kRefused) {
@@ -148,13 +147,14 @@ rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
       }
       continue;
     }
-    RuleCheck check{.job = job, .rules = rules, .takes_over = true, .limit = job->limit()};
+    RuleCheck check{.job = job, .rules = rules, .takes_over = true};
     CO_TRY(co_await check.run());
     if (!check.told.empty()) co_return Outcome<void>();
     const std::shared_ptr<const WayBack> way = rules->way_back();
     if (sides.own && sides.own->is_copy) {
-      if (!CO_TRY(co_await end_way_back(job, way.get(), &rules->inherited())))
-        co_return Outcome<void>();
+      const auto ended =
+          co_await end_way_back(job, way.get(), &rules->inherited(), std::move(check.reports));
+      if (!CO_TRY(ended)) co_return Outcome<void>();
     }
     job->begin_phase("taking over the store");
     const auto begun = co_await (barred ? eras.begin(sides, false) : eras.confirm(sides.own));
@@ -174,7 +174,7 @@ rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
 
 rt::Task<> tell_waiting_topics(Job* job, OlderRules* rules) {
   if (!tier_of(*job->node()).read_trouble().empty()) co_return;
-  RuleCheck check{.job = job, .rules = rules, .limit = job->limit()};
+  RuleCheck check{.job = job, .rules = rules};
   if (const auto done = co_await check.run(); !done) {
     job->alarm(word::kStore, "the original's rules", done.error());
   }

@@ -9,10 +9,8 @@
 #include "backup/backup_file.h"
 #include "backup/cut_plan.h"
 #include "backup/cut_tail.h"
-#include "backup/reports.h"
 #include "backup/restore.h"
 #include "backup/restore_cut.h"
-#include "backup/tiered.h"
 #include "base/result.h"
 #include "tier/names.h"
 
@@ -133,7 +131,8 @@ rt::Task<Outcome<WayBack>> find_way_back(Job* job, NewestBackup last) {
   co_return way;
 }
 
-rt::Task<Outcome<bool>> end_way_back(Job* job, const WayBack* way, const Rules* inherited) {
+rt::Task<Outcome<bool>> end_way_back(Job* job, const WayBack* way, const Rules* inherited,
+                                     PartitionReports reports) {
   const OldCluster& old = way->old;
   if (!old.cut && (!old.has_backup || !way->held_back.empty())) {
     job->remark(word::kTransaction, job->store()->url(),
@@ -144,20 +143,17 @@ rt::Task<Outcome<bool>> end_way_back(Job* job, const WayBack* way, const Rules* 
   Arrival arrival{
       .job = job, .way = way, .needs = old.cut ? needs_of(*old.cut, old.backup) : Ends()};
   const broker::ImagePtr image = job->node()->image();
-  std::vector<base::TopicId> asked;
-  for (const auto& [name, id] : image->topic_names()) {
-    if (!is_tiered(job->node()->publisher().layers(), name,
-                   image->configs(metadata::ResourceType::kTopic, name)))
-      continue;
-    const metadata::Topic& topic = *image->topic(id);
-    asked.push_back(id);
-    RestoredTopic& restored = arrival.topics[id];
-    restored = {id, topic.name, static_cast<std::int32_t>(topic.partitions.size()), {}};
-    restored.partitions.resize(topic.partitions.size());
-    for (const auto& [index, partition] : topic.partitions)
-      arrival.partitions.push_back({id, index});
+  for (const auto& [id, report] : reports) {
+    const metadata::Topic* topic = image->topic(id.topic_id);
+    if (topic == nullptr) continue;
+    RestoredTopic& restored = arrival.topics
+                                  .try_emplace(topic->id, topic->id, topic->name,
+                                               static_cast<std::int32_t>(topic->partitions.size()))
+                                  .first->second;
+    restored.partitions.resize(topic->partitions.size());
+    arrival.partitions.push_back(id);
   }
-  arrival.reports = co_await ask_leaders(job->node(), std::move(asked), true);
+  arrival.reports = std::move(reports);
   job->begin_phase("comparing the partitions with the original's cut", arrival.partitions.size());
   co_await for_each_index(job, arrival.partitions.size(), kStoreCallsAtOnce, &arrival,
                           &Arrival::check_nth);

@@ -9,6 +9,7 @@
 
 #include "backup/job.h"
 #include "backup/old_cluster.h"
+#include "backup/reports.h"
 #include "backup/rules.h"
 #include "tiering/original.h"
 
@@ -27,7 +28,8 @@ struct WayBack {
 rt::Task<Outcome<WayBack>> find_way_back(Job* job, NewestBackup last);
 
 // Before a take-over: names what does not reach the cut, and raises the groups' offsets. False when
-// a job would repeat its transactions; an alarm says why.
-rt::Task<Outcome<bool>> end_way_back(Job* job, const WayBack* way, const Rules* inherited);
+// a job would repeat its transactions; an alarm says why. `reports` has each tiered partition.
+rt::Task<Outcome<bool>> end_way_back(Job* job, const WayBack* way, const Rules* inherited,
+                                     PartitionReports reports);
 
 }  // namespace moldau::backup
