@@ -33,6 +33,7 @@ TABLE = """# Modules
 | `driver` | src/low/driver | shell | rules | | does |
 | `plan` | src/high/plan | pure | | | decides |
 | `feature` | src/high/feature | shell | | | does |
+| `server` | src/network/server | shell | | | serves |
 | `share` | src/features/queues/share | pure | | | decides |
 | `leader` | src/features/queues/leader | shell | share | | does |
 | `fork` | src/features/fork | shell | | | does |
@@ -63,6 +64,10 @@ CASES = {
     "edge within a feature": (None, "src/features/queues/leader/a.cc", '#include "share/a.h"\n'),
     "edge between features": ("layer", "src/features/fork/a.cc", '#include "share/a.h"\n'),
     "feature without README": ("readme", "src/features/gateway/a.cc", '#include "share/a.h"\n'),
+    "link's key in the core": ("link-setting", "src/network/server/a.cc", 'f("moldau.link.a");\n'),
+    "link's state in the core": ("link-setting", "src/network/server/a.cc", "f(config_->link);\n"),
+    "link's state in a feature": (None, "src/high/feature/a.cc", "f(config_->link);\n"),
+    "needless exception": ("link-setting", "src/network/server/config_keys.cc", "int a;\n"),
     "edge upwards": ("layer", "src/base/a.cc", '#include "core/a.h"\n'),
     "product includes the simulator": ("layer", "src/shell/a.cc", '#include "sim/world.h"\n'),
     "its test may": (None, "src/shell/a_test.cc", '#include "sim/world.h"\n'),
@@ -277,7 +282,7 @@ def clean_tree(root):
         write(root, f"src/{module}/CMakeLists.txt", f"add_module({module})\n")
         write(root, f"src/{module}/README.md", "One screen.\n")
     for folder in ("low/rules", "low/driver", "high/plan", "high/feature", "features/queues",
-                   "features/fork"):
+                   "features/fork", "network/server"):
         write(root, f"src/{folder}/README.md", "One screen.\n")
     write(root, "src/shell/CMakeLists.txt", "add_module(shell DEPS base PARTS part TIER x)\n")
     write(root, "cmd/tool/CMakeLists.txt", "link_modules(tool)\n")
