@@ -107,6 +107,23 @@ def test_access_follows_the_source_and_spares_what_was_made_here(folder):
 
 
 @guards("access")
+def test_a_link_that_is_created_again_revokes_the_earlier_copies(folder):
+    with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
+        main.create_topic("t", 1)
+        main.set_user("ann", "first")
+        main.run("acl", "allow", "ann", "read", "topic:t")
+        standby.link_from(main, "t", *ALL)
+        standby.told("main", "users", "copied", "1")
+        standby.run("link", "delete", "main")
+        standby.link_from(main, "t", *ALL)
+        standby.told("main", "users", "copied", "1")
+        main.run("user", "delete", "ann")
+        main.run("acl", "remove", "ann", "read", "topic:t")
+        standby.wait("ann is revoked",
+                     lambda: not standby.has("user", "ann") and not standby.has("acl", "ann"))
+
+
+@guards("access")
 def test_a_source_that_cannot_tell_its_access_wipes_nothing(folder):
     with (Guarded(folder, "main", {"allow.everyone.if.no.acl.found": "true"}) as main,
           Guarded(folder, "standby") as standby):

@@ -68,3 +68,36 @@ def meet(new, standby):
     expect(side_topic(standby, "bets") == ["only mirrored"], "the tail is not saved")
     says(standby, "main", "has gone back")
     expect("leaver" not in standby.run("acl", "list").stdout, "the old ACL is back")
+
+
+@guards("access")
+def test_a_restored_region_takes_over_what_was_revoked_at_its_standby(folder):
+    def has_users(site, *names):
+        site.wait(f"the users are {names}",
+                  lambda: {each["user"] for each in site.query("user", "list")} == set(names))
+
+    with Site(folder, "standby", settings=ACLS) as standby:
+        with Site(folder, "main", settings=ACLS) as main:
+            main.tiered("orders")
+            main.write("orders", ["stored"])
+            for user in ("stays", "early", "leaver"):
+                main.run("user", "set", user, text="secret\n")
+            main.run("acl", "allow", "leaver", "read", "topic:orders")
+            link(standby, "main", main, "--copy", "acls,users")
+            has(standby, "orders", ["stored"])
+            main.tier("sync")
+            with Site(folder, "new", settings=ACLS) as new:
+                new.restore(main)
+                main.run("user", "delete", "early")
+                main.run("user", "set", "joiner", text="secret\n")
+                has_users(standby, "stays", "leaver", "joiner")
+                main.lose()
+                standby.run("link", "failover", "main")
+                standby.run("user", "delete", "leaver")
+                standby.run("acl", "remove", "leaver", "read", "topic:orders")
+                link(new, "standby", standby, "--copy", "acls,users")
+                has_users(new, "stays", "early", "joiner")
+                expect("leaver" not in new.run("acl", "list").stdout, "the ACL is back")
+                says(new, "standby", "the user early is not at the source")
+                said = new.run("link", "switchover", "standby").stderr
+                expect("1 of the users" in said, said)

@@ -1,5 +1,6 @@
 #include "metadata/set_aside.h"
 
+#include "config/link_history.h"
 #include "config/link_settings.h"
 
 namespace moldau::metadata {
@@ -30,7 +31,8 @@ std::string_view set_aside_from(const Image& image, std::string_view topic) {
   // A mirror, a restored topic and a fork have only their name to tell the origin. A topic that a
   // client has created with such a name is none of them.
   const bool is_copy =
-      settings.contains(config::kLinkNameKey) || settings.contains("moldau.fork.epoch");
+      settings.contains(config::kLinkNameKey) || settings.contains(config::kRestoredTermsKey) ||
+      settings.contains(config::kForkedIdsKey) || settings.contains("moldau.fork.epoch");
   std::string_view origin = topic;
   if (!tail_of.empty()) origin = tail_of.substr(0, tail_of.find(';'));
   if (is_copy || !tail_of.empty()) origin = named_origin(origin);

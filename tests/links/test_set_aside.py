@@ -1,0 +1,95 @@
+"""What ordinary clients see of links: diverged records, deleted mirrors, and their settings."""
+
+from harness import expect, guards
+from regions import Region
+from share_wire import ask
+from test_standby import Guarded
+
+
+def listed(region):
+    topics = ask(region[1], "Metadata", 12, topics=None)["topics"]
+    return {each["name"] for each in topics if not each["name"].startswith("__")}
+
+
+def assigned_by_pattern(region, pattern):
+    def probe():
+        ask(region[1], "FindCoordinator", 3, key="sink", key_type=0)
+        told = ask(region[1], "ConsumerGroupHeartbeat", 1, group_id="sink", member_id="first",
+                   member_epoch=0, instance_id=None, rack_id=None, rebalance_timeout_ms=60000,
+                   subscribed_topic_names=[], subscribed_topic_regex=pattern, server_assignor=None,
+                   topic_partitions=[])
+        return (told["assignment"] or {}).get("topic_partitions")
+
+    return region.wait("the member has partitions", probe)
+
+
+def may_read(region, topic):
+    done = region.run("consume", topic, "--from", "beginning", "--exit",
+                      *region.login("ann", "secret"), status=None)
+    expect(done.returncode == 0 or "AUTHORIZATION" in done.stderr, done)
+    return done.returncode == 0
+
+
+@guards("access", "link-cut")
+def test_diverged_records_reach_only_who_names_them_and_may_read_their_topic(folder):
+    with (Guarded(folder, "eu", {"allow.everyone.if.no.acl.found": "true"}) as eu,
+          Region(folder, "us") as us):
+        eu.create_topic("pay", 1)
+        eu.set_user("ann", "secret")
+        us.link_from(eu, "pay.*")
+        us.wait_for_no_lag("eu", "pay")
+        us[1].stop()
+        eu.write("pay", ["lost"])
+        eu[1].stop()
+        us.start()
+        us.run("link", "failover", "eu")
+        eu.start()
+        eu.link_from(us, "pay")
+        side = eu.wait_for_state("us", "pay", "mirroring")["side_topic"]
+        us.wait_for_no_lag("eu", side)
+        for region in (eu, us):
+            expect(listed(region) == {"pay"}, f"{region.name} lists {listed(region)}")
+            expect(side in region.run("topic", "list").stdout, "the operator does not find it")
+        expect(len(assigned_by_pattern(eu, "pay.*")) == 1, "the coordinator assigns it")
+        expect(eu.values(side) == ["lost"], "it cannot be read by its name")
+
+        for verb, user, name, allowed in (
+                ("allow", "bob", "pay", False), ("allow", "ann", "pay", True),
+                ("remove", "ann", "pay", False), ("allow", "ann", "pay.*", False),
+                ("allow", "ann", side, True), ("deny", "ann", "pay", False)):
+            eu.run("acl", verb, user, "read", f"topic:{name}")
+            eu.wait(f"{verb} {user} {name} holds", lambda to=allowed: may_read(eu, side) == to)
+            eu.run("acl", "explain", "ann", "read", f"topic:{side}", status=0 if allowed else 1)
+
+
+def test_a_deleted_mirror_keeps_its_name_and_a_promoted_one_has_no_override_of_its_link(folder):
+    def is_created_on_demand(name):
+        for _ in range(2):
+            (told,) = ask(us[1], "Metadata", 9, topics=[{"name": name}],
+                          allow_auto_topic_creation=True)["topics"]
+        return told["error_code"] == 0
+
+    with (Region(folder, "eu") as eu,
+          Region(folder, "us", settings={"auto.create.topics.enable": "true"}) as us):
+        for topic in ("rates", "retired"):
+            eu.create_topic(topic, 1)
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "rates", "retired")
+        us.run("link", "pause", "eu")
+        eu.run("topic", "delete", "retired")
+        us[1].stop()
+        us.start()
+        us.run("topic", "delete", "rates", "retired")
+        expect(not is_created_on_demand("rates"), "a consumer has taken the name")
+        us.wait("another name is free", lambda: is_created_on_demand("own"))
+        us.run("link", "resume", "eu")
+        us.wait_for_no_lag("eu", "rates")
+        us.run("link", "switchover", "eu")
+        us.wait("the link frees its names", lambda: is_created_on_demand("retired"))
+
+        for region, key in ((us, "moldau.link.name"), (eu, "moldau.link.state")):
+            (told,) = ask(region[1], "DescribeConfigs", 4, resource_type=2, resource_name="rates",
+                          configuration_keys=[key])["results"][0]["configs"]
+            expect(told["read_only"] and told["config_source"] != 1, told)
+            for command in (("topic", "describe"), ("config", "describe", "topic")):
+                expect(key in region.run(*command, "rates").stdout, f"{command} lacks {key}")
