@@ -491,7 +491,8 @@ def examples():
 def applications():
     """Flink, and Debezium into Iceberg, under kills of nodes; Flink in the drill of links"""
     installs = [jars("flink", "tests/applications/flink.sh"), *link_needs(),
-                jars("lakehouse", "examples/lakehouse/pipeline", "install", needs=tools("postgres"))]
+                jars("lakehouse", "examples/lakehouse/pipeline", "install",
+                     needs=tools("postgres"))]
     yield from python_jobs("applications", [*installs, *tools("node", "python")], holds=["jvms"],
                            load=Load.BUSY, is_long=True, seconds_max=2400)
 
