@@ -30,7 +30,7 @@ def outgrow_disks(site, older):
     site.wait("the store has the credit", lambda: ("credits", 6) in [
         (each["topic"], each["copied"])
         for each in site.tier("sync", "--timeout", 1, status=1)["partitions"]])
-    site.lose()
+    site[1].kill()
 
 
 @guards("one-owner", "restore", short=True)
