@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -462,7 +463,7 @@ rt::Task<> GroupCopier::renew(links::LinkSpec link) {
     if (!commit.offsets.empty()) commits.push_back(std::move(commit));
   }
   // After a failure there are several more looks before a copy expires.
-  static_cast<void>(co_await commit_offsets(own, std::move(commits)));
+  std::ignore = co_await commit_offsets(own, std::move(commits));
   renew_at_ = loop.now() +
               std::min(age / 2, std::chrono::duration_cast<base::Milliseconds64>(kGroupsRecheck));
 }
