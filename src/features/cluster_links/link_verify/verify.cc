@@ -243,7 +243,7 @@ rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
     verdict.outcome.behind += outcome->behind;
     verdict.outcome.deleted += outcome->deleted;
     if (outcome->deleted > 0 && !told.merged && verifier.begins_later()) {
-      verdict.why = "The copy lacks the source's oldest records. To get them, delete the mirror.";
+      verdict.why = "The copy lacks the source's oldest records. The link does not copy them.";
     }
     verdict.outcome.newer_here += outcome->newer_here;
     verdict.outcome.difference = std::move(outcome->difference);

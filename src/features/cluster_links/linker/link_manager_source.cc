@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/number_text.h"
@@ -224,7 +225,7 @@ rt::Task<> LinkManager::learn_starts(Round* round) {
     names.push_back(topic.name);
   }
   if (names.empty()) co_return;
-  static_cast<void>(co_await source_->refresh(names, source_->default_deadline()));
+  std::ignore = co_await source_->refresh(names, source_->default_deadline());
   links::EndsByTopic kept =
       co_await offsets_at(source_.get(), names, Edge::kStart, std::move(kept_from));
   // A search by time may need the source's object store, for which no switchover waits.

@@ -47,7 +47,8 @@ Plan stop_beyond_restore(const Situation& situation, const LinkSpec& link, const
   }
   return {.state = wire::link_word::kStopped,
           .problem =
-              "The source was restored, and lacks records that the mirror has. To make the mirror "
+              "The source was restored or is a copy, and lacks records that the mirror has. To "
+              "make the mirror "
               "writable as it is, use moldau link failover. To move them into a side topic, and "
               "mirror the source again: moldau link rejoin " +
               link.name};
