@@ -11,6 +11,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "config/access_settings.h"
 #include "metadata/acl_set.h"
+#include "metadata/derived_topic.h"
 #include "metadata/set_aside.h"
 #include "survey/access.h"
 #include "survey/acl_words.h"
@@ -258,7 +259,7 @@ rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
   const std::string& name = asked->target.name;
   const bool aside = asked->target.type == metadata::AclResource::kTopic
                          ? metadata::may_be_set_aside(name)
-                         : name.starts_with("__rehearsal.");
+                         : name.starts_with(metadata::kRehearsalPrefix);
   const std::string origin(aside ? metadata::named_origin(name) : "");
   if (!origin.empty()) filters.push_back(acls_about({.type = asked->target.type, .name = origin}));
   const auto acls = co_await read_acls(cluster, std::move(filters));

@@ -12,12 +12,13 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/link/link.h"
+#include "metadata/derived_topic.h"
 
 namespace moldau::cmd {
 namespace {
 
 // No link of any release copies a topic whose name begins with two underscores.
-constexpr std::string_view kRehearsalPrefix = "__rehearsal.";
+using metadata::kRehearsalPrefix;
 
 template <class Name>
 Name rehearsed(const Name& name) {

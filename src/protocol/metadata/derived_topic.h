@@ -8,6 +8,9 @@
 
 namespace moldau::metadata {
 
+// Of the topics and groups that `moldau link rehearse` creates (frozen).
+inline constexpr std::string_view kRehearsalPrefix = "__rehearsal.";
+
 // By the derived topic's settings. Null for any other topic, and when the origin is gone.
 [[nodiscard]] inline const Topic* origin_of(const Image& image [[clang::lifetimebound]],
                                             const config::Values& settings) {

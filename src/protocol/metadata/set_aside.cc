@@ -2,20 +2,16 @@
 
 #include "config/link_history.h"
 #include "config/link_settings.h"
+#include "metadata/derived_topic.h"
 
 namespace moldau::metadata {
-namespace {
-
-constexpr std::string_view kRehearsal = "__rehearsal.";
-
-}  // namespace
 
 bool may_be_set_aside(std::string_view topic) {
   return topic.ends_with(".conflicts") || named_origin(topic) != topic;
 }
 
 std::string_view named_origin(std::string_view topic) {
-  if (topic.starts_with(kRehearsal)) topic.remove_prefix(kRehearsal.size());
+  if (topic.starts_with(kRehearsalPrefix)) topic.remove_prefix(kRehearsalPrefix.size());
   // The mirror of a topic that is set aside can diverge too.
   for (;;) {
     const std::string_view stem = topic.substr(0, topic.find_last_not_of("-0123456789") + 1);
@@ -51,7 +47,7 @@ AclDecision decide_access(const AclSet& acls, const AclPolicy& policy, AclQuesti
   // records.
   const auto names = [&](std::string_view word) { return own.target->name.contains(word); };
   const bool is_named = own.target != nullptr && (names(".diverged") || names(".rescued") ||
-                                                  names(".conflicts") || names("__rehearsal"));
+                                                  names(".conflicts") || names(kRehearsalPrefix));
   question.name = origin;
   const AclDecision inherited = acls.decide(policy, question);
   const bool is_open = inherited.allowed && inherited.ground == AclDecision::Ground::kNoAcls;
@@ -63,9 +59,9 @@ AclDecision decide_access(const Image& image, const AclPolicy& policy,
   std::string_view origin;
   if (question.type == AclResource::kTopic) {
     origin = set_aside_from(image, question.name);
-  } else if (question.type != AclResource::kUser && question.name.starts_with(kRehearsal)) {
+  } else if (question.type != AclResource::kUser && question.name.starts_with(kRehearsalPrefix)) {
     // An application rehearses with the rights that it has to its groups and transactional ids.
-    origin = question.name.substr(kRehearsal.size());
+    origin = question.name.substr(kRehearsalPrefix.size());
   }
   return decide_access(image.acl_set(), policy, question, origin);
 }
