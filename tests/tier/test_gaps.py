@@ -133,7 +133,9 @@ def test_check_names_records_that_damage_took_before_their_copy(folder):
             (text,) = found(site.tier("check", status=1), "missing", "t-0")
             expect("offsets 1 to 1" in text, f"the hole {place}: {text}")
             site.tier("sync")
-        site.run("topic", "trim", "t", "--partition", 0, "--before", 2, "--execute")
+        site.tier("give-up", "t", "--partition", 0, "--offset", 1, "--execute")
+        store_each(site, "d")
+        expect(site.read("t") == ["a", "c", "d"], "the records around the hole")
         site.tier("check")
 
 

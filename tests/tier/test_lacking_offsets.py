@@ -36,6 +36,8 @@ def test_readers_reach_the_end_when_an_original_has_taken_its_store_back(folder)
         main.tier("restore", "--from", f"{main.id}.rescued")
         aside = sorted(main.read(topic) for topic in main.topics() if ".rescued" in topic)
         expect(aside == [["of the copy"], ["of the original"]], aside)
+        main.tier("give-up", "orders", "--partition", 0, "--offset", len(HISTORY), "--execute")
+        main.tier("check", "orders")
 
 
 def test_readers_are_told_of_offsets_that_an_older_store_lacks(folder):

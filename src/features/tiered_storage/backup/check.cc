@@ -56,9 +56,9 @@ class Check {
     ListedSizes sizes;
     bool lacks_page = false;
     base::Offset start{0};
-    base::Offset covered{0};        // a segment that begins above it leaves a gap
-    bool follows_given_up = false;  // a gap there is no fault
-    Holes holes = {};               // in its objects
+    base::Offset covered{0};       // a segment that begins above it leaves a gap
+    bool beside_given_up = false;  // a gap there is no fault
+    Holes holes = {};              // in its objects
   };
   struct Suspect {
     tier::ObjectId id;
@@ -87,12 +87,14 @@ class Check {
 };
 
 void Check::cover(Subject& subject, base::Offset from, base::Offset upto) {
-  if (!std::exchange(subject.follows_given_up, false) && subject.covered < from) {
+  if (!std::exchange(subject.beside_given_up, false) && subject.covered < from) {
     job_->alarm(
         word::kMissing, subject.name,
-        fmt::format("offsets {} to {}: a leader lacked them when it copied, so the manifest has no "
-                    "object for them and readers pass over them. The rescue folder may have them",
-                    subject.covered.value(), from.value() - 1));
+        fmt::format(
+            "offsets {} to {}: a leader lacked them when it copied, so the manifest has no "
+            "object for them and readers pass over them. The rescue folder may have them. {}",
+            subject.covered.value(), from.value() - 1,
+            how_to_give_up(subject.name, subject.covered)));
   }
   subject.covered = std::max(subject.covered, upto);
 }
@@ -216,8 +218,9 @@ rt::Task<objects::Result<void>> Check::check_part(Subject* subject, const tier::
   }
   for (const tier::Segment& segment : *segments) {
     if (job_->stopped()) co_return objects::Result<void>();
+    if (segment.merges == tier::kGivenUp) subject->beside_given_up = true;
     cover(*subject, segment.id.base, segment.end());
-    subject->follows_given_up = segment.merges == tier::kGivenUp;
+    subject->beside_given_up = segment.merges == tier::kGivenUp;
     auto fault = co_await check_segment(subject, segment);
     job_->count("segments");
     job_->count("bytes", segment.bytes());

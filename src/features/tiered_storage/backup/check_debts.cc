@@ -68,12 +68,8 @@ rt::Task<Outcome<std::map<std::string, std::string>>> noted_deletions(Job* job) 
     if (job->is_about(base::TopicName(note.name))) names[note.id.to_string()] = note.name;
   }
   if (!job->request().topics.empty()) co_return names;
-  const std::string prefix = tier::deletions_prefix(job->node()->cluster_id());
-  const objects::Page notes = CO_TRY(co_await job->list(prefix));
-  for (const objects::Entry& entry : notes.entries) {
-    const std::string id = entry.key.substr(prefix.size());
-    names.try_emplace(id, id);
-  }
+  const auto noted = CO_TRY(co_await job->deleted_topics(job->node()->cluster_id()));
+  for (const base::TopicId& id : noted) names.try_emplace(id.to_string(), id.to_string());
   co_return names;
 }
 

@@ -23,6 +23,19 @@ struct LostPlace {
   std::string name;
 };
 
+constexpr const char* kNothingLost =
+    "the store has lost nothing at that offset; see `moldau tier check`";
+
+void tell_given_up(Job& job, const LostPlace& place, storage::OffsetRange range) {
+  const std::string offsets =
+      fmt::format("offsets {} to {}", range.from.value(), range.upto.value() - 1);
+  if (job.request().execute) job.audit("gave up the " + offsets + " of " + place.name);
+  job.remark(word::kGiveUp, place.name,
+             offsets +
+                 ". Without them, a key whose last record was there has its older value again, and "
+                 "a transaction can lack records");
+}
+
 rt::Task<Outcome<tiering::LocalTail>> read_local_tail(Job* job, LostPlace place,
                                                       storage::OffsetRange range) {
   base::ByteChain batches;
@@ -67,18 +80,44 @@ rt::Task<Outcome<base::Offset>> ask_replicas(Job* job, LostPlace place,
   co_return local;
 }
 
+// Readers already pass over a gap, and over what damage has taken before the copy. A mark on the
+// nearest segment ends the alarm, and changes no record. False after a race with the leader.
+rt::Task<Outcome<bool>> accept_skipped(Job* job, LostPlace place, const tiering::Archive* archive,
+                                       tiering::Stored stored, base::Offset at) {
+  tier::Manifest& manifest = stored.manifest;
+  if (manifest.segments.empty() || at >= manifest.end) co_return false;
+  tier::Segment segment = CO_TRY(outcome_of(co_await archive->segment_at(&manifest, at)))
+                              .value_or(manifest.segments.back());
+  Holes holes;
+  if (at < segment.id.base) holes.push_back({.from = at, .upto = segment.id.base});
+  if (at >= segment.end()) holes.push_back({.from = at, .upto = manifest.end});
+  for (std::size_t i = 0; i < segment.chunks.size(); ++i) {
+    add_holes(CO_TRY(outcome_of(co_await archive->read_chunk(segment, i))), manifest.start, holes);
+  }
+  if (holes.empty()) co_return std::unexpected(kNothingLost);
+  if (job->request().execute) {
+    segment.merges = tier::kGivenUp;
+    CO_TRY(outcome_of(co_await archive->replace(&manifest, segment, base::Timestamp(0))));
+    auto done = co_await archive->commit(std::move(stored));
+    if (!done && done.error().kind == objects::Error::Kind::kConditionFailed) co_return false;
+    CO_TRY(outcome_of(std::move(done)));
+  }
+  for (const auto& hole : holes) tell_given_up(*job, place, {hole.from, hole.upto});
+  co_return true;
+}
+
 // False when the leader has changed the manifest meanwhile.
 rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
   const std::string& cluster = job->node()->cluster_id();
   const tiering::Archive archive = job->archive(tier::partition_prefix(cluster, place.id));
   const base::Offset local = CO_TRY(co_await ask_replicas(job, place, {}));
-  const tier::Manifest manifest = CO_TRY(outcome_of(co_await archive.load())).manifest;
+  const tiering::Stored stored = CO_TRY(outcome_of(co_await archive.load()));
+  const tier::Manifest& manifest = stored.manifest;
   const base::Offset at = std::max(job->request().offset, manifest.start);
-  const storage::OffsetRange range{at, at < manifest.end ? at + 1 : local};
+  const storage::OffsetRange range{at, at < manifest.end ? manifest.end : local};
   if (manifest.state != tier::State::kLive)
     co_return std::unexpected("its manifest is not in use; see `moldau tier check`");
-  const std::string intact = "the store has lost nothing at that offset; see `moldau tier check`";
-  if (range.from >= range.upto) co_return std::unexpected(intact);
+  if (range.from >= range.upto) co_return std::unexpected(kNothingLost);
   if (manifest.segments.empty()) {
     // Only a trim helps here, and that would delete what replicas and orphans have.
     CO_TRY(co_await ask_replicas(job, place, range));
@@ -97,8 +136,8 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
   const auto segment = (co_await archive.segment_at(&manifest, at)).value_or(std::nullopt);
   tiering::LocalTail tail;
   if (lost.empty()) {
-    if (!segment) co_return std::unexpected(intact);
-    if (co_await archive.read_index(*segment)) co_return std::unexpected(intact);
+    if (!segment || co_await archive.read_index(*segment))
+      co_return co_await accept_skipped(job, place, &archive, stored, at);
   } else {
     const base::Offset upto = lost.back().upto;
     const base::Offset from = CO_TRY(co_await ask_replicas(job, place, {lost.front().from, upto}));
@@ -110,15 +149,7 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
   if (lost.empty())
     job->remark(word::kGiveUp, place.name,
                 "no record is lost, and --execute writes the object anew");
-  for (const storage::OffsetRange& one : lost) {
-    const std::string offsets =
-        fmt::format("offsets {} to {}", one.from.value(), one.upto.value() - 1);
-    if (job->request().execute) job->audit("gave up the " + offsets + " of " + place.name);
-    job->remark(word::kGiveUp, place.name,
-                offsets +
-                    ". Without them, a key whose last record was there has its older value again, "
-                    "and a transaction can lack records");
-  }
+  for (const storage::OffsetRange& one : lost) tell_given_up(*job, place, one);
   co_return true;
 }
 

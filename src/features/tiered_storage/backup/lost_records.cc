@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "apis/on_partition.h"
+#include "backup/shortfall.h"
 #include "record/placeholder.h"
 #include "rt/call.h"
 #include "storage/tier_access.h"
@@ -81,8 +82,10 @@ void tell_holes(Job& job, const std::string& partition, const Holes& holes) {
   for (const auto& hole : holes) {
     job.alarm(word::kMissing, partition,
               fmt::format("offsets {} to {}: damage took them from a leader's disk, and the "
-                          "manifest has no copy of them. Start the replicas that are down",
-                          hole.from.value(), hole.upto.value() - 1));
+                          "manifest has no copy of them. Start the replicas that are down, and run "
+                          "`moldau tier sync`. {}",
+                          hole.from.value(), hole.upto.value() - 1,
+                          how_to_give_up(partition, hole.from)));
   }
 }
 

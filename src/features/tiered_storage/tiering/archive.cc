@@ -357,7 +357,8 @@ rt::Task<Result<void>> Archive::replace(tier::Manifest* manifest, tier::Segment 
   auto& segments = page.segments.empty() ? manifest->segments : page.segments;
   const auto old = std::ranges::upper_bound(segments, fresh.id.base, {}, &tier::Segment::end);
   ASSERT(old != segments.end() && old->id.base == fresh.id.base && old->end() == fresh.end());
-  manifest->garbage.emplace_back(tier::Garbage::Kind::kSegment, old->id, garbage_due);
+  if (old->id != fresh.id)
+    manifest->garbage.emplace_back(tier::Garbage::Kind::kSegment, old->id, garbage_due);
   *old = fresh;
   if (page.segments.empty()) co_return Result<void>();
   manifest->garbage.emplace_back(tier::Garbage::Kind::kPage, ref->id, garbage_due);
