@@ -1,5 +1,6 @@
 #include "sim/search/images.h"
 
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -80,7 +81,7 @@ ImageId Images::decide(ImageId id, const Request& request) {
   controller_->deactivate();
   const auto loaded = controller_->load(before.image, base::Offset(0));
   ASSERT(loaded.has_value());
-  static_cast<void>(controller_->activate(context, {}));
+  std::ignore = controller_->activate(context, {});
   Entry after{.image = image_after(before.image, controller_->decide(context, request).records),
               .cluster = before.cluster,
               .deletions = before.deletions};

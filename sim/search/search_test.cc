@@ -1,8 +1,8 @@
 // The searches of CI, and the long one of `./test search`.
 #include "sim/search/search.h"
 
+#include <cstdio>
 #include <initializer_list>
-#include <iostream>
 
 #include <gtest/gtest.h>
 
@@ -14,7 +14,7 @@ using namespace invariant;
 // `tested`: the invariants that the bounds are meant for, and that must not hold by default.
 Findings expect_invariants(const Bounds& bounds, std::initializer_list<std::string_view> tested) {
   Findings found = search_links(bounds);
-  std::cout << "     " << found.text();
+  std::printf("     %s", found.text().c_str());
   EXPECT_TRUE(found.violations.empty());
   for (const std::string_view one : tested) EXPECT_TRUE(found.tested.contains(one)) << one;
   return found;
