@@ -15,6 +15,7 @@
 #include "replication/absent_keys.h"
 #include "replication/hole_filler.h"
 #include "replication/replica_manager.h"
+#include "replication/reused_epoch.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
 #include "storage/aside_file.h"
