@@ -290,10 +290,6 @@ bool EraOperator::make_safe(EraSite& site) {
     Served served;
     wire::ManageTierResponse checked = run(site, check);
     if (!world_->verify(site, &served)) return false;
-    // The check names such a gap until it expires. The audit looks for its records.
-    std::erase_if(checked.findings, [this](const auto& finding) {
-      return may_have_holes && finding.text.contains("a leader lacked them");
-    });
     if (client::is_safe(checked) && !served.obstacle.empty()) {
       return world_->fail("the check passes, and a consumer fails: " + served.obstacle);
     }
