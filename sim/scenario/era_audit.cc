@@ -33,9 +33,10 @@ class EraAudit {
       world_->mark(tier::is_rescue_folder(place.from) ? "restored from the rescue folder"
                                                       : "restored from an earlier life");
     }
-    return missing_.empty() || world_->fail(fmt::format(
-                                   "neither served nor restored: {}; the first is in{}",
-                                   ledger.text_of(missing_), world_->places_of(*missing_.begin())));
+    if (missing_.empty()) return follow_removal();
+    return world_->fail(fmt::format("neither served nor restored: {}; the first is in{}",
+                                    ledger.text_of(missing_),
+                                    world_->places_of(*missing_.begin())));
   }
 
  private:
@@ -45,6 +46,8 @@ class EraAudit {
 
   void add_named_places(const wire::ManageTierResponse& response, const RestoreFlags& given) {
     for (const auto& finding : response.findings) {
+      const auto removed = words_behind(finding.text, "`moldau tier remove ");
+      if (!removed.empty()) to_remove_ = removed.front();
       RestoreFlags place = given;
       const auto from = words_behind(finding.text, "--from ");
       const auto life = words_behind(finding.text, "--life ");
@@ -82,6 +85,21 @@ class EraAudit {
     return restored;
   }
 
+  // The advice is to restore the folder first.
+  bool follow_removal() {
+    if (to_remove_.empty()) return true;
+    auto request = client::tier_request(wire::TierCommand::kRemove);
+    request.from = to_remove_;
+    request.execute = true;
+    const std::optional<EraRestore> restored = person_->restore({.from = request.from});
+    if (!restored) return false;
+    const RecordSet before = world_->kept() & world_->ledger().owed();
+    if (client::is_safe(person_->run(*owner_, request))) world_->mark("folder removed as advised");
+    const RecordSet lost = before - world_->kept() - restored->with_aborted;
+    return lost.empty() ||
+           world_->fail("the advised removal destroys " + world_->ledger().text_of(lost));
+  }
+
   // What `moldau tier check` and `sync` have promised.
   bool restore_own(std::int32_t life) {
     const EraLedger& ledger = world_->ledger();
@@ -104,6 +122,7 @@ class EraAudit {
   EraSite* owner_;
   const RecordSet* unmarked_;
   RecordSet missing_;
+  std::string to_remove_;  // a folder
   std::vector<RestoreFlags> places_;
 };
 

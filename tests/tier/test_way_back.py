@@ -33,7 +33,7 @@ def outgrow_disks(site, older):
     site[1].kill()
 
 
-@guards("one-owner", "restore", short=True)
+@guards("one-owner", "restore")
 def test_older_disks_end_at_the_cut_with_its_offsets(folder):
     with Site(folder, "main") as site, twin(folder, site) as older:
         outgrow_disks(site, older)
