@@ -219,7 +219,7 @@ def test_records_that_a_restore_brings_back_below_a_mirror_count_as_skipped(fold
         expect("bets: The link has skipped records" in said, said)
         told = us.query("link", "switchover", "eu")
         doubted = sorted(each["topic"] for each in told["doubts"])
-        expect(not told["nothing_lost"] and doubted == sorted(starts), told)
+        expect(not told["nothing_lost"] and doubted == sorted(topics), told)
 
 
 @guards("link-source")
