@@ -202,7 +202,7 @@ AccessPlan plan_access(const AccessSituation& situation) {
   if (situation.inherited) {
     for (const auto& [id, item] : situation.here->items) {
       if (situation.taken.empty() && situation.inherited->contains(id)) ids.insert(id);
-      if (!situation.follows || ids.contains(id) || situation.reserved.contains(id)) continue;
+      if (ids.contains(id) || situation.reserved.contains(id)) continue;
       add_conflict(plan, item.bytes,
                    "is not at the source, and may have been revoked since the backup from which "
                    "this cluster was restored");
