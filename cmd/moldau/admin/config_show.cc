@@ -154,7 +154,8 @@ rt::Task<int> describe_settings(client::Cluster& cluster, const ConfigOptions& o
   for (Setting& setting : said->configs) {
     const bool named = std::ranges::find(options.items, setting.name) != options.items.end();
     const bool is_default =
-        setting.config_source == static_cast<std::int8_t>(config::Source::kDefault);
+        setting.config_source == static_cast<std::int8_t>(config::Source::kDefault) &&
+        !survey::is_own(options.resource(), options.resource_name(), setting);
     const bool wanted = options.items.empty() ? options.everything || !is_default : named;
     if (wanted) shown.push_back(std::move(setting));
     if (!wanted && options.items.empty()) ++defaults;

@@ -159,8 +159,14 @@ rt::Task<int> remove(client::Cluster& cluster, const TopicOptions& options) {
   client::Admin admin(cluster);
   auto outcomes = co_await admin.delete_topics(topic_names(options));
   if (!outcomes) co_return failed(outcomes.error());
-  co_await await_brokers(&admin, &*outcomes,
-                         [](const auto& topic) { return topic.partitions.empty(); });
+  // A link may create a mirror again at once, under another id.
+  co_await await_brokers(&admin, &*outcomes, [&outcomes](const auto& topic) {
+    const auto is_replaced = [&topic](const client::TopicOutcome& one) {
+      return one.name == topic.name && one.result && !one.result->is_zero() &&
+             !topic.topic_id.is_zero() && *one.result != topic.topic_id;
+    };
+    return topic.partitions.empty() || std::ranges::any_of(*outcomes, is_replaced);
+  });
   if (!options.unless_there) co_await suggest_topics(&cluster, &*outcomes);
   co_return report(*outcomes, options, "deleted", wire::ErrorCode::kUnknownTopicOrPartition);
 }
