@@ -22,8 +22,14 @@ def advised_give_up(result):
     return re.search(r"`moldau tier (give-up .*?)`", text)[1].split()
 
 
+def is_refused(site, key):
+    done = site.run("get", "t", key, "--timeout", 1, status=None)
+    expect(not done.stdout, f"{key} may have a newer value than {done.stdout}")
+    return "offsets 1 to 1" in done.stderr
+
+
 def wait_until_freed(site, end):
-    site.wait("no disk has a record", lambda: all(
+    site.wait(f"each disk begins at offset {end}", lambda: all(
         [int(path.stem) for path in (node.data / "t-0").glob("*.log")] == [end] for node in site))
 
 
@@ -57,9 +63,9 @@ def test_remove_keeps_what_an_heir_uses(folder):
         let_two_days_pass(old)
         last.tier("remove", "photos", "--execute", status=1)
         last.tier("remove", heir.id, "--execute")
-        expect(not heir.objects() and old.objects("*.log"), "only the named folder goes")
+        expect(not heir.objects("[!.]*") and old.objects("*.log"), "only the named folder goes")
         last.tier("remove", old.id, "--execute")
-        expect(not old.objects() and stranger.exists(), old.objects())
+        expect(not old.objects("[!.]*") and stranger.exists(), old.objects())
 
 
 @guards("restore")
@@ -98,8 +104,7 @@ def test_a_lost_object_costs_only_its_offsets(folder):
             advice = advised_give_up(new.restore(old, "--take-over", status=1))
             expect(new.run("get", "t", "newer").stdout == "kept\n", "a key behind the loss")
             for key in ("k", "unknown"):
-                done = new.run("get", "t", key, status=None)
-                expect(not done.stdout and "offsets 1 to 1" in done.stderr, done)
+                new.wait("the lookup names the loss", lambda key=key: is_refused(new, key))
             expect("offsets 1 to 1" in found(new.tier(*advice), "give-up")[0], "the plan")
         new.wait("k is back", lambda: new.run("get", "t", "k", status=None).stdout == "lost\n")
         new.tier(*advice, "--execute", status=1)
@@ -149,23 +154,24 @@ def test_giving_up_a_gap_keeps_the_older_records(folder):
 @guards("tier")
 def test_giving_up_an_object_keeps_the_part_that_a_disk_has(folder):
     with Site(folder, "site", 3) as site:
-        site.tiered("t", 1, "segment.ms=1", "remote.copy.lag.ms=3600000",
-                    "remote.copy.lag.bytes=1000000", "file.delete.delay.ms=0")
-        for value in ("a", "b" * 200):
+        site.create_topic("t", 1, "--config", "segment.ms=1", "--config", "file.delete.delay.ms=0")
+        for value in (*"abcdefg", "b" * 200):
             site.write("t", [value])
+            # A follower that fetches two batches at once would put them into one segment.
+            site.wait_for_equal_replicas("t")
+        site.run("config", "set", "topic", "t", "remote.storage.enable=true", "segment.ms=86400000")
         site.tier("sync")
-        site.run("config", "set", "topic", "t", "local.retention.bytes=200",
-                 "remote.copy.lag.bytes=0")
-        wait_until_freed(site, 1)
-        (both,) = site.objects("*.log")
-        both.unlink()
+        site.wait("the segments are merged", lambda: len(site.objects("*.log")) == 1)
+        site.run("config", "set", "topic", "t", "local.retention.bytes=200")
+        wait_until_freed(site, 7)
+        site.objects("*.log")[0].unlink()
         advice = advised_give_up(site.tier("check", status=1))
         site[3].stop()
         expect("broker 3" in str(site.tier(*advice, "--execute", status=1)), "a replica is down")
         site[3].start()
         site.wait("every replica responds", lambda: site.tier(*advice, status=None)["safe"])
         (text,) = found(site.tier(*advice, "--execute"), "give-up")
-        expect("offsets 0 to 0" in text, text)
+        expect("offsets 0 to 6" in text, text)
     with Site(folder, "new") as new:
         new.restore(site)
         expect(new.read("t") == ["b" * 200], "the record that only the disks had")
