@@ -249,13 +249,14 @@ void Moves::command(State& state, const Move& move) {
   } else if (given.kind == LinkCommand::kUndelete) {
     memory.deleted = 0;
   } else if (given.kind == LinkCommand::kForget && is_in(state, move.at, LinkState::kOpen)) {
-    if (const auto* lifted = before->stored().in<links::Fenced>()) revoke(state, move, lifted->by);
+    const auto* lifted = before->stored().in<links::Fenced>();
+    if (lifted != nullptr && attempt_of(lifted->by) > 0) return revoke(state, move, lifted->by);
+    state.forgetful |= static_cast<std::uint8_t>(1 << move.at);
   }
 }
 
 void Moves::revoke(State& state, const Move& move, const links::Fence& lifted) const {
   const std::uint8_t attempt = attempt_of(lifted);
-  if (attempt == 0) return;
   state.meant.revoke(state.memories[move.at].term, move.other, attempt);
   const links::LocalTopic* mirror = topic(state, move.other);
   if (mirror != nullptr && mirror->id() == lifted.copy_id) {
@@ -283,13 +284,17 @@ void Moves::change_topic(State& state, const Move& move) {
     return creates ? images_.create_topic(own.image) : images_.delete_topic(own.image);
   });
   if (next == own.image) return;
+  // A cluster that was told that the last copy is gone has no reason to note the deletion.
+  const bool alone = !creates && (state.forgetful >> move.at & 1) != 0 &&
+                     topic(state, move.at)->link().empty() &&
+                     topic(state, move.at)->stored().readers.empty();
   own = {.image = next};
   Memory& memory = state.memories[move.at];
   if (creates) {
     memory.term = state.meant.begin({.writer = move.at});
     return;
   }
-  if (state.meant.writer() == move.at)
+  if (state.meant.writer() == move.at && !alone)
     memory.deleted |= static_cast<std::uint8_t>(1 << memory.term);
   memory = {.deleted = memory.deleted};
   state.meant.retire(move.at);

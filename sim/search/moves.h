@@ -47,7 +47,7 @@ struct State {
   ByCluster<Memory> memories{};
   Budget left;
   Intentions meant;
-  std::uint8_t padding = 0;  // A state is hashed by its bytes.
+  std::uint8_t forgetful = 0;  // a bit for each cluster that was told that a copy is gone
 
   friend bool operator==(const State&, const State&) = default;
 };

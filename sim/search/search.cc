@@ -14,8 +14,7 @@ class Search {
   explicit Search(const Bounds& bounds)
       : bounds_(bounds),
         moves_(bounds.clusters),
-        slots_(std::bit_ceil(2 * (bounds.states_max + moves_.all().size()))),
-        made_(moves_.all().size()) {}
+        slots_(std::bit_ceil(2 * (bounds.states_max + moves_.all().size()))) {}
 
   Findings run() {
     add({.state = moves_.first(bounds_.budget)});
@@ -30,10 +29,6 @@ class Search {
     found_.states = nodes_.size();
     found_.images = moves_.images();
     found_.tested = moves_.tested();
-    for (const Move& move : moves_.all()) found_.moves_not_made.insert(move.kind->text);
-    for (std::size_t i = 0; i < made_.size(); ++i) {
-      if (made_[i]) found_.moves_not_made.erase(moves_.all()[i].kind->text);
-    }
     return found_;
   }
 
@@ -68,7 +63,6 @@ class Search {
       const auto [next, broken] = moves_.make(state, move);
       if (!broken.empty()) report(broken, {next, index, i});
       if (next == state) continue;
-      made_[i] = true;
       rests = rests && !move.kind->is_automatic();
       if (broken.empty()) add({next, index, i});
     }
@@ -87,7 +81,6 @@ class Search {
   Moves moves_;
   std::deque<Node> nodes_;            // in the order of their depth
   std::vector<std::uint32_t> slots_;  // a hash table of places in nodes_, counted from 1
-  std::vector<bool> made_;
   Findings found_;
 };
 

@@ -47,7 +47,6 @@ struct Findings {
   // A shortest trace for each invariant that fails.
   std::map<std::string_view, std::string> violations;
   std::set<std::string_view> tested;  // the invariants whose premise has held in some state
-  std::set<std::string_view> moves_not_made;
 
   [[nodiscard]] std::string text() const;
 };

@@ -20,12 +20,50 @@ Findings expect_invariants(const Bounds& bounds, std::initializer_list<std::stri
   return found;
 }
 
+void expect_in_all_states(const Bounds& bounds, std::initializer_list<std::string_view> tested) {
+  EXPECT_TRUE(expect_invariants(bounds, tested).complete);
+}
+
+// Each further kind of move multiplies the states by about ten, so CI has a search for each.
 // Guards: one-writer
-TEST(LinkSearch, TwoClusters) {
-  const Budget budget{.records = 2, .expiries = 1, .promotions = 2, .commands = 1};
-  EXPECT_TRUE(
-      expect_invariants({.budget = budget}, {kWriter, kNothingLost, kDeleted, kRevoked, kWayOut})
-          .complete);
+TEST(LinkSearch, TwoRecordsAndTwoPromotions) {
+  expect_in_all_states({.budget = {.records = 2, .expiries = 2, .promotions = 2}},
+                       {kWriter, kNothingLost, kWayOut});
+}
+
+TEST(LinkSearch, TwoPromotionsAndAnyCommand) {
+  expect_in_all_states({.budget = {.records = 1, .promotions = 2, .commands = 1}},
+                       {kWriter, kDeleted, kRevoked});
+}
+
+TEST(LinkSearch, OnePromotionAndAnyTwoCommands) {
+  expect_in_all_states({.budget = {.promotions = 1, .commands = 2}}, {kDeleted, kRevoked});
+}
+
+TEST(LinkSearch, ARequestIsOvertaken) {
+  expect_in_all_states({.budget = {.promotions = 2, .commands = 1, .delays = 1}}, {kRevoked});
+}
+
+TEST(LinkSearch, AThirdCluster) {
+  expect_in_all_states({.clusters = 3, .budget = {.records = 1, .promotions = 1}}, {kCurrent});
+}
+
+TEST(DISABLED_LongLinkSearch, TwoClusters) {
+  expect_in_all_states({.budget = {.records = 2, .expiries = 2, .promotions = 2, .commands = 1}},
+                       {kWriter, kNothingLost, kDeleted, kRevoked, kWayOut});
+}
+
+// Few kinds of move reach the long traces.
+TEST(DISABLED_LongLinkSearch, ThreeClustersWithoutRecords) {
+  expect_in_all_states({.clusters = 3, .budget = {.promotions = 2, .commands = 1}},
+                       {kWriter, kDeleted, kRevoked, kWayOut});
+}
+
+TEST(DISABLED_LongLinkSearch, ThreeClustersUpToTheLimit) {
+  expect_invariants({.clusters = 3,
+                     .budget = {.records = 2, .expiries = 1, .promotions = 2, .commands = 1},
+                     .states_max = 5'000'000},
+                    {kWriter, kNothingLost, kDeleted, kCurrent, kRevoked, kWayOut});
 }
 
 }  // namespace

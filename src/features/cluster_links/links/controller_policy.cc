@@ -62,8 +62,9 @@ bool is_written_here(const LocalTopic& topic) {
 std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
   const bool mirrored =
       !std::ranges::all_of(config::link_readers_of(topic.settings()), &config::LinkReader::merges);
-  // The former writer of a promoted topic has its records too.
-  if (!mirrored && (!is_written_here(topic) || topic.link().empty())) return std::nullopt;
+  // A former writer has its records too, and so has the mirror of a revoked switchover.
+  const bool has_moved = !topic.link().empty() || topic.stored().history.lifted;
+  if (!mirrored && (!is_written_here(topic) || !has_moved)) return std::nullopt;
   config::DeletionNote note{.topic_id = topic.id().to_string()};
   if (!is_written_here(topic)) return note;
   const Lineage lineage = Lineage::of(topic.id(), topic.stored(), "");
