@@ -173,7 +173,7 @@ def test_a_change_of_direction_compacts_no_archive(folder):
         us.link_from(eu, "prices")
         us.wait_for_no_lag("eu", "prices")
         us.run("link", "delete", "eu")
-        us.run("link", "failover", "eu", "--take-over")
+        us.run("link", "failover", "eu")
         eu.write("prices", ["b:tail"], "-K", ":")
         us.run("config", "set", "topic", "prices", "cleanup.policy=compact",
                "max.compaction.lag.ms=1h")

@@ -61,7 +61,7 @@ def test_damage_that_nobody_has_read_is_found_and_the_good_copy_stays(folder):
         # A loaded machine may not have had the time to read.
         expect(not said["nothing_lost"] or said.get("topics_unread") == ["orders"], said)
         us.run("link", "delete", "eu")
-        us.run("link", "failover", "eu", "--take-over")
+        us.run("link", "failover", "eu")
         eu.write("table", ["d:tail"], "-K", ":")
         eu.link_from(us, "orders|table")
         eu.wait_for_no_lag("us", "orders", "table")

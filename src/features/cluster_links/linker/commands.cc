@@ -175,7 +175,10 @@ rt::Task<Planned<links::LinkSpec>> checked_link(Home* home,
   }
   const auto options = co_await home->options_for(link);
   if (!options) co_return refuse_command(options.error());
-  link.settings.emplace(links::kLinkIdSetting, base::Uuid::random(home->loop().rng()).to_string());
+  // The id carries the time, since older releases take any new setting for a credential.
+  link.settings.emplace(links::kLinkIdSetting, base::Uuid::random(home->loop().rng()).to_string() +
+                                                   "@" +
+                                                   std::to_string(home->loop().wall_now().value()));
   auto encrypted = co_await ready_to_store(home, std::move(link));
   if (!encrypted) co_return refuse_command(std::move(encrypted.error()));
   co_return std::move(*encrypted);

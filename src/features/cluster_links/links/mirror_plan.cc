@@ -165,6 +165,20 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
   return plan;
 }
 
+// Who creates a link to a copy that is promoted already orders the topic to follow that copy. An
+// older link was made for real failovers, and so was one whose id has no time.
+Verdict verdict_for(const LinkSpec& link, const Lineage& own, const Lineage& theirs) {
+  Verdict verdict = verdict_on(own, theirs);
+  const Term& copy = theirs.terms()[theirs.first_replaced()];
+  const std::vector<std::string_view> id = config::fields_of(link.get(kLinkIdSetting), '@');
+  const base::Timestamp created(base::parse_integer(id.size() > 1 ? id[1] : "").value_or(0));
+  if (verdict.action == Action::kFailBack && theirs.first_replaced() > 0 &&
+      !own.place_of(copy.id) && copy.began > base::Timestamp(0) && created > copy.began) {
+    verdict.by = Succession::kPromoted;
+  }
+  return verdict;
+}
+
 Plan two_writers(std::string_view why) {
   return mirror_ends_in(wire::link_word::kRefused,
                         "The topic has two writers: " + std::string(why));
@@ -174,7 +188,7 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
                          const SourceTopic& source) {
   const Lineage own = lineage_of(situation, local);
   const Lineage theirs = lineage_of(source);
-  const Verdict verdict = verdict_on(own, theirs);
+  const Verdict verdict = verdict_for(link, own, theirs);
   const auto only_one_is_revoked_by = [&](const TopicState& state) {
     return comes_from_revoked(state, own) != comes_from_revoked(state, theirs);
   };
@@ -375,7 +389,7 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
 Plan follow_source(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                    const SourceTopic& source) {
   const bool same_topic = local.has_source(source.id);
-  const Verdict verdict = verdict_on(lineage_of(situation, local), lineage_of(source));
+  const Verdict verdict = verdict_for(link, lineage_of(situation, local), lineage_of(source));
   if (auto plan = compare_with_mirror(situation, link, local, source, verdict, same_topic)) {
     return std::move(*plan);
   }
@@ -447,6 +461,7 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
   visit.copy_id = local->id();
   if (!config::is_copying(local->state()) || local->link() != link.name ||
       !local->has_source(source.id)) {
+    visit.reads_spared = true;
     const Lineage lineage = Lineage::of(local->id(), local->stored(), "");
     // A mirror that rejoins a restored source may know a later term, and is not its successor.
     const bool follows = local->has_source(source.id) && (local->state() == LinkState::kSaving ||

@@ -260,9 +260,22 @@ TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
   EXPECT_TRUE(gives_way());
   set_at_source(texts::kSparedKey, local().term());
   EXPECT_FALSE(gives_way());
+  link_.settings[std::string(kLinkIdSetting)] = "older@1";
+  EXPECT_FALSE(gives_way());
+  link_.settings[std::string(kLinkIdSetting)] = "newer@2";
+  EXPECT_EQ(mirror().state, said::kFailingBack) << "the link was created for this copy";
   set_at_source(texts::kSparedKey, "");
   put(texts::kLiftedKey, texts::print(Fence{"us", source_.id, 3 - kStepsOfSwitchover}));
   EXPECT_FALSE(gives_way());
+}
+
+TEST_F(LinkPlan, ACopyHidesItsLineageFromASparedWriterOfAnOlderRelease) {
+  put(config::kLinkParentKey, source_.id.to_string());
+  EXPECT_TRUE(plan_visit(local(), false, {}, {.copy_id = source_.id}).has_value());
+  put(texts::kSparedKey, source_.id.to_string());
+  EXPECT_FALSE(plan_visit(local(), false, {}, {.copy_id = source_.id}).has_value());
+  EXPECT_TRUE(
+      plan_visit(local(), false, {}, {.copy_id = source_.id, .reads_spared = true}).has_value());
 }
 
 TEST_F(LinkPlan, ASwitchoverNotesWhatLiesBeforeTheMirrorsStart) {

@@ -97,7 +97,8 @@ void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNo
   if (promoted) tell_record(told, topic);
   const TopicState& state = topic.stored();
   if (promoted && std::ranges::count(state.history.spared, state.history.parent) > 0) {
-    told.state_left.push_back({.reason = "The source is not fenced: " + spared_text("here")});
+    told.state_left.push_back(
+        {.reason = "The failover has not fenced the source: " + spared_text("here")});
   } else if (config::is_copying(topic.state()) && !state.mirror.chain.empty()) {
     told.state_left.push_back({.reason = "The source is a mirror itself. What it lacks of the "
                                          "writer's records counts neither as lag nor as lost."});

@@ -120,9 +120,9 @@ void note_rewind(TopicState& next, const Situation& situation, const LocalTopic&
 
 std::string spared_text(std::string_view where) {
   return "the topic " + std::string(where) +
-         " is a copy, because its failover came after moldau link delete. It does not replace the "
-         "former writer. After a test, delete that copy. If clients have moved to it, repeat that "
-         "failover with --take-over.";
+         " is a copy, because its failover came after moldau link delete. After a test, delete "
+         "that copy. The former writer fails back to it only if you repeat the failover with "
+         "--take-over, or give that writer a new link from the copy's cluster.";
 }
 
 std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,

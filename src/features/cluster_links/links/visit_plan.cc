@@ -125,7 +125,7 @@ std::string fence_refusal(std::string_view name, const TopicState& state,
 VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& visitor,
                         const wire::VisitSourceRequest::Topic& asked) {
   const config::LinkReader& reader = visitor.reader;
-  if (!asked.copies && !reader.merges && is_spared_writer(topic, asked)) {
+  if (!asked.copies && !reader.merges && !asked.reads_spared && is_spared_writer(topic, asked)) {
     return std::unexpected("The topic has two writers: " + spared_text("at the source"));
   }
   if (!asked.copies) return fence_if_replaced(topic, visitor, asked);
