@@ -18,6 +18,8 @@ constexpr std::size_t kRacingRecords = 40;
 // One remedy may bring the next stop to light, in the same topic or further down a chain.
 constexpr int kRemedyRounds = 8;
 constexpr int kLooksForFenceMax = 400;
+// No two clocks of the regions differ by so much.
+constexpr base::Duration kBeyondClockSkew = std::chrono::seconds(21);
 
 client::PromotionOrder order_for(const CommandScene& scene) {
   client::PromotionOrder order{.link = scene.route.name(), .wait = kPromotionWait};
@@ -369,6 +371,8 @@ void OperatorWorld::rehearse() {
   const TopicSet pattern = view_.links.at(route).pattern;
   const LinkRoute back{.into = route.from, .from = route.into};
   if (!view_.links.contains(back) && rng().chance(3, 4)) link(back, false, {name});
+  // A way back that the clocks take for newer than the copy is an order to fail back.
+  if (!world_.run_for(kBeyondClockSkew)) return;
   if (!manage(route.into, client::link_request(wire::LinkCommand::kDelete, route.name()))) return;
   auto failover =
       client::link_request(wire::LinkCommand::kFailover, route.name(), {base::TopicName(name)});

@@ -429,7 +429,8 @@ std::string OperatorModel::two_writers(const RegionsView& view, LinkRoute route,
   // A source that refuses the link by its rule tells nothing of its lineage.
   const bool met =
       theirs->residency.empty() || theirs->residency.contains(kRegionNames.at(route.into));
-  const bool stays = rehearsing_.contains({route.from, name}) || life(*own).revoked_switchover;
+  const bool stays = rehearsing_.contains(here) || rehearsing_.contains({route.from, name}) ||
+                     life(*own).revoked_switchover;
   for (const SeenRecord& one : theirs->records) {
     const Origin& origin = origins_.at(one.value);
     if (one.imported || origin.place.topic != name || !own->has(one.value)) continue;

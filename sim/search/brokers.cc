@@ -23,17 +23,20 @@ const links::LocalTopic& topic_in(const Images::Entry& entry) {
   return *entry.topic;
 }
 
-links::LinkSpec link_from(Cluster source) {
+base::Timestamp clock_at(std::uint8_t time) { return base::Timestamp(1'000 * (time + 1)); }
+
+links::LinkSpec link_from(Cluster source, std::uint8_t time = 0) {
   namespace key = wire::link_setting;
   return {.name = name_of(source),
-          .settings = {{std::string(key::kId), "1"}, {std::string(key::kMode), "mirror"}}};
+          .settings = {{std::string(key::kId), "1@" + std::to_string(clock_at(time).value() - 1)},
+                       {std::string(key::kMode), "mirror"}}};
 }
 
 links::Situation situation_of(const Images::Entry& entry, const links::Reports& reports,
                               std::uint8_t time = 0) {
   return {.image = &entry.image,
           .reports = &reports,
-          .now = base::Timestamp(1'000 * (time + 1)),
+          .now = clock_at(time),
           .cluster_id = name_of(entry.cluster)};
 }
 
@@ -160,7 +163,9 @@ links::Plan Brokers::plan_round(Site own, Site source) {
     seen.starts = {base::Offset(source.log.start)};
   }
   const links::Situation situation = situation_of(here, reports);
-  links::Plan planned = links::plan_mirror(situation, link_from(there.cluster), seen);
+  const auto link = links::find_link(here.image, seen.cluster_id);
+  ASSERT(link.has_value());
+  links::Plan planned = links::plan_mirror(situation, *link, seen);
   if (planned.drained) {
     links::record_promotion(planned.changes.at(0), topic_in(here), LinkCommand::kSwitchover);
   }
@@ -246,12 +251,13 @@ ImageId Brokers::command(Command command, ImageId own, ImageId other) {
   if (command.kind == LinkCommand::kSwitchover && !may_switch_over(own, other)) return own;
   const Cluster named = at(other).cluster;
   const auto kind = static_cast<std::uint32_t>(command.kind);
-  return commanded_.get({own, named, kind, command.takes_over}, [&] {
+  return commanded_.get({own, named, kind, command.takes_over, command.time}, [&] {
     const wire::ManageLinkRequest request{.command = std::to_underlying(command.kind),
                                           .name = name_of(named),
                                           .topics = {topic_name()},
                                           .takes_over = command.takes_over};
-    auto intent = linker::plan_command(at(own).image, request, link_from(named), {.id = "1"}, {});
+    auto intent = linker::plan_command(at(own).image, request, link_from(named, command.time),
+                                       {.id = "1"}, {});
     return intent ? images_->store(own, std::move(intent->changes)) : own;
   });
 }

@@ -42,6 +42,7 @@ inline constexpr ImageId kRefused = UINT32_MAX;
 struct Command {
   wire::LinkCommand kind{};
   bool takes_over = false;
+  std::uint8_t time = 0;  // a link is created just before the promotion of this time
 };
 
 class Brokers {
@@ -81,7 +82,7 @@ class Brokers {
   std::vector<wire::VisitSourceRequest::Topic> visits_;
   Memo<Numbers, VisitId> asked_;
   Memo<Numbers, ImageId> received_;
-  Memo<std::array<std::uint32_t, 4>, ImageId> commanded_;
+  Memo<std::array<std::uint32_t, 5>, ImageId> commanded_;
   Memo<Numbers, bool> checked_;
   Memo<Numbers, Site> transited_;
   Memo<Pair, ChangesId> planned_;

@@ -43,8 +43,9 @@ struct Intentions {
       if (terms[i].writer == cluster) retired |= static_cast<std::uint8_t>(1 << i);
     }
   }
-  void take_over(TermNumber term) {
-    for (TermNumber i = 0; i <= term; ++i) {
+  // The rehearsals below `end` that the term comes from become real.
+  void take_over(TermNumber term, TermNumber end) {
+    for (TermNumber i = 0; i < end; ++i) {
       if (comes_from(term, i) && terms[i].purpose == Purpose::kRehearsal)
         terms[i].purpose = Purpose::kReal;
     }

@@ -184,6 +184,10 @@ bool Moves::deliver(State& state, const Delayed& request) {
     check(invariant::kRevoked, attempt == 0 || attempt > revoked);
   }
   if (!steps) return true;
+  if (after->state() == LinkState::kSaving && request.to == state.meant.writer()) {
+    // A link that is created after a rehearsal orders the writer to follow that copy.
+    state.meant.take_over(request.source_term, state.linked[request.to]);
+  }
   if (after->state() == LinkState::kSaving || (fenced != nullptr && attempt == 0)) {
     check(invariant::kWriter, request.to != state.meant.writer());
   }
@@ -236,14 +240,17 @@ void Moves::transit(State& state, Cluster at) {
 }
 
 void Moves::command(State& state, const Move& move) {
-  const Command given = move.kind->command;
+  Command given = move.kind->command;
+  if (given.kind == LinkCommand::kCreate) given.time = state.meant.count;
   const links::LocalTopic* before = topic(state, move.at);
   ImageId& image = state.sites[move.at].image;
   const ImageId next = brokers_.command(given, image, state.sites[move.other].image);
   if (std::exchange(image, next) == next) return;
   Memory& memory = state.memories[move.at];
   if (given.takes_over) {
-    state.meant.take_over(memory.term);
+    state.meant.take_over(memory.term, state.meant.count);
+  } else if (given.kind == LinkCommand::kCreate) {
+    state.linked[move.at] = given.time;
   } else if (given.kind == LinkCommand::kFailover && !brokers_.has_link(image, move.other)) {
     memory.purpose = Purpose::kRehearsal;
   } else if (given.kind == LinkCommand::kUndelete) {

@@ -47,7 +47,8 @@ struct State {
   ByCluster<Memory> memories{};
   Budget left;
   Intentions meant;
-  std::uint8_t forgetful = 0;  // a bit for each cluster that was told that a copy is gone
+  ByCluster<TermNumber> linked{};  // how many terms had begun when it last created a link
+  std::uint16_t forgetful = 0;     // a bit for each cluster that was told that a copy is gone
 
   friend bool operator==(const State&, const State&) = default;
 };
