@@ -93,6 +93,11 @@ class EraAudit {
     request.execute = true;
     const std::optional<EraRestore> restored = person_->restore({.from = request.from});
     if (!restored) return false;
+    // The command waits for a day without writes.
+    constexpr base::Milliseconds64 kWaited = std::chrono::hours(25);
+    for (auto& [key, object] : world_->store().objects()) {
+      object.modified = object.modified - kWaited.count();
+    }
     const RecordSet before = world_->kept() & world_->ledger().owed();
     if (client::is_safe(person_->run(*owner_, request))) world_->mark("folder removed as advised");
     const RecordSet lost = before - world_->kept() - restored->with_aborted;

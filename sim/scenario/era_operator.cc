@@ -243,12 +243,15 @@ bool EraOperator::follow_give_ups(EraSite& site, const wire::ManageTierResponse&
     const base::TopicPartition id{
         base::TopicName(words[0]),
         base::PartitionIndex(static_cast<std::int32_t>(number(words[2])))};
+    const auto elect_next = [&] {
+      const auto elected = world_->ask(site, &elect_next_replica, id);
+      return elected ? world_->run_for(2s)
+                     : world_->fail("no election: " + elected.error().message);
+    };
     const bool rotates =
         site.shape().nodes > 1 && finding.text.contains("let each other replica lead");
     for (std::size_t turn = 0; rotates && turn < site.shape().nodes; ++turn) {
-      const auto elected = world_->ask(site, &elect_next_replica, id);
-      if (!elected) return world_->fail("no election: " + elected.error().message);
-      if (!world_->run_for(2s)) return false;
+      if (!elect_next()) return false;
       if (world_->read(site, false).obstacle.empty())
         world_->mark("another replica has what the store lost");
     }
@@ -257,8 +260,13 @@ bool EraOperator::follow_give_ups(EraSite& site, const wire::ManageTierResponse&
     request.partition = id.partition;
     request.offset = base::Offset(number(words[4]));
     request.execute = true;
-    const auto below =
-        words_behind(alarms_of(run(site, request)), "`moldau topic trim` to offset ");
+    std::string refusal = alarms_of(run(site, request));
+    for (std::size_t turn = 1; turn < site.shape().nodes && refusal.contains("Let it lead");
+         ++turn) {
+      if (!elect_next()) return false;
+      refusal = alarms_of(run(site, request));
+    }
+    const auto below = words_behind(refusal, "`moldau topic trim` to offset ");
     if (!below.empty()) trim(site, id, base::Offset(number(below.front())), {});
   }
   return true;

@@ -104,6 +104,7 @@ std::pair<wire::TierBackup, std::vector<wire::Cut>> substance_of(wire::TierBacku
   backup.cuts.clear();
   backup.time = {};
   backup.metadata_offset = {};
+  backup.next_producer_id = {};  // Each cut raises it. A restore goes by its clock too.
   return {std::move(backup), std::move(cuts)};
 }
 
