@@ -5,9 +5,9 @@ import os
 import re
 import time
 
-from harness import expect, guards
-from sites import Site, found, moved_away
-from test_gaps import COLD, store_each
+from harness import expect, free_ports, guards
+from sites import ACLS, Site, found, moved_away
+from test_gaps import COLD, rescued, store_each
 
 
 def let_two_days_pass(site):
@@ -175,3 +175,105 @@ def test_giving_up_an_object_keeps_the_part_that_a_disk_has(folder):
     with Site(folder, "new") as new:
         new.restore(site)
         expect(new.read("t") == ["b" * 200], "the record that only the disks had")
+
+
+def give_up_from_start(site, *options):
+    return site.tier("give-up", "t", "--partition", 0, "--offset", 0, *options)
+
+
+@guards("tier")
+def test_giving_up_a_damaged_object_keeps_its_intact_batches(folder):
+    with Site(folder, "site") as site:
+        site.create_topic("t", 1)
+        for value in ("intact", "spoilt"):
+            site.write("t", [value])
+        site.run("config", "set", "topic", "t", "remote.storage.enable=true", *COLD)
+        wait_until_freed(site, 2)
+        for path in site.objects("*.log"):
+            path.write_bytes(path.read_bytes().replace(b"spoilt", b"SPOILT"))
+        give_up_from_start(site, "--execute")
+        store_each(site, "later")
+        expect(found(site.tier("restore", "--from", f"{site.id}.rescued", status=1), "damaged"),
+               "the restore names the damage")
+        parts = [site.read(topic) for topic in site.topics() if topic.startswith("t.rescued")]
+        expect(parts == [["intact"]] and site.read("t") == ["later"], parts)
+
+
+@guards("tier")
+def test_a_partition_goes_on_without_its_manifest(folder):
+    with Site(folder, "site") as site:
+        site.tiered("t")
+        store_each(site, "a")
+        (manifest,) = site.objects("manifest")
+        for value, lose in (("b", manifest.unlink), ("c", lambda: manifest.write_text("damaged"))):
+            site[1].stop()
+            lose()
+            site.start()
+            site.write("t", [value])
+            give_up_from_start(site)
+            site.tier("check", status=1)
+            give_up_from_start(site, "--execute")
+            site.tier("sync")
+    with Site(folder, "new") as new:
+        new.restore(site, "--take-over")
+        expect(new.read("t") == ["a", "b", "c"], "the disk's records are in the store again")
+        expect(f"{site.id}.rescued" in str(found(new.tier("check"), "owed")), "the heir's debt")
+        let_two_days_pass(site)
+        expect(found(new.tier("remove", site.id), "note", ".rescued"), "what a removal leaves")
+
+
+@guards("restore")
+def test_giving_up_a_manifest_rescues_the_objects_that_were_taken_over(folder):
+    with Site(folder, "old") as old:
+        old.tiered("t")
+        store_each(old, "inherited")
+    with Site(folder, "heir", settings={"moldau.tier.sync.ms": 1000}) as heir:
+        heir.restore(old, "--take-over")
+        heir.tier("sync")
+        heir[1].stop()
+        heir.objects("manifest")[0].unlink()
+        heir.start()
+        heir.write("t", ["own"])
+        heir.tier(*advised_give_up(heir.tier("check", status=1)), "--execute")
+        heir.wait("the leader has swept", lambda: not old.objects("*.log"))
+        expect(heir.read("t") == ["own"], "the partition begins where its disk does")
+        expect(rescued(heir, heir) == [["inherited"]], "the older records")
+
+
+@guards("tier")
+def test_who_may_remove_and_give_up(folder):
+    plain = "org.apache.kafka.common.security.plain.PlainLoginModule"
+    site = Site(folder, "site", 1, ACLS | {
+        "inter.broker.listener.name": "PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
+        "listener.security.protocol.map":
+            "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
+        "listener.name.users.plain.sasl.jaas.config": f'{plain} required user_ann="of-ann";'})
+    users = f"127.0.0.1:{free_ports(1)[0]}"
+    site[1].settings["listeners"] += f",USERS://{users}"
+    (folder / "password").write_text("of-ann\n")
+    ann = ["-b", users, "--sasl-mechanism", "PLAIN", "--sasl-user", "ann", "--sasl-password-file",
+           folder / "password"]
+    remove = ["remove", site.id]
+    give_up = ["give-up", "t", "--partition", 0, "--offset", 0]
+
+    def lacking_right(*command):
+        done = site.run("tier", *command, *ann, status=None)
+        named = re.search(r"needs the permission (\w+)", done.stderr)
+        return named[1] if named else done.returncode
+
+    with site:
+        site.tiered("t", 1, *COLD)
+        store_each(site, "a")
+        wait_until_freed(site, 1)
+        site.objects("*.log")[0].unlink()
+        for right, lacking in (("describe", ["Alter"] * 4),
+                               ("alter", [0, "AlterConfigs", "Delete", "AlterConfigs"]),
+                               ("alter-configs", [0, 0, "Delete", "Delete"])):
+            site.run("acl", "allow", "ann", right, "cluster")
+            site.wait(f"with {right}, ann lacks {lacking}", lambda lacking=lacking: lacking == [
+                lacking_right(*command, *flag)
+                for command in (remove, give_up) for flag in ([], ["--execute"])])
+        site.tier("check", status=1)
+        site.run("acl", "allow", "ann", "delete", "topic:t")
+        site.wait("ann gives the offset up", lambda: lacking_right(*give_up, "--execute") == 0)
+        site.tier("check")

@@ -81,9 +81,23 @@ std::string debt_of_untiered(const metadata::Image& image, const metadata::Topic
          "the topic has remote.log.delete.on.disable=true";
 }
 
+// This cluster's, and those of the clusters whose topics have come to it by take-overs.
+rt::Task<Outcome<std::set<std::string>>> rescue_folders(Job* job) {
+  std::set<std::string> found;
+  std::vector<std::string> clusters{job->node()->cluster_id()};
+  for (std::size_t i = 0; i < clusters.size(); ++i) {
+    if (!found.insert(tier::rescue_folder(clusters[i])).second) continue;
+    const std::string prefix = tier::cluster_prefix(clusters[i]);
+    // The spare of a drill has only copied, and owes nothing for production.
+    if (CO_TRY(co_await job->list(prefix + "inherited/")).folders.empty()) continue;
+    const objects::Page sources = CO_TRY(co_await job->list(prefix + "restores/"));
+    for (const std::string& folder : sources.folders) clusters.push_back(folder_name(folder));
+  }
+  co_return found;
+}
+
 // Rescued records may be the last copy of acknowledged ones, so no broker deletes them.
-rt::Task<Outcome<void>> add_rescued(Job* job, std::vector<Debtor>* debtors) {
-  const std::string rescued = tier::rescue_folder(job->node()->cluster_id());
+rt::Task<Outcome<void>> add_rescued(Job* job, std::string rescued, std::vector<Debtor>* debtors) {
   const objects::Page all = CO_TRY(co_await job->list(tier::cluster_prefix(rescued)));
   for (const std::string& folder : all.folders) {
     const auto stored = co_await job->archive(folder + "0/").load();
@@ -131,7 +145,8 @@ rt::Task<Outcome<void>> check_debts(Job* job) {
                                  "it is deleted, and the brokers have yet to empty " + folder);
     }
   }
-  CO_TRY(co_await add_rescued(job, &check.debtors));
+  const std::set<std::string> rescued = CO_TRY(co_await rescue_folders(job));
+  for (const std::string& one : rescued) CO_TRY(co_await add_rescued(job, one, &check.debtors));
   job->begin_phase("checking deletions", check.debtors.size());
   co_await for_each_index(job, check.debtors.size(), kStoreCallsAtOnce, &check,
                           &DebtCheck::check_nth);

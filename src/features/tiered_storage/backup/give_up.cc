@@ -10,6 +10,7 @@
 #include "backup/restore_orphans.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "metadata/deletion_debts.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
 #include "tiering/lost_objects.h"
@@ -106,31 +107,67 @@ rt::Task<Outcome<bool>> accept_skipped(Job* job, LostPlace place, const tiering:
   co_return true;
 }
 
+// No leader replaces a manifest that is lost, because it may be put back. The new one begins where
+// the leader's disk does, and the leader then deletes the orphans below that.
+rt::Task<Outcome<bool>> replace_manifest(Job* job, LostPlace place, const tiering::Archive* archive,
+                                         tiering::Stored stored, base::Offset local) {
+  CO_TRY(co_await ask_replicas(job, place, {base::Offset(0), local}));
+  if (job->request().execute) {
+    const broker::ImagePtr image = job->node()->image();
+    const metadata::Topic* topic = image->topic(place.id.topic_id);
+    if (topic == nullptr) co_return std::unexpected("its topic is deleted");
+    CO_TRY(co_await gather_own_orphans(job, place.id));
+    stored.manifest = {.leader_epoch = image->partition(place.id)->leader_epoch,
+                       .topic = topic->name,
+                       .partitions = static_cast<std::int32_t>(topic->partitions.size()),
+                       .start = local,
+                       .end = local};
+    tiering::raise_switches(stored.manifest,
+                            metadata::tier_switches(*image, place.id.topic_id).value_or(0));
+    CO_TRY(outcome_of(co_await archive->commit(std::move(stored))));
+    job->audit("gave up the manifest of " + place.name);
+  }
+  job->remark(
+      word::kGiveUp, place.name,
+      fmt::format(
+          "its manifest. The partition keeps only what its leader's disk has, from offset {} on, "
+          "and gives out any later offsets again. First --execute copies the records of all its "
+          "objects to the rescue folder, from which `moldau tier restore --from {}` makes a topic",
+          local.value(), tier::rescue_folder(job->node()->cluster_id())));
+  co_return true;
+}
+
 // False when the leader has changed the manifest meanwhile.
 rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
   const std::string& cluster = job->node()->cluster_id();
   const tiering::Archive archive = job->archive(tier::partition_prefix(cluster, place.id));
   const base::Offset local = CO_TRY(co_await ask_replicas(job, place, {}));
-  const tiering::Stored stored = CO_TRY(outcome_of(co_await archive.load()));
+  const tiering::Stored stored = CO_TRY(outcome_of(co_await load_unless_damaged(job, &archive)));
   const tier::Manifest& manifest = stored.manifest;
   const base::Offset at = std::max(job->request().offset, manifest.start);
   const storage::OffsetRange range{at, at < manifest.end ? manifest.end : local};
   if (manifest.state != tier::State::kLive)
     co_return std::unexpected("its manifest is not in use; see `moldau tier check`");
+  const bool has_only_orphans =
+      manifest.segments.empty() &&
+      !CO_TRY(outcome_of(co_await unnamed_segments(&archive, manifest))).empty();
+  if (is_lost(manifest) && (stored.version || has_only_orphans ||
+                            !CO_TRY(outcome_of(co_await tiering::has_only_manifests(
+                                job->store(), archive.prefix(), job->limit()))))) {
+    co_return co_await replace_manifest(job, place, &archive, stored, local);
+  }
   if (range.from >= range.upto) co_return std::unexpected(kNothingLost);
-  if (manifest.segments.empty()) {
-    // Only a trim helps here, and that would delete what replicas and orphans have.
-    CO_TRY(co_await ask_replicas(job, place, range));
-    if (!CO_TRY(outcome_of(
-            co_await tiering::has_only_manifests(job->store(), archive.prefix(), job->limit())))) {
-      if (job->request().execute) CO_TRY(co_await gather_own_orphans(job));
-      if (!job->request().execute || !job->result().findings.empty() || job->stopped()) {
-        co_return std::unexpected(
-            "its folder has objects that no manifest names. Put the manifest back. Else --execute "
-            "must first copy them all to the rescue folder");
-      }
-      job->remark(word::kOrphaned, place.name, how_to_restore_orphans(cluster));
+  // Only a trim helps here, and that would delete what replicas and orphans have.
+  if (manifest.segments.empty())
+    CO_TRY(co_await ask_replicas(job, place, {manifest.start, range.upto}));
+  if (has_only_orphans) {
+    if (!job->request().execute) {
+      co_return std::unexpected(
+          "its folder has objects that no manifest names. Put the manifest back. Else --execute "
+          "must first copy them all to the rescue folder");
     }
+    CO_TRY(co_await gather_own_orphans(job, place.id));
+    job->remark(word::kOrphaned, place.name, how_to_restore_orphans(cluster));
   }
   auto lost = CO_TRY(outcome_of(co_await tiering::give_up(&archive, range, false)));
   const auto segment = (co_await archive.segment_at(&manifest, at)).value_or(std::nullopt);

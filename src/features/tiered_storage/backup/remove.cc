@@ -168,6 +168,13 @@ rt::Task<Outcome<void>> Removal::plan() {
   const objects::Page clusters = CO_TRY(co_await job_->list(""));
   for (const std::string& folder : clusters.folders)
     CO_TRY(co_await find_restores(folder_name(folder)));
+  Folder rescued{.prefix = tier::cluster_prefix(tier::rescue_folder(from_))};
+  CO_TRY(co_await walk(&rescued, false));
+  if (rescued.has_records) {
+    job_->remark(word::kNote, rescued.prefix,
+                 "these rescued records stay. `moldau tier remove " + tier::rescue_folder(from_) +
+                     "` shows them");
+  }
   const objects::Page all = CO_TRY(co_await job_->list(prefix_));
   const bool is_heir = std::ranges::count(all.folders, prefix_ + "restores/") > 0;
   std::vector<Folder> metadata;

@@ -26,22 +26,12 @@ namespace {
 // Each holds a segment.
 constexpr std::size_t kGatheredAtOnce = 2;
 
-// The segments of a page that is lost are orphans too.
-rt::Task<objects::Result<std::vector<tier::ObjectId>>> unnamed_segments(
-    const tiering::Archive* archive, tier::Manifest manifest) {
-  for (const tier::PageRef& page : std::exchange(manifest.pages, {})) {
-    const auto read = co_await archive->read_page(page);
-    if (!read && !tiering::is_loss(read.error())) co_return std::unexpected(read.error());
-    if (read) manifest.pages.push_back(page);
-  }
-  const auto keys = CO_TRY(co_await archive->list_orphans(std::move(manifest)));
-  co_return tiering::segments_among(keys);
-}
-
 class OrphanGathering {
  public:
   OrphanGathering(Job* job, std::string cluster) : job_(job), cluster_(std::move(cluster)) {}
   rt::Task<Outcome<void>> run();
+  rt::Task<> learn_from_cluster();
+  rt::Task<objects::Result<void>> gather(base::TopicIdPartition id);
 
  private:
   // A topic as the metadata had it at some time.
@@ -54,11 +44,9 @@ class OrphanGathering {
   };
 
   rt::Task<Outcome<void>> learn_from_store();
-  rt::Task<> learn_from_cluster();
   rt::Task<Outcome<void>> find_partitions();
   [[nodiscard]] std::optional<tier::Manifest> manifest_in_use(base::TopicId topic,
                                                               tiering::Stored stored) const;
-  rt::Task<objects::Result<void>> gather(base::TopicIdPartition id);
   rt::Task<> gather_nth(std::size_t index);
 
   Job* job_;
@@ -133,7 +121,7 @@ std::optional<tier::Manifest> OrphanGathering::manifest_in_use(base::TopicId top
   const auto found = known_.find(topic);
   if (found == known_.end()) return was_led ? std::optional(std::move(manifest)) : std::nullopt;
   const Known& known = found->second;
-  if (stored.version && tiering::is_of_removed_tier(manifest, known.switches)) return {};
+  if (!is_lost(manifest) && tiering::is_of_removed_tier(manifest, known.switches)) return {};
   if (was_led && manifest.synced > known.time) return std::move(manifest);
   if (!known.tiered) {
     // The tier was turned on later, or in another life. Without a count only the setting tells.
@@ -152,11 +140,11 @@ std::optional<tier::Manifest> OrphanGathering::manifest_in_use(base::TopicId top
 
 rt::Task<objects::Result<void>> OrphanGathering::gather(base::TopicIdPartition id) {
   const tiering::Archive archive = job_->archive(tier::partition_prefix(cluster_, id));
-  tiering::Stored stored = CO_TRY(co_await archive.load());
+  tiering::Stored stored = CO_TRY(co_await load_unless_damaged(job_, &archive));
   const auto unnamed = CO_TRY(co_await unnamed_segments(&archive, stored.manifest));
   if (unnamed.empty()) co_return objects::Result<void>();
   // A leader may have named some of them meanwhile.
-  stored = CO_TRY(co_await archive.load());
+  stored = CO_TRY(co_await load_unless_damaged(job_, &archive));
   const std::optional<tier::Manifest> manifest = manifest_in_use(id.topic_id, std::move(stored));
   if (!manifest) co_return objects::Result<void>();
   const PartitionReport& leader = leaders_[id];
@@ -173,8 +161,10 @@ rt::Task<objects::Result<void>> OrphanGathering::gather(base::TopicIdPartition i
     if (under_way) continue;
     const tiering::Orphan orphan = CO_TRY(co_await tiering::read_orphan(&archive, object));
     if (orphan.is_damaged) {
-      job_->alarm(word::kDamaged, tier::object_key(archive.prefix(), object, tier::kBatchesSuffix),
-                  "no manifest names it, and only its intact batches can be restored");
+      job_->add({.kind = std::string(word::kDamaged),
+                 .subject = tier::object_key(archive.prefix(), object, tier::kBatchesSuffix),
+                 .text = "no manifest names it, and only its intact batches can be restored",
+                 .unsafe = !job_->request().execute});  // A give-up accepts the loss.
     }
     const auto from = CO_TRY(co_await tiering::first_lacking(&archive, &*manifest, &orphan, start));
     if (from) CO_TRY(co_await rescue.add(&orphan, *from));
@@ -187,9 +177,10 @@ rt::Task<> OrphanGathering::gather_nth(std::size_t index) {
   job_->step();
   if (gathered) co_return;
   const objects::Error& error = gathered.error();
-  job_->alarm(
-      word::kNotRestored, "orphans in " + tier::partition_prefix(cluster_, partitions_[index]),
-      error.message + (error.is_damage ? "; move it away, and" : ";") + " run the restore again");
+  job_->alarm(word::kNotRestored,
+              "orphans in " + tier::partition_prefix(cluster_, partitions_[index]),
+              error.message + (error.is_damage ? "; put an intact copy back, and" : ";") +
+                  " run the restore again");
 }
 
 rt::Task<Outcome<void>> OrphanGathering::run() {
@@ -207,6 +198,37 @@ rt::Task<Outcome<void>> OrphanGathering::run() {
 
 }  // namespace
 
+rt::Task<objects::Result<tiering::Stored>> load_unless_damaged(Job* job,
+                                                               const tiering::Archive* archive) {
+  auto stored = co_await archive->load();
+  if (stored || !stored.error().is_damage) co_return stored;
+  // A download may be what is damaged.
+  const std::string key = tier::manifest_key(archive->prefix());
+  const objects::Object first = CO_TRY(co_await job->store()->get(key, job->limit()));
+  const objects::Object again = CO_TRY(co_await job->store()->get(key, job->limit()));
+  const auto decoded = tier::decode<tier::Manifest>(again.bytes.span());
+  if (!decoded && (first.bytes != again.bytes || decoded.error().contains("newer release")))
+    co_return stored;
+  co_return tiering::Stored{.manifest = decoded.value_or(tier::Manifest()),
+                            .version = again.version};
+}
+
+rt::Task<objects::Result<std::vector<tier::ObjectId>>> unnamed_segments(
+    const tiering::Archive* archive, tier::Manifest manifest) {
+  for (const tier::PageRef& page : std::exchange(manifest.pages, {})) {
+    const auto read = co_await archive->read_page(page);
+    if (!read && !tiering::is_loss(read.error())) co_return std::unexpected(read.error());
+    if (read) manifest.pages.push_back(page);
+  }
+  // After a take-over, a lost manifest has named objects in the folders of former clusters too.
+  std::set<std::string> inherited;
+  if (is_lost(manifest)) inherited = CO_TRY(co_await archive->inherited_prefixes(&manifest));
+  const auto keys = CO_TRY(co_await archive->list_orphans(std::move(manifest), inherited));
+  std::vector<tier::ObjectId> ids = tiering::segments_among(keys);
+  if (!inherited.empty()) std::ranges::sort(ids, {}, &tier::ObjectId::base);
+  co_return ids;
+}
+
 rt::Task<Outcome<void>> gather_orphans(Job* job) {
   const std::string& from = job->request().from;
   if (!tier::is_rescue_folder(from) || !job->request().topics.empty()) co_return Outcome<void>();
@@ -214,9 +236,10 @@ rt::Task<Outcome<void>> gather_orphans(Job* job) {
   co_return co_await gathering.run();
 }
 
-rt::Task<Outcome<void>> gather_own_orphans(Job* job) {
+rt::Task<Outcome<void>> gather_own_orphans(Job* job, base::TopicIdPartition id) {
   OrphanGathering gathering(job, job->node()->cluster_id());
-  co_return co_await gathering.run();
+  co_await gathering.learn_from_cluster();
+  co_return outcome_of(co_await gathering.gather(id));
 }
 
 std::string how_to_restore_orphans(std::string_view cluster_id) {

@@ -335,6 +335,9 @@ rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(const Archive* archi
     const tier::Segment fresh = CO_TRY(co_await write_with_placeholders(
         archive, &manifest, *old, std::move(chunks), index ? std::optional(*index) : std::nullopt));
     CO_TRY(co_await archive->replace(&manifest, fresh, base::Timestamp(0)));
+    // A damaged chunk can have the last copy of intact batches, so its object stays as an orphan.
+    if (!lost.empty())
+      std::erase_if(manifest.garbage, [&old](const auto& one) { return one.id == old->id; });
   }
   if (commits) CO_TRY(co_await archive->commit(std::move(stored)));
   co_return lost;

@@ -15,11 +15,10 @@ rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string p
     for (const objects::Entry& entry : page.entries) {
       const auto id = tier::parse_object_key(entry.key);
       if (!id || id->base < from) continue;
-      co_return refusal("the store has objects in " + prefix +
-                        " but no manifest. Put the manifest back. Or get their records with "
-                        "`moldau tier restore --from " +
-                        tier::rescue_folder(prefix.substr(0, prefix.find('/'))) +
-                        "`, and then move the objects out of that folder");
+      co_return refusal(
+          "the store has objects in " + prefix +
+          " but no manifest. Put the manifest back. If no copy of it is left, `moldau tier "
+          "give-up` with --offset 0 shows how the partition would go on");
     }
     request.from = std::move(page.next);
   } while (!request.from.empty());
