@@ -137,6 +137,20 @@ rt::Task<Outcome<bool>> replace_manifest(Job* job, LostPlace place, const tierin
   co_return true;
 }
 
+// Its records were deleted with that tier, so nothing older than the leader's disk is left to keep.
+rt::Task<Outcome<bool>> refuse_earlier_tier(Job* job, LostPlace place,
+                                            const tiering::Archive* archive,
+                                            tier::Manifest manifest, base::Offset local) {
+  CO_TRY(co_await ask_replicas(job, place, {base::Offset(0), local}));
+  const bool has_orphans =
+      !CO_TRY(outcome_of(co_await unnamed_segments(archive, manifest))).empty();
+  co_return std::unexpected(
+      "its manifest is from before the tier was turned on again, " +
+      (has_orphans ? "and its folder has other objects. Put the newer manifest back"
+                   : fmt::format("so `moldau topic trim` to offset {} gives up only lost records",
+                                 local.value())));
+}
+
 // False when the leader has changed the manifest meanwhile.
 rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
   const std::string& cluster = job->node()->cluster_id();
@@ -146,6 +160,11 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
   const tier::Manifest& manifest = stored.manifest;
   const base::Offset at = std::max(job->request().offset, manifest.start);
   const storage::OffsetRange range{at, at < manifest.end ? manifest.end : local};
+  const auto switches = metadata::tier_switches(*job->node()->image(), place.id.topic_id);
+  if (manifest.state == tier::State::kOff ||
+      (!is_lost(manifest) && tiering::is_of_removed_tier(manifest, switches.value_or(0)))) {
+    co_return co_await refuse_earlier_tier(job, place, &archive, manifest, local);
+  }
   if (manifest.state != tier::State::kLive)
     co_return std::unexpected("its manifest is not in use; see `moldau tier check`");
   const bool has_only_orphans =
