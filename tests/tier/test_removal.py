@@ -5,7 +5,8 @@ import os
 import re
 import time
 
-from harness import expect, free_ports, guards
+from harness import expect, guards
+from ports import free_ports
 from sites import ACLS, Site, found, moved_away
 from test_gaps import COLD, rescued, store_each
 
