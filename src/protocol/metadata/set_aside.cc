@@ -25,10 +25,12 @@ std::string_view set_aside_from(const Image& image, std::string_view topic) {
   const config::Values& settings = image.configs(ResourceType::kTopic, topic);
   const std::string_view tail_of = config::text_at(settings, config::kLinkTailOfKey);
   // A mirror, a restored topic and a fork have only their name to tell the origin. A topic that a
-  // client has created with such a name is none of them.
+  // client has created with such a name is none of them, but a rehearsal's applications create
+  // their own.
   const bool is_copy =
-      settings.contains(config::kLinkNameKey) || settings.contains(config::kRestoredTermsKey) ||
-      settings.contains(config::kForkedIdsKey) || settings.contains("moldau.fork.epoch");
+      topic.starts_with(kRehearsalPrefix) || settings.contains(config::kLinkNameKey) ||
+      settings.contains(config::kRestoredTermsKey) || settings.contains(config::kForkedIdsKey) ||
+      settings.contains("moldau.fork.epoch");
   std::string_view origin = topic;
   if (!tail_of.empty()) origin = tail_of.substr(0, tail_of.find(';'));
   if (is_copy || !tail_of.empty()) origin = named_origin(origin);

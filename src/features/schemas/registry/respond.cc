@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/json_values.h"
+#include "metadata/derived_topic.h"
 #include "metadata/schemas_topic.h"
 #include "registry/internal/calls.h"
 
@@ -109,6 +110,16 @@ Result<void> check_room(const Turn& turn, std::size_t bytes) {
 
 Outcome respond(const State& state, const Call& call, std::string_view body,
                 const Circumstances& circumstances) {
+  // Serializers name a subject after its topic, and the registry of a standby takes no new one.
+  if (call.subject.starts_with(metadata::kRehearsalPrefix) &&
+      state.versions(call.subject) == nullptr) {
+    Call original = call;
+    original.subject.erase(0, metadata::kRehearsalPrefix.size());
+    Circumstances reading = circumstances;
+    reading.read_only = "A rehearsal only reads the subject " + original.subject +
+                        ". Make the change under that name, in the cluster that writes _schemas.";
+    if (state.versions(original.subject) != nullptr) return respond(state, original, body, reading);
+  }
   Outcome outcome;
   Turn turn{.state = state,
             .call = call,

@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/utf8.h"
+#include "metadata/derived_topic.h"
 #include "registry/call.h"
 
 namespace moldau::broker {
@@ -15,6 +16,13 @@ namespace {
 
 // A schema's own text can be in an error, and a response lists a hundred of them.
 constexpr std::size_t kObjectionBytesMax = 1000;
+
+// The topic of a rehearsal also takes the schemas of its original.
+bool has_subject(const KnownSchema& known, std::string_view subject) {
+  return std::ranges::binary_search(known.subjects, subject) ||
+         (subject.starts_with(metadata::kRehearsalPrefix) &&
+          has_subject(known, subject.substr(metadata::kRehearsalPrefix.size())));
+}
 
 }  // namespace
 
@@ -124,7 +132,7 @@ bool SchemaJudge::judge_named(Side& side, Named& named, const serde::Framed& fra
   }
   if (side.granted != &known || side.granted_type != type) {
     const std::string subject = subject_of(side, type);
-    if (!std::ranges::binary_search(known.subjects, subject)) {
+    if (!has_subject(known, subject)) {
       if (!named.from_leader) {
         doubt(named);
         return true;
