@@ -170,7 +170,7 @@ json::value setting_value(const std::string& key, const std::optional<std::strin
 // The controller stores min.insync.replicas for all brokers, also when it has its default.
 bool differs_from_default(const survey::DescribedSetting& setting) {
   const auto source = static_cast<config::Source>(setting.config_source);
-  if (source == config::Source::kDefault) return false;
+  if (source == config::Source::kDefault) return setting.read_only;  // A link has set it.
   const config::Key* key = config::find_key(config::Scope::kTopic, setting.name);
   // A topic's override counts with any value, since it no longer follows the brokers.
   return source == config::Source::kTopic || key == nullptr || key->default_text() != setting.value;
@@ -259,7 +259,7 @@ rt::Task<Reply> view_topic_settings(Call* call) {
   json::array items;
   for (const survey::DescribedSetting& setting : settings.configs) {
     const auto source = static_cast<config::Source>(setting.config_source);
-    const bool own = source == config::Source::kTopic;
+    const bool own = survey::is_own(client::ConfigResource::kTopic, call->name, setting);
     const bool has_other = own && setting.synonyms.size() > 1;
     items.push_back(json::object{
         {"name", setting.name},
