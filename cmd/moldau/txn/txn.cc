@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "client/admin.h"
+#include "client/settings_admin.h"
 #include "client/transactional_producer.h"
 #include "client/txn_admin.h"
 #include "cmd/moldau/command.h"
@@ -12,6 +13,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "config/link_settings.h"
 #include "survey/cluster_facts.h"
 
 namespace moldau::cmd {
@@ -247,6 +249,18 @@ rt::Task<int> abort_at_offset(client::Cluster* cluster, const TxnOptions* option
     print_error("the transaction " + where + " does not hang, and to abort it on one partition " +
                 "would break atomicity; `moldau txn abort " + owner->value() +
                 "` aborts all of it");
+    co_return kExitFailed;
+  }
+  // A mirror acknowledges a marker without writing it.
+  const auto settings = co_await client::SettingsAdmin(*cluster).describe_one(
+      client::ConfigResource::kTopic, options->topic);
+  const auto says_mirror = [](const auto& one) {
+    return config::is_copying(config::topic_link_of({{one.name, one.value.value_or("")}}).state);
+  };
+  if (settings && std::ranges::any_of(settings->configs, says_mirror)) {
+    print_error("topic " + options->topic +
+                " is a mirror, so only its source or a failover can end the transaction " + where +
+                "; nothing was changed");
     co_return kExitFailed;
   }
   const auto aborted = co_await admin.abort_hanging(*txn);

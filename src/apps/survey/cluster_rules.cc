@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "config/link_settings.h"
 #include "config/replication_floor.h"
 #include "metadata/metadata_version.h"
 #include "survey/human_text.h"
@@ -515,6 +516,11 @@ void transactions_held(const CheckFacts& facts, Findings& found) {
   std::set<base::TransactionalId> told;
   const base::TopicPartition* before = nullptr;
   for (const client::OpenTransaction& txn : facts.open_transactions) {
+    // The coordinator of a mirror's transaction is at the source.
+    const auto topic = facts.topics.find(txn.partition.topic.view());
+    if (topic != facts.topics.end() &&
+        config::is_copying(config::topic_link_of(topic->second).state))
+      continue;
     const bool first = before == nullptr || *before != txn.partition;
     before = &txn.partition;
     const base::Duration age = std::chrono::milliseconds(

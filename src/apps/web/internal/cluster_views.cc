@@ -34,7 +34,8 @@ rt::Task<> add_judged_settings(Call* call, survey::CheckFacts* facts) {
   facts->topics.clear();
   facts->set_on_topics.clear();
   const std::vector<std::string> keys{"min.insync.replicas", "unclean.leader.election.enable",
-                                      "cleanup.policy", "retention.ms", "retention.bytes"};
+                                      "cleanup.policy",      "retention.ms",
+                                      "retention.bytes",     "moldau.link.state"};
   const auto topics = facts->cluster.visible_topics();
   for (std::size_t at = 0; at < topics.size();) {
     wire::DescribeConfigsRequest request;
