@@ -22,8 +22,10 @@ namespace {
 constexpr base::Duration kPurgeLook = std::chrono::seconds(10);
 // For about 15 seconds a source may fail to explain a gap. Then the link stops, and keeps asking.
 constexpr int kGapFailuresMax = 20;
-// A merge looks for a copy of its own records in so much of the source.
-constexpr std::int32_t kMergedGapBytes = 1 << 20;
+// So much of the source shows the size of its records, and to a merge a copy of its own ones.
+constexpr std::int32_t kGapSampleBytes = 1 << 20;
+// The records behind that sample count as up to so many times as large.
+constexpr double kUnsampledGrowth = 4;
 
 // False where the link has yet to reach the partition, or the source never had the records.
 bool owes_gap(const Pull& pull) {
@@ -107,6 +109,19 @@ rt::Task<std::int64_t> bytes_at_source(client::Cluster* source, PullRef pull) {
   co_return bytes;
 }
 
+// The source's disk also has what a trim has hidden in the first segment, so its size proves
+// nothing unless the offsets that are left can hold as much.
+bool may_hold(std::int64_t bytes, const links::Batches& first, base::Offset end) {
+  if (first.empty()) return bytes == 0;
+  double sampled = 0;
+  for (const record::BatchView& batch : first)
+    sampled += static_cast<double>(batch.stored().size());
+  const base::Offset next = first.back().header().next_offset();
+  const double rest = static_cast<double>(std::max(end, next) - next) /
+                      static_cast<double>(next - first.front().header().base_offset);
+  return sampled * (1 + kUnsampledGrowth * rest) >= static_cast<double>(bytes);
+}
+
 // `found`: when the link met the gap. A loss does not turn into an expiry while its stop waits.
 rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storage::Log* log,
                                    base::Timestamp found) {
@@ -114,7 +129,9 @@ rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storag
   if (!doubt.problem.empty()) co_return try_again(doubt.problem);
   links::Batches first;
   if (doubt.shown.start < doubt.shown.end && doubt.processed < base::Offset(0)) {
-    const std::int32_t bytes = pull->context->kind == PullKind::kUnion ? kMergedGapBytes : 1;
+    const bool samples =
+        pull->context->kind == PullKind::kUnion || log->options().retention_bytes >= 0;
+    const std::int32_t bytes = samples ? kGapSampleBytes : 1;
     first = CO_TRY(co_await source_batches(source, pull, doubt.shown.start, bytes));
   }
   const std::optional<bool> can_pass = CO_TRY(co_await pull->sink->can_pass_gap(log, &first));
@@ -123,11 +140,14 @@ rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storag
   links::ExpiryFacts facts = doubt.expiry;
   facts.retention_ms = log->options().retention_time.count();
   facts.retention_bytes = log->options().retention_bytes;
-  facts.behind_ms = age(std::max({pull->last.time, pull->complete_at, pull->target.synced}));
-  // An import may be older than the records before it.
+  // The last record alone does not tell an outage from a topic that was idle.
+  if (const auto complete = std::max(pull->complete_at, pull->target.synced); complete.value() > 0)
+    facts.behind_ms = age(std::max(pull->last.time, complete));
+  // An import or a late event may be older than the records before it, which expire first.
   if (!first.empty() && !record::Origin::of(first.front().header()))
-    facts.first_age_ms = age(first.front().header().max_timestamp);
-  if (facts.retention_bytes >= 0) facts.source_bytes = co_await bytes_at_source(source, pull);
+    facts.first_age_ms = age(std::max(first.front().header().max_timestamp, pull->last.time));
+  if (facts.retention_bytes >= 0 && may_hold(facts.retention_bytes, first, doubt.shown.end))
+    facts.source_bytes = co_await bytes_at_source(source, pull);
   co_return links::has_expired(facts);
 }
 
