@@ -5,7 +5,7 @@ import shutil
 from cut_wire import Transactions
 from harness import expect, guards
 from sites import Site, found, moved_away
-from test_eras import go_back, snapshot, stop, twin, wait_until_read_only
+from test_eras import HISTORY, fill, go_back, snapshot, stop, twin, wait_until_read_only
 from test_restore import committed
 from test_restore_at_cut import transfer, visible
 
@@ -65,6 +65,33 @@ def test_a_job_skips_nothing_when_its_output_does_not_reach_the_cut(folder):
         result = site.take_over()
         expect("can be torn" in "".join(found(result, "transaction", "debits-0")), result)
         expect(committed(site, "bank")["orders", 0] == 1, "the job skips the second order")
+
+
+@guards("one-owner")
+def test_a_snapshot_of_an_idle_cluster_does_not_pass_for_its_running_original(folder):
+    with Site(folder, "main") as site, twin(folder, site) as staging:
+        # Two nodes cannot share a path and ports here, so the snapshot gets a home that fits it.
+        staging.format()
+        staging.start()
+        home = staging[1].data / "moldau.tier-home"
+        staging.wait("it has a home", home.exists)
+        stop(staging)
+        for path in set(staging[1].data.iterdir()) - {home}:
+            shutil.move(path, folder)
+        fill(site, "orders")
+        stop(site)
+        site.start()
+        site.tier("sync")
+        site[1].pause()
+        shutil.copytree(site[1].data, staging[1].data, dirs_exist_ok=True,
+                        ignore=shutil.ignore_patterns(home.name))
+        site[1].resume()
+        del staging[1].settings["remote.log.manager.task.interval.ms"]
+        staging.start()
+        staging.run("topic", "delete", "orders")
+        wait_until_read_only(staging)
+        site.tier("check", "--read-all")
+        expect(site.read("orders") == HISTORY, "the original has its records")
 
 
 @guards("deletion")

@@ -53,7 +53,11 @@ void tell_untiered(Job& job) {
                   image->configs(metadata::ResourceType::kTopic, name))) {
       continue;
     }
-    job.remark(word::kNotTiered, name, "a restore brings it back without its records");
+    job.remark(word::kNotTiered, name,
+               job.request().take_over
+                   ? "it is as old as the disks. If those have gone back, a job that fills it from "
+                     "a tiered topic skips work unless you reset its group"
+                   : "a restore brings it back without its records");
   }
 }
 

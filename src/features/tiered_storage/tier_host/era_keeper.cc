@@ -8,6 +8,7 @@
 #include "metadata/era_of.h"
 #include "objects/stores.h"
 #include "rt/sleep.h"
+#include "storage/storage.h"
 
 namespace moldau::broker {
 namespace {
@@ -17,6 +18,8 @@ using Move = TierHome::Move;
 constexpr base::Duration kEraCallTimeout = std::chrono::seconds(10);
 // An original that runs takes a step within so many of its looks, when it is asked.
 constexpr int kLooksForAnswer = 3;
+// One look and a step. A log that must mend the store at its start waits not much longer.
+constexpr base::Duration kWaitAfterCrashMax = kEraLookTime + std::chrono::seconds(2);
 // A store that has gone back lacks steps once.
 constexpr int kLagsOfOtherStore = 3;
 constexpr base::Duration kLagsApartMax = 6 * kEraLookTime;
@@ -43,6 +46,12 @@ bool has_other_active_broker(const BrokerServices& node) {
     if (id != node.node_id() && broker.active()) return true;
   }
   return false;
+}
+
+// A snapshot of a running broker's disks looks the same.
+bool has_crashed(BrokerServices& node) {
+  return std::ranges::none_of(node.storage().directories(),
+                              [](const auto& one) { return one->clean_shutdown().has_value(); });
 }
 
 // Of a tiered topic, or among the defaults.
@@ -190,6 +199,16 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
     next.barred = "the store has a later state than this broker's metadata";
   } else if (home_.move() != Move::kNone && step_in(*broker_->image()) == step_at_start_) {
     next = co_await judge_move(token);
+  } else if (takes_steps_ && sides_.stored && sides_.stored->era == sides_.own &&
+             step_in(*broker_->image()) == step_at_start_ && has_crashed(*broker_) &&
+             broker_->loop0().now() - *started_ <
+                 std::min(kLooksForAnswer * std::min(look_interval_, kEraLookTime),
+                          kWaitAfterCrashMax)) {
+    // The next look tries again.
+    std::ignore = co_await eras.ask_for_step(sides_);
+    next.barred =
+        "this broker did not stop cleanly, and waits some seconds for a sign of the store's owner";
+    next.is_waiting = true;
   } else if (home_.vouches() && is_held(*broker_)) {
     // The brokers that have moved started first. The next look tries again.
     std::ignore = co_await eras.set_doubt(sides_.own, metadata::kNoDoubt);

@@ -10,7 +10,8 @@ void TierReport::add(TieredPartitions& partitions) {
   tiering::Tier& tier = partitions.tier();
   partitions.for_each([&](TieredPartition& tiered) {
     const Partition& partition = tiered.partition();
-    const tiering::Status status = tiered.log().status();
+    tiering::Status status = tiered.log().status();
+    if (tier.tenure().is_waiting) status.error.clear();
     const std::string& error = status.error.empty() ? status.read_error : status.error;
     const auto name = [&] {
       return base::TopicPartition{partition.topic(), partition.id().partition}.to_string();
