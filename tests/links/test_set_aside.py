@@ -1,5 +1,8 @@
 """What ordinary clients see of links: diverged records, deleted mirrors, and their settings."""
 
+import json
+
+from cut_wire import Transactions
 from harness import expect, guards
 from regions import Region
 from share_wire import ask
@@ -93,3 +96,28 @@ def test_a_deleted_mirror_keeps_its_name_and_a_promoted_one_has_no_override_of_i
             expect(told["read_only"] and told["config_source"] != 1, told)
             for command in (("topic", "describe"), ("config", "describe", "topic")):
                 expect(key in region.run(*command, "rates").stdout, f"{command} lacks {key}")
+            shown = json.loads(region[1].get("/v1/topics/rates/settings")[1])["items"]
+            expect(any(one["name"] == key and one["differs"] for one in shown), shown)
+
+
+@guards("access")
+def test_a_topic_that_a_rehearsal_creates_has_the_rights_of_its_original(folder):
+    with Guarded(folder, "us") as us:
+        us.set_user("ann", "secret")
+        us.run("acl", "allow", "ann", "create,read", "topic:app-*")
+        us.wait("ann creates it", lambda: us.run(
+            "topic", "create", "__rehearsal.app-sums", *us.login("ann", "secret")))
+        expect(may_read(us, "__rehearsal.app-sums"), "ann cannot read it")
+        us.refuses("AUTHORIZATION", "topic", "create", "__rehearsal.pay",
+                   *us.login("ann", "secret"))
+
+
+def test_an_open_transaction_of_the_source_does_not_hang_at_the_mirror(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("t", 1)
+        Transactions(eu, "open").send("t", "a")
+        us.link_from(eu, "t")
+        us.wait("it is copied", lambda: us.query("txn", "describe", "--topic", "t")["open"])
+        said = us.run("check", "--json", status=None).stdout
+        expect(said and "transaction-hangs" not in said, said)
+        us.refuses("is a mirror", "txn", "abort", "--topic", "t", "--partition", 0, "--offset", 0)

@@ -253,3 +253,19 @@ def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
         cluster.wait("the first batch is taken",
                      lambda: produce_all(broker, "t", batches[:1])[0].error == 0)
         expect_stored(produce_all(broker, "t", batches[1:])[0], 6)
+
+
+def test_a_rehearsal_uses_the_subjects_of_its_originals_and_cannot_change_them(folder):
+    with registry_cluster(folder) as cluster:
+        node = cluster[1]
+        number = register(node, "t-value", '"int"')
+        other = register(node, "other-value", '"long"')
+        cluster.create_topic("__rehearsal.t", 1, "--config", "moldau.schema.value=full")
+        expect(register(node, "__rehearsal.t-value", '"int"') == number != other, "another id")
+        for subject, status in ("__rehearsal.t-value", 0), ("other-value", 1):
+            cluster.run("produce", "__rehearsal.t", "--schema", subject, text="1\n", status=status)
+        for change in (("POST", "/subjects/__rehearsal.t-value/versions", {"schema": '"long"'}),
+                       ("DELETE", "/subjects/__rehearsal.t-value")):
+            expect_in("only reads", call(node, *change)[1]["message"])
+        expect(ok(node, "GET", "/subjects") == ["other-value", "t-value"], "other subjects")
+        expect(ok(node, "GET", "/subjects/t-value/versions") == [1], "other versions")
