@@ -223,16 +223,18 @@ def test_the_objects_of_a_fork_go_a_day_after_it_has_failed(folder):
 def test_small_copies_are_restored_and_an_inherited_orphan_goes_with_its_topic(folder):
     with Site(folder, "old", settings={"moldau.tier.sync.ms": 1000}) as old:
         old.tiered("orders")
+        old.write("orders", ["first"])
+        old.tier("sync")
         old.write("orders", ["order"])
         old.wait("the timer's copy has its index in the manifest",
                  lambda: any(path.read_bytes()[5] == 2 for path in old.objects("manifest")))
         old.tier("sync")
     segment = old.objects("*.log")[0]
-    segment.with_name(f"{1:020}-0-7.log").write_bytes(segment.read_bytes())
+    segment.with_name(f"{2:020}-0-7.log").write_bytes(segment.read_bytes())
     for name, options in (("spare", []), ("heir", ["--take-over"])):
         with Site(folder, name) as new:
             new.restore(old, *options)
-            expect(new.read("orders") == ["order"], f"the records of the {name}")
+            expect(new.read("orders") == ["first", "order"], f"the records of the {name}")
             new.tier("check", "--read-all")
             if options:
                 expect(new.objects("inherited/*/0"), "the take-over is noted")

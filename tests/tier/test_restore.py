@@ -1,6 +1,7 @@
 """`moldau tier`: status, check, sync and restore."""
 
 import json
+import os
 import shutil
 import subprocess
 
@@ -152,7 +153,7 @@ def test_a_damaged_compacted_log_is_mended_at_the_next_start(folder):
         expect(site.read("table") == ["a", "b", "c"], site.read("table"))
 
 
-def test_check_tells_how_to_delete_a_topic_whose_note_was_lost(folder):
+def test_remove_deletes_a_topic_whose_note_was_lost(folder):
     with Site(folder, "site") as site:
         site.tiered("orders")
         site.write("orders", NUMBERS)
@@ -161,10 +162,10 @@ def test_check_tells_how_to_delete_a_topic_whose_note_was_lost(folder):
         left = shutil.copytree(topic, topic.with_name("bGVmdC1vdmVyLXRvcGljcw"))
         (text,) = found(site.tier("check"), "orphaned")
         expect("topic orders" in text, text)
-        note = site.store / text.split()[-1]
-        note.parent.mkdir(exist_ok=True)
-        note.touch()
-        site.wait("the objects are deleted", lambda: not any(left.rglob("*.log")))
+        for path in left.rglob("*"):
+            os.utime(path, (1e9, 1e9))
+        site.tier("remove", site.id, "--topic", "orders", "--execute")
+        expect(not any(left.rglob("*.log")), "the objects are deleted")
         expect(any(topic.rglob("*.log")), "the living topic has lost its objects")
 
 

@@ -59,8 +59,9 @@ TEST(TieredLog, CopiesASlowLogWithTwoWritesEachTime) {
       world.simulation.run_for(121s);
     }
   }
-  EXPECT_EQ(writes, 2 * kCopies);
-  EXPECT_EQ(reads, 2 * kCopies);
+  // The index of the first copy is an object.
+  EXPECT_EQ(writes, (2 * kCopies) + 1);
+  EXPECT_EQ(reads, (2 * kCopies) + 1);
   EXPECT_EQ(world.keys(".log").size(), 1U);
   world.simulation.run_for(5min);
   ASSERT_TRUE(replica.visit());
