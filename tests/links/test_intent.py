@@ -1,5 +1,7 @@
 """Tests at a standby leave production alone, and a switchover compares where the logs start."""
 
+import os
+
 from harness import expect, guards
 from regions import Region
 
@@ -53,6 +55,8 @@ def test_the_failover_of_a_deleted_link_replaces_the_writer_only_on_request(fold
             expect("--take-over" in said, said)
             us.link_from(eu, ".*")
             us.wait_for_state("eu", "t", "promoted", "two writers")
+            us.wait("the check tells it", lambda: "two writers" in us.run(
+                "check", status=None).stdout)
 
         link_both_ways(eu, us)
         make_copy("x")
@@ -85,7 +89,13 @@ def test_a_switchover_names_old_records_that_the_mirror_lacks_unless_they_have_e
         for topic, retention in topics.items():
             eu.create_topic(topic, 1, "-c", f"retention.ms={retention}")
             eu.write(topic, "ab")
+        eu.create_topic("full", 1, "-c", "retention.bytes=1", "-c", "segment.bytes=1048576")
+        eu.write("full", [os.urandom(400_000).hex() for _ in range(4)])
+        eu.run("config", "set", "topic", "kept", "retention.bytes=1000000")
         us.link_from(eu, ".*", "--own-settings", "retention.ms")
+        us.wait_for_no_lag("eu", "full")
+        us.wait("the full mirror has lost a segment", lambda: us.query(
+            "topic", "describe", "full", "--offsets")[0]["partitions"][0]["earliest"] > 0)
         us.wait_for_no_lag("eu", *topics)
         for topic in topics:
             us.run("config", "set", "topic", topic, "retention.ms=1")

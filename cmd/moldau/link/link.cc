@@ -197,16 +197,20 @@ rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* option
     co_return co_await change_link(cluster, options, std::move(request), "forgot what was",
                                    "had such settings, and go on without them.");
   }
-  co_return co_await change_link(cluster, options, std::move(request), "forgot cluster",
-                                 "had a copy there, and no longer wait for it.");
+  co_return co_await change_link(
+      cluster, options, std::move(request), "forgot cluster",
+      "had a copy there, and no longer wait for it.\n"
+      "Any that it had fenced take writes here again. If that cluster writes them too, they have "
+      "two writers: see moldau link describe there.");
 }
 
 rt::Task<int> undelete_topics(client::Cluster* cluster, const LinkOptions* options) {
-  co_return co_await change_link(cluster, options, options->request(wire::LinkCommand::kUndelete),
-                                 "lifted the deletion for link",
-                                 "will be mirrored if the source has them. When the lag is 0, make "
-                                 "them writable with: moldau link failover " +
-                                     escaped(options->name) + " --topic TOPIC");
+  co_return co_await change_link(
+      cluster, options, options->request(wire::LinkCommand::kUndelete),
+      "lifted the deletion for link",
+      "will be mirrored if the source has them. If no other cluster writes them, wait for a lag of "
+      "0, and make them writable with: moldau link failover " +
+          escaped(options->name) + " --topic TOPIC");
 }
 
 template <LinkTask kTask>

@@ -11,6 +11,8 @@
 #include "links/settings_plan.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
+#include "wire/describe_log_dirs_request.h"
+#include "wire/describe_log_dirs_response.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -62,6 +64,40 @@ void take_surveyed_settings(const links::Survey& survey, std::vector<links::Sour
       topic.settings = survey.settings_of(told);
     } else {
       plans[topic.name] = refused_plan(kMayNotDescribeConfigs);
+    }
+  }
+}
+
+// -1 if that setting deletes nothing.
+std::int64_t retention_by(const links::SourceTopic& topic, std::string_view key) {
+  if (!config::text_at(topic.settings, "cleanup.policy").contains("delete")) return -1;
+  return base::parse_integer(config::text_at(topic.settings, key)).value_or(-1);
+}
+
+// What lies before a mirror that has the source's retention.bytes has expired at the source too.
+rt::Task<> pass_expired_bytes(client::Cluster* own, links::LocalTopic mirror,
+                              const links::Reports* reports, links::SourceTopic* source) {
+  const std::int64_t kept = retention_by(*source, "retention.bytes");
+  if (own == nullptr || kept < 0) co_return;
+  bool knows_brokers = false;
+  for (const auto& [index, partition] : mirror.topic().partitions) {
+    const auto i = static_cast<std::size_t>(index.value());
+    const links::PartitionReport* report = reports->of(mirror, i);
+    if (report == nullptr || i >= source->starts.size() || report->log_start <= source->starts[i])
+      continue;
+    // A link that copies no groups has not made this client learn its brokers.
+    if (!std::exchange(knows_brokers, true))
+      std::ignore = co_await own->refresh({}, own->default_deadline());
+    wire::DescribeLogDirsRequest request;
+    request.topics.emplace().push_back({.topic = source->name, .partitions = {index}});
+    const auto told = co_await own->call_broker<wire::DescribeLogDirsResponse>(partition.leader,
+                                                                               std::move(request));
+    if (!told) co_return;
+    for (const auto& directory : told->results) {
+      for (const auto& topic : directory.topics) {
+        if (!topic.partitions.empty() && topic.partitions.front().partition_size >= kept)
+          source->starts[i] = report->log_start;
+      }
     }
   }
 }
@@ -216,12 +252,9 @@ rt::Task<> LinkManager::learn_starts(Round* round) {
   for (const links::SourceTopic& topic : round->topics) {
     const auto local = links::LocalTopic::find(*round->image, topic.name.view());
     if (topic.ends.empty() || !local || !links::needs_starts(*local, round->reports)) continue;
-    const std::int64_t retention =
-        base::parse_integer(config::text_at(topic.settings, "retention.ms")).value_or(-1);
-    const bool expires =
-        retention >= 0 && config::text_at(topic.settings, "cleanup.policy").contains("delete");
+    const std::int64_t retention = retention_by(topic, "retention.ms");
     kept_from[topic.name] = base::Timestamp(
-        expires ? std::max<std::int64_t>(loop_->wall_now().value() - retention, 0) : 0);
+        retention >= 0 ? std::max<std::int64_t>(loop_->wall_now().value() - retention, 0) : 0);
     names.push_back(topic.name);
   }
   if (names.empty()) co_return;
@@ -234,7 +267,11 @@ rt::Task<> LinkManager::learn_starts(Round* round) {
   });
   links::EndsByTopic starts = co_await offsets_at(source_.get(), std::move(names), Edge::kStart);
   starts.merge(kept);
-  for (links::SourceTopic& topic : round->topics) topic.starts = std::move(starts[topic.name]);
+  for (links::SourceTopic& topic : round->topics) {
+    topic.starts = std::move(starts[topic.name]);
+    if (const auto local = links::LocalTopic::find(*round->image, topic.name.view()))
+      co_await pass_expired_bytes(home_->own_cluster().get(), *local, &round->reports, &topic);
+  }
 }
 
 // For the lag of partitions that do not fetch, and for the switchover from Apache Kafka.

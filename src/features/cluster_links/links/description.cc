@@ -234,7 +234,8 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
   for (const ToldTopic& topic : told.topics) {
     const bool ends = topic.state == word::kStopped || topic.state == word::kRefused;
     const bool grows = topic.problem.contains(kKeepsAllRecords);
-    if ((ends || grows || topic.late_records > 0) && halted == nullptr) halted = &topic;
+    const bool split = topic.problem.starts_with("The topic has two writers");
+    if ((ends || grows || split || topic.late_records > 0) && halted == nullptr) halted = &topic;
     stopped = stopped || topic.state == word::kStopped;
     if (!ends) ++copied;
     add_lag(told, topic);

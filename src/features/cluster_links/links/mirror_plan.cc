@@ -196,7 +196,7 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
     return two_writers(
         "moldau link forget has lifted the fence of a switchover that had all records already. In "
         "the cluster that clients do not use, keep the topic with moldau topic fork, delete it, "
-        "and run moldau link undelete.");
+        "and run moldau link undelete unless it comes back as a mirror.");
   }
   const bool undecided =
       verdict.by == Succession::kCopied ||

@@ -129,9 +129,13 @@ std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,
                              const SourceTopic& source) {
   for (const config::DeletionNote& note : deletions_of(image, source.name.view())) {
     if (!is_copy_of_deleted(source, note)) continue;
-    return "The topic was deleted in this cluster, and the source has only a copy of it. Delete it "
-           "there too, or bring it back with: moldau link undelete " +
-           link.name + " --topic " + source.name.value();
+    const std::string there =
+        source.state.in<Open>()
+            ? "the source still takes writes to it. If no client uses it, delete"
+            : "the source has only a copy of it. Delete";
+    return "The topic was deleted in this cluster, and " + there +
+           " it there too, or bring it back with: moldau link undelete " + link.name + " --topic " +
+           source.name.value();
   }
   return {};
 }
