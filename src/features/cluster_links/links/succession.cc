@@ -14,12 +14,14 @@ namespace {
 
 bool is_copy_of_deleted(const SourceTopic& source, const config::DeletionNote& note) {
   const Lineage theirs = lineage_of(source);
+  const auto earlier_terms = config::fields_of(note.earlier_terms, ',');
   if (const auto place = theirs.place_of(note.term)) {
     // After a later term the topic is another cluster's, and this one has only deleted its copy.
-    return *place + 1 == theirs.terms().size() || theirs.terms()[*place].spared;
+    return *place + 1 == theirs.terms().size() || theirs.terms()[*place].spared ||
+           std::ranges::count(earlier_terms, theirs.terms()[*place + 1].id) > 0;
   }
   // It has not heard yet of the term in which the topic was deleted.
-  for (const std::string_view earlier : config::fields_of(note.earlier_terms, ',')) {
+  for (const std::string_view earlier : earlier_terms) {
     if (theirs.place_of(earlier)) return true;
   }
   const auto* fenced = source.state.in<Fenced>();
