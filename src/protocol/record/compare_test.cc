@@ -2,11 +2,11 @@
 #include "record/compare.h"
 
 #include <map>
-#include <random>
 #include <set>
 
 #include <gtest/gtest.h>
 
+#include "base/rng.h"
 #include "record/builder.h"
 #include "record/divergence.h"
 #include "record/filter.h"
@@ -46,7 +46,7 @@ class BatchComparison : public testing::Test {
     const auto filtered = filter_batch(whole, choice, {}, contexts_);
     return *BatchView::parse(filtered->batch.value_or(whole.stored()).flatten());
   }
-  std::int64_t draw(std::uint32_t below) { return static_cast<std::int64_t>(random_() % below); }
+  std::int64_t draw(std::uint32_t below) { return static_cast<std::int64_t>(random_.below(below)); }
   std::int64_t grow(std::vector<BatchView>& log, std::int64_t batches, std::string_view value) {
     std::int64_t end = log.empty() ? 0 : log.back().header().next_offset().value();
     for (; batches > 0; --batches) {
@@ -94,7 +94,7 @@ class BatchComparison : public testing::Test {
   }
 
   CodecContexts contexts_;
-  std::mt19937 random_;
+  base::Rng random_{0};
   int reads_ = 0;
 };
 
@@ -135,7 +135,7 @@ TEST_F(BatchComparison, ReadsWithoutACommonOffsetTellWhereToGoOnAndWhetherDamage
 TEST_F(BatchComparison, TheSearchFindsTheNewestCommonBatchOfAnyTwoLogs) {
   for (std::uint32_t seed = 0; seed < 500; ++seed) {
     SCOPED_TRACE(seed);
-    random_.seed(seed);
+    random_ = base::Rng(seed);
     std::vector<BatchView> one;
     const std::int64_t fork = grow(one, draw(30), "both");
     std::vector<BatchView> other = one;

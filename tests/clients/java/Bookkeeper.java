@@ -8,8 +8,8 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler;
 
 /**
  * Kafka Streams with exactly_once_v2: Bookkeeper CLIENT_PROPERTIES STATE_FOLDER. It books each
- * "ACCOUNT NUMBER" of "payments" in "ledger.debits" and "ledger.credits", and writes "ACCOUNT COUNT"
- * to "totals". All of that lies behind a repartition topic, which it purges often.
+ * "ACCOUNT NUMBER" of "payments" in "ledger.debits" and "ledger.credits", and writes
+ * "ACCOUNT COUNT" to "totals". All of that lies behind a repartition topic, purged often.
  */
 public final class Bookkeeper {
   private Bookkeeper() {}
