@@ -9,7 +9,7 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 13> kEraMarks = {
+inline constexpr std::array<std::string_view, 12> kEraMarks = {
     "copy beside the original",
     "copy after the original",
     "cluster goes back",
@@ -18,7 +18,6 @@ inline constexpr std::array<std::string_view, 13> kEraMarks = {
     "tiered mirror",
     "only everyday faults",
     "transactions whole after a take-over",
-    "log ends at the cut",
     "leader begins from the store",
     "range given up as a finding advises",
     "restored from the rescue folder",

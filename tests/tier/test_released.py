@@ -46,7 +46,8 @@ def expect_it_is_restored(folder, commit):
 
 @guards("upgrade", "tier")
 def test_a_node_of_7b8dc9ff_opens_with_its_store(folder):
-    expect_it_opens(folder, "7b8dc9ff")
+    # The node has other addresses, so its deletions are on hold.
+    expect_it_opens(folder, "7b8dc9ff", "--take-over")
 
 
 @guards("upgrade", "restore")
@@ -56,7 +57,7 @@ def test_a_store_of_7b8dc9ff_is_restored(folder):
 
 @guards("upgrade", "tier")
 def test_a_node_of_ed7885bb_opens_with_its_store(folder):
-    expect_it_opens(folder, "ed7885bb")
+    expect_it_opens(folder, "ed7885bb", "--take-over")
 
 
 @guards("upgrade", "restore")
@@ -66,7 +67,7 @@ def test_a_store_of_ed7885bb_is_restored(folder):
 
 @guards("upgrade", "tier")
 def test_a_node_of_4e1cc0ea_opens_with_its_store(folder):
-    expect_it_opens(folder, "4e1cc0ea")
+    expect_it_opens(folder, "4e1cc0ea", "--take-over")
 
 
 @guards("upgrade", "restore")
