@@ -1,14 +1,18 @@
 """What a source has finished with is no gap, and any other deleted range stops the link."""
 
+import random
+
 from cut_wire import Transactions
 from harness import expect, guards
 from regions import Region, merge_all, wait_until_merged
 from test_continuity import earliest, names, stops
 from test_cut import COMMITTED, begin, fail_over, hold_the_cut, wait_for_committed
-from test_cut_progress import OFTEN
+from test_cut_progress import OFTEN, SELDOM
+from test_producers import Producer, settled
 from test_promotion import reset, wait_for_offset
 
 TOTALS = "shop-totals-repartition"
+MONTH_MS = 30 * 24 * 3600 * 1000
 
 
 def trim(region, topic, before):
@@ -89,6 +93,33 @@ def test_a_failover_at_a_cut_before_a_purge_has_the_records_to_process_again(fol
         expect(us.committed("shop") == {(TOTALS, 0): 0}, us.committed("shop"))
 
 
+@guards("link-cut")
+def test_an_application_without_transactions_repeats_the_input_of_purged_records(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        def process(offset, *values):
+            for topic in ("orders", TOTALS):
+                for value in values:
+                    eu.write(topic, [value])
+                reset(eu, "shop", topic, offset)
+
+        for topic in ("orders", TOTALS, "totals"):
+            eu.create_topic(topic, 1)
+        us.link_from(eu, ".*", "--bytes-per-second", 10_000)
+        process(1, "read", "unread")
+        for topic in ("orders", TOTALS):
+            wait_for_offset(us, "shop", topic, 1)
+        us[1].stop()
+        eu.write("totals", (random.Random(i).randbytes(10_000).hex() for i in range(400)))
+        process(3, "purged", "later")
+        trim(eu, TOTALS, 3)
+        us.start()
+        expect_no_gap(us, "eu", TOTALS)
+        eu[1].kill()
+        fail_over(us, "eu")
+        expect(us.committed("shop") == {("orders", 0): 1, (TOTALS, 0): 1}, us.committed("shop"))
+        expect(us.values(TOTALS)[-2:] == ["unread", "later"], us.values(TOTALS))
+
+
 @guards("link-source")
 def test_a_purge_of_fewer_offsets_than_open_transactions_is_no_gap(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
@@ -130,6 +161,53 @@ def test_what_expires_during_an_outage_is_a_gap_only_for_an_archive(folder):
             expect_no_gap(us, "eu", topic)
             expect(stops(vault, "eu", topic) == [(0, "gap", 0, 4)], vault.link("eu"))
         us.switch_over_without_loss("eu")
+
+
+def write_late_event(region):
+    producer = Producer(region)
+    said = settled(region, lambda: producer.offer(region, "late", 0, age=MONTH_MS))
+    expect(said["error_code"] == 0, said)
+
+
+@guards("link-source")
+def test_neither_a_late_event_nor_a_large_segment_makes_a_trim_an_expiry(folder):
+    with Region(folder, "eu", settings=SELDOM) as eu, Region(folder, "us") as us:
+        eu.create_topic("orders", 1)
+        for topic in ("emptied", "full"):
+            eu.create_topic(topic, 1, "-c", "retention.bytes=1000")
+        topics = ("orders", "emptied", "full")
+        for topic in topics:
+            eu.write(topic, ["copied"])
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", *topics)
+        us[1].stop()
+        large = random.Random(1).randbytes(2000).hex()
+        for topic in topics:
+            eu.write(topic, [large])
+        write_late_event(eu)
+        eu.write("emptied", ["small"])
+        eu.write("full", [large])
+        for topic in topics:
+            trim(eu, topic, 2)
+        us.start()
+        expect_no_gap(us, "eu", "full")
+        for topic in ("orders", "emptied"):
+            expect(stops(us, "eu", topic) == [(0, "gap", 1, 1)], us.link("eu"))
+
+
+@guards("link-source")
+def test_a_restarted_merge_stops_at_a_trim_of_a_topic_that_was_idle(folder):
+    with Region(folder, "eu", settings=SELDOM) as eu, Region(folder, "us", settings=SELDOM) as us:
+        for region in (eu, us):
+            region.create_topic("orders", 1)
+        merge_all((eu, us), "orders")
+        write_late_event(eu)
+        wait_until_merged((eu, us), "orders")
+        us[1].stop()
+        eu.write("orders", ["missed"])
+        trim(eu, "orders", 2)
+        us.start()
+        expect(stops(us, "eu", "orders") == [(0, "gap", 1, 1)], us.link("eu"))
 
 
 @guards("link-source")

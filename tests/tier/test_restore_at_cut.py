@@ -79,6 +79,50 @@ def test_a_restore_ends_at_a_cut_and_sets_the_rest_aside(folder):
 
 
 @guards("restore")
+def test_a_partition_without_a_leader_holds_back_only_a_cut_that_needs_it(folder):
+    single = {"default.replication.factor": 1, "min.insync.replicas": 1,
+              "offsets.topic.replication.factor": 1}
+    with Site(folder, "old", ["broker,controller", "broker"], single) as old:
+        def pay(name):
+            bank.send("fees", name)
+            bank.end()
+            old.wait("its marker", lambda: name in visible(old, "fees"))
+
+        def findings():
+            result = old.tier("sync", "--timeout", 1, status=1)
+            return [each for each in result["findings"]
+                    if not each["safe"] and not each["subject"].startswith("spread-")]
+
+        def is_held():
+            old.tier("sync", "--timeout", 1, status=1)
+            remarks = found(old.tier("status", status=None), "transaction")
+            return "of spread has no leader" in str(remarks)
+
+        old[2].stop()
+        old.tiered("fees")
+        old.run("group", "reset", "audit", "-t", "fees", "--to", 0, "--execute")
+        bank = Transactions(old, "bank")
+        old.start()
+        old.tiered("spread", 2)
+        old.write("spread", ["plain"])
+        pay("first")
+        old.tier("sync")
+        old[2].stop()
+        pay("second")
+        old.wait("the store has all but that partition", lambda: not findings())
+        with Site(folder, "spare") as spare:
+            spare.restore(old, status=None)
+            seen = [visible(spare, topic) for topic in ("fees", "spread")]
+            expect(seen == [["first", "second"], ["plain"]], seen)
+        old.start()
+        old.wait_for_full_isr("spread")
+        old.write("spread", ["tied"], "--transactional-id", "teller")
+        old.tier("sync")
+        old[2].stop()
+        old.wait("the cut is held", is_held)
+
+
+@guards("restore")
 def test_compaction_keeps_the_values_of_the_cut(folder):
     settings = {"log.cleaner.backoff.ms": 100}
     with Site(folder, "old", 1, settings) as old:

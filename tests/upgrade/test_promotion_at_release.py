@@ -2,9 +2,13 @@
 
 import json
 
-from harness import MOLDAU, expect
-from releases import before
+from harness import MOLDAU, expect, guards
+from releases import before, since
 from test_rolling import Region, start_released
+
+# isort: split
+# test_rolling has put the tests of links on the path.
+from test_producers import NONE, Producer, same, settled
 
 
 @before(0, 4)
@@ -25,3 +29,30 @@ def test_a_switchover_claims_no_more_than_released_brokers_have_checked(folder):
         eu.wait_for_no_lag("us", "orders")
         eu.switch_over_without_loss("us")
         expect(eu.values("orders") == ["a", "b", "c"], eu.values("orders"))
+
+
+@since(0, 13)
+@guards("running-clients")
+def test_a_released_leader_knows_the_producers_that_this_build_has_inherited(folder):
+    nodes = ["broker,controller", "broker"]
+    single = {"default.replication.factor": 1, "min.insync.replicas": 1,
+              "offsets.topic.replication.factor": 1}
+    with Region(folder, "eu") as eu, Region(folder, "us", nodes, single, start=False) as us:
+        def restart_as(binary):
+            us[1].stop()
+            us[1].command[0] = binary
+            us.start(us[1])
+
+        start_released(us)
+        us[2].stop()
+        restart_as(MOLDAU)
+        eu.create_topic("orders", 1)
+        ahead, anew = Producer(eu), Producer(eu)
+        same([ahead.send(eu, "a"), anew.send(eu, "b")], [NONE] * 2)
+        us.link_from(eu, "orders")
+        us.wait_for_no_lag("eu", "orders")
+        us.run("link", "failover", "eu")
+        restart_as(us[2].command[0])
+        settled(us, lambda: ahead.offer(us, "c", 5))
+        settled(us, lambda: anew.offer(us, "d", 0))
+        same(us.values("orders"), list("abcd"))
