@@ -105,3 +105,18 @@ def test_a_switchover_names_old_records_that_the_mirror_lacks_unless_they_have_e
         told = us.query("link", "switchover", "eu")
         expect(not told["nothing_lost"], told)
         expect([each["topic"] for each in told["doubts"]] == ["kept"], told)
+
+
+def test_a_chain_says_that_it_does_not_compare_with_the_writer(folder):
+    def says_so(region, command, link):
+        return "The source is a mirror itself" in region.run("link", command, link).stdout
+
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "ap") as ap:
+        eu.create_topic("orders", 1)
+        eu.write("orders", ["one"])
+        for region, source in ((us, eu), (ap, us)):
+            region.link_from(source, "orders")
+            region.wait_for_no_lag(source.name, "orders")
+        for command in ("describe", "verify"):
+            ap.wait(f"{command} names the chain", lambda one=command: says_so(ap, one, "us"))
+            expect(not says_so(us, command, "eu"), f"{command} doubts a mirror of the writer")

@@ -7,6 +7,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/link/link.h"
 #include "cmd/moldau/link/link_stops.h"
+#include "wire/chained_mirror.h"
 
 namespace moldau::cmd {
 namespace {
@@ -167,6 +168,7 @@ void print_link_topics(const DescribedLink& link) {
   for (const auto& topic : link.topics) {
     const std::string name = escaped(topic.name.value());
     if (!topic.problem.empty()) std::cout << name << ": " << printable(topic.problem) << "\n";
+    if (wire::is_chained(topic)) std::cout << name << ": " << wire::kChainedMirror << "\n";
     print_skipped(topic);
     if (topic.side_topic.empty()) continue;
     std::cout << name

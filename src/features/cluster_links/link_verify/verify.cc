@@ -8,6 +8,7 @@
 #include "client/link_admin.h"
 #include "client/log_piece.h"
 #include "record/piecewise_reader.h"
+#include "wire/chained_mirror.h"
 
 namespace moldau::link_verify {
 namespace {
@@ -270,6 +271,8 @@ void qualify_equal(TopicVerdict& verdict, const LinkedTopic& topic) {
   } else if (!topic.skipped.empty()) {
     verdict.why =
         "The link has skipped records, which the copy lacks. moldau link describe lists them.";
+  } else if (verdict.why.empty() && wire::is_chained(topic)) {
+    verdict.why = wire::kChainedMirror;
   }
 }
 

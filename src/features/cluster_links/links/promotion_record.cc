@@ -8,6 +8,7 @@
 
 #include "links/settings_plan.h"
 #include "links/succession.h"
+#include "wire/chained_mirror.h"
 
 namespace moldau::links {
 namespace {
@@ -100,8 +101,7 @@ void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNo
     told.state_left.push_back(
         {.reason = "The failover has not fenced the source: " + spared_text("here")});
   } else if (config::is_copying(topic.state()) && !state.mirror.chain.empty()) {
-    told.state_left.push_back({.reason = "The source is a mirror itself. What it lacks of the "
-                                         "writer's records counts neither as lag nor as lost."});
+    told.state_left.push_back({.reason = std::string(wire::kChainedMirror)});
   }
 }
 
