@@ -11,8 +11,6 @@
 #include "links/settings_plan.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
-#include "wire/describe_log_dirs_request.h"
-#include "wire/describe_log_dirs_response.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -88,17 +86,9 @@ rt::Task<> pass_expired_bytes(client::Cluster* own, links::LocalTopic mirror,
     // A link that copies no groups has not made this client learn its brokers.
     if (!std::exchange(knows_brokers, true))
       std::ignore = co_await own->refresh({}, own->default_deadline());
-    wire::DescribeLogDirsRequest request;
-    request.topics.emplace().push_back({.topic = source->name, .partitions = {index}});
-    const auto told = co_await own->call_broker<wire::DescribeLogDirsResponse>(partition.leader,
-                                                                               std::move(request));
-    if (!told) co_return;
-    for (const auto& directory : told->results) {
-      for (const auto& topic : directory.topics) {
-        if (!topic.partitions.empty() && topic.partitions.front().partition_size >= kept)
-          source->starts[i] = report->log_start;
-      }
-    }
+    const std::int64_t size = co_await size_on_disk(own, partition.leader, {source->name, index});
+    if (size < 0) co_return;
+    if (size >= kept) source->starts[i] = report->log_start;
   }
 }
 

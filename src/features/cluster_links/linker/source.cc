@@ -11,6 +11,8 @@
 #include "linker/key_file.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
+#include "wire/describe_log_dirs_request.h"
+#include "wire/describe_log_dirs_response.h"
 #include "wire/fetch_request.h"
 #include "wire/link_commands.h"
 #include "wire/list_offsets_request.h"
@@ -151,6 +153,23 @@ rt::Task<> BriefSource::close_at_deadline() {
 }
 
 rt::Task<> BriefSource::close() { co_await scope_.stop_and_join(); }
+
+rt::Task<std::int64_t> size_on_disk(client::Cluster* cluster, base::BrokerId broker,
+                                    base::TopicPartition id) {
+  wire::DescribeLogDirsRequest request;
+  request.topics.emplace().push_back({.topic = id.topic, .partitions = {id.partition}});
+  const auto told =
+      co_await cluster->call_broker<wire::DescribeLogDirsResponse>(broker, std::move(request));
+  std::int64_t bytes = -1;
+  if (!told) co_return bytes;
+  for (const auto& directory : told->results) {
+    for (const auto& topic : directory.topics) {
+      for (const auto& partition : topic.partitions)
+        bytes = std::max(bytes, partition.partition_size);
+    }
+  }
+  co_return bytes;
+}
 
 rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
                                         std::vector<base::TopicName> topics, Edge edge,

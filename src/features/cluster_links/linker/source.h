@@ -68,6 +68,10 @@ rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
                                         std::vector<base::TopicName> topics, Edge edge,
                                         std::map<base::TopicName, base::Timestamp> since = {});
 
+// -1 if the broker does not tell, as when the link's principal may not describe the cluster.
+rt::Task<std::int64_t> size_on_disk(client::Cluster* cluster, base::BrokerId broker,
+                                    base::TopicPartition id);
+
 inline constexpr std::int16_t kFetchByNameVersion = 12;  // the last one with names
 
 struct WantedBatches {

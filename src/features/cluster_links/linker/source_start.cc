@@ -11,7 +11,6 @@
 #include "rt/sleep.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
-#include "wire/describe_log_dirs_request.h"
 #include "wire/visit_source_request.h"
 #include "wire/visit_source_response.h"
 
@@ -91,24 +90,6 @@ void take_source_retention(Pull& pull, const wire::DescribeConfigsResponse& told
   }
 }
 
-// -1 if the source does not tell, as when the link's principal may not describe the cluster.
-rt::Task<std::int64_t> bytes_at_source(client::Cluster* source, PullRef pull) {
-  wire::DescribeLogDirsRequest request;
-  request.topics.emplace().push_back(
-      {.topic = pull->target.source_name, .partitions = {pull->target.id.partition}});
-  const auto told = co_await source->call_broker<wire::DescribeLogDirsResponse>(pull->doubt.leader,
-                                                                                std::move(request));
-  std::int64_t bytes = -1;
-  if (!told) co_return bytes;
-  for (const auto& directory : told->results) {
-    for (const auto& topic : directory.topics) {
-      for (const auto& partition : topic.partitions)
-        bytes = std::max(bytes, partition.partition_size);
-    }
-  }
-  co_return bytes;
-}
-
 // The source's disk also has what a trim has hidden in the first segment, so its size proves
 // nothing unless the offsets that are left can hold as much.
 bool may_hold(std::int64_t bytes, const links::Batches& first, base::Offset end) {
@@ -147,7 +128,8 @@ rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storag
   if (!first.empty() && !record::Origin::of(first.front().header()))
     facts.first_age_ms = age(std::max(first.front().header().max_timestamp, pull->last.time));
   if (facts.retention_bytes >= 0 && may_hold(facts.retention_bytes, first, doubt.shown.end))
-    facts.source_bytes = co_await bytes_at_source(source, pull);
+    facts.source_bytes = co_await size_on_disk(
+        source, doubt.leader, {pull->target.source_name, pull->target.id.partition});
   co_return links::has_expired(facts);
 }
 

@@ -64,8 +64,7 @@ std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
   const bool mirrored =
       !std::ranges::all_of(config::link_readers_of(topic.settings()), &config::LinkReader::merges);
   // A former writer has its records too, and so has the mirror of a revoked switchover.
-  const std::optional<Fence>& lifted = topic.stored().history.lifted;
-  const bool has_moved = !topic.link().empty() || lifted;
+  const bool has_moved = !topic.link().empty() || topic.stored().history.lifted;
   if (!mirrored && (!is_written_here(topic) || !has_moved)) return std::nullopt;
   config::DeletionNote note{.topic_id = topic.id().to_string()};
   if (!is_written_here(topic)) return note;
@@ -74,10 +73,7 @@ std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
   // A restore that has left the writer before it alone does not speak for that writer.
   if (lineage.ends_as_copy()) return note;
   // The term of that switchover counts as an earlier one, since this writer has gone on after it.
-  if (lifted && lifted->attempt < INT64_MAX - kStepsOfSwitchover) {
-    note.earlier_terms =
-        lifted->copy_id.to_string() + "/" + std::to_string(lifted->attempt + kStepsOfSwitchover);
-  }
+  note.earlier_terms = revoked_term_of(topic.stored());
   for (std::size_t i = lineage.first_replaced(); i + 1 < lineage.terms().size(); ++i) {
     note.earlier_terms += (note.earlier_terms.empty() ? "" : ",") + lineage.terms()[i].id;
   }

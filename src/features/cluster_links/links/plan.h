@@ -171,6 +171,8 @@ void answer_visit(const LocalTopic& topic, const Reports& reports,
                   wire::VisitSourceResponse::Topic& answer);
 // Whether `link forget` at a source in this state has ended that attempt of a switchover.
 [[nodiscard]] bool is_revoked(const TopicState& source, const Fence& attempt);
+// The id of the term that the last such attempt would begin; empty if there is none.
+[[nodiscard]] std::string revoked_term_of(const TopicState& source);
 // Whether the lineage comes from such an attempt, which its mirror had sealed already.
 [[nodiscard]] bool comes_from_revoked(const TopicState& source, const Lineage& lineage);
 // Removes what the topic knows of that cluster; nothing when that is nothing.

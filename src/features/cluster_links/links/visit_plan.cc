@@ -176,11 +176,15 @@ bool is_revoked(const TopicState& source, const Fence& attempt) {
          (lifted && lifted->copy_id == attempt.copy_id && lifted->attempt >= attempt.attempt);
 }
 
-bool comes_from_revoked(const TopicState& source, const Lineage& lineage) {
+std::string revoked_term_of(const TopicState& source) {
   const std::optional<Fence>& lifted = source.history.lifted;
-  return lifted && lifted->attempt < INT64_MAX - kStepsOfSwitchover &&
-         lineage.place_of(lifted->copy_id.to_string() + "/" +
-                          std::to_string(lifted->attempt + kStepsOfSwitchover));
+  if (!lifted || lifted->attempt >= INT64_MAX - kStepsOfSwitchover) return {};
+  return lifted->copy_id.to_string() + "/" + std::to_string(lifted->attempt + kStepsOfSwitchover);
+}
+
+bool comes_from_revoked(const TopicState& source, const Lineage& lineage) {
+  const std::string term = revoked_term_of(source);
+  return !term.empty() && lineage.place_of(term);
 }
 
 std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view cluster_id) {
