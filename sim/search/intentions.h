@@ -67,6 +67,19 @@ struct Intentions {
     }
     return true;
   }
+  [[nodiscard]] TermNumber last_real_of(TermNumber term) const {
+    TermNumber real = term;
+    while (!comes_from(term, real) || !is_real(real)) --real;
+    return real;
+  }
+  // Only its source knows that a switchover was revoked, so it wins against an earlier rival.
+  [[nodiscard]] bool has_revoked_rival() const {
+    const TermNumber term = current();
+    for (TermNumber i = term + 1; i < count; ++i) {
+      if (terms[i].purpose == Purpose::kRevoked && !comes_from(i, term)) return true;
+    }
+    return false;
+  }
   [[nodiscard]] TermNumber current() const {
     TermNumber term = count - 1;
     while (!is_real(term)) --term;

@@ -55,8 +55,8 @@ TEST(DISABLED_LongLinkSearch, TwoClusters) {
 
 // Few kinds of move reach the long traces.
 TEST(DISABLED_LongLinkSearch, ThreeClustersWithoutRecords) {
-  expect_in_all_states({.clusters = 3, .budget = {.promotions = 2, .commands = 1}},
-                       {kWriter, kDeleted, kRevoked, kWayOut});
+  expect_invariants({.clusters = 3, .budget = {.promotions = 2, .commands = 1}},
+                    {kWriter, kDeleted, kRevoked, kWayOut});
 }
 
 TEST(DISABLED_LongLinkSearch, ThreeClustersUpToTheLimit) {
