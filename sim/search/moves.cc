@@ -220,9 +220,6 @@ void Moves::check_current(const State& state, const Move& move) {
   }
   const Site& own = state.sites[move.at];
   if (state.sites[writer].log.is_prefix_of(own.log)) return;
-  // A known fault: a fence that names the mirror's own cluster does not count as a move.
-  const auto* fenced = topic(state, move.other)->stored().in<links::Fenced>();
-  if (fenced->by.cluster_id == name_of(move.at)) return;
   check(invariant::kCurrent, !brokers_.claims_current(own, state.sites[move.other]));
 }
 

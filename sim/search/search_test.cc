@@ -53,6 +53,11 @@ TEST(DISABLED_LongLinkSearch, TwoClusters) {
                        {kWriter, kNothingLost, kDeleted, kRevoked, kWayOut});
 }
 
+TEST(DISABLED_LongLinkSearch, AThirdClusterAndAnyCommand) {
+  expect_in_all_states({.clusters = 3, .budget = {.records = 1, .promotions = 1, .commands = 1}},
+                       {kCurrent});
+}
+
 // Few kinds of move reach the long traces.
 TEST(DISABLED_LongLinkSearch, ThreeClustersWithoutRecords) {
   expect_invariants({.clusters = 3, .budget = {.promotions = 2, .commands = 1}},

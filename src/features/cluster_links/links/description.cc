@@ -67,11 +67,12 @@ std::string other_mode_text(const LocalTopic& topic, const std::string& link) {
 
 // Empty unless the topic is a mirror that is cut off from the writer.
 std::string stale_text(const LocalTopic& topic) {
-  const std::string& writer = topic.stored().mirror.moved_to;
-  if (writer.empty() || !config::is_copying(topic.state())) return {};
-  return "The writer has moved to cluster " + writer +
-         ", and this mirror gets none of its records. Give the fenced former writer a link from "
-         "that cluster, or change this link's --source.";
+  const std::string& fencer = topic.stored().mirror.moved_to;
+  if (fencer.empty() || !config::is_copying(topic.state())) return {};
+  return "The writer has moved, or was about to: cluster " + fencer +
+         " has fenced the former writer, so this mirror gets no new records. Give the former "
+         "writer a link from the present one, or change this link's --source. If no cluster has "
+         "taken over or is switching over, lift the fence with moldau link forget.";
 }
 
 class LinkTeller {

@@ -299,13 +299,18 @@ TEST_F(LinkPlan, AMirrorIsStoppedWhileItsSourceIsCutOffFromTheWriter) {
   make_mirror(LinkState::kMirror);
   const auto state_with = [&](TopicState source) {
     source_.state = std::move(source);
-    for (const Change& change : mirror().changes) store(change);
+    Situation here = situation();
+    here.cluster_id = "uk";
+    const Plan plan = plan_mirror(here, link_, source_);
+    for (const Change& change : plan.changes) store(change);
     return describe_link(delta_.image(), link_, reports_, {}).topics.at(0).state;
   };
   EXPECT_EQ(state_with({.phase = Fenced{{"us", id_numbered(3), 1}}}), said::kStopped);
   EXPECT_EQ(state_with({.phase = Mirror{}, .source = id_numbered(3)}), said::kMirroring);
   EXPECT_EQ(state_with({.phase = Mirror{}, .source = id_numbered(3), .mirror = {.moved_to = "us"}}),
             said::kStopped);
+  EXPECT_EQ(state_with({.phase = Fenced{{"uk", local().id(), 1}}}), said::kMirroring);
+  EXPECT_EQ(state_with({.phase = Fenced{{"uk", id_numbered(3), INT64_MAX}}}), said::kStopped);
   EXPECT_EQ(state_with({}), said::kMirroring);
 }
 

@@ -63,7 +63,9 @@ void take_chain(TopicState& next, const Situation& situation, const LocalTopic* 
                 const SourceTopic& source) {
   next.mirror.moved_to = source.state.source ? source.state.mirror.moved_to : "";
   const auto* fenced = source.state.in<Fenced>();
-  if (fenced && fenced->by.cluster_id != situation.cluster_id)
+  // The fence of a deleted topic of this cluster cuts the mirror off like that of any other.
+  if (fenced && (local == nullptr || fenced->by.copy_id != local->id() ||
+                 fenced->by.cluster_id != situation.cluster_id))
     next.mirror.moved_to = fenced->by.cluster_id;
   if (!keeps_lineages(*situation.image)) return;
   next.mirror.chain = chain_behind(source);
