@@ -32,12 +32,16 @@ std::optional<wire::ManageTierResponse::Finding> find_shortfall(const PartitionE
   if (manifest.state == tier::State::kTakenOver) {
     return found(kind::kStore, "cluster " + manifest.heir + " has taken it over");
   }
-  if (manifest.state != tier::State::kLive) {
+  // A store that has gone back to before the tier was turned on again lacks what was freed since.
+  const bool lacks_freed =
+      manifest.state == tier::State::kOff && leader.start_offset < leader.local_start_offset;
+  if (manifest.state != tier::State::kLive && !lacks_freed) {
     return found(kind::kStore,
                  "its manifest says that it is deleted or not tiered, so a restore would bring "
                  "back none of its records");
   }
-  const base::Offset end = std::max(manifest.end, leader.start_offset);
+  const base::Offset end =
+      lacks_freed ? leader.start_offset : std::max(manifest.end, leader.start_offset);
   if (end < leader.local_start_offset) {
     return found(
         kind::kMissing,
