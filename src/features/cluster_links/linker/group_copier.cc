@@ -151,7 +151,8 @@ void GroupCopier::take_awaited(const Pass& pass, const Reading& present) {
     awaited_.reset();
   }
   if (!awaited_ || !cuts_->has_awaited()) return;
-  Reading next = *std::exchange(awaited_, std::nullopt);
+  Reading next = std::move(*awaited_);
+  awaited_.reset();
   // Kafka Streams cannot go on from an offset whose records it has purged since.
   for (const auto& [group, offsets] : next.offsets) {
     for (const auto& [id, then] : offsets) {
