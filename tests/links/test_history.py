@@ -38,7 +38,8 @@ def test_a_source_that_has_gone_back_revives_no_user_password_or_acl(folder):
         main.set_user("ann", "newer")
         standby.wait("the problem ends",
                      lambda: not standby.link("main")["copy"]["users"]["problem"])
-        expect(standby.admits("ann", "newer"), "the later password is not copied")
+        # The link may have looked between the requests that set the two mechanisms.
+        standby.wait("the later password is copied", lambda: standby.admits("ann", "newer"))
 
 
 @guards("links")
