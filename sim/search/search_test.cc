@@ -48,14 +48,14 @@ TEST(LinkSearch, AThirdCluster) {
   expect_in_all_states({.clusters = 3, .budget = {.records = 1, .promotions = 1}}, {kCurrent});
 }
 
+TEST(LinkSearch, AThirdClusterAndAnyCommand) {
+  expect_in_all_states({.clusters = 3, .budget = {.records = 1, .promotions = 1, .commands = 1}},
+                       {kCurrent});
+}
+
 TEST(DISABLED_LongLinkSearch, TwoClusters) {
   expect_in_all_states({.budget = {.records = 2, .expiries = 2, .promotions = 2, .commands = 1}},
                        {kWriter, kNothingLost, kDeleted, kRevoked, kWayOut});
-}
-
-TEST(DISABLED_LongLinkSearch, AThirdClusterAndAnyCommand) {
-  expect_in_all_states({.clusters = 3, .budget = {.records = 1, .promotions = 1, .commands = 1}},
-                       {kCurrent});
 }
 
 // Few kinds of move reach the long traces.
