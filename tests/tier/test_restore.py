@@ -253,6 +253,27 @@ def test_a_life_whose_topics_are_all_deleted_needs_no_choice(folder):
         expect(new.read("orders") == NUMBERS and "mistake" not in new.topics(), "the last life")
 
 
+@guards("restore")
+def test_an_heir_that_is_lost_right_after_its_restore_can_be_restored(folder):
+    with Site(folder, "old") as old:
+        old.tiered("orders")
+        old.write("orders", ["paid", "open"])
+        old.run("group", "reset", "g", "-t", "orders", "--to", 1, "--execute")
+        old.tier("sync")
+    with Site(folder, "heir") as heir:
+        # The timer's first backup and the coordinators then come before the restore.
+        heir.tiered("own")
+        heir.run("group", "reset", "other", "-t", "own", "--to", 0, "--execute")
+        heir.tier("sync")
+        heir.restore(old, "--take-over")
+        heir.lose()
+    with Site(folder, "last") as last:
+        last.restore(heir, "--take-over")
+        last.tier("check")
+        expect(last.read("orders") == ["paid", "open"], "the records")
+        expect(committed(last, "g") == {("orders", 0): 1}, "the group's offset")
+
+
 def open_transaction(site, topic, value):
     """Leaves a producer that has written the value, and commits when its input is closed."""
     end = site.query("topic", "describe", topic, "--offsets")[0]["partitions"][0]["latest"]

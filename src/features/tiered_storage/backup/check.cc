@@ -315,7 +315,8 @@ rt::Task<Outcome<void>> Check::run() {
   for (const std::string& damage : backup.damaged) job_->alarm(word::kDamaged, "backup", damage);
   Goals all = tiered_partitions(*job_);
   if (!backup.backup && !all.empty()) {
-    job_->alarm(word::kMissing, "backup", "the store has no backup of this cluster's metadata");
+    job_->alarm(word::kMissing, "backup",
+                "the store has no backup of this cluster's metadata; run moldau tier sync");
   }
   job_->begin_phase("asking the leaders");
   co_await hear_leaders(job_, &all);

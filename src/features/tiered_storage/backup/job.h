@@ -122,7 +122,7 @@ rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules);
 rt::Task<Outcome<void>> list_clusters(Job* job);
 rt::Task<Outcome<void>> check_objects(Job* job);
 rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules* rules);
-rt::Task<Outcome<void>> restore_cluster(Job* job);
+rt::Task<Outcome<void>> restore_cluster(Job* job, BackupWriter* writer);
 rt::Task<Outcome<void>> prepare_fork(Job* job);
 rt::Task<Outcome<void>> remove_objects(Job* job);
 rt::Task<Outcome<void>> give_up_range(Job* job);

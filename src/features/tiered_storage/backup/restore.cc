@@ -35,6 +35,18 @@ void tell_rescued_schemas(Job& job, const RestoredTopics& topics) {
   }
 }
 
+// After a take-over only this cluster's backup leads to the topics, and its timer would leave the
+// restored offsets out of the store for minutes.
+rt::Task<> back_up_restored(Job* job, BackupWriter* writer) {
+  if (!has_tiered_topic(*job->node()->image(), job->node()->publisher().layers())) co_return;
+  job->begin_phase("backing up what was restored");
+  const auto silent = co_await writer->write(job->limit());
+  if (silent && silent->empty()) co_return;
+  job->remark(word::kNote, "backup",
+              "this cluster's own backup may lack what was restored, so run `moldau tier sync`: " +
+                  (silent ? "a group coordinator does not respond" : silent.error()));
+}
+
 }  // namespace
 
 rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(
@@ -62,7 +74,7 @@ rt::Task<std::vector<wire::ChangeLinksResponse::Result>> change_cluster(
   }
 }
 
-rt::Task<Outcome<void>> restore_cluster(Job* job) {
+rt::Task<Outcome<void>> restore_cluster(Job* job, BackupWriter* writer) {
   CO_TRY(co_await check_store(job->node(), job->limit()));
   CO_TRY(co_await gather_orphans(job));
   const std::optional<OldCluster> found = CO_TRY(co_await read_old_cluster(job));
@@ -98,6 +110,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job) {
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
   if (whole && request.take_over && !job->stopped()) co_await tell_debts_of(job, old);
   if (whole && !job->stopped()) co_await restore_last_acls(job, &old->backup);
+  if (!job->stopped()) co_await back_up_restored(job, writer);
   if (job->stopped()) co_return Outcome<void>();
   job->audit("ended the restore of cluster " + request.from + ", with " +
              std::to_string(topics.size()) + " topic(s)");

@@ -185,7 +185,7 @@ rt::Task<> TierJobs::run(Job* job) {
       outcome = co_await sync_cluster(job, &writer_, &rules_);
       break;
     case TierCommand::kRestore:
-      outcome = co_await restore_cluster(job);
+      outcome = co_await restore_cluster(job, &writer_);
       break;
     case TierCommand::kFork:
       outcome = co_await prepare_fork(job);
