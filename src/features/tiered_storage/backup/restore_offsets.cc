@@ -13,6 +13,7 @@
 #include "backup/reports.h"
 #include "backup/restore.h"
 #include "coord/group_partition.h"
+#include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
 #include "wire/tier_groups.h"
 
@@ -252,6 +253,17 @@ rt::Task<std::map<base::GroupId, wire::ErrorCode>> fill_all(Job* job,
   co_return errors;
 }
 
+// No tiered topic has the output of a transaction, and another topic may have.
+bool commits_only_beside_tier(const OldCluster& old, const RestoredTopics& tiered) {
+  const auto may_have_output = [&](const wire::Cut::Topic& one) {
+    return one.has_commits || (one.ends.empty() && tiered.contains(one.topic_id));
+  };
+  return old.cut && std::ranges::none_of(old.cut->topics, may_have_output) &&
+         std::ranges::any_of(old.backup.topics, [](const auto& one) {
+           return !one.tiered && !metadata::is_internal_topic(one.name.view());
+         });
+}
+
 }  // namespace
 
 rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics) {
@@ -270,8 +282,11 @@ rt::Task<bool> raise_offsets(Job* job, const OldCluster* old, const RestoredTopi
       exact.insert(group.group_id);
   }
   std::vector<Filling> fillings = fillings_of(*job, *old, *topics);
-  std::erase_if(fillings,
-                [&](const Filling& one) { return !all && !exact.contains(one.group.group_id); });
+  // A job whose output is as old as the disks has to do its later work again.
+  const bool jobs_stay = commits_only_beside_tier(*old, *topics);
+  std::erase_if(fillings, [&](const Filling& one) {
+    return exact.contains(one.group.group_id) ? jobs_stay : !all;
+  });
   const auto failed = co_await fill_all(job, std::move(fillings));
   for (const auto& [group, error] : failed) {
     if (exact.contains(group)) {
