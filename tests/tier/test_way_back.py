@@ -5,7 +5,7 @@ import shutil
 from cut_wire import Transactions
 from harness import expect, guards
 from sites import Site, found, moved_away
-from test_eras import HISTORY, fill, go_back, snapshot, stop, twin, wait_until_read_only
+from test_eras import HISTORY, copy_disks, fill, go_back, snapshot, stop, twin, wait_until_read_only
 from test_restore import committed
 from test_restore_at_cut import transfer, visible
 
@@ -25,9 +25,13 @@ def outgrow_disks(site, older):
     transfer(bank, "second", 2)
     site.run("group", "reset", "plain", "-t", "orders", "--to", 2, "--execute")
     site.tier("sync")
+    copy_only_the_credit(site, bank, "third", 3)
+
+
+def copy_only_the_credit(site, bank, name, order):
     Transactions(site, "fees").send("debits", "fee")
-    transfer(bank, "third", 3)
-    site.wait("the store has the credit", lambda: ("credits", 6) in [
+    transfer(bank, name, order)
+    site.wait("the store has the credit", lambda: ("credits", 2 * order) in [
         (each["topic"], each["copied"])
         for each in site.tier("sync", "--timeout", 1, status=1)["partitions"]])
     site[1].kill()
@@ -64,6 +68,59 @@ def test_a_job_skips_nothing_when_its_output_does_not_reach_the_cut(folder):
         expect(visible(site, "debits") == ["first", "own"], visible(site, "debits"))
         result = site.take_over()
         expect("can be torn" in "".join(found(result, "transaction", "debits-0")), result)
+        expect(committed(site, "bank")["orders", 0] == 1, "the job skips the second order")
+
+
+@guards("one-owner", "restore")
+def test_disks_that_lack_a_commit_and_no_step_are_a_copy(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        for topic in ("orders", "debits", "credits"):
+            site.tiered(topic)
+        site.write("orders", "ab")
+        bank = Transactions(site, "bank")
+        transfer(bank, "first", 1)
+        site.tier("sync")
+        site[1].pause()
+        copy_disks(site, older)
+        earlier = shutil.copytree(site.store / site.id, folder / "earlier")
+        site[1].resume()
+        copy_only_the_credit(site, bank, "second", 2)
+        # As if the node had died right after that upload.
+        for name in ("eras", "backups"):
+            shutil.rmtree(site.store / site.id / name)
+            (earlier / name).rename(site.store / site.id / name)
+        go_back(site, older)
+        expect(visible(site, "credits") == ["first"], "a credit without its debit")
+        wait_until_read_only(site)
+        site.take_over()
+        for topic in ("debits", "credits"):
+            expect(visible(site, topic) == ["first"], visible(site, topic))
+        [rescued] = site.tier("restore", "--from", f"{site.id}.rescued")["partitions"]
+        expect(visible(site, rescued["topic"]) == ["second"], "the credit behind the cut")
+        transfer(Transactions(site, "bank"), "again", 2)
+        site.tier("sync")
+        site[1].kill()
+        site.start()
+        expect(visible(site, "credits") == ["first", "again"], visible(site, "credits"))
+        expect(not found(site.tier("sync"), "owed", str(site.store)), "a crash has caused a hold")
+
+
+@guards("restore")
+def test_a_job_whose_output_is_not_tiered_keeps_the_offsets_of_the_disks(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        site.tiered("orders")
+        for topic in ("debits", "credits"):
+            site.create_topic(topic, 1)
+        site.write("orders", "ab")
+        bank = Transactions(site, "bank")
+        transfer(bank, "first", 1)
+        site.tier("sync")
+        snapshot(site, older)
+        transfer(bank, "second", 2)
+        site.tier("sync")
+        go_back(site, older)
+        wait_until_read_only(site)
+        site.take_over()
         expect(committed(site, "bank")["orders", 0] == 1, "the job skips the second order")
 
 

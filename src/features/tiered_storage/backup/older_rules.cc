@@ -271,7 +271,34 @@ rt::Task<objects::Result<bool>> OlderRules::compare_on_loop0(Topic topic) {
   co_return !needed_by(inherited, topic).empty();
 }
 
+// Where other disks may be current, they have the rest of each transaction, and the log takes all.
+rt::Task<objects::Result<base::Offset>> OlderRules::end_unnoticed(Resumption log) {
+  const auto doubt_is = [this](auto word) { return metadata::doubt_of(*node_->image()) == word; };
+  const bool only_disk =
+      node_->image()->brokers().size() == 1 && node_->storage().directories().size() == 1;
+  const base::Offset end = log.manifest.end;
+  const bool may_be_older =
+      only_disk || !doubt_is(metadata::kNoDoubt) || present_era(*node_).is_copy;
+  if (!may_be_older || !metadata::has_eras_level(*node_->image())) co_return end;
+  // A step precedes each backup, so every commit that these disks lack is behind the last cut.
+  WayBack before_commits;
+  before_commits.old.cut.emplace();
+  if (CO_TRY(co_await before_commits.end_for(job_.get(), std::move(log))) == end) co_return end;
+  const base::Instant deadline = node_->loop0().now() + kWayBackPatience;
+  while (!only_disk && doubt_is(metadata::kOpenDoubt)) {
+    if (tier_of(*node_).tenure().is_copy || !co_await job_->pause(deadline))
+      co_return tiering::refusal("the store's owner is in doubt");
+  }
+  const bool all_older = only_disk || doubt_is(metadata::kHeldDoubt);
+  const broker::EraChain eras(*node_, {.token = scope_.token()});
+  const broker::EraChain::Sides sides = CO_TRY(co_await eras.read());
+  if (!sides.own || (!all_older && !sides.own->is_copy)) co_return end;
+  if (!sides.own->is_copy) CO_TRY(co_await eras.begin(sides, true));
+  co_return tiering::refusal("the store has transactions that these disks lack");
+}
+
 rt::Task<objects::Result<base::Offset>> OlderRules::end_on_loop0(Resumption log) {
+  if (log.unnoticed) co_return co_await end_unnoticed(std::move(log));
   CO_TRY(co_await look({.token = scope_.token()}));
   const std::shared_ptr<const WayBack> way = way_back_;
   co_return co_await way->end_for(job_.get(), std::move(log));

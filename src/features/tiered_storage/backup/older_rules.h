@@ -55,6 +55,7 @@ class OlderRules final : public tiering::Original {
   rt::Task<Outcome<void>> read_original(Shelf* shelf);
   [[nodiscard]] config::Values needed_by(const config::Values& settings, const Topic& topic) const;
   rt::Task<objects::Result<void>> check_on_loop0(Topic topic);
+  rt::Task<objects::Result<base::Offset>> end_unnoticed(Resumption log);
   rt::Task<objects::Result<base::Offset>> end_on_loop0(Resumption log);
   rt::Task<objects::Result<bool>> compare_on_loop0(Topic topic);
 

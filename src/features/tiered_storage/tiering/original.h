@@ -24,13 +24,15 @@ class Original {
     tier::Manifest manifest;
     base::Offset from{0};  // the log has the manifest's batches below it
     bool in_transaction = false;
+    bool unnoticed = false;  // its disk has gone back, and lacks no step of the era
   };
 
   virtual ~Original() = default;
 
   // Fails while this cluster's older rules would expose or delete the store's newer records.
   virtual rt::Task<objects::Result<void>> check_rules(rt::Loop* loop, Topic topic) = 0;
-  // How far it may go on: as far as `moldau tier restore` would, and at least to `from`.
+  // How far it may go on: as far as `moldau tier restore` would, and at least to `from`. If an
+  // unnoticed log shows that the cluster has gone back, it begins an era as a copy, and fails.
   virtual rt::Task<objects::Result<base::Offset>> end_for(rt::Loop* loop, Resumption log) = 0;
   // Whether older settings may have deleted from the disks what the original has kept.
   virtual rt::Task<objects::Result<bool>> has_kept_more(rt::Loop* loop, Topic topic) = 0;

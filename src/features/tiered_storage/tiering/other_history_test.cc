@@ -122,6 +122,34 @@ TEST(TieredLog, SetsAsideACompactedHistoryThatPartsWithinOneEpoch) {
   }
 }
 
+// Guards: set-aside
+TEST(TieredLog, SetsAsideWhatItLackedWhenItBeganToLeadDuringAnOutage) {
+  for (const bool older : {false, true}) {
+    World world;
+    world.config.cleanup_compact = true;
+    Replica first(world);
+    Replica second(world);
+    first.append({.key = "common", .value = "in both"});
+    first.fill(4);
+    second.follow(first, Offset(older ? 1 : 5));
+    ASSERT_TRUE(first.sync());
+    world.set_fault(sim::BucketFault::kFail);
+    ASSERT_TRUE(second.run(second.tiered().catch_up(second.facts(), Look::kTry)));
+    // In the second outage the store is ahead by the log's own copy.
+    for (int outage = 0; outage < 2; ++outage) {
+      world.set_fault(sim::BucketFault::kFail);
+      second.fill(40);
+      world.simulation.run_for(2min);
+      ASSERT_GT(second.log().cleaned_upto(), world.manifest().end);
+      ASSERT_FALSE(second.sync());
+      world.set_fault(sim::BucketFault::kNone);
+      ASSERT_TRUE(second.sync());
+      ASSERT_EQ(world.rescued().size(), older ? 1U : 0U);
+    }
+    if (older) EXPECT_EQ(world.rescued().front().end, Offset(5));
+  }
+}
+
 TEST(TieredLog, SetsNothingAsideThatItsOwnCompactionHasRemoved) {
   for (const bool purges : {false, true}) {
     World world;

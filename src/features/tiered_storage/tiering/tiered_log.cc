@@ -476,6 +476,7 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
   CO_TRY(co_await visit->store().seal_pages(&next, visit->facts.epoch));
   // What it has read from the log may be of another time than its leadership.
   if (visit->stop->stop_requested()) co_return stopped();
+  led_unchecked_.reset();
   Stored stored = CO_TRY(co_await visit->store().commit(
       {.manifest = std::move(next), .version = leading_.version}, visit->facts.inlines_indexes));
   leading_.manifest = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
@@ -538,7 +539,11 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
       tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
   const bool gone_back = is_of_earlier_era(stored, visit->facts);
   const Copies copies{&tier_->loop(), log_, &visit->store(), &stored};
-  base::Offset common = CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back));
+  // No leader of this history can have copied what the log did not have at its election.
+  const bool was_ahead = led_unchecked_ && stored.leader_epoch <= led_unchecked_->epoch &&
+                         stored.end > led_unchecked_->start_offset;
+  base::Offset common =
+      CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back || was_ahead));
   if (gone_back) {
     const std::string doubt = CO_TRY(co_await doubt_below(tier_, id_.topic_id, copies, common));
     if (!doubt.empty()) CO_TRY(co_await set_aside(visit, stored, stored.start, doubt));

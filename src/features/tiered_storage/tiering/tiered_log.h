@@ -219,6 +219,8 @@ class TieredLog {
   bool closed_ = false;
   bool trusted_ = false;  // since its start it has led, or caught up with a leader
   base::Offset opened_end_;
+  // Where it began to lead without a look at the store, until it commits a manifest.
+  std::optional<logstate::EpochEntry> led_unchecked_;
   rt::Mutex mutex_;  // of the calls that use the store
   bool leads_ = false;
   Leading leading_;

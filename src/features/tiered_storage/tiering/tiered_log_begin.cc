@@ -145,7 +145,11 @@ rt::Task<bool> TieredLog::catch_up(Facts facts, Look look) {
   leading_ = {};
   const Done done = co_await compare_and_begin(&visit, &look);
   static_cast<void>(conclude(visit, done));
-  co_return done || (look == Look::kTry && !visit.stop->stop_requested());
+  const bool unchecked = !done && look == Look::kTry && !visit.stop->stop_requested();
+  if (unchecked && !led_unchecked_) {
+    led_unchecked_ = {.epoch = visit.facts.epoch, .start_offset = log_->end_offset()};
+  }
+  co_return done || unchecked;
 }
 
 rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look) {
@@ -246,15 +250,21 @@ rt::Task<Result<bool>> TieredLog::go_on(Visit* visit, const tier::Manifest* stor
     CO_TRY(co_await original->check_rules(
         &tier_->loop(), {id_.topic_id, {stored->settings.begin(), stored->settings.end()}}));
   }
+  const bool foreign = may_be_foreign(*tier_, *stored, visit->facts);
+  // Only synced records are copied, so no crash leaves such a log behind its manifest.
+  const bool unnoticed = !foreign && !trusted_ && access_.standing() == storage::Standing::kKnown &&
+                         log_->options().sync == storage::LogSync::kAck && !log_->lost_from() &&
+                         stored->state == tier::State::kLive;
   // A manifest without a leader is this cluster's own restore or fork.
   if (original != nullptr && stored->leader_epoch != base::kNoLeaderEpoch &&
-      may_be_foreign(*tier_, *stored, visit->facts)) {
+      (foreign || unnoticed)) {
     CO_TRY(of_log(co_await access_.load()));
     const base::Offset from =
         tier::common_end(*stored, log_->epochs().entries(), log_->end_offset());
     const bool intact = !partial && !log_->lost_from() && from == log_->end_offset();
     end = CO_TRY(co_await original->end_for(
-        &tier_->loop(), {id_, *stored, from, intact && log_->producers().has_open_transactions()}));
+        &tier_->loop(),
+        {id_, *stored, from, intact && log_->producers().has_open_transactions(), unnoticed}));
     if (end < stored->end) tier_->loop().mark("log ends at the cut");
     if (intact && end == from) co_return false;
   }
