@@ -187,9 +187,8 @@ class EraScript {
            has_whole_transactions(site);
   }
 
-  // Unless a command has warned of them, or the store has lost records.
+  // Those that began after the last warning of a command, and the last loss of the store.
   bool has_whole_transactions(const EraSite& site) {
-    if (person_.may_have_holes) return true;
     RecordSet expected = world_.tiered_at(site);
     expected.erase(expected.begin(), expected.lower_bound(person_.may_be_torn_below));
     const Served served = world_.read(site);
@@ -259,6 +258,11 @@ class EraScript {
     }
   }
 
+  void allow_holes() {
+    person_.may_have_holes = true;
+    person_.may_be_torn_below = ledger().size();
+  }
+
   const DisksCopy& put_disks_into(EraSite& site) {
     const std::size_t number = any_copy(disks_.size());
     world_.note(fmt::format("{} gets copy {} of the disks", site.name(), number));
@@ -272,7 +276,7 @@ class EraScript {
     // They have left records to the store that were given up since. An owner with another history
     // has no log start that could tell them so.
     const RecordSet gone = site.history.held - world_.kept() - ledger().owed();
-    if (!(gone - known_to_owner_).empty()) person_.may_have_holes = true;
+    if (!(gone - known_to_owner_).empty()) allow_holes();
     return copy;
   }
 
@@ -282,7 +286,7 @@ class EraScript {
     world_.mark("store goes back");
     world_.store().objects() = stores_[number].objects;
     ledger().synced = stores_[number].synced;
-    person_.may_have_holes = true;
+    allow_holes();
     note_unmarked_records({});
   }
 
@@ -330,11 +334,13 @@ class EraScript {
     const bool close = stored.id == own.id && stored.step == own.step + 1;
     if (!close && config::compare_eras(stored, own) == config::EraOrder::kParted)
       return start_copy(*site);
-    // Without a later step in the store, nothing tells this from a restart or a move.
+    // Without a later step in the store, only the manifests tell this from a restart or a move.
     world_.mark("copy without a witness");
-    person_.may_be_torn_below = ledger().size();
+    // One of several brokers that have not moved cannot speak for the others.
+    if (nodes_ > 1 && same_machines) person_.may_be_torn_below = ledger().size();
     site->history.owns_store = true;
-    return start_copy(*site) && set_store_away(false) && person_.take_over(*site);
+    return start_copy(*site) && set_store_away(false) && person_.take_over(*site) &&
+           world_.verify_all() && has_whole_transactions(*site);
   }
 
   // No broker can be between its look at an object and the removal of its own copy.
