@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iostream>
 #include <memory>
+#include <set>
 
 #include "client/admin.h"
 #include "client/settings_admin.h"
@@ -84,29 +85,49 @@ bool is_wanted_txn(const client::OpenTransaction& txn, const TxnOptions& options
          (txn.owner && std::ranges::count(options.ids, txn.owner->value()) > 0);
 }
 
+// The coordinator of a mirror's transaction is at the source, so that transaction does not hang.
+rt::Task<std::set<std::string>> mirrors_among(client::Cluster* cluster,
+                                              const std::vector<client::OpenTransaction>* open) {
+  std::set<std::string> names;
+  for (const client::OpenTransaction& txn : *open) {
+    if (!txn.owner) names.insert(txn.partition.topic.value());
+  }
+  const auto says_mirror = [](const auto& one) {
+    return config::is_copying(config::topic_link_of({{one.name, one.value.value_or("")}}).state);
+  };
+  const auto described = co_await client::SettingsAdmin(*cluster).describe(
+      client::ConfigResource::kTopic, std::vector(names.begin(), names.end()));
+  for (const auto& [name, settings] : described) {
+    if (!settings || std::ranges::none_of(settings->configs, says_mirror)) names.erase(name);
+  }
+  co_return names;
+}
+
 boost::json::array open_documents(const std::vector<client::OpenTransaction>& open,
-                                  const TxnOptions& options) {
+                                  const std::set<std::string>& mirrors, const TxnOptions& options) {
   boost::json::array documents;
   for (std::size_t i = 0; i < open.size(); ++i) {
     const client::OpenTransaction& txn = open[i];
     if (!is_wanted_txn(txn, options)) continue;
-    boost::json::object entry{{"topic", txn.partition.topic.value()},
-                              {"partition", txn.partition.partition.value()},
-                              {"first_offset", txn.first_offset.value()},
-                              {"end", txn.high_watermark.value()},
-                              {"holds_last_stable_offset", holds_partition(open, i)},
-                              {"producer_id", txn.producer_id.value()},
-                              {"producer_epoch", txn.producer_epoch.value()},
-                              {"since", txn_time(txn.since)},
-                              {"hanging", !txn.owner.has_value()},
-                              {"transactional_id", nullptr}};
+    boost::json::object entry{
+        {"topic", txn.partition.topic.value()},
+        {"partition", txn.partition.partition.value()},
+        {"first_offset", txn.first_offset.value()},
+        {"end", txn.high_watermark.value()},
+        {"holds_last_stable_offset", holds_partition(open, i)},
+        {"producer_id", txn.producer_id.value()},
+        {"producer_epoch", txn.producer_epoch.value()},
+        {"since", txn_time(txn.since)},
+        {"hanging", !txn.owner && !mirrors.contains(txn.partition.topic.value())},
+        {"transactional_id", nullptr}};
     if (txn.owner) entry["transactional_id"] = txn.owner->value();
     documents.push_back(std::move(entry));
   }
   return documents;
 }
 
-void print_open(const std::vector<client::OpenTransaction>& open, const TxnOptions& options,
+void print_open(const std::vector<client::OpenTransaction>& open,
+                const std::set<std::string>& mirrors, const TxnOptions& options,
                 base::Timestamp now) {
   Table table({"TOPIC", ">PARTITION", ">FROM", ">END", ">HOLDS-BACK", ">OPEN-FOR", ">PRODUCER",
                "TRANSACTIONAL-ID"});
@@ -116,13 +137,15 @@ void print_open(const std::vector<client::OpenTransaction>& open, const TxnOptio
     const client::OpenTransaction& txn = open[i];
     if (!is_wanted_txn(txn, options)) continue;
     any = true;
-    if (!txn.owner && hanging == nullptr) hanging = &txn;
+    const bool mirrored = mirrors.contains(txn.partition.topic.value());
+    const char* without_owner = mirrored ? "(at the mirror's source)" : "(none: it hangs)";
+    if (!txn.owner && !mirrored && hanging == nullptr) hanging = &txn;
     const std::int64_t held = std::max<std::int64_t>(0, txn.high_watermark - txn.first_offset);
     table.add({txn.partition.topic.value(), std::to_string(txn.partition.partition.value()),
                std::to_string(txn.first_offset.value()), std::to_string(txn.high_watermark.value()),
                holds_partition(open, i) ? std::to_string(held) : "-", txn_age(txn.since, now),
                std::to_string(txn.producer_id.value()),
-               txn.owner ? txn.owner->value() : "(none: it hangs)"});
+               txn.owner ? txn.owner->value() : without_owner});
   }
   if (any) table.print();
   if (!any && options.ids.empty()) std::cout << "No transaction holds readers back.\n";
@@ -183,15 +206,17 @@ rt::Task<int> describe_txns(client::Cluster* cluster, const TxnOptions* options)
   if (!topics) co_return failed(topics.error());
   const auto open = co_await admin.open_on(std::move(*topics));
   if (!open) co_return failed(open.error());
+  const auto mirrors = co_await mirrors_among(cluster, &open->found);
   const base::Timestamp now = cluster->loop().wall_now();
   if (options->client.json) {
     boost::json::array documents;
     for (const client::TxnDescription& txn : txns) documents.push_back(txn_document(txn));
     print_json(boost::json::object{{"transactions", std::move(documents)},
-                                   {"open", open_documents(open->found, *options)}});
+                                   {"open", open_documents(open->found, mirrors, *options)}});
   } else {
     for (const client::TxnDescription& txn : txns) print_txn(txn, now);
-    if (!open->found.empty() || open->not_seen.empty()) print_open(open->found, *options, now);
+    if (!open->found.empty() || open->not_seen.empty())
+      print_open(open->found, mirrors, *options, now);
   }
   for (const client::ClientError& error : open->not_seen) print_error("not seen: " + error.message);
   co_return well && open->not_seen.empty() ? kExitDone : kExitFailed;
@@ -252,12 +277,7 @@ rt::Task<int> abort_at_offset(client::Cluster* cluster, const TxnOptions* option
     co_return kExitFailed;
   }
   // A mirror acknowledges a marker without writing it.
-  const auto settings = co_await client::SettingsAdmin(*cluster).describe_one(
-      client::ConfigResource::kTopic, options->topic);
-  const auto says_mirror = [](const auto& one) {
-    return config::is_copying(config::topic_link_of({{one.name, one.value.value_or("")}}).state);
-  };
-  if (settings && std::ranges::any_of(settings->configs, says_mirror)) {
+  if (!(co_await mirrors_among(cluster, &open->found)).empty()) {
     print_error("topic " + options->topic +
                 " is a mirror, so only its source or a failover can end the transaction " + where +
                 "; nothing was changed");
