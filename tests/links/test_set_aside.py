@@ -112,12 +112,38 @@ def test_a_topic_that_a_rehearsal_creates_has_the_rights_of_its_original(folder)
                    *us.login("ann", "secret"))
 
 
+@guards("access")
+def test_denials_hold_for_conflicts_merged_rescues_and_forks_as_acl_explain_says(folder):
+    with Region(folder, "eu") as eu, Guarded(folder, "us") as us:
+        for region in (eu, us):
+            region.create_topic("pay", 1, "-c", "cleanup.policy=compact")
+            region.create_topic("pay.rescued-0-1", 1)
+        for topic in ("git.conflicts", "__rehearsal.news.diverged-1"):
+            us.create_topic(topic, 1)
+        us.link_from(eu, "pay.*", "--conflicts", mode="merge")
+        us.wait_for_no_lag("eu", "pay", "pay.rescued-0-1")
+        us.set_user("ann", "secret")
+        us.run("acl", "deny", "ann", "read", "topic:pay", "topic:git", "topic:news.diverged-1")
+        us.run("acl", "allow", "ann", "read", "topic:*")
+        us.wait("the ACLs hold", lambda: us.run(
+            "consume", "git.conflicts", "--exit", *us.login("ann", "secret")))
+        us.run("acl", "explain", "ann", "read", "topic:git.conflicts")
+        for topic in ("pay.conflicts", "pay.rescued-0-1", "__rehearsal.news.diverged-1"):
+            us.write(topic, ["key:value"], "-K", ":")
+            expect(not may_read(us, topic), f"ann reads {topic}")
+            us.run("acl", "explain", "ann", "read", f"topic:{topic}", status=1)
+        expect(listed(us) == {"pay", "git.conflicts"}, listed(us))
+
+
 def test_an_open_transaction_of_the_source_does_not_hang_at_the_mirror(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("t", 1)
         Transactions(eu, "open").send("t", "a")
         us.link_from(eu, "t")
         us.wait("it is copied", lambda: us.query("txn", "describe", "--topic", "t")["open"])
+        (told,) = us.query("txn", "describe")["open"]
+        said = us.run("txn", "describe").stdout
+        expect(not told["hanging"] and "source" in said and "hangs" not in said, (told, said))
         said = us.run("check", "--json", status=None).stdout
         expect(said and "transaction-hangs" not in said, said)
         us.refuses("is a mirror", "txn", "abort", "--topic", "t", "--partition", 0, "--offset", 0)

@@ -10,8 +10,8 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "config/access_settings.h"
+#include "config/link_settings.h"
 #include "metadata/acl_set.h"
-#include "metadata/derived_topic.h"
 #include "metadata/set_aside.h"
 #include "survey/access.h"
 #include "survey/acl_words.h"
@@ -252,25 +252,41 @@ std::expected<AclAsked, std::string> acl_asked_by(const AclOptions& options) {
   return asked;
 }
 
+// The other name whose ACLs hold for the target, or nothing. Clients also call topics of their own
+// NAME.conflicts, so that name decides only if the topic's settings cannot be read.
+rt::Task<std::string> find_acl_origin(client::Cluster* cluster, metadata::AclTarget target) {
+  const bool is_topic = target.type == metadata::AclResource::kTopic;
+  std::string origin(is_topic ? metadata::named_origin(target.name)
+                              : metadata::unrehearsed(target.name));
+  if (is_topic && origin.ends_with(".conflicts")) {
+    const auto settings = co_await client::SettingsAdmin(*cluster).describe_one(
+        client::ConfigResource::kTopic, origin);
+    if (settings) {
+      for (const auto& one : settings->configs) {
+        if (one.name == config::kLinkConflictsOfKey) origin = one.value.value_or(origin);
+      }
+    } else if (settings.error().code != wire::ErrorCode::kUnknownTopicOrPartition) {
+      origin.resize(origin.rfind('.'));
+    }
+  }
+  co_return origin == target.name ? "" : origin;
+}
+
 rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
   const auto asked = acl_asked_by(*options);
   if (!asked) co_return wrong_acl_words(asked.error());
-  std::vector<AclFilter> filters{acls_about(asked->target)};
   const std::string& name = asked->target.name;
-  const bool aside = asked->target.type == metadata::AclResource::kTopic
-                         ? metadata::may_be_set_aside(name)
-                         : name.starts_with(metadata::kRehearsalPrefix);
-  const std::string origin(aside ? metadata::named_origin(name) : "");
-  if (!origin.empty()) filters.push_back(acls_about({.type = asked->target.type, .name = origin}));
+  const std::string origin = co_await find_acl_origin(cluster, asked->target);
+  std::vector<AclFilter> filters;
+  for (const std::string& one : std::set{name, std::string(metadata::unrehearsed(name)), origin}) {
+    if (!one.empty()) filters.push_back(acls_about({.type = asked->target.type, .name = one}));
+  }
   const auto acls = co_await read_acls(cluster, std::move(filters));
   if (!acls) co_return failed(acls.error());
   AclSettings settings = co_await read_acl_settings(cluster);
-  if (aside) {
-    settings.notes.push_back(
-        origin == name
-            ? "if a merge keeps its conflicts there, the ACLs of the merged topic hold too"
-            : "this includes the ACLs of " + origin +
-                  ", which hold for what the cluster sets aside from it");
+  if (!origin.empty()) {
+    settings.notes.push_back("this includes the ACLs of " + origin +
+                             ", which hold for what the cluster sets aside from it");
   }
   metadata::AclSet set;
   std::set<std::string> hosts;

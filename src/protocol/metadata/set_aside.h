@@ -11,6 +11,8 @@ namespace moldau::metadata {
 
 // False for the names of almost all other topics.
 [[nodiscard]] bool may_be_set_aside(std::string_view topic);
+// Without the prefix of a rehearsal, if the name has it.
+[[nodiscard]] std::string_view unrehearsed(std::string_view name [[clang::lifetimebound]]);
 // The origin as far as the name alone tells it; else the name itself.
 [[nodiscard]] std::string_view named_origin(std::string_view topic [[clang::lifetimebound]]);
 // The name of the origin, which may be deleted. Empty for a topic that is not set aside.
