@@ -107,6 +107,7 @@ void warn_of_access(const LinkOptions& options, const LinkAccess& all) {
     if (access.conflict_count <= 0) continue;
     print_error(std::to_string(access.conflict_count) + " of the " + access.kind +
                 " here differ from the source's; see: moldau link describe " + options.name);
+    for (const std::string& conflict : access.conflicts) print_error(conflict);
   }
 }
 
@@ -299,6 +300,8 @@ void print_failed_over(const LinkOptions& options, const client::FailoverClaims&
   print_cut(claims);
   std::cout
       << "When the old cluster fails back, it puts the lost records into a side topic there.\n"
+         "A group whose first offsets the link has not copied has none here: start it with "
+         "auto.offset.reset=earliest, or it skips records.\n"
          "Remove the local state of a Kafka Streams application before you start it here.\n"
          "A job with checkpoints, as in Flink or Spark, does not write its lost output again: "
          "start it from a checkpoint that is older than the loss.\n"
