@@ -39,7 +39,16 @@ def test_a_rehearsal_touches_neither_production_nor_a_real_failover(folder):
         has(eu, "abcd")
         expect(us.committed("g") == {("t", 0): 2}, us.committed("g"))
         expect(len(eu.link("us")["topics"]) == 1, "the way back has copied the fork")
+
+        def has_setting(group):
+            return "51234" in us.run("config", "describe", "group", group).stdout
+
+        for group in ("g", "__rehearsal.g"):
+            us.run("config", "set", "group", group, "consumer.session.timeout.ms=51234")
+        us.wait("the settings hold", lambda: has_setting("__rehearsal.g"))
         expect(us.query("link", "rehearse", "eu", "--end") == made, made)
+        us.wait("the rehearsal's setting is gone", lambda: not has_setting("__rehearsal.g"))
+        expect(has_setting("g"), "production's group has lost its setting")
         us.wait("the fork is gone", lambda: us.run(
             "topic", "describe", "__rehearsal.t", status=None).returncode == 1)
 

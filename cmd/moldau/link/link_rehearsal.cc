@@ -8,11 +8,14 @@
 #include "base/result.h"
 #include "client/admin.h"
 #include "client/group_admin.h"
+#include "client/settings_admin.h"
 #include "client/topic_fork.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/link/link.h"
+#include "config/layers.h"
 #include "metadata/derived_topic.h"
+#include "metadata/moldau_version.h"
 
 namespace moldau::cmd {
 namespace {
@@ -61,9 +64,29 @@ rt::Task<client::ClientResult<std::vector<base::TopicName>>> mirrors_to_rehearse
       "a rehearsal needs topics that are mirroring; see: moldau link describe " + options->name);
 }
 
+// A broker that is down does not hold a rehearsal up.
+rt::Task<client::ClientResult<void>> check_brokers_protect_forks(client::Cluster* cluster) {
+  const auto is_recent = [](const auto& feature) {
+    return feature.name == metadata::kMoldauVersionFeature &&
+           feature.max_version > metadata::kErasLevel;
+  };
+  CO_TRY(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
+  for (const client::BrokerInfo& broker : cluster->brokers()) {
+    const auto channel = co_await cluster->channel(broker.id);
+    if (!channel || std::ranges::any_of((*channel)->api_versions().supported_features, is_recent))
+      continue;
+    co_return client::fail(client::ClientErrorKind::kUnsupported,
+                           "broker " + std::to_string(broker.id.value()) +
+                               " would serve a rehearsal's topics to pattern subscriptions, and "
+                               "without the mirrors' ACLs; upgrade it to 0.14.0 first");
+  }
+  co_return {};
+}
+
 rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* cluster,
                                                               const LinkOptions* options) {
   const auto mirrors = CO_TRY(co_await mirrors_to_rehearse(cluster, options));
+  CO_TRY(co_await check_brokers_protect_forks(cluster));
   // The offsets come first, so that no group is ahead of its output in the forks.
   client::GroupAdmin admin(*cluster);
   const auto groups = CO_TRY(co_await admin.list());
@@ -97,6 +120,23 @@ rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* c
   co_return work;
 }
 
+// A group's settings outlive the group, and would hold in the next rehearsal.
+rt::Task<client::ClientResult<void>> unset_rehearsal_groups(client::Cluster* cluster) {
+  constexpr auto kGroup = client::ConfigResource::kGroup;
+  client::SettingsAdmin admin(*cluster);
+  for (const std::string& name : CO_TRY(co_await admin.names(kGroup))) {
+    if (!name.starts_with(kRehearsalPrefix)) continue;
+    const auto settings = CO_TRY(co_await admin.describe_one(kGroup, name));
+    std::vector<client::SettingChange> changes;
+    for (const auto& one : settings.configs) {
+      if (one.config_source == std::to_underlying(config::Source::kGroup))
+        changes.push_back({.name = one.name, .value = std::nullopt});
+    }
+    CO_TRY(co_await admin.change(kGroup, name, std::move(changes)));
+  }
+  co_return {};
+}
+
 // It goes by the names, and so also finds what the tests have created, as Kafka Streams does.
 rt::Task<client::ClientResult<RehearsalWork>> end_rehearsal(client::Cluster* cluster) {
   RehearsalWork work;
@@ -112,7 +152,11 @@ rt::Task<client::ClientResult<RehearsalWork>> end_rehearsal(client::Cluster* clu
     if (topic.name.view().starts_with(kRehearsalPrefix)) names.push_back(topic.name);
   }
   // Members that still run would create their topics again.
-  if (names.empty() || !work.complete) co_return work;
+  if (!work.complete) co_return work;
+  if (const auto unset = co_await unset_rehearsal_groups(cluster); !unset) {
+    work.note(work.groups, "the settings of the rehearsal's groups", unset);
+  }
+  if (names.empty()) co_return work;
   for (const client::TopicOutcome& deleted : CO_TRY(co_await admin.delete_topics(names))) {
     work.note(work.topics, deleted.name.value(), deleted.result);
   }
