@@ -118,7 +118,7 @@ def test_the_records_tell_a_retry_from_a_producer_that_begins_again(folder):
         us.wait_for_no_lag("eu", "orders")
         us.run("link", "failover", "eu")
         us.run("topic", "trim", "orders", "--before", 1, "--execute")
-        us[1].stop()
+        us[1].kill()  # A clean stop would mark the producers in its snapshot.
         us.start()
         same(offer(us, slow, "b", 0, packed=True), (NONE, 1))
         same(offer(us, trimmed, "x", 0), (OUT_OF_ORDER, -1))

@@ -31,6 +31,25 @@ def test_a_switchover_claims_no_more_than_released_brokers_have_checked(folder):
         expect(eu.values("orders") == ["a", "b", "c"], eu.values("orders"))
 
 
+def restart_as(region, binary):
+    region[1].stop()
+    region[1].command[0] = binary
+    region.start(region[1])
+
+
+def expect_inherited_by(released, eu, us):
+    eu.create_topic("orders", 1)
+    ahead, anew = Producer(eu), Producer(eu)
+    same([ahead.send(eu, "a"), anew.send(eu, "b")], [NONE] * 2)
+    us.link_from(eu, "orders")
+    us.wait_for_no_lag("eu", "orders")
+    us.run("link", "failover", "eu")
+    restart_as(us, released)
+    settled(us, lambda: ahead.offer(us, "c", 5))
+    settled(us, lambda: anew.offer(us, "d", 0))
+    same(us.values("orders"), list("abcd"))
+
+
 @since(0, 13)
 @guards("running-clients")
 def test_a_released_leader_knows_the_producers_that_this_build_has_inherited(folder):
@@ -38,21 +57,19 @@ def test_a_released_leader_knows_the_producers_that_this_build_has_inherited(fol
     single = {"default.replication.factor": 1, "min.insync.replicas": 1,
               "offsets.topic.replication.factor": 1}
     with Region(folder, "eu") as eu, Region(folder, "us", nodes, single, start=False) as us:
-        def restart_as(binary):
-            us[1].stop()
-            us[1].command[0] = binary
-            us.start(us[1])
-
         start_released(us)
         us[2].stop()
-        restart_as(MOLDAU)
-        eu.create_topic("orders", 1)
-        ahead, anew = Producer(eu), Producer(eu)
-        same([ahead.send(eu, "a"), anew.send(eu, "b")], [NONE] * 2)
-        us.link_from(eu, "orders")
-        us.wait_for_no_lag("eu", "orders")
-        us.run("link", "failover", "eu")
-        restart_as(us[2].command[0])
-        settled(us, lambda: ahead.offer(us, "c", 5))
-        settled(us, lambda: anew.offer(us, "d", 0))
-        same(us.values("orders"), list("abcd"))
+        restart_as(us, MOLDAU)
+        expect_inherited_by(us[2].command[0], eu, us)
+        same(us.records("orders")[2]["offset"], 3)
+
+
+@since(0, 13)
+@guards("running-clients")
+def test_a_rollback_keeps_the_producers_of_a_promotion_without_a_marker(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", start=False) as us:
+        start_released(us)
+        released = us[1].command[0]
+        restart_as(us, MOLDAU)
+        expect_inherited_by(released, eu, us)
+        same(us.records("orders")[2]["offset"], 2)
