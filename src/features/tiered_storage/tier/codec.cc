@@ -192,7 +192,24 @@ std::int16_t version_of(const Manifest& manifest) {
   return manifest.inline_bytes() > 0 ? kInlineIndexesVersion : kFormatVersion;
 }
 
+constexpr std::size_t kHeadBytes = kMagicBytes + sizeof kFormatVersion;
+
+template <class T>
+std::expected<base::Bytes, std::string> checked_part(base::Bytes bytes) {
+  if (bytes.size() < kHeadBytes + kCrcBytes) return std::unexpected("it is cut off");
+  if (!base::as_text(bytes).starts_with(kMagic<T>)) {
+    return std::unexpected("it is another kind of object");
+  }
+  const base::Bytes checked = bytes.first(bytes.size() - kCrcBytes);
+  if (base::crc32c(checked) != base::load_be<std::uint32_t>(bytes.last(kCrcBytes).data())) {
+    return std::unexpected("its checksum is wrong");
+  }
+  return checked;
+}
+
 }  // namespace
+
+bool is_intact_manifest(base::Bytes bytes) { return checked_part<Manifest>(bytes).has_value(); }
 
 template <class T>
 base::SharedBytes encode(const T& object) {
@@ -211,22 +228,15 @@ base::SharedBytes encode(const T& object) {
 
 template <class T>
 std::expected<T, std::string> decode(base::Bytes bytes) {
-  constexpr std::size_t kHeadBytes = kMagicBytes + sizeof kFormatVersion;
-  if (bytes.size() < kHeadBytes + kCrcBytes) return std::unexpected("it is cut off");
-  if (!base::as_text(bytes).starts_with(kMagic<T>)) {
-    return std::unexpected("it is another kind of object");
-  }
-  const base::Bytes checked = bytes.first(bytes.size() - kCrcBytes);
-  if (base::crc32c(checked) != base::load_be<std::uint32_t>(bytes.last(kCrcBytes).data())) {
-    return std::unexpected("its checksum is wrong");
-  }
+  const auto checked = checked_part<T>(bytes);
+  if (!checked) return std::unexpected(checked.error());
   const auto version = base::load_be<std::int16_t>(bytes.subspan(kMagicBytes).data());
   if (version != kFormatVersion &&
       (version != kInlineIndexesVersion || !std::same_as<T, Manifest>)) {
     return std::unexpected("its version " + std::to_string(version) + " needs a newer release");
   }
   T object;
-  FieldReader in(checked.subspan(kHeadBytes));
+  FieldReader in(checked->subspan(kHeadBytes));
   in.get(object);
   if constexpr (std::same_as<T, Manifest>) {
     if (version == kInlineIndexesVersion) {

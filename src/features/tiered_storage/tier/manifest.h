@@ -183,6 +183,8 @@ template <class T>
 // The error is a clause about "it". What is accepted has ascending offsets and valid homes.
 template <class T>
 [[nodiscard]] std::expected<T, std::string> decode(base::Bytes bytes);
+// By its checksum. If decode() refuses such a manifest, a newer release has written it.
+[[nodiscard]] bool is_intact_manifest(base::Bytes bytes);
 
 // Fills in each empty `home`. For a manifest or page that is used away from where it lies.
 void set_homes(Manifest& manifest, const std::string& prefix);

@@ -55,6 +55,7 @@ TEST(Manifest, IsRefusedWithAnyTurnedBitOrMissingByte) {
     std::string turned = bytes;
     turned[i] = static_cast<char>(turned[i] ^ 4);
     EXPECT_FALSE(decode<Manifest>(base::as_bytes(turned))) << i;
+    EXPECT_FALSE(is_intact_manifest(base::as_bytes(turned))) << i;
     EXPECT_FALSE(decode<Manifest>(base::as_bytes(bytes).first(i))) << i;
   }
   EXPECT_EQ(decode<Page>(base::as_bytes(bytes)).error(), "it is another kind of object");
@@ -64,6 +65,7 @@ TEST(Manifest, IsRefusedWhenItsFieldsDoNotFit) {
   Manifest overlapping = with_segments(2);
   overlapping.segments[1].id.base = Offset(9);
   EXPECT_FALSE(decode<Manifest>(encode(overlapping).span()));
+  EXPECT_TRUE(is_intact_manifest(encode(overlapping).span()));
   Manifest elsewhere = with_segments(1);
   elsewhere.segments[0].id.home = "../x/0/";
   EXPECT_FALSE(decode<Manifest>(encode(elsewhere).span()));
