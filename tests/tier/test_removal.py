@@ -50,6 +50,10 @@ def test_remove_keeps_what_an_heir_uses(folder):
         plan = heir.tier("remove", old.id)
         expect(found(plan, "remove") == found(plan, "remove", "copied") != [], plan)
         expect(heir.id in found(plan, "note", "topic t")[0], plan)
+        typo = heir.tier("remove", old.id, "--topic", "copied", "--topic", "u", "--execute",
+                         status=1)
+        expect(found(typo, "unknown") == found(typo, "unknown", "topic u") != [], typo)
+        heir.tier("remove", "nobody.rescued", status=1)
         expect(old.objects() == before, "neither a refusal nor a plan deletes")
         # The heir's note protects the topic, too.
         for manifest in old.objects("manifest"):
@@ -125,6 +129,13 @@ def test_nothing_is_given_up_that_a_disk_has(folder):
         store_each(site, "a", "b")
         site.objects("*.log")[0].unlink()
         site.tier("give-up", "t", "--partition", 0, "--offset", 0, "--execute", status=1)
+        site.tier("sync")
+        site.tiered("trimmed")
+        site.write("trimmed", ["erased", "spared"])
+        site.tier("sync")
+        site.run("topic", "trim", "trimmed", "--before", 1, "--execute")
+        next(path for path in site.objects("*.log") if b"spared" in path.read_bytes()).unlink()
+        expect("give-up" not in str(site.tier("check", status=1)), "the disk has what is left")
         site.tier("sync")
         site.tier("check")
     with Site(folder, "new") as new:
@@ -239,6 +250,47 @@ def test_giving_up_a_manifest_rescues_the_objects_that_were_taken_over(folder):
         heir.wait("the leader has swept", lambda: not old.objects("*.log"))
         expect(heir.read("t") == ["own"], "the partition begins where its disk does")
         expect(rescued(heir, heir) == [["inherited"]], "the older records")
+
+
+def store_a_page(site):
+    """Each record has a segment of its own, on the disk and in the store."""
+    values = [f"{number:0200}" for number in range(170)]
+    site.tiered("t", 1, "internal.segment.bytes=300", "segment.ms=1", "file.delete.delay.ms=0")
+    site.write("t", values, "--batch-bytes", 300)
+    site.tier("sync")
+    return values
+
+
+@guards("tier")
+def test_giving_up_a_page_keeps_the_part_that_a_disk_has(folder):
+    with Site(folder, "site") as site:
+        values = store_a_page(site)
+        log = site[1].data / "t-0"
+        size = sum(path.stat().st_size for path in sorted(log.glob("*.log"))[100:])
+        site.run("config", "set", "topic", "t", f"local.retention.bytes={size}")
+        site.wait("the disk begins at 100", lambda: int(min(log.glob("*.log")).stem) == 100)
+        for path in site.objects("*.page") + site.objects("*.log")[:128]:
+            path.unlink()
+        (text,) = found(give_up_from_start(site, "--execute"), "give-up")
+        expect("offsets 0 to 99" in text, text)
+        expect("writes them again" in str(site.tier("check", status=1)), "the advice for the rest")
+        site.tier("sync")
+        site.tier("check")
+    with Site(folder, "new") as new:
+        new.restore(site, "--take-over")
+        expect(new.read("t") == values[100:], "the records that only the disk had")
+
+
+@guards("restore")
+def test_the_segments_of_a_lost_page_come_back_after_a_take_over(folder):
+    with Site(folder, "old") as old:
+        values = store_a_page(old)
+    with Site(folder, "heir") as heir:
+        heir.restore(old, "--take-over")
+        heir.tier("sync")
+        old.objects("*.page")[0].unlink()
+        expect(found(give_up_from_start(heir, "--execute"), "orphaned"), "the advice")
+        expect(rescued(heir, heir) == [values[:128]], "the records of the page")
 
 
 @guards("tier")

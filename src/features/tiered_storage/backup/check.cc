@@ -189,8 +189,9 @@ rt::Task<objects::Result<void>> Check::tell_faults(Subject* subject,
     const auto is_suspect = [&suspect](const tier::PageRef& page) { return page.id == suspect.id; };
     if (std::ranges::any_of(stored.manifest.pages, is_suspect)) subject->lacks_page = true;
     const auto starts = co_await report_loss(job_, subject->id, {suspect.id.base, suspect.end});
-    const bool on_disk = std::ranges::any_of(starts, [&suspect](const auto& one) {
-      return one.second != base::kNoOffset && one.second <= suspect.id.base;
+    const bool on_disk = std::ranges::any_of(starts, [&](const auto& one) {
+      return one.second != base::kNoOffset &&
+             one.second <= std::max(suspect.id.base, subject->start);
     });
     job_->alarm(
         suspect.fault.kind, subject->name,

@@ -8,7 +8,6 @@
 #include "backup/job.h"
 #include "backup/lost_records.h"
 #include "backup/restore_orphans.h"
-#include "backup/tiered.h"
 #include "base/result.h"
 #include "metadata/deletion_debts.h"
 #include "tier/names.h"
@@ -196,8 +195,8 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
       co_return co_await accept_skipped(job, place, &archive, stored, at);
   } else {
     const base::Offset upto = lost.back().upto;
-    const base::Offset from = CO_TRY(co_await ask_replicas(job, place, {lost.front().from, upto}));
-    if (segment) tail = CO_TRY(co_await read_local_tail(job, place, {from, upto}));
+    tail.from = CO_TRY(co_await ask_replicas(job, place, {lost.front().from, upto}));
+    if (segment) tail = CO_TRY(co_await read_local_tail(job, place, {tail.from, upto}));
   }
   auto done = co_await tiering::give_up(&archive, range, job->request().execute, std::move(tail));
   if (!done && done.error().kind == objects::Error::Kind::kConditionFailed) co_return false;
@@ -206,6 +205,11 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
     job->remark(word::kGiveUp, place.name,
                 "no record is lost, and --execute writes the object anew");
   for (const storage::OffsetRange& one : lost) tell_given_up(*job, place, one);
+  if (!segment && at < manifest.end) {
+    job->remark(word::kOrphaned, place.name,
+                "the segments of the lost page may be intact: " + how_to_restore_orphans(cluster) +
+                    ". After --execute, run `moldau tier check` again");
+  }
   co_return true;
 }
 
@@ -213,9 +217,7 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
 
 rt::Task<Outcome<void>> give_up_range(Job* job) {
   job->begin_phase("looking for copies of the records");
-  CO_TRY(co_await check_store(job->node(), job->limit()));
-  if (tier_of(*job->node()).tenure().is_held)
-    co_return std::unexpected("this cluster's deletions are on hold; see moldau tier status");
+  CO_TRY(co_await job->check_may_delete());
   const Goals goals = tiered_partitions(*job);
   const auto goal = std::ranges::find(goals, job->request().partition,
                                       [](const auto& one) { return one.first.partition; });

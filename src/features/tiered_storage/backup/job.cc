@@ -59,6 +59,12 @@ tiering::Archive Job::archive(std::string prefix) {
   return {loop(), *store(), std::move(prefix), limit()};
 }
 
+rt::Task<Outcome<void>> Job::check_may_delete() {
+  CO_TRY(co_await check_store(node_, limit()));
+  if (!tier_of(*node_).tenure().is_held) co_return Outcome<void>();
+  co_return std::unexpected("this cluster's deletions are on hold; see moldau tier status");
+}
+
 rt::Task<Outcome<objects::Page>> Job::list(std::string folder) {
   co_return outcome_of(co_await tiering::list_all(store(), std::move(folder), true, limit()));
 }

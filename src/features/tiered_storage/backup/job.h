@@ -53,6 +53,8 @@ class Job {
   [[nodiscard]] objects::Limit limit();
   [[nodiscard]] Shelf shelf(std::string_view cluster_id);
   [[nodiscard]] tiering::Archive archive(std::string prefix);
+  // Fails unless this cluster owns its store, and its deletions are not on hold.
+  rt::Task<Outcome<void>> check_may_delete();
   // What lies directly in that folder.
   rt::Task<Outcome<objects::Page>> list(std::string folder);
   // The topics that the store has a note of deletion of.

@@ -9,7 +9,6 @@
 
 #include "backup/backup_file.h"
 #include "backup/job.h"
-#include "backup/tiered.h"
 #include "base/result.h"
 #include "tier/names.h"
 #include "wire/tier_restore_note.h"
@@ -28,7 +27,8 @@ class Removal {
       : job_(job),
         from_(job->request().from),
         prefix_(tier::cluster_prefix(from_)),
-        owner_(tier::is_rescue_folder(from_) ? from_.substr(0, from_.rfind('.')) : from_) {}
+        owner_(tier::is_rescue_folder(from_) ? from_.substr(0, from_.rfind('.')) : from_),
+        unmatched_(job->request().topics) {}
 
   rt::Task<Outcome<void>> run();
 
@@ -62,6 +62,7 @@ class Removal {
   std::string from_;
   std::string prefix_;
   std::string owner_;                             // the cluster that writes into the folder
+  std::vector<base::TopicName> unmatched_;        // of the request
   std::string own_backups_;                       // how their keys begin
   std::map<std::string, std::string> restorers_;  // by the folder of a topic
   std::vector<Folder> folders_;
@@ -129,7 +130,8 @@ rt::Task<Outcome<void>> Removal::find_restores(std::string cluster_id) {
 rt::Task<Outcome<void>> Removal::add_topic(base::TopicId id, bool is_heir) {
   Folder folder{.prefix = tier::topic_prefix(from_, id)};
   folder.user = restorers_[folder.prefix];
-  base::TopicName name(id.to_string());
+  const base::TopicName id_text(id.to_string());
+  base::TopicName name = id_text;
   bool is_live = false;
   const objects::Page partitions = CO_TRY(co_await job_->list(folder.prefix));
   for (const std::string& prefix : partitions.folders) {
@@ -142,8 +144,8 @@ rt::Task<Outcome<void>> Removal::add_topic(base::TopicId id, bool is_heir) {
     if (manifest.state != tier::State::kTakenOver || !folder.user.empty()) continue;
     if (CO_TRY(co_await has_marker(manifest.heir))) folder.user = manifest.heir;
   }
-  if (!job_->is_about(name) && !job_->is_about(base::TopicName(id.to_string())))
-    co_return Outcome<void>();
+  if (!job_->is_about(name) && !job_->is_about(id_text)) co_return Outcome<void>();
+  std::erase_if(unmatched_, [&](const auto& one) { return one == name || one == id_text; });
   CO_TRY(co_await walk(&folder, false));
   // Older disks of this cluster learn from the manifests that a topic is deleted.
   if (folder.objects == 0 || (is_own() && from_ == owner_ && !folder.has_records && !is_live))
@@ -208,11 +210,11 @@ rt::Task<Outcome<void>> Removal::plan() {
 rt::Task<Outcome<void>> Removal::run() {
   job_->begin_phase("looking for clusters that use the objects");
   broker::BrokerServices* node = job_->node();
-  CO_TRY(co_await check_store(node, job_->limit()));
-  if (tier_of(*node).tenure().is_held)
-    co_return std::unexpected("this cluster's deletions are on hold; see moldau tier status");
-  if (from_ == owner_ && !CO_TRY(co_await has_marker(from_))) {
-    co_return std::unexpected("the store has no cluster " + from_ +
+  CO_TRY(co_await job_->check_may_delete());
+  // A rescue folder outlasts the removal of its cluster.
+  const bool has_rescued = from_ != owner_ && !CO_TRY(co_await job_->list(prefix_)).folders.empty();
+  if (!has_rescued && !CO_TRY(co_await has_marker(owner_))) {
+    co_return std::unexpected("the store has no cluster " + owner_ +
                               "; moldau tier restore lists its clusters");
   }
   Shelf shelf = job_->shelf(node->cluster_id());
@@ -227,7 +229,13 @@ rt::Task<Outcome<void>> Removal::run() {
     return true;
   });
   for (const Folder& folder : folders_) refuse_if_young(folder);
-  if (refused_) co_return Outcome<void>();
+  for (const base::TopicName& name : unmatched_) {
+    job_->alarm(word::kUnknown, "topic " + name.value(),
+                prefix_ +
+                    " has no such topic, or it is this cluster's. Leave out --topic and --execute "
+                    "to list what can be removed");
+  }
+  if (refused_ || !unmatched_.empty()) co_return Outcome<void>();
   std::size_t count = 0;
   for (const Folder& folder : folders_) {
     count += folder.objects;

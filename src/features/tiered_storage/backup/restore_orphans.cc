@@ -207,7 +207,7 @@ rt::Task<objects::Result<tiering::Stored>> load_unless_damaged(Job* job,
   const objects::Object first = CO_TRY(co_await job->store()->get(key, job->limit()));
   const objects::Object again = CO_TRY(co_await job->store()->get(key, job->limit()));
   const auto decoded = tier::decode<tier::Manifest>(again.bytes.span());
-  if (!decoded && (first.bytes != again.bytes || decoded.error().contains("newer release")))
+  if (!decoded && (first.bytes != again.bytes || tier::is_intact_manifest(again.bytes.span())))
     co_return stored;
   co_return tiering::Stored{.manifest = decoded.value_or(tier::Manifest()),
                             .version = again.version};
@@ -215,14 +215,17 @@ rt::Task<objects::Result<tiering::Stored>> load_unless_damaged(Job* job,
 
 rt::Task<objects::Result<std::vector<tier::ObjectId>>> unnamed_segments(
     const tiering::Archive* archive, tier::Manifest manifest) {
+  const auto is_given_up = [](const tier::Segment& one) { return one.merges == tier::kGivenUp; };
+  bool has_loss = is_lost(manifest) || std::ranges::any_of(manifest.segments, is_given_up);
   for (const tier::PageRef& page : std::exchange(manifest.pages, {})) {
     const auto read = co_await archive->read_page(page);
     if (!read && !tiering::is_loss(read.error())) co_return std::unexpected(read.error());
     if (read) manifest.pages.push_back(page);
+    has_loss = has_loss || !read || std::ranges::any_of(read->segments, is_given_up);
   }
-  // After a take-over, a lost manifest has named objects in the folders of former clusters too.
+  // After a take-over, a loss leaves orphans in the folders of former clusters too.
   std::set<std::string> inherited;
-  if (is_lost(manifest)) inherited = CO_TRY(co_await archive->inherited_prefixes(&manifest));
+  if (has_loss) inherited = CO_TRY(co_await archive->inherited_prefixes(&manifest));
   const auto keys = CO_TRY(co_await archive->list_orphans(std::move(manifest), inherited));
   std::vector<tier::ObjectId> ids = tiering::segments_among(keys);
   if (!inherited.empty()) std::ranges::sort(ids, {}, &tier::ObjectId::base);

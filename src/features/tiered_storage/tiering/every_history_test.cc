@@ -349,6 +349,9 @@ TEST_F(EveryHistory, GivingUpLosesOnlyTheLostOffsetsAndEndsTheirTransactions) {
       }
       commit();
       const Archive own = archive();
+      if (loss != "tail") {
+        EXPECT_FALSE(replica_.run(give_up(&own, lost, true, {.from = lost.from}))) << "on a disk";
+      }
       for (const bool commits : {false, true}) {
         const Stored before = must(own.load());
         const auto ranges = must(give_up(&own, lost, commits));

@@ -309,20 +309,27 @@ rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(const Archive* archi
     if (commits) CO_TRY(co_await accept_gap(archive, &manifest, range.upto));
   } else if (!found && is_loss(found.error())) {
     // The segments of a lost page stay, as orphans.
-    tier::PageRef& ref =
-        *std::ranges::upper_bound(manifest.pages, range.from, {}, &tier::PageRef::end);
-    const auto again = co_await archive->read_page(ref);
+    auto ref = std::ranges::upper_bound(manifest.pages, range.from, {}, &tier::PageRef::end);
+    const auto again = co_await archive->read_page(*ref);
     if (again || !is_loss(again.error())) co_return std::unexpected(found.error());
-    lost.push_back({std::max(ref.id.base, manifest.start), ref.end});
+    lost.push_back({std::max(ref->id.base, manifest.start), std::min(ref->end, tail.from)});
+    if (lost[0].from >= lost[0].upto) co_return refusal("the leader's disk has these offsets");
     if (!commits) co_return lost;
     const tier::Segment all{.id = {.base = lost[0].from},
-                            .chunks = {{.end = ref.end}},
-                            .last_copied = ref.max_timestamp};
-    manifest.garbage.emplace_back(tier::Garbage::Kind::kPage, ref.id);
+                            .chunks = {{.end = lost[0].upto}},
+                            .last_copied = ref->max_timestamp};
+    manifest.garbage.emplace_back(tier::Garbage::Kind::kPage, ref->id);
     const tier::Segment fresh = CO_TRY(co_await write_with_placeholders(
         archive, &manifest, all, std::vector<base::SharedBytes>(1), {}));
-    ref = CO_TRY(co_await archive->write_page({.segments = {fresh}}, fresh.id.writer));
+    const auto page = CO_TRY(co_await archive->write_page({.segments = {fresh}}, fresh.id.writer));
+    // The tail may not fit into memory. It stays a lost page, which its leader can write again.
+    ref->id = archive->new_id(page.end, page.id.writer);
+    if (ref->end == page.end) ref = manifest.pages.erase(ref);
+    manifest.pages.insert(ref, page);
   } else if (std::optional<tier::Segment> old = CO_TRY(std::move(found))) {
+    // The caller reads no tail for a page that it takes for lost, which one bad download can cause.
+    if (tail.from < old->end() && tail.batches.empty())
+      co_return refusal("a page of its manifest can be read only at times; repeat the command");
     auto chunks = CO_TRY(co_await surviving_chunks(archive, &*old, tail, &lost));
     const auto index = co_await archive->read_index(*old);
     if (!index && !is_loss(index.error())) co_return std::unexpected(index.error());
