@@ -30,6 +30,8 @@ LOOPS = os.environ.get("CLUSTER_LOOPS")  # of each node, unless its test chooses
 POLL_SECONDS, POLL_SECONDS_MAX = 0.2, 0.5
 # A query that meets a paused node is given up after this long, and asked again.
 QUERY_SECONDS = 5
+# For clusters whose tests ask only once, so that their queries have to outlast a stall.
+PATIENT_QUERY_SECONDS = 30
 
 
 class Failure(Exception):
@@ -172,6 +174,8 @@ class Cluster:
     start: False leaves format() and start() to the test.
     """
 
+    query_seconds = QUERY_SECONDS  # while no node is paused
+
     def __init__(self, folder, roles=3, settings=None, dynamic=False, start=True, first_id=1):
         self.folder = pathlib.Path(folder)
         self.dynamic, self.starts = dynamic, start
@@ -300,8 +304,8 @@ class Cluster:
 
     def query(self, *arguments, via=None):
         """The JSON document of a moldau command that only reads."""
-        return json.loads(self.run(*arguments, "--json", "--timeout", QUERY_SECONDS,
-                                   via=via).stdout)
+        seconds = QUERY_SECONDS if any(node.is_paused for node in self) else self.query_seconds
+        return json.loads(self.run(*arguments, "--json", "--timeout", seconds, via=via).stdout)
 
     def kafka(self, tool, *arguments, status=0):
         """The output of kafka-TOOL.sh --bootstrap-server BROKERS ARGUMENTS."""

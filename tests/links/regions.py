@@ -12,7 +12,7 @@ sys.path += [str(ROOT / "tests" / folder) for folder in ("", "balancers", "kafka
 import balancers
 import pair
 import segments
-from harness import WAIT_SECONDS_MAX, Cluster, CommandError, expect
+from harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, CommandError, expect
 from ports import free_ports
 
 # The tests take these from here, since only this file knows their folders.
@@ -26,6 +26,8 @@ LOOK_SECONDS_MAX = 10
 
 class Region(Cluster):
     """`racks`: of each node; by default all are in the region `name`."""
+
+    query_seconds = PATIENT_QUERY_SECONDS
 
     def __init__(self, folder, name, nodes=1, settings=None, start=True, racks=None):
         super().__init__(folder / name, nodes, {

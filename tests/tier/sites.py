@@ -3,15 +3,20 @@
 import base64
 import contextlib
 import json
+import re
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect
+from harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS"}
+# Each takes at least a second.
+HASTY_ASKS_MAX = 10
 
 
 class Site(Cluster):
     """A cluster whose id is made of its name, unless it is given. The store is FOLDER/store."""
+
+    query_seconds = PATIENT_QUERY_SECONDS
 
     def __init__(self, folder, name, nodes=1, settings=None, cluster_id=None, start=True):
         self.store = folder / "store"
@@ -49,11 +54,13 @@ class Site(Cluster):
         # SeaweedFS lets racing writes wait for seconds, so a broker may have to probe it again.
         if arguments == ("sync",) and status == 0:
             arguments += ("--timeout", WAIT_SECONDS_MAX)
-        done = self.run("tier", *arguments, "--json", status=None)
         # A short --timeout also limits the wait for each response, and the command then has no
-        # findings to print. So a broker that has stalled once is asked again.
-        if "--timeout" in arguments and status != 0 and "within the timeout" in done.stderr:
+        # findings to print. So a broker that has stalled is asked again.
+        is_hasty = "--timeout" in arguments and status != 0
+        for _ in range(HASTY_ASKS_MAX if is_hasty else 1):
             done = self.run("tier", *arguments, "--json", status=None)
+            if done.stdout or not re.search("within the timeout|timed out", done.stderr):
+                break
         expect(status in (None, done.returncode), f"tier {arguments}: {done.stdout}{done.stderr}")
         return json.loads(done.stdout or "null")
 
