@@ -92,12 +92,14 @@ class Drill(contextlib.ExitStack):
             return
 
         def follows():
+            # A link that has just started lists no topic until its first round.
+            if mirror.committed("billing") != writer.committed("billing"):
+                return False
             told = mirror.link(f"from-{writer.name}")
             if behind := [each for each in told["topics"] if ".diverged-" not in each["name"] and (
                     each["state"], each["lag_records"]) != ("mirroring", 0)]:
                 raise CommandError(behind)
-            return not any(kind["waits"] or kind["problem"] for kind in told["copy"].values()) and (
-                mirror.committed("billing") == writer.committed("billing"))
+            return not any(kind["waits"] or kind["problem"] for kind in told["copy"].values())
 
         mirror.wait(f"{mirror.name} has all", follows)
         self.shop.audit(mirror)

@@ -54,7 +54,7 @@ def test_an_idle_link_is_quiet_and_still_hears_of_every_change(folder):
         eu.run("topic", "delete", "t4")
         us.wait_for_no_lag("eu", "t7", "t-new")
         expect(us.values("t7") == ["news"], us.values("t7"))
-        us.wait("the offset", lambda: us.committed("readers")["t7", 0] == 1)
+        us.wait("the offset", lambda: us.committed("readers").get(("t7", 0)) == 1)
         us.wait("the partition", lambda: len(us.partitions("t1")) == 4)
         us.wait("the setting", lambda: "7654321" in setting(us, "t2", "max.message.bytes"))
         us.wait("the default", lambda: "87654321987" in setting(us, "t5", "retention.bytes"))

@@ -109,7 +109,9 @@ def test_an_application_without_transactions_repeats_the_input_of_purged_records
         for topic in ("orders", TOTALS):
             wait_for_offset(us, "shop", topic, 1)
         us[1].stop()
-        eu.write("totals", (random.Random(i).randbytes(10_000).hex() for i in range(400)))
+        # Each fetch of the other topics waits until the limit has paid for one of these batches.
+        eu.write("totals", (random.Random(i).randbytes(2500).hex() for i in range(1600)),
+                 "--batch-bytes", 6000)
         process(3, "purged", "later")
         trim(eu, TOTALS, 3)
         us.start()

@@ -294,6 +294,7 @@ def test_backups_that_are_unreadable_for_a_moment_begin_no_new_life(folder):
         for path, whole in backups.items():
             path.write_bytes(whole[:-1])
         site.start()
+        site.wait("it has probed the store", lambda: site[1].metric("moldau_tier_usable"))
         result = site.tier("sync", "--timeout", 2, status=1)
         expect("checksum" in found(result, "backup")[0], result)
         for path, whole in backups.items():

@@ -90,8 +90,10 @@ def test_a_partition_without_a_leader_holds_back_only_a_cut_that_needs_it(folder
 
         def findings():
             result = old.tier("sync", "--timeout", 1, status=1)
-            return [each for each in result["findings"]
-                    if not each["safe"] and not each["subject"].startswith("spread-")]
+            behind = [each for each in result["findings"]
+                      if not each["safe"] and not each["subject"].startswith("spread-")]
+            # A sync that fails anyway does not say whether its backup has a new cut.
+            return behind or found(old.tier("status", status=None), "transaction")
 
         def is_held():
             old.tier("sync", "--timeout", 1, status=1)

@@ -99,5 +99,7 @@ def test_a_restored_region_takes_over_what_was_revoked_at_its_standby(folder):
                 has_users(new, "stays", "early", "joiner")
                 expect("leaver" not in new.run("acl", "list").stdout, "the ACL is back")
                 says(new, "standby", "the user early is not at the source")
+                new.wait("it has failed back", lambda: ["mirroring"] == [
+                    each["state"] for each in new.query("link", "describe", "standby")["topics"]])
                 said = new.run("link", "switchover", "standby").stderr
                 expect("1 of the users" in said, said)

@@ -178,7 +178,14 @@ def test_a_listener_comes_and_goes_without_a_hold_and_copied_files_are_a_problem
 
 @guards("tier")
 def test_a_broker_that_is_left_on_a_copy_of_the_store_is_a_problem(folder):
-    with Site(folder, "main", ["broker,controller", "broker"]) as site:
+    with Site(folder, "main", ["broker,controller", "broker"],
+              {"moldau.tier.sync.ms": 1000}) as site:
+        def is_named():
+            # Both stores may get the steps of the start, and an idle cluster takes no further one.
+            site.write("orders", ["order"])
+            said = " ".join(site.run("check", status=None).stdout.split())
+            return "moldau.tier.url that leads to the same" in said
+
         site.tiered("orders")
         site.tier("sync")
         site.wait("both write", lambda: all(node.metric("moldau_tier_usable") for node in site))
@@ -186,6 +193,5 @@ def test_a_broker_that_is_left_on_a_copy_of_the_store_is_a_problem(folder):
         stop(site)
         site[1].settings["moldau.tier.url"] = shutil.copytree(site.store, folder / "new").as_uri()
         site.start()
-        site.wait("the check says so", lambda: "moldau.tier.url that leads to the same" in " ".join(
-            site.run("check", status=None).stdout.split()))
+        site.wait("the check says so", is_named)
         expect(any(node.metric(PROBLEM) for node in site), "the metric shows nothing")
