@@ -26,7 +26,7 @@ std::map<std::string, SeenCopy> concerned(const CommandScene& scene) {
 
 bool has_no_obstacle(const CommandScene& scene) {
   const std::map<std::string, SeenCopy> topics = concerned(scene);
-  if (!scene.settled || scene.cut_off || scene.crashed || topics.empty() ||
+  if (!scene.settled || scene.cut_off || scene.crashed || scene.impatient || topics.empty() ||
       topics.size() < scene.topics.size() || scene.before.links.at(scene.route).paused ||
       scene.group->members.contains(scene.route.into)) {
     return false;

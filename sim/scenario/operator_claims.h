@@ -32,9 +32,10 @@ struct CommandScene {
   std::string raced;   // the topic to which a producer wrote at the source meanwhile
   std::vector<SentRecord> racing;
   base::Instant began;
-  bool settled = false;  // no earlier command was still at work
-  bool cut_off = false;  // some regions, at some time during the command
-  bool crashed = false;  // some node
+  bool settled = false;    // no earlier command was still at work
+  bool cut_off = false;    // some regions, at some time during the command
+  bool impatient = false;  // the command waits for nothing, as after Ctrl-C
+  bool crashed = false;    // some node
 };
 
 // Of a command that was refused, or that only looks.

@@ -18,11 +18,10 @@ constexpr std::size_t kRacingRecords = 40;
 // One remedy may bring the next stop to light, in the same topic or further down a chain.
 constexpr int kRemedyRounds = 8;
 constexpr int kLooksForFenceMax = 400;
-// No two clocks of the regions differ by so much.
-constexpr base::Duration kBeyondClockSkew = std::chrono::seconds(21);
 
 client::PromotionOrder order_for(const CommandScene& scene) {
   client::PromotionOrder order{.link = scene.route.name(), .wait = kPromotionWait};
+  if (scene.impatient) order.wait = {};
   for (const std::string& name : scene.topics) order.topics.emplace_back(name);
   return order;
 }
@@ -142,14 +141,14 @@ void OperatorWorld::skip_or_rejoin() {
 }
 
 // The source of the route forgets the other region.
-void OperatorWorld::forget_at(LinkRoute route) {
+void OperatorWorld::forget_at(LinkRoute route, bool takes_over) {
   BriefClient other(world_, route.into);
   std::ignore = world_.run(other.get()->refresh(std::nullopt, other.get()->default_deadline()));
   const std::string cluster_id = other.get()->cluster_id();
   model_.forgot(desk_.glance(), route.from, cluster_id);
-  if (manage(route.from, client::link_request(wire::LinkCommand::kForget, cluster_id))) {
-    mark("cluster forgotten");
-  }
+  auto request = client::link_request(wire::LinkCommand::kForget, cluster_id);
+  request.takes_over = takes_over;
+  if (manage(route.from, request)) mark("cluster forgotten");
 }
 
 void OperatorWorld::forget() {
@@ -269,6 +268,7 @@ void OperatorWorld::switch_over() {
   CommandScene scene = scene_of(*route, any_selection(*route));
   const std::string& first = scene.topics.empty() ? *names_.begin() : *scene.topics.begin();
   if (view_.topic(route->from, first) != nullptr && rng().chance(2, 3)) scene.raced = first;
+  scene.impatient = rng().chance(1, 2);
   world_.note("switchover of " + route->text() + " " + pattern_of(scene.topics));
   client::ClientResult<client::SwitchoverClaims> claims;
   play(scene, rng().chance(1, 3), [&](client::Cluster* cluster) {
@@ -283,6 +283,7 @@ void OperatorWorld::switch_over() {
   if (done && claims->offsets_carried && scene.settled) mark("offsets carried");
   if (claims && claims->outcome == client::PromotionOutcome::kCancelled) {
     mark("switchover cancelled");
+    if (scene.impatient && !world_.failed()) switch_over();
   }
   if (done) turn_to(*route);
 }
@@ -352,7 +353,8 @@ void OperatorWorld::revoke_switchover() {
   }
   world_.cut(route.into, route.from);
   cut_off_ = true;
-  forget_at(route);
+  // The switchover may have been complete before the cut.
+  forget_at(route, true);
   // A way back may have been faster than the cut.
   if (!world_.run_for(std::chrono::milliseconds(100)) || !takes_writes()) return;
   write_to(source);
@@ -371,8 +373,6 @@ void OperatorWorld::rehearse() {
   const TopicSet pattern = view_.links.at(route).pattern;
   const LinkRoute back{.into = route.from, .from = route.into};
   if (!view_.links.contains(back) && rng().chance(3, 4)) link(back, false, {name});
-  // A way back that the clocks take for newer than the copy is an order to fail back.
-  if (!world_.run_for(kBeyondClockSkew)) return;
   if (!manage(route.into, client::link_request(wire::LinkCommand::kDelete, route.name()))) return;
   auto failover =
       client::link_request(wire::LinkCommand::kFailover, route.name(), {base::TopicName(name)});
