@@ -9,6 +9,7 @@
 #include "links/filling_plan.h"
 #include "links/promotion_record.h"
 #include "links/stops.h"
+#include "links/succession.h"
 
 namespace moldau::sim::search {
 namespace {
@@ -25,11 +26,20 @@ const links::LocalTopic& topic_in(const Images::Entry& entry) {
 
 base::Timestamp clock_at(std::uint8_t time) { return base::Timestamp(1'000 * (time + 1)); }
 
-links::LinkSpec link_from(Cluster source, std::uint8_t time = 0) {
+links::LinkSpec link_from(Cluster source) {
   namespace key = wire::link_setting;
   return {.name = name_of(source),
-          .settings = {{std::string(key::kId), "1@" + std::to_string(clock_at(time).value() - 1)},
-                       {std::string(key::kMode), "mirror"}}};
+          .settings = {{std::string(key::kId), "1"}, {std::string(key::kMode), "mirror"}}};
+}
+
+links::LinkSpec created_link(const Images::Entry& own, const Images::Entry& source) {
+  links::LinkSpec link = link_from(source.cluster);
+  if (!own.topic || !source.topic) return link;
+  const auto order =
+      links::order_to_follow(links::Lineage::of(own.topic->id(), own.topic->stored(), ""),
+                             links::Lineage::of(source.topic->id(), source.topic->stored(), ""));
+  if (order) link.settings.emplace(*order, kTopic);
+  return link;
 }
 
 links::Situation situation_of(const Images::Entry& entry, const links::Reports& reports,
@@ -251,12 +261,14 @@ ImageId Brokers::command(Command command, ImageId own, ImageId other) {
   if (command.kind == LinkCommand::kSwitchover && !may_switch_over(own, other)) return own;
   const Cluster named = at(other).cluster;
   const auto kind = static_cast<std::uint32_t>(command.kind);
-  return commanded_.get({own, named, kind, command.takes_over, command.time}, [&] {
+  const bool looks = command.kind == LinkCommand::kCreate && !has_link(own, named);
+  return commanded_.get({own, named, kind, command.takes_over, looks ? other : 0}, [&] {
     const wire::ManageLinkRequest request{.command = std::to_underlying(command.kind),
                                           .name = name_of(named),
                                           .topics = {topic_name()},
                                           .takes_over = command.takes_over};
-    auto intent = linker::plan_command(at(own).image, request, link_from(named, command.time),
+    auto intent = linker::plan_command(at(own).image, request,
+                                       looks ? created_link(at(own), at(other)) : link_from(named),
                                        {.id = "1"}, {});
     return intent ? images_->store(own, std::move(intent->changes)) : own;
   });

@@ -42,7 +42,6 @@ inline constexpr ImageId kRefused = UINT32_MAX;
 struct Command {
   wire::LinkCommand kind{};
   bool takes_over = false;
-  std::uint8_t time = 0;  // a link is created just before the promotion of this time
 };
 
 class Brokers {

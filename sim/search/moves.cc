@@ -31,6 +31,7 @@ constexpr auto kMoveKinds = std::to_array<MoveKind>({
      &Budget::commands,
      {LinkCommand::kCancelSwitchover}},
     {"link forget ", Action::kCommand, &Budget::commands, {LinkCommand::kForget}},
+    {"link forget --take-over ", Action::kCommand, &Budget::commands, {LinkCommand::kForget, true}},
     {"link create ", Action::kCommand, &Budget::commands, {LinkCommand::kCreate}},
     {"link delete ", Action::kCommand, &Budget::commands, {LinkCommand::kDelete}},
     {"link undelete ", Action::kCommand, &Budget::commands, {LinkCommand::kUndelete}},
@@ -185,7 +186,7 @@ bool Moves::deliver(State& state, const Delayed& request) {
   }
   if (!steps) return true;
   if (after->state() == LinkState::kSaving && request.to == state.meant.writer()) {
-    // A link that is created after a rehearsal orders the writer to follow that copy.
+    // A link that is created to a promoted copy orders the writer to follow that copy.
     state.meant.take_over(request.source_term, state.linked[request.to]);
   }
   if (after->state() == LinkState::kSaving || (fenced != nullptr && attempt == 0)) {
@@ -241,33 +242,38 @@ void Moves::transit(State& state, Cluster at) {
 }
 
 void Moves::command(State& state, const Move& move) {
-  Command given = move.kind->command;
-  if (given.kind == LinkCommand::kCreate) given.time = state.meant.count;
+  const Command given = move.kind->command;
   const links::LocalTopic* before = topic(state, move.at);
   ImageId& image = state.sites[move.at].image;
   const ImageId next = brokers_.command(given, image, state.sites[move.other].image);
   if (std::exchange(image, next) == next) return;
   Memory& memory = state.memories[move.at];
-  if (given.takes_over) {
+  if (given.kind == LinkCommand::kFailover && given.takes_over) {
     state.meant.take_over(memory.term, state.meant.count);
   } else if (given.kind == LinkCommand::kCreate) {
-    state.linked[move.at] = given.time;
+    state.linked[move.at] =
+        std::max<TermNumber>(state.linked[move.at], state.memories[move.other].term + 1);
   } else if (given.kind == LinkCommand::kFailover && !brokers_.has_link(image, move.other)) {
     memory.purpose = Purpose::kRehearsal;
   } else if (given.kind == LinkCommand::kUndelete) {
     memory.deleted = 0;
-  } else if (given.kind == LinkCommand::kForget && is_in(state, move.at, LinkState::kOpen)) {
-    const auto* lifted = before->stored().in<links::Fenced>();
-    if (lifted != nullptr && attempt_of(lifted->by) > 0) return revoke(state, move, lifted->by);
-    state.forgetful |= static_cast<std::uint8_t>(1 << move.at);
+  } else if (given.kind == LinkCommand::kForget) {
+    revoke(state, move, before->stored());
   }
 }
 
-void Moves::revoke(State& state, const Move& move, const links::Fence& lifted) const {
-  const std::uint8_t attempt = attempt_of(lifted);
-  state.meant.revoke(state.memories[move.at].term, move.other, attempt);
+// A switchover that its source knows to be complete is revoked only by --take-over.
+void Moves::revoke(State& state, const Move& move, const links::TopicState& before) const {
+  const TermNumber term = state.memories[move.at].term;
+  const std::optional<links::Fence>& completed = before.history.completed;
+  if (move.kind->command.takes_over && completed && completed->cluster_id == name_of(move.other))
+    state.meant.revoke(term, move.other, attempt_of(*completed));
+  const auto* lifted = before.in<links::Fenced>();
+  const std::uint8_t attempt = lifted == nullptr ? 0 : attempt_of(lifted->by);
+  if (attempt == 0 || !is_in(state, move.at, LinkState::kOpen)) return;
+  if (completed != lifted->by) state.meant.revoke(term, move.other, attempt);
   const links::LocalTopic* mirror = topic(state, move.other);
-  if (mirror != nullptr && mirror->id() == lifted.copy_id) {
+  if (mirror != nullptr && mirror->id() == lifted->by.copy_id) {
     state.memories[move.other].revoked[move.at] = attempt;
   }
 }
@@ -292,17 +298,13 @@ void Moves::change_topic(State& state, const Move& move) {
     return creates ? images_.create_topic(own.image) : images_.delete_topic(own.image);
   });
   if (next == own.image) return;
-  // A cluster that was told that the last copy is gone has no reason to note the deletion.
-  const bool alone = !creates && (state.forgetful >> move.at & 1) != 0 &&
-                     topic(state, move.at)->link().empty() &&
-                     topic(state, move.at)->stored().readers.empty();
   own = {.image = next};
   Memory& memory = state.memories[move.at];
   if (creates) {
     memory.term = state.meant.begin({.writer = move.at});
     return;
   }
-  if (state.meant.writer() == move.at && !alone)
+  if (state.meant.writer() == move.at)
     memory.deleted |= static_cast<std::uint8_t>(1 << memory.term);
   memory = {.deleted = memory.deleted};
   state.meant.retire(move.at);

@@ -47,8 +47,8 @@ struct State {
   ByCluster<Memory> memories{};
   Budget left;
   Intentions meant;
-  ByCluster<TermNumber> linked{};  // how many terms had begun when it last created a link
-  std::uint16_t forgetful = 0;     // a bit for each cluster that was told that a copy is gone
+  ByCluster<TermNumber> linked{};  // behind the last term that the source of a new link has had
+  std::uint16_t padding = 0;       // states are hashed as bytes
 
   friend bool operator==(const State&, const State&) = default;
 };
@@ -116,7 +116,7 @@ class Moves {
   void check_current(const State& state, const Move& move);
   void transit(State& state, Cluster at);
   void command(State& state, const Move& move);
-  void revoke(State& state, const Move& move, const links::Fence& lifted) const;
+  void revoke(State& state, const Move& move, const links::TopicState& before) const;
   void rehearse(State& state, const Move& move);
   void change_topic(State& state, const Move& move);
   [[nodiscard]] bool becomes_writable(State state, int commands);

@@ -108,6 +108,12 @@ rt::Task<int> create_link(client::Cluster* cluster, const LinkOptions* options) 
   }
   const auto created = co_await client::manage_link(cluster, std::move(*request));
   if (!created) co_return failed(created.error());
+  for (const base::TopicName& topic : *created) {
+    print_error("the source has a promoted copy of topic " + topic.value() +
+                ", and this link follows it. The topic takes no writes here, and its records that "
+                "the copy lacks move to " +
+                topic.value() + ".diverged-N.");
+  }
   const base::Instant deadline = cluster->loop().now() + kFirstRoundTime;
   for (;;) {
     const auto link = co_await describe_one_link(cluster, options->name, false);
@@ -193,6 +199,7 @@ rt::Task<int> decrypt_credentials(client::Cluster* cluster, const LinkOptions* o
 
 rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* options) {
   wire::ManageLinkRequest request = options->request(wire::LinkCommand::kForget);
+  request.takes_over = options->takes_over;
   if (options->name == wire::kForgetUnreadable) {
     co_return co_await change_link(cluster, options, std::move(request), "forgot what was",
                                    "had such settings, and go on without them.");
@@ -200,8 +207,12 @@ rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* option
   co_return co_await change_link(
       cluster, options, std::move(request), "forgot cluster",
       "had a copy there, and no longer wait for it.\n"
-      "Any that it had fenced take writes here again. If that cluster writes them too, they have "
-      "two writers: see moldau link describe there.");
+      "Any that it had fenced take writes here again. " +
+          std::string(options->takes_over
+                          ? "If that cluster writes them too, they have two writers: see moldau "
+                            "link describe there."
+                          : "If that cluster has taken them over, its link fences them again when "
+                            "it connects. To revoke a complete switchover, add --take-over."));
 }
 
 rt::Task<int> undelete_topics(client::Cluster* cluster, const LinkOptions* options) {
@@ -478,6 +489,8 @@ void add_link(CLI::App& app, Action& action) {
                    "for the settings of links that stop a topic")
       ->required();
   forget.takes_topics();
+  forget.command->add_flag("--take-over", forget.options->takes_over,
+                           "Stay the writer even if a switchover to that cluster was complete");
 }
 
 }  // namespace moldau::cmd

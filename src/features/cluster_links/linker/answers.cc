@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "apis/api_context.h"
+#include "client/link_admin.h"
 #include "controller_server/admin_changes.h"
 #include "linker/commands.h"
 #include "links/cut_plan.h"
+#include "links/promotion_record.h"
 #include "rt/call_all.h"
 #include "wire/link_commands.h"
 #include "wire/tag_content.h"
@@ -17,22 +19,30 @@ namespace {
 // Of a source that takes longer, the ends are told that the link has last heard.
 constexpr base::Duration kAskTimeMax = std::chrono::seconds(3);
 
-rt::Task<links::EndsByTopic> fresh_ends(Home* home, links::LinkSpec link) {
+// `upstream` gets the source's own links, if it has one of the topics as a mirror.
+rt::Task<links::EndsByTopic> fresh_ends(Home* home, links::LinkSpec link,
+                                        wire::DescribeLinksResponse* upstream) {
+  bool chained = false;
   std::vector<base::TopicName> names;
   const broker::ImagePtr image = home->broker().image();
   for (const links::LocalTopic& topic : links::topics_of_link(*image, link.name)) {
     names.push_back(topic.topic().name);
+    chained = chained || !topic.stored().mirror.chain.empty();
   }
   if (names.empty()) co_return links::EndsByTopic();
   auto options = co_await home->options_for(link);
   if (!options) co_return links::EndsByTopic();
   options->patience = base::Duration(0);
   BriefSource source(home->loop(), std::move(*options), kAskTimeMax);
-  if (co_await source.get()->refresh(names, source.get()->default_deadline())) {
-    source.allow(kAskTimeMax);
-  }
+  const auto listed = co_await source.get()->refresh(names, source.get()->default_deadline());
+  if (listed) source.allow(kAskTimeMax);
   links::EndsByTopic ends = co_await offsets_at(source.get(), std::move(names),
                                                 link.merges() ? Edge::kStableEnd : Edge::kEnd);
+  if (listed && chained) {
+    // The source must not ask its own sources, since links may form a circle.
+    auto told = co_await client::describe_links(source.get(), "", false);
+    if (told) *upstream = std::move(*told);
+  }
   co_await source.close();
   co_return ends;
 }
@@ -123,9 +133,11 @@ rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
   if (specs.empty()) co_return response;
   // The sources first: a lag of 0 then means that all is here which they had at the request.
   std::vector<links::EndsByTopic> ends(specs.size());
+  std::vector<wire::DescribeLinksResponse> upstream(specs.size());
   if (request.ask_source) {
     rt::CallAll<links::EndsByTopic> calls(home->loop());
-    for (const links::LinkSpec& link : specs) calls.add(home->loop(), fresh_ends(home, link));
+    for (std::size_t i = 0; i < specs.size(); ++i)
+      calls.add(home->loop(), fresh_ends(home, specs[i], &upstream[i]));
     ends = co_await calls;
   }
   image = home->broker().image();
@@ -135,6 +147,7 @@ rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
   for (std::size_t i = 0; i < specs.size(); ++i) {
     response.links.push_back(links::describe_link(*image, specs[i], reports, ends[i]));
     links::tell_cut(response.links.back(), home->situation(*image, reports));
+    links::tell_upstream(response.links.back(), upstream[i]);
   }
   co_return response;
 }

@@ -15,6 +15,7 @@
 #include "links/deletions.h"
 #include "links/stops.h"
 #include "links/stored_cut.h"
+#include "links/succession.h"
 #include "links/unreadable.h"
 #include "metadata/moldau_version.h"
 #include "wire/link_commands.h"
@@ -62,9 +63,13 @@ Planned<Intent> plan_encryption(const metadata::Image& image, const links::LinkS
 }
 
 Planned<Intent> plan_creation(const metadata::Image& image, const links::LinkSpec& link) {
+  Intent intent;
+  for (const auto& [key, value] : link.settings) {
+    if (key.starts_with(links::kFollowsPrefix)) intent.topics.emplace_back(value);
+  }
   if (const std::optional<links::LinkSpec> known = links::find_link(image, link.name)) {
     // An earlier try has made it, and its answer was lost.
-    if (known->get(links::kLinkIdSetting) == link.get(links::kLinkIdSetting)) return Intent();
+    if (known->get(links::kLinkIdSetting) == link.get(links::kLinkIdSetting)) return intent;
     return refuse_command(
         "The link " + link.name + " exists. Change it with: moldau link alter " + link.name,
         ErrorCode::kDuplicateResource);
@@ -72,7 +77,8 @@ Planned<Intent> plan_creation(const metadata::Image& image, const links::LinkSpe
   links::Change change = links::LinkSpec{.name = link.name}.change();
   expect_encrypting_controller(change, link);
   for (const auto& [key, value] : link.settings) links::set(change, key, value);
-  return Intent{.changes = {std::move(change)}};
+  intent.changes.push_back(std::move(change));
+  return intent;
 }
 
 Planned<Intent> plan_link_change(const metadata::Image& image,
@@ -149,7 +155,7 @@ Planned<Intent> plan_forgetting_all(const metadata::Image& image,
       return refuse_command("The link " + peer.link + " still merges " + topic.name() +
                             " with that cluster. Delete the link first.");
     }
-    if (std::optional<links::Change> change = links::plan_forgetting(topic, request.name)) {
+    if (auto change = links::plan_forgetting(topic, request.name, request.takes_over)) {
       intent.changes.push_back(std::move(*change));
       intent.topics.push_back(topic.topic().name);
     }
@@ -175,12 +181,10 @@ rt::Task<Planned<links::LinkSpec>> checked_link(Home* home,
   }
   const auto options = co_await home->options_for(link);
   if (!options) co_return refuse_command(options.error());
-  // The id carries the time, since older releases take any new setting for a credential.
-  link.settings.emplace(links::kLinkIdSetting, base::Uuid::random(home->loop().rng()).to_string() +
-                                                   "@" +
-                                                   std::to_string(home->loop().wall_now().value()));
+  link.settings.emplace(links::kLinkIdSetting, base::Uuid::random(home->loop().rng()).to_string());
   auto encrypted = co_await ready_to_store(home, std::move(link));
   if (!encrypted) co_return refuse_command(std::move(encrypted.error()));
+  encrypted->settings.merge(co_await look_for_copies(home, &*encrypted, *options));
   co_return std::move(*encrypted);
 }
 

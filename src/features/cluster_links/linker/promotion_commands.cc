@@ -1,4 +1,4 @@
-// Looks at the source of a switchover, and plans the first step of a promotion.
+// Looks at the source of a switchover or of a new link, and plans the first step of a promotion.
 #include "linker/promotion_commands.h"
 
 #include <algorithm>
@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "linker/link_pattern.h"
 #include "links/promotion_record.h"
+#include "links/succession.h"
 #include "links/switchover_plan.h"
 #include "links/trim_plan.h"
 #include "metadata/acl.h"
@@ -32,6 +33,10 @@ constexpr base::Duration kCheckLookMin = std::chrono::milliseconds(10);
 // So that a request which is slower than the first one starts no second check.
 constexpr base::Duration kCheckAgeSlack = std::chrono::milliseconds(500);
 constexpr std::size_t kObstaclesToldMax = 3;
+// A link may be created while its source is away, so the command does not wait long.
+constexpr base::Duration kCopiesLookTimeMax = std::chrono::seconds(8);
+// The orders are stored in one batch with their link.
+constexpr std::size_t kFollowedCopiesMax = 5'000;
 
 // The mirrors that a command is about: those that it names, or all.
 Planned<Mirrors> mirrors_for(const metadata::Image& image, const std::string& link,
@@ -174,6 +179,30 @@ rt::Task<Planned<SourceSight>> visit_for_a_look(Home* home, links::LinkSpec link
                            ". To go on without it, use moldau link failover.");
 }
 
+rt::Task<client::ClientResult<config::Values>> see_copies(client::Cluster* source,
+                                                          const metadata::Image* image,
+                                                          std::string pattern,
+                                                          wire::VisitSourceRequest visit) {
+  const auto channel = CO_TRY(co_await source->any_channel());
+  links::SeenSource seen;
+  CO_TRY(co_await see_topics(&source->loop(), channel.get(), std::move(pattern), &seen));
+  for (const auto& [name, topic] : seen.topics) {
+    if (topic.matches && image->topic(name.view()) != nullptr)
+      visit.topics.push_back({.name = name, .topic_id = topic.id});
+  }
+  CO_TRY(co_await see_link_settings(channel.get(), std::move(visit), &seen));
+  config::Values orders;
+  for (const auto& [name, topic] : seen.topics) {
+    const auto own = links::LocalTopic::find(*image, name.view());
+    if (!own || orders.size() == kFollowedCopiesMax) continue;
+    const auto order =
+        links::order_to_follow(links::Lineage::of(own->id(), own->stored(), ""),
+                               links::Lineage::of(topic.id, links::read_state(topic.linked), ""));
+    if (order) orders.emplace(*order, name.value());
+  }
+  co_return orders;
+}
+
 bool is_checked(const links::Reports& reports, const links::LinkSpec& link,
                 const Mirrors& mirrors) {
   for (const links::LocalTopic& topic : mirrors) {
@@ -262,6 +291,24 @@ std::string SwitchoverFindings::refusal() const {
             " more topic(s) cannot go; --dry-run lists them.";
   }
   return obstacles.size() < topics.size() ? text + " To go without them, use --topic." : text;
+}
+
+rt::Task<config::Values> look_for_copies(Home* home, const links::LinkSpec* link,
+                                         client::ClusterOptions options) {
+  const broker::ImagePtr image = home->broker().image();
+  const std::string pattern(link->get(wire::link_setting::kTopics));
+  std::vector<std::string_view> names;
+  for (const auto& [id, topic] : image->topics()) {
+    if (!topic->name.view().starts_with("__")) names.push_back(topic->name.view());
+  }
+  const std::vector<bool> chosen = co_await chosen_by(&home->loop(), pattern, std::move(names));
+  if (link->merges() || std::ranges::count(chosen, true) == 0) co_return config::Values();
+  options.channel.connect_timeout = kCopiesLookTimeMax;
+  BriefSource source(home->loop(), std::move(options), kCopiesLookTimeMax);
+  auto orders = co_await see_copies(source.get(), image.get(), pattern,
+                                    {.cluster_id = home->broker().cluster_id()});
+  co_await source.close();
+  co_return std::move(orders).value_or(config::Values());
 }
 
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(

@@ -29,6 +29,11 @@ struct SwitchoverFindings {
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
     Home* home, const wire::ManageLinkRequest* request);
 
+// The settings that order a new link to follow the promoted copies which its source shows now
+// (links/succession.h). There are none if the source does not respond.
+rt::Task<config::Values> look_for_copies(Home* home, const links::LinkSpec* link,
+                                         client::ClusterOptions options);
+
 // `findings` count for a switchover and its check only.
 [[nodiscard]] Planned<Intent> plan_promotion(const metadata::Image& image,
                                              const wire::ManageLinkRequest& request,

@@ -63,8 +63,8 @@ bool is_written_here(const LocalTopic& topic) {
 std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
   const bool mirrored =
       !std::ranges::all_of(config::link_readers_of(topic.settings()), &config::LinkReader::merges);
-  // A former writer has its records too, and so has the mirror of a revoked switchover.
-  const bool has_moved = !topic.link().empty() || topic.stored().history.lifted;
+  // A former writer has its records too, and a forgotten mirror may come back.
+  const bool has_moved = !topic.link().empty() || !topic.stored().history.forgotten.empty();
   if (!mirrored && (!is_written_here(topic) || !has_moved)) return std::nullopt;
   config::DeletionNote note{.topic_id = topic.id().to_string()};
   if (!is_written_here(topic)) return note;

@@ -100,6 +100,7 @@ Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopi
   next.link = link.name;
   next.source = source.id;
   next.history.aborted.reset();
+  next.history.completed.reset();
   next.history.trim = {};
   next.history.tails.clear();
   for (std::size_t i = 0; i < boundary.size(); ++i) {
@@ -165,17 +166,13 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
   return plan;
 }
 
-// Who creates a link to a copy that is promoted already orders the topic to follow that copy. An
-// older link was made for real failovers, and so was one whose id has no time.
-Verdict verdict_for(const LinkSpec& link, const Lineage& own, const Lineage& theirs) {
+// A copy counts as a later writer only for a link that has stored the order to follow it.
+Verdict verdict_for(const Situation& situation, const LinkSpec& link, const Lineage& own,
+                    const Lineage& theirs) {
   Verdict verdict = verdict_on(own, theirs);
-  const Term& copy = theirs.terms()[theirs.first_replaced()];
-  const std::vector<std::string_view> id = config::fields_of(link.get(kLinkIdSetting), '@');
-  const base::Timestamp created(base::parse_integer(id.size() > 1 ? id[1] : "").value_or(0));
-  if (verdict.action == Action::kFailBack && theirs.first_replaced() > 0 &&
-      !own.place_of(copy.id) && copy.began > base::Timestamp(0) && created > copy.began) {
+  const std::optional<std::string> order = order_to_follow(own, theirs);
+  if (order && stored_link(*situation.image, link.name).contains(*order))
     verdict.by = Succession::kPromoted;
-  }
   return verdict;
 }
 
@@ -188,7 +185,7 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
                          const SourceTopic& source) {
   const Lineage own = lineage_of(situation, local);
   const Lineage theirs = lineage_of(source);
-  const Verdict verdict = verdict_for(link, own, theirs);
+  const Verdict verdict = verdict_for(situation, link, own, theirs);
   const auto only_one_is_revoked_by = [&](const TopicState& state) {
     return comes_from_revoked(state, own) != comes_from_revoked(state, theirs);
   };
@@ -389,7 +386,8 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
 Plan follow_source(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                    const SourceTopic& source) {
   const bool same_topic = local.has_source(source.id);
-  const Verdict verdict = verdict_for(link, lineage_of(situation, local), lineage_of(source));
+  const Verdict verdict =
+      verdict_for(situation, link, lineage_of(situation, local), lineage_of(source));
   if (auto plan = compare_with_mirror(situation, link, local, source, verdict, same_topic)) {
     return std::move(*plan);
   }

@@ -8,12 +8,14 @@
 #include "config/restored_merge.h"
 #include "links/batches.h"
 #include "links/description.h"
+#include "links/promotion_record.h"
 #include "links/settings_plan.h"
 #include "links/state_test.h"
 #include "links/stops.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
 #include "metadata/moldau_version.h"
+#include "wire/chained_mirror.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -239,6 +241,43 @@ TEST_F(LinkPlan, ALiftedFenceEndsItsAttemptAndNoLaterOne) {
   EXPECT_TRUE(fences(7));
 }
 
+// Guards: one-writer
+TEST_F(LinkPlan, OnlyATakeOverRevokesACompleteSwitchover) {
+  store(local().step_to(Fenced{{"us", source_.id, 3 - kStepsOfSwitchover}}));
+  EXPECT_EQ(visit("us", 0), "");
+  promote_source(local().id(), {Offset(4)});
+  const auto visit_changes = [&] {
+    const auto change =
+        plan_visit(local(), false, {.reader = {.cluster_id = "us"}, .may_alter = true},
+                   {.copy_id = source_.id, .lineage = lineage_of(source_).as_claim().text()})
+            .value_or(std::nullopt);
+    if (change) store(*change);
+    return change.has_value();
+  };
+  EXPECT_TRUE(visit_changes());
+  EXPECT_FALSE(visit_changes());
+  for (const bool takes_over : {false, true}) {
+    store(plan_forgetting(local(), "us", takes_over).value_or(Change()));
+    EXPECT_EQ(local().state(), LinkState::kOpen);
+    EXPECT_NE(visit_changes(), takes_over);
+    EXPECT_EQ(local().state(), takes_over ? LinkState::kOpen : LinkState::kFenced);
+  }
+}
+
+TEST(UpstreamLag, IsAProblemOnlyIfItLasts) {
+  const auto problem_after = [](std::int64_t lag_ms) {
+    wire::DescribeLinksResponse upstream;
+    upstream.links.push_back({.topics = {{.lag_records = 7, .lag_ms = lag_ms}}});
+    upstream.links[0].topics[0].partitions.resize(1);
+    wire::DescribeLinksResponse::Link told;
+    told.topics.emplace_back().state_left.push_back({.reason = std::string(wire::kChainedMirror)});
+    tell_upstream(told, upstream);
+    return told.topics[0].problem;
+  };
+  EXPECT_EQ(problem_after(500), "");
+  EXPECT_TRUE(problem_after(60'000).contains("lacks 7 record(s)"));
+}
+
 TEST_F(LinkPlan, AMirrorGivesUpARevokedSwitchover) {
   make_mirror(LinkState::kDraining);
   source_.state.readers[situation().cluster_id] = {};
@@ -260,9 +299,15 @@ TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
   EXPECT_TRUE(gives_way());
   set_at_source(texts::kSparedKey, local().term());
   EXPECT_FALSE(gives_way());
-  link_.settings[std::string(kLinkIdSetting)] = "older@1";
-  EXPECT_FALSE(gives_way());
-  link_.settings[std::string(kLinkIdSetting)] = "newer@2";
+  const auto order = [&](const std::string& step) {
+    add(wire::ConfigRecord{.resource_type = config::kLinkResourceType,
+                           .resource_name = link_.name,
+                           .name = "ledger.follows." + source_.id.to_string() + step,
+                           .value = "orders"});
+  };
+  order("/1");
+  EXPECT_FALSE(gives_way()) << "the link was created for an earlier copy";
+  order("/3");
   EXPECT_EQ(mirror().state, said::kFailingBack) << "the link was created for this copy";
   set_at_source(texts::kSparedKey, "");
   put(texts::kLiftedKey, texts::print(Fence{"us", source_.id, 3 - kStepsOfSwitchover}));

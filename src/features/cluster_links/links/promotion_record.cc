@@ -2,6 +2,7 @@
 #include "links/promotion_record.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +15,9 @@ namespace moldau::links {
 namespace {
 
 using DescribedTopic = wire::DescribeLinksResponse::Topic;
+
+// A healthy mirror under load is always a little behind.
+constexpr std::int64_t kUpstreamLagMaxMs = 10'000;
 
 void tell_record(DescribedTopic& told, const LocalTopic& topic) {
   const std::optional<Promotion>& promotion = topic.stored().history.promotion;
@@ -102,6 +106,31 @@ void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNo
         {.reason = "The failover has not fenced the source: " + spared_text("here")});
   } else if (config::is_copying(topic.state()) && !state.mirror.chain.empty()) {
     told.state_left.push_back({.reason = std::string(wire::kChainedMirror)});
+  }
+}
+
+void tell_upstream(wire::DescribeLinksResponse::Link& told,
+                   const wire::DescribeLinksResponse& upstream) {
+  namespace word = wire::link_word;
+  std::map<base::TopicName, std::int64_t> lags;
+  for (const auto& mirror : upstream.unlinked_mirrors) lags[mirror.topic] = -1;
+  for (const auto& link : upstream.links) {
+    for (const DescribedTopic& topic : link.topics) {
+      const bool behind = link.state == word::kPaused || topic.state == word::kStopped ||
+                          topic.state == word::kRefused || topic.lag_ms > kUpstreamLagMaxMs;
+      // Only the link that copies a topic tells its partitions.
+      if (behind && !topic.partitions.empty()) lags[topic.name] = topic.lag_records;
+    }
+  }
+  for (DescribedTopic& topic : told.topics) {
+    const auto lag = lags.find(topic.name);
+    if (lag == lags.end() || !wire::is_chained(topic)) continue;
+    const std::string why = "The source does not keep up with its own source, and " +
+                            (lag->second > 0 ? "lacks " + std::to_string(lag->second) + " record(s)"
+                                             : "may lack records") +
+                            ". Run moldau check there.";
+    topic.state_left.push_back({.reason = why});
+    if (topic.problem.empty()) topic.problem = why;
   }
 }
 

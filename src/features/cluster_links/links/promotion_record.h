@@ -24,4 +24,8 @@ void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand
 void tell_promotion(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
                     const TopicNote* note, const Offsets* fresh_ends);
 
+// Gives a mirror of a mirror a problem if the source's own links say that the source is behind.
+void tell_upstream(wire::DescribeLinksResponse::Link& told,
+                   const wire::DescribeLinksResponse& upstream);
+
 }  // namespace moldau::links

@@ -122,6 +122,15 @@ void note_rewind(TopicState& next, const Situation& situation, const LocalTopic&
   next.history.rewound = lineage_of(situation, topic).last().id;
 }
 
+std::optional<std::string> order_to_follow(const Lineage& own, const Lineage& theirs) {
+  const Term& copy = theirs.terms()[theirs.first_replaced()];
+  if (theirs.first_replaced() == 0 || own.place_of(copy.id) ||
+      verdict_on(own, theirs).action != Verdict::Action::kFailBack) {
+    return std::nullopt;
+  }
+  return std::string(kFollowsPrefix) + copy.id;
+}
+
 std::string spared_text(std::string_view where) {
   return "the topic " + std::string(where) +
          " is a copy, because its failover came after moldau link delete. After a test, delete "

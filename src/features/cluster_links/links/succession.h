@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "link_state/lineage.h"
@@ -33,6 +35,12 @@ void take_lineage(TopicState& next, const Situation& situation, const LocalTopic
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic);
 // For the step in which a topic decides to cut off a tail.
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic);
+
+// Who creates a link to a promoted copy orders the own topic to follow it. The link stores that
+// under this prefix and the copy's term, with the topic's name as the value (frozen).
+inline constexpr std::string_view kFollowsPrefix = "ledger.follows.";
+// The key of that order; nothing unless `theirs` is of a copy that `own` could give way to.
+[[nodiscard]] std::optional<std::string> order_to_follow(const Lineage& own, const Lineage& theirs);
 
 // What to do about a topic whose promotion, "here" or "at the source", has spared a writer.
 [[nodiscard]] std::string spared_text(std::string_view where);
