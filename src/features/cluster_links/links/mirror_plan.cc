@@ -240,7 +240,7 @@ void note_synced(TopicState& next, const Situation& situation, const LocalTopic&
         base::parse_integer(text_at(source.settings, "delete.retention.ms")).value_or(0);
     retention = retention < 0 ? tombstones : std::min(retention, tombstones);
   }
-  if (retention < 0) return;
+  if (retention < 0 && local.stored().mirror.synced) return;
   const base::Timestamp synced = local.stored().mirror.synced.value_or(base::Timestamp(0));
   if (const base::Timestamp older = no_newer_than(source, synced); older < synced) {
     next.mirror.synced = older;
