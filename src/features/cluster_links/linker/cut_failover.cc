@@ -97,10 +97,7 @@ rt::Task<client::ClientResult<void>> give_offsets(client::Cluster* own, const To
   };
   Coordinators listed = CO_TRY(co_await list_consumer_groups(own, nullptr));
   ReadOffsets here = co_await read_offsets(own, std::move(listed), OffsetReading::kOrigins);
-  if (here.failure) co_return std::unexpected(*here.failure);
-  if (const auto first = here.group_errors.begin(); first != here.group_errors.end()) {
-    co_return refused(first->first, first->second);
-  }
+  CO_TRY(here.check());
   auto news = offsets_to_give(*topics, std::move(here));
   std::vector<base::GroupId> groups;
   for (const auto& [group, offsets] : news) groups.push_back(group);

@@ -178,8 +178,7 @@ void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) {
     if (cut) cuts[name] = std::move(cut->offsets);
   }
   Reading present{.offsets = std::exchange(at_source.offsets, {}), .topics = pass.topics};
-  if (!at_source.failure && at_source.group_errors.empty() && at_source.topic_errors.empty())
-    present.as_of = pass.began;
+  if (at_source.check() && at_source.topic_errors.empty()) present.as_of = pass.began;
   take_awaited(pass, present);
   bool waits = false;
   for (const auto& [group, offsets] : present.offsets) {
@@ -285,9 +284,7 @@ rt::Task<> GroupCopier::settle(client::Cluster* own, Pass* pass) const {
   }
   if (open.empty()) co_return;
   const auto coordinators = co_await find_coordinators(own, open);
-  ReadOffsets here;
-  if (coordinators) here = co_await read_offsets(own, *coordinators, OffsetReading::kOrigins);
-  if (!coordinators) here.failure = coordinators.error();
+  const ReadOffsets here = co_await read_offsets(own, coordinators, OffsetReading::kOrigins);
   std::vector<GroupCommit> commits;
   std::vector<base::GroupId> committing;
   for (const base::GroupId& group : open) {
@@ -320,9 +317,7 @@ rt::Task<> GroupCopier::settle(client::Cluster* own, Pass* pass) const {
 // see any more, or whose coordinator is gone.
 rt::Task<> GroupCopier::name_untold(client::Cluster* own, Pass* pass) const {
   const auto listed = co_await list_consumer_groups(own, &groups_);
-  ReadOffsets here;
-  if (listed) here = co_await read_offsets(own, *listed, OffsetReading::kOrigins);
-  if (!listed) here.failure = listed.error();
+  const ReadOffsets here = co_await read_offsets(own, listed, OffsetReading::kOrigins);
   std::string problem = here.failure ? here.failure->message : "";
   for (const auto& [group, error] : here.group_errors) problem = group_error_text(group, error);
   for (const auto& [name, topic] : pass->topics) {
@@ -405,15 +400,9 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   GroupListing listing = list_consumer_groups(source, &groups);
   const auto listed =
       co_await (last ? whole_listing(source, std::move(listing)) : std::move(listing));
-  ReadOffsets at_source;
-  if (listed) {
-    at_source = co_await read_offsets(source, *listed,
-                                      last ? OffsetReading::kStable : OffsetReading::kCommitted,
-                                      std::move(told_));
-    told_ = std::move(at_source.told).value_or(ToldGroups());
-  } else {
-    at_source.failure = listed.error();
-  }
+  const OffsetReading reading = last ? OffsetReading::kStable : OffsetReading::kCommitted;
+  ReadOffsets at_source = co_await read_offsets(source, listed, reading, std::move(told_));
+  told_ = std::move(at_source.told).value_or(ToldGroups());
   keep_to_cut(pass, at_source);
   take_source(pass, std::move(at_source));
   co_await settle(own, &pass);
@@ -491,15 +480,10 @@ void GroupCopier::tell(links::TopicNote& note, base::Instant now) const {
 rt::Task<std::map<base::TopicName, std::string>> cap_group_offsets(client::Cluster* own,
                                                                    links::EndsByTopic ends) {
   const auto listed = co_await whole_listing(own, list_consumer_groups(own, nullptr));
-  ReadOffsets all;
-  if (listed) all = co_await read_offsets(own, *listed, OffsetReading::kStable);
-  if (!listed) all.failure = listed.error();
+  const ReadOffsets all = co_await read_offsets(own, listed, OffsetReading::kStable);
   std::map<base::TopicName, std::string> problems;
-  if (all.failure || !all.group_errors.empty()) {
-    const auto first = all.group_errors.begin();
-    const std::string why =
-        all.failure ? all.failure->message : group_error_text(first->first, first->second);
-    for (const auto& [topic, offsets] : ends) problems[topic] = why;
+  if (const auto read = all.check(); !read) {
+    for (const auto& [topic, offsets] : ends) problems[topic] = read.error().message;
     co_return problems;
   }
   for (const auto& [group, errors] : all.topic_errors) {

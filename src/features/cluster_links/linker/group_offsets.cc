@@ -238,11 +238,20 @@ rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* 
   co_return found;
 }
 
-rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster, Coordinators groups,
-                                   OffsetReading reading, std::optional<ToldGroups> told) {
+client::ClientResult<void> ReadOffsets::check() const {
+  if (failure) return std::unexpected(*failure);
+  if (group_errors.empty()) return {};
+  const auto& [group, error] = *group_errors.begin();
+  return client::fail(error, group_error_text(group, error));
+}
+
+rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster,
+                                   client::ClientResult<Coordinators> groups, OffsetReading reading,
+                                   std::optional<ToldGroups> told) {
+  if (!groups) co_return ReadOffsets{.failure = groups.error(), .told = std::move(told)};
   std::map<base::BrokerId, std::vector<base::GroupId>> by_coordinator;
-  for (const auto& [group, coordinator] : groups) by_coordinator[coordinator].push_back(group);
-  if (told) std::erase_if(*told, [&](const auto& one) { return !groups.contains(one.first); });
+  for (const auto& [group, coordinator] : *groups) by_coordinator[coordinator].push_back(group);
+  if (told) std::erase_if(*told, [&](const auto& one) { return !groups->contains(one.first); });
   ReadOffsets found{.told = std::move(told)};
   rt::CallAll<client::ClientResult<void>> calls(cluster->loop());
   for (auto& [coordinator, asked] : by_coordinator) {

@@ -27,6 +27,9 @@ using ToldGroups = std::map<base::GroupId, ToldGroup>;
 
 // What could be had, also with an error.
 struct ReadOffsets {
+  // Fails if a request or a whole group has failed.
+  [[nodiscard]] client::ClientResult<void> check() const;
+
   std::map<base::GroupId, std::map<base::TopicPartition, links::OffsetHere>> offsets;
   // Of single partitions, such as those with offsets of an open transaction.
   std::map<base::GroupId, TopicErrors> topic_errors;
@@ -48,8 +51,9 @@ rt::Task<client::ClientResult<Coordinators>> list_consumer_groups(client::Cluste
 // A group whose coordinator is not known yet is left out.
 rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* own,
                                                                std::vector<base::GroupId> groups);
-rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster, Coordinators groups,
-                                   OffsetReading reading,
+// The error of a failed listing becomes the `failure`.
+rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster,
+                                   client::ClientResult<Coordinators> groups, OffsetReading reading,
                                    std::optional<ToldGroups> told = std::nullopt);
 
 struct GroupCommit {

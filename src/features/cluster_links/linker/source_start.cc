@@ -49,10 +49,8 @@ rt::Task<client::ClientResult<ReadOffsets>> offsets_of_groups(client::Cluster* c
     });
   });
   ReadOffsets read = co_await read_offsets(cluster, std::move(groups), OffsetReading::kCommitted);
-  if (read.failure) co_return std::unexpected(*read.failure);
-  if (read.group_errors.empty()) co_return read;
-  const auto& [group, error] = *read.group_errors.begin();
-  co_return client::fail(error, group_error_text(group, error));
+  CO_TRY(read.check());
+  co_return read;
 }
 
 // The lowest offset of any group in the partition; -1 unless the topic's application has one.
