@@ -196,20 +196,13 @@ rt::Task<client::ClientResult<Coordinators>> list_consumer_groups(client::Cluste
                                                                   const std::string* pattern) {
   const std::vector<client::ListedGroup> listed =
       CO_TRY(co_await client::GroupAdmin(*cluster).list());
-  std::vector<bool> chosen(listed.size(), true);
-  if (pattern != nullptr) {
-    std::vector<std::string_view> ids;
-    ids.reserve(listed.size());
-    for (const client::ListedGroup& group : listed) ids.push_back(group.id.view());
-    chosen = co_await chosen_by(&cluster->loop(), *pattern, std::move(ids));
-  }
   Coordinators groups;
-  for (std::size_t i = 0; i < listed.size(); ++i) {
-    const client::ListedGroup& group = listed[i];
+  for (const client::ListedGroup& group : listed) {
     const bool consumes = group.protocol_type.empty() || group.protocol_type == "consumer" ||
                           group.protocol_type == "streams";
-    if (consumes && chosen[i]) groups[group.id] = group.coordinator;
+    if (consumes) groups[group.id] = group.coordinator;
   }
+  if (pattern != nullptr) co_await keep_chosen(&cluster->loop(), *pattern, &groups);
   co_return groups;
 }
 

@@ -128,13 +128,8 @@ rt::Task<client::ClientResult<GroupTopics>> chosen_groups_here(client::Cluster* 
                                                                std::set<base::GroupId> groups) {
   GroupTopics chosen;
   if (groups.empty()) co_return chosen;
-  std::vector<std::string_view> ids;
-  for (const base::GroupId& group : groups) ids.push_back(group.view());
-  const std::vector<bool> matches =
-      co_await chosen_by(&own->loop(), std::move(pattern), std::move(ids));
-  for (std::size_t i = 0; const base::GroupId& group : groups) {
-    if (matches[i++]) chosen.try_emplace(group);
-  }
+  for (const base::GroupId& group : groups) chosen.try_emplace(group);
+  co_await keep_chosen(&own->loop(), std::move(pattern), &chosen);
   std::vector<client::ListedGroup> listed = CO_TRY(co_await client::GroupAdmin(*own).list());
   std::erase_if(listed, [&](const auto& group) { return !chosen.contains(group.id); });
   GroupTopics read = CO_TRY(co_await topics_read_by(own, std::move(listed)));

@@ -103,18 +103,10 @@ rt::Task<std::expected<std::set<base::TopicName>, wire::ErrorCode>> subscription
 rt::Task<client::ClientResult<void>> ShareCopier::read(client::Cluster* source, std::string groups,
                                                        bool last) {
   GroupListing listing = list_share_groups(source);
-  const Coordinators listed =
+  Coordinators listed =
       CO_TRY(co_await (last ? whole_listing(source, std::move(listing)) : std::move(listing)));
-  std::vector<std::string_view> ids;
-  for (const auto& [group, coordinator] : listed) ids.push_back(group.view());
-  std::vector<bool> matches;
-  if (!ids.empty())
-    matches = co_await chosen_by(&source->loop(), std::move(groups), std::move(ids));
-  Coordinators chosen;
-  for (std::size_t i = 0; const auto& group : listed) {
-    if (matches[i++]) chosen.insert(group);
-  }
-  groups_ = CO_TRY(co_await read_share_groups(source, std::move(chosen)));
+  co_await keep_chosen(&source->loop(), std::move(groups), &listed);
+  groups_ = CO_TRY(co_await read_share_groups(source, std::move(listed)));
   co_return {};
 }
 

@@ -47,19 +47,16 @@ CarriedTopics hidden_groups(const GroupCensus& census, const MirroredTopics& top
 rt::Task<client::ClientResult<void>> name_unchosen_groups(client::Cluster* source,
                                                           std::string pattern,
                                                           CarriedTopics* found) {
-  const std::vector<client::ListedGroup> listed =
-      CO_TRY(co_await client::GroupAdmin(*source).list());
-  std::vector<std::string_view> ids;
-  for (const client::ListedGroup& group : listed) ids.push_back(group.id.view());
-  const std::vector<bool> chosen =
-      co_await chosen_by(&source->loop(), std::move(pattern), std::move(ids));
-  std::vector<client::ListedGroup> others;
-  for (std::size_t i = 0; i < listed.size(); ++i) {
-    const std::string& kind = listed[i].protocol_type;
+  std::vector<client::ListedGroup> others = CO_TRY(co_await client::GroupAdmin(*source).list());
+  Coordinators copied;
+  for (const client::ListedGroup& group : others) {
+    const std::string& kind = group.protocol_type;
     const bool is_copied =
         kind.empty() || kind == "consumer" || kind == "streams" || kind == "share";
-    if (!chosen[i] || !is_copied) others.push_back(listed[i]);
+    if (is_copied) copied[group.id] = group.coordinator;
   }
+  co_await keep_chosen(&source->loop(), std::move(pattern), &copied);
+  std::erase_if(others, [&](const auto& group) { return copied.contains(group.id); });
   const GroupTopics read = CO_TRY(co_await topics_read_by(source, std::move(others)));
   for (const auto& [group, topics] : read) {
     for (const base::TopicName& topic : topics) {
