@@ -102,7 +102,7 @@ MirroredTopics LinkManager::mirrored(const Round& round,
     }
     MirroredTopic& topic = topics[source.name];
     topic.id = local->id();
-    topic.since = local->stored().mirror.since.value_or(base::Timestamp(0));
+    topic.since = links::mirror_since(*local);
     for (std::size_t i = 0; i < local->partitions(); ++i) {
       const links::PartitionReport* report = round.reports.of(*local, i);
       topic.ends.push_back(report == nullptr ? base::kNoOffset : report->high_watermark);

@@ -259,8 +259,7 @@ class MergeSink final : public Sink {
   links::ImportTerms terms_for(const broker::Partition& partition) const {
     // Far from an overflow, whatever delete.retention.ms says.
     const std::int64_t kept = std::min(partition.config().delete_retention.count(), INT64_MAX / 2);
-    return {.own_origin = pull_->target.own_origin,
-            .peer_origin = pull_->target.peer_origin(),
+    return {.peer_origin = pull_->target.peer_origin(),
             .from = pull_->cursor,
             .offset = partition.log()->end_offset(),
             .delete_horizon = context_->loop->time_bounds().stamp + kept,

@@ -36,7 +36,6 @@ struct Version {
 [[nodiscard]] Version version_of(const record::BatchHeader& header, base::ProducerId holder);
 
 struct ImportTerms {
-  base::ProducerId own_origin;
   base::ProducerId peer_origin;
   base::Offset from{0};    // in the peer's log; the first batch may begin before it
   base::Offset offset{0};  // where the first import will be appended

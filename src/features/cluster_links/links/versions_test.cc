@@ -66,8 +66,7 @@ struct TableReplica {
     window.begin(base::Timestamp(0), base::Offset(0));
     EXPECT_TRUE(!narrowed || window.narrow_to(peer.log));
     EXPECT_TRUE(window.scan(log, end(), origin));
-    const auto judged = window.judge(
-        peer.log, {.own_origin = origin, .peer_origin = peer.origin, .keeps_losers = true});
+    const auto judged = window.judge(peer.log, {.peer_origin = peer.origin, .keeps_losers = true});
     for (const record::StoredBatch& winner : judged->winners) log.push_back(viewed(winner));
     Batches losers;
     for (const record::StoredBatch& loser : judged->losers) losers.push_back(viewed(loser));
