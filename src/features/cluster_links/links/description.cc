@@ -12,6 +12,7 @@
 #include "links/promotion_record.h"
 #include "links/settings_plan.h"
 #include "links/stops.h"
+#include "links/succession.h"
 #include "links/unreadable.h"
 #include "wire/link_commands.h"
 
@@ -235,7 +236,7 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
   for (const ToldTopic& topic : told.topics) {
     const bool ends = topic.state == word::kStopped || topic.state == word::kRefused;
     const bool grows = topic.problem.contains(kKeepsAllRecords);
-    const bool split = topic.problem.starts_with("The topic has two writers");
+    const bool split = topic.problem.starts_with(kTwoWriters);
     if ((ends || grows || split || topic.late_records > 0) && halted == nullptr) halted = &topic;
     stopped = stopped || topic.state == word::kStopped;
     if (!ends) ++copied;

@@ -177,8 +177,7 @@ Verdict verdict_for(const Situation& situation, const LinkSpec& link, const Line
 }
 
 Plan two_writers(std::string_view why) {
-  return mirror_ends_in(wire::link_word::kRefused,
-                        "The topic has two writers: " + std::string(why));
+  return mirror_ends_in(wire::link_word::kRefused, kTwoWriters + std::string(why));
 }
 
 Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const LocalTopic& local,

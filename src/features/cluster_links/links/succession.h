@@ -14,6 +14,8 @@ namespace moldau::links {
 
 // Of the mirrors between a mirror and its writer. A larger circle is not found.
 inline constexpr std::size_t kChainLengthMax = 32;
+// Such a problem begins so (frozen). A source that refuses a visit for it sends no other sign.
+inline constexpr const char* kTwoWriters = "The topic has two writers: ";
 
 [[nodiscard]] Lineage lineage_of(const Situation& situation, const LocalTopic& topic);
 [[nodiscard]] Lineage lineage_of(const SourceTopic& source);

@@ -138,7 +138,7 @@ VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& 
                         const wire::VisitSourceRequest::Topic& asked) {
   const config::LinkReader& reader = visitor.reader;
   if (!asked.copies && !reader.merges && !asked.reads_spared && is_spared_writer(topic, asked)) {
-    return std::unexpected("The topic has two writers: " + spared_text("at the source"));
+    return std::unexpected(kTwoWriters + spared_text("at the source"));
   }
   if (!asked.copies) return fence_if_replaced(topic, visitor, asked);
   // The mirror sees that in the response, and gives up.
