@@ -65,6 +65,11 @@ rt::Task<Outcome<void>> Job::check_may_delete() {
   co_return std::unexpected("this cluster's deletions are on hold; see moldau tier status");
 }
 
+rt::Task<objects::Result<tiering::Stored>> Job::load(std::string cluster_id,
+                                                     base::TopicIdPartition id) {
+  co_return co_await archive(tier::partition_prefix(cluster_id, id)).load();
+}
+
 rt::Task<Outcome<objects::Page>> Job::list(std::string folder) {
   co_return outcome_of(co_await tiering::list_all(store(), std::move(folder), true, limit()));
 }

@@ -55,6 +55,8 @@ class Job {
   [[nodiscard]] tiering::Archive archive(std::string prefix);
   // Fails unless this cluster owns its store, and its deletions are not on hold.
   rt::Task<Outcome<void>> check_may_delete();
+  rt::Task<objects::Result<tiering::Stored>> load(std::string cluster_id,
+                                                  base::TopicIdPartition id);
   // What lies directly in that folder.
   rt::Task<Outcome<objects::Page>> list(std::string folder);
   // The topics that the store has a note of deletion of.

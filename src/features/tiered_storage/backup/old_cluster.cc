@@ -116,9 +116,7 @@ rt::Task<bool> OldClusterReader::has_records(const NewestBackup* found) {
   if (!found->backup) co_return true;
   for (const auto& topic : found->backup->topics) {
     if (!topic.tiered) continue;
-    const tiering::Archive archive =
-        job_->archive(tier::partition_prefix(from_, {topic.topic_id, base::PartitionIndex(0)}));
-    const auto stored = co_await archive.load();
+    const auto stored = co_await job_->load(from_, {topic.topic_id, base::PartitionIndex(0)});
     if (!stored || stored->manifest.state != tier::State::kDeleted) co_return true;
   }
   co_return false;
@@ -224,13 +222,9 @@ rt::Task<Outcome<void>> OldClusterReader::read_manifests(Candidate* candidate) {
   const bool tiered_in_backup = topic.tiered;
   bool has_off = false;
   bool off_since_backup = false;  // for all that is known
-  for (std::int32_t index = 0; index < topic.partitions; ++index) {
-    tiering::Stored stored;
-    if (candidate->in_store) {
-      const tiering::Archive archive =
-          job_->archive(tier::partition_prefix(from_, {topic.id, base::PartitionIndex(index)}));
-      stored = CO_TRY(outcome_of(co_await archive.load()));
-    }
+  for (std::int32_t index = 0; candidate->in_store && index < topic.partitions; ++index) {
+    const tiering::Stored stored =
+        CO_TRY(outcome_of(co_await job_->load(from_, {topic.id, base::PartitionIndex(index)})));
     if (!stored.version) continue;
     if (stored.manifest.state == tier::State::kDeleted) {
       candidate->deleted = true;

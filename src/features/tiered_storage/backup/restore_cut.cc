@@ -30,8 +30,7 @@ struct StoredEnds {
 
 rt::Task<> StoredEnds::read_nth(std::size_t index) {
   if (!outcome) co_return;
-  const tiering::Archive archive = job->archive(tier::partition_prefix(cluster_id, asked[index]));
-  const auto stored = co_await archive.load();
+  const auto stored = co_await job->load(cluster_id, asked[index]);
   if (!stored && !tiering::is_loss(stored.error())) {
     outcome = std::unexpected(stored.error().message);
     co_return;

@@ -150,9 +150,8 @@ rt::Task<Outcome<void>> TopicRestore::check_not_deleted(const Restoration* topic
   for (const Attempt& attempt : topic->note.attempts) {
     if (!attempt.take_over || !attempt.creating) continue;
     const base::TopicId id = security::fork_topic_id(attempt.secret, topic->old().name);
-    const tiering::Archive archive = job_->archive(
-        tier::partition_prefix(job_->node()->cluster_id(), {id, base::PartitionIndex(0)}));
-    const tier::Manifest manifest = CO_TRY(outcome_of(co_await archive.load())).manifest;
+    auto stored = co_await job_->load(job_->node()->cluster_id(), {id, base::PartitionIndex(0)});
+    const tier::Manifest manifest = CO_TRY(outcome_of(std::move(stored))).manifest;
     if (manifest.state == tier::State::kLive && manifest.leader_epoch == base::kNoLeaderEpoch) {
       continue;
     }

@@ -196,9 +196,7 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
   if (store_failed) co_return;
   const base::TopicIdPartition id = copied[index].first;
   const Goal& goal = copied[index].second;
-  const tiering::Archive archive =
-      job->archive(tier::partition_prefix(job->node()->cluster_id(), id));
-  const auto stored = co_await archive.load();
+  const auto stored = co_await job->load(job->node()->cluster_id(), id);
   job->step();
   if (job->node()->image()->topic(id.topic_id) == nullptr) co_return;
   if (!stored) {

@@ -42,9 +42,7 @@ struct Arrival {
 rt::Task<> Arrival::check_nth(std::size_t index) {
   const base::TopicIdPartition id = partitions[index];
   if (!outcome) co_return;
-  const tiering::Archive archive =
-      job->archive(tier::partition_prefix(job->node()->cluster_id(), id));
-  const auto stored = co_await archive.load();
+  const auto stored = co_await job->load(job->node()->cluster_id(), id);
   const tier::Manifest manifest = stored ? stored->manifest : tier::Manifest();
   const auto at_cut = co_await way->end_for(job, {id, manifest});
   job->step();
