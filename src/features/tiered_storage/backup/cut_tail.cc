@@ -75,15 +75,14 @@ rt::Task<objects::Result<std::vector<record::BatchView>>> StoredBatches::next() 
       if (segment_.has_aborted) aborted_ = CO_TRY(co_await archive_->read_index(segment_)).aborted;
       aborted_.insert(aborted_.end(), manifest_->late_aborts.begin(), manifest_->late_aborts.end());
     }
-    const auto chunk = std::ranges::upper_bound(segment_.chunks, next_, {}, &tier::Chunk::end);
-    const auto place = static_cast<std::size_t>(chunk - segment_.chunks.begin());
+    const std::size_t place = segment_.chunk_at(next_);
     const base::SharedBytes bytes = CO_TRY(co_await archive_->read_chunk(segment_, place));
     for (record::BatchIterator iterator(bytes); iterator.remaining() > 0;) {
       const std::optional<record::BatchView> batch = iterator.next().value_or(std::nullopt);
       if (!batch) co_return tiering::refusal("a batch behind the cut cannot be read");
       if (batch->header().next_offset() > next_) batches.push_back(*batch);
     }
-    next_ = chunk->end;
+    next_ = segment_.chunks[place].end;
   }
   co_return batches;
 }

@@ -5,6 +5,11 @@
 
 namespace moldau::tier {
 
+std::size_t Segment::chunk_at(base::Offset offset) const {
+  const auto found = std::ranges::upper_bound(chunks, offset, {}, &Chunk::end);
+  return static_cast<std::size_t>(found - chunks.begin());
+}
+
 std::uint64_t Segment::bytes() const {
   std::uint64_t sum = 0;
   for (const Chunk& chunk : chunks) sum += chunk.bytes;

@@ -61,6 +61,8 @@ struct Segment {
   base::SharedBytes inline_index;  // in place of the second object; never in a page
 
   [[nodiscard]] base::Offset end() const { return chunks.back().end; }
+  // The first that ends above the offset.
+  [[nodiscard]] std::size_t chunk_at(base::Offset offset) const;
   [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] base::Timestamp max_timestamp() const;
   friend bool operator==(const Segment&, const Segment&) = default;

@@ -56,20 +56,17 @@ objects::Store& EraChain::store() const { return broker_->object_stores().of(bro
 base::Uuid EraChain::draw() const { return base::Uuid::random(broker_->loop0().rng()); }
 
 rt::Task<objects::Result<std::optional<tiering::StoredEra>>> EraChain::find_by_topics() const {
-  objects::ListRequest request{.prefix = tier::eras_prefix(broker_->cluster_id())};
+  const std::string prefix = tier::eras_prefix(broker_->cluster_id());
   const ImagePtr image = broker_->image();
   const auto is_here = [&](const std::string& id) { return has_topic_with_id(*image, id); };
-  do {
-    objects::Page page = CO_TRY(co_await store().list(request, limit_));
-    for (const objects::Entry& entry : page.entries) {
-      const auto chain = base::Uuid::parse(entry.key.substr(request.prefix.size()));
-      if (!chain) continue;
-      auto stored =
-          CO_TRY(co_await tiering::read_era(&store(), broker_->cluster_id(), *chain, limit_));
-      if (stored && std::ranges::any_of(stored->mark.topics, is_here)) co_return stored;
-    }
-    request.from = std::move(page.next);
-  } while (!request.from.empty());
+  const objects::Page all = CO_TRY(co_await tiering::list_all(&store(), prefix, false, limit_));
+  for (const objects::Entry& entry : all.entries) {
+    const auto chain = base::Uuid::parse(entry.key.substr(prefix.size()));
+    if (!chain) continue;
+    auto stored =
+        CO_TRY(co_await tiering::read_era(&store(), broker_->cluster_id(), *chain, limit_));
+    if (stored && std::ranges::any_of(stored->mark.topics, is_here)) co_return stored;
+  }
   co_return std::nullopt;
 }
 

@@ -252,9 +252,8 @@ rt::Task<Result<std::optional<base::Offset>>> end_of_loss(const Archive* archive
   const std::optional<tier::Segment> segment = CO_TRY(std::move(found));
   if (!segment) co_return std::nullopt;
   const base::Offset end = segment->end();
-  const auto chunk = std::ranges::upper_bound(segment->chunks, offset, {}, &tier::Chunk::end);
-  const auto batches = CO_TRY(co_await chunk_unless_lost(
-      archive, *segment, static_cast<std::size_t>(chunk - segment->chunks.begin())));
+  const auto batches =
+      CO_TRY(co_await chunk_unless_lost(archive, *segment, segment->chunk_at(offset)));
   co_return batches ? std::nullopt : std::optional(end);
 }
 

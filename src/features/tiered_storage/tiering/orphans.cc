@@ -20,9 +20,8 @@ rt::Task<Result<ChunkHeaders>> headers_of_chunk(const Archive* archive,
   ChunkHeaders headers;
   const auto segment = CO_TRY(co_await archive->segment_at(manifest, offset));
   if (!segment) co_return headers;
-  const auto chunk = std::ranges::upper_bound(segment->chunks, offset, {}, &tier::Chunk::end);
-  const base::SharedBytes bytes = CO_TRY(co_await archive->read_chunk(
-      *segment, static_cast<std::size_t>(chunk - segment->chunks.begin())));
+  const base::SharedBytes bytes =
+      CO_TRY(co_await archive->read_chunk(*segment, segment->chunk_at(offset)));
   record::BatchIterator iterator(bytes);
   while (const auto batch = iterator.next().value_or(std::nullopt)) {
     headers.push_back(batch->header());

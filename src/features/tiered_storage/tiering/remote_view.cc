@@ -32,12 +32,6 @@ constexpr std::size_t kChunksAheadMax = 64;
 
 std::unexpected<std::string> awaited() { return std::unexpected(std::string()); }
 
-std::size_t chunk_at(const tier::Segment& segment, base::Offset offset) {
-  return static_cast<std::size_t>(
-      std::ranges::upper_bound(segment.chunks, offset, {}, &tier::Chunk::end) -
-      segment.chunks.begin());
-}
-
 // Adds batches of the chunk to the result. True when it has taken the last one.
 std::expected<bool, std::string> take_batches(const base::SharedBytes& chunk,
                                               const storage::ReadRequest& request,
@@ -308,7 +302,7 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest 
   Downloads& downloads = tier_->downloads();
   const Downloads::Asker self = shared_from_this();
   if (committed && segment->has_aborted) std::ignore = downloads.index(self, *segment, false);
-  std::size_t chunk = chunk_at(*segment, request.from);
+  std::size_t chunk = segment->chunk_at(request.from);
   const auto go_ahead = [&](std::size_t window) {
     if (request.bytes_max <= 1) return;
     read_ahead(segment, chunk, std::min(request.upto, local_start),
@@ -392,7 +386,7 @@ RemoteView::Step<std::optional<storage::TimedRange>> RemoteView::find_chunk(
     }
     const SegmentRef segment = TRY(segment_at(range.from));
     if (segment == nullptr) break;
-    for (std::size_t i = chunk_at(*segment, range.from); i < segment->chunks.size(); ++i) {
+    for (std::size_t i = segment->chunk_at(range.from); i < segment->chunks.size(); ++i) {
       const tier::Chunk& chunk = segment->chunks[i];
       if (range.from >= range.upto) break;
       if (chunk.max_timestamp >= time) {
