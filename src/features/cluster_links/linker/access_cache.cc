@@ -1,7 +1,5 @@
 #include "linker/access_cache.h"
 
-#include <utility>
-
 #include "rt/work.h"
 
 namespace moldau::linker {

@@ -1,5 +1,4 @@
 // The answers to DescribeLinks and to the visit of another cluster's link.
-#include <algorithm>
 #include <chrono>
 #include <utility>
 

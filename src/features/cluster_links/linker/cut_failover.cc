@@ -1,7 +1,6 @@
 // Brings the groups' offsets to a cut, and ends the stage in which a failover depends on it.
 #include "linker/cut_failover.h"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>

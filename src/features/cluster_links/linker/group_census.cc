@@ -1,6 +1,5 @@
 #include "linker/group_census.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "apis/may.h"

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <utility>
 
-#include "config/value.h"
 #include "linker/epoch_ends.h"
 #include "linker/surveyor.h"
 #include "linker/table_proof.h"

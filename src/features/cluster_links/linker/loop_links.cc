@@ -7,7 +7,6 @@
 
 #include "base/endian.h"
 #include "config/lineage_settings.h"
-#include "config/topic_config.h"
 #include "linker/abort_markers.h"
 #include "linker/home.h"
 #include "links/checkpoints.h"

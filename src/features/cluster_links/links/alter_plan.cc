@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <set>
-#include <utility>
 
 #include "base/result.h"
 #include "metadata/moldau_version.h"

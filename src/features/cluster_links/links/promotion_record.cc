@@ -5,7 +5,6 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "links/settings_plan.h"
 #include "links/succession.h"

@@ -7,7 +7,6 @@
 
 #include "base/assert.h"
 #include "base/sip_hash.h"
-#include "links/plan.h"
 #include "links/settings_plan.h"
 #include "wire/writer.h"
 

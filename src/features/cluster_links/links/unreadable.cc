@@ -1,6 +1,5 @@
 #include "links/unreadable.h"
 
-#include <algorithm>
 #include <limits>
 #include <utility>
 

@@ -1,5 +1,4 @@
 // A source's side of a link: it notes who copies a topic, and fences the topic for a switchover.
-#include <algorithm>
 #include <limits>
 #include <utility>
 

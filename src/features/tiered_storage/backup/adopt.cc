@@ -8,7 +8,6 @@
 #include "base/result.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
-#include "tiering/lost_objects.h"
 
 namespace moldau::backup {
 namespace {

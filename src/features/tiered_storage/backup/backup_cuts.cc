@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "backup/backup_file.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
 #include "base/result.h"

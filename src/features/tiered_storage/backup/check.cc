@@ -6,7 +6,6 @@
 
 #include <fmt/core.h>
 
-#include "apis/forward.h"
 #include "backup/check_debts.h"
 #include "backup/copies.h"
 #include "backup/coverage.h"

@@ -1,6 +1,5 @@
 #include "backup/coverage.h"
 
-#include <algorithm>
 #include <set>
 #include <utility>
 #include <vector>

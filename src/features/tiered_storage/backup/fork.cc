@@ -1,5 +1,4 @@
 // The store's part in the fork of a tiered topic. The client creates the topic afterwards.
-#include <utility>
 
 #include "backup/adopt.h"
 #include "backup/copies.h"

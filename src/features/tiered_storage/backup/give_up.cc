@@ -1,7 +1,6 @@
 // `moldau tier give-up`: lets readers pass over offsets that neither the store nor a replica has.
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include <fmt/core.h>
 

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "apis/ask_coordinator.h"
-#include "apis/broker_services.h"
 #include "apis/share/share_work.h"
 #include "backup/backup_file.h"
 #include "backup/tiered.h"

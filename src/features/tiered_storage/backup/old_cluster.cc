@@ -16,7 +16,6 @@
 #include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
-#include "metadata/deletion_debts.h"
 #include "metadata/reserved_topics.h"
 #include "metadata/schemas_topic.h"
 #include "rt/work.h"

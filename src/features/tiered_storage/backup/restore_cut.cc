@@ -10,10 +10,7 @@
 #include <fmt/core.h>
 
 #include "backup/cut_plan.h"
-#include "base/result.h"
 #include "rt/work.h"
-#include "tier/names.h"
-#include "tiering/lost_objects.h"
 
 namespace moldau::backup {
 namespace {

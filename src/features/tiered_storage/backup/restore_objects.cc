@@ -11,7 +11,6 @@
 #include "backup/shortfall.h"
 #include "base/result.h"
 #include "tier/names.h"
-#include "tiering/lost_objects.h"
 #include "tiering/orphans.h"
 
 namespace moldau::backup {

@@ -16,7 +16,6 @@
 #include "metadata/kafka_tier.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
-#include "tiering/lost_objects.h"
 #include "tiering/orphans.h"
 #include "tiering/rescue.h"
 

@@ -1,12 +1,10 @@
 // Restores the settings of brokers and groups, and links. What this cluster has set itself stays.
 #include <map>
-#include <utility>
 
 #include "apis/forward.h"
 #include "backup/backup_file.h"
 #include "backup/restore.h"
 #include "backup/tiered.h"
-#include "base/result.h"
 #include "config/link_settings.h"
 #include "config/tier_settings.h"
 #include "metadata/letter_authors.h"

@@ -1,7 +1,6 @@
 // Who may begin which job, and how long a job lives.
 #include "backup/tier_jobs.h"
 
-#include <algorithm>
 #include <chrono>
 #include <map>
 #include <utility>

@@ -6,7 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/result.h"
 #include "base/trace.h"
 #include "rt/disk.h"
 

@@ -10,7 +10,6 @@
 #include "record/control.h"
 #include "rt/scope.h"
 #include "tier/names.h"
-#include "tiering/lost_objects.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::tiering {

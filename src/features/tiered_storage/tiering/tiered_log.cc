@@ -10,7 +10,6 @@
 #include "tier/names.h"
 #include "tiering/basis.h"
 #include "tiering/debts.h"
-#include "tiering/lost_objects.h"
 #include "tiering/precious_objects.h"
 #include "tiering/rescue.h"
 #include "tiering/same_batches.h"
