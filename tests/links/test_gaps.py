@@ -165,6 +165,41 @@ def test_what_expires_during_an_outage_is_a_gap_only_for_an_archive(folder):
         us.switch_over_without_loss("eu")
 
 
+@guards("link-source")
+def test_a_shortened_retention_explains_a_gap_only_once_the_mirror_has_caught_up(folder):
+    with Region(folder, "eu", settings=OFTEN) as eu, Region(folder, "us") as us:
+        def expire_during_an_outage(end):
+            us[1].stop()
+            for topic, limit in limits.items():
+                eu.write(topic, range(5))
+                eu.run("config", "set", "topic", topic, limit)
+            eu.wait("the expiry", lambda: all(earliest(eu, each) == end for each in limits))
+            us.start()
+
+        def has_limit(topic):
+            key, value = limits[topic].split("=")
+            return us.query("topic", "describe", topic)[0]["configs"][key] == value
+
+        def has_caught_up(topic):
+            """No command shows that. The first such record is from the mirror's creation."""
+            (log,) = us[1].data.glob("__cluster_metadata-0/*.log")
+            return log.read_bytes().count(topic.encode() + b"\x13moldau.link.synced\x0e") > 1
+
+        limits = {"by-time": "retention.ms=500", "by-size": "retention.bytes=0"}
+        for topic in limits:
+            eu.create_topic(topic, 1, "-c", "retention.ms=-1")
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", *limits)
+        expire_during_an_outage(5)
+        us.wait("the limits", lambda: all(map(has_limit, limits)))
+        for topic in limits:
+            expect(stops(us, "eu", topic) == [(0, "gap", 0, 4)], us.link("eu"))
+        us.run("link", "resume", "eu", "--skip-gap")
+        us.wait("they catch up", lambda: all(map(has_caught_up, limits)))
+        expire_during_an_outage(10)
+        us.wait_for_no_lag("eu", *limits)
+
+
 def write_late_event(region):
     producer = Producer(region)
     said = settled(region, lambda: producer.offer(region, "late", 0, age=MONTH_MS))

@@ -115,6 +115,10 @@ rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storag
   }
   const std::optional<bool> can_pass = CO_TRY(co_await pull->sink->can_pass_gap(log, &first));
   if (can_pass || !log->options().cleanup_delete) co_return can_pass.value_or(false);
+  // The log may have a shortened retention before the pull's target tells of that.
+  const broker::ImagePtr image = pull->context->replicas->image();
+  const auto own = links::LocalTopic::find(*image, pull->target.source_name.view());
+  if (!own || (!own->merged() && !own->stored().mirror.synced)) co_return false;
   const auto age = [found](base::Timestamp time) { return time.value() > 0 ? found - time : -1; };
   links::ExpiryFacts facts = doubt.expiry;
   facts.retention_ms = log->options().retention_time.count();

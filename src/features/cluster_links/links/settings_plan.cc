@@ -191,7 +191,13 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
 
   for (const auto& [key, value] : wanted) {
     const auto now = stored.find(key);
-    if (follows(key) && (now == stored.end() || now->second != value)) set(change, key, value);
+    if (!follows(key) || (now != stored.end() && now->second == value)) continue;
+    set(change, key, value);
+    // A shorter retention deletes like a trim, so it explains no gap until the mirror has caught up
+    // again. A table needs that time to tell whether it has missed tombstones.
+    if (mirror != nullptr && key.starts_with("retention.") && !source.compacted() &&
+        keeps_less(key, value, setting_here(situation, *mirror, key)))
+      next.mirror.synced.reset();
   }
   for (const auto& [key, value] : stored) {
     if (follows(key) && is_mirrored_key(key) && !key.starts_with("moldau.") &&
