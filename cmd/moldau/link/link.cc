@@ -207,12 +207,9 @@ rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* option
   co_return co_await change_link(
       cluster, options, std::move(request), "forgot cluster",
       "had a copy there, and no longer wait for it.\n"
-      "Any that it had fenced take writes here again. " +
-          std::string(options->takes_over
-                          ? "If that cluster writes them too, they have two writers: see moldau "
-                            "link describe there."
-                          : "If that cluster has taken them over, its link fences them again when "
-                            "it connects. To revoke a complete switchover, add --take-over."));
+      "Any that it had fenced take writes here again. Its link fences them anew after a failover, "
+      "and after a complete switchover unless you give --take-over. If both clusters write a "
+      "topic, moldau link describe says so there.");
 }
 
 rt::Task<int> undelete_topics(client::Cluster* cluster, const LinkOptions* options) {
