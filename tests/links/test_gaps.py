@@ -178,7 +178,7 @@ def test_a_shortened_retention_explains_a_gap_only_once_the_mirror_has_caught_up
 
         def has_limit(topic):
             key, value = limits[topic].split("=")
-            return us.query("topic", "describe", topic)[0]["configs"][key] == value
+            return us.query("topic", "describe", topic)[0]["configs"].get(key) == value
 
         def has_caught_up(topic):
             """No command shows that. The first such record is from the mirror's creation."""
