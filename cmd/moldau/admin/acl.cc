@@ -10,7 +10,6 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "config/access_settings.h"
-#include "config/link_settings.h"
 #include "metadata/acl_set.h"
 #include "metadata/set_aside.h"
 #include "survey/access.h"
@@ -253,21 +252,21 @@ std::expected<AclAsked, std::string> acl_asked_by(const AclOptions& options) {
 }
 
 // The other name whose ACLs hold for the target, or nothing. Clients also call topics of their own
-// NAME.conflicts, so that name decides only if the topic's settings cannot be read.
-rt::Task<std::string> find_acl_origin(client::Cluster* cluster, metadata::AclTarget target) {
+// NAME.conflicts. A broker lists only that of a merge as internal, and only to an admin client.
+rt::Task<client::ClientResult<std::string>> find_acl_origin(client::Cluster* cluster,
+                                                            metadata::AclTarget target) {
   const bool is_topic = target.type == metadata::AclResource::kTopic;
   std::string origin(is_topic ? metadata::named_origin(target.name)
                               : metadata::unrehearsed(target.name));
   if (is_topic && origin.ends_with(".conflicts")) {
-    const auto settings = co_await client::SettingsAdmin(*cluster).describe_one(
-        client::ConfigResource::kTopic, origin);
-    if (settings) {
-      for (const auto& one : settings->configs) {
-        if (one.name == config::kLinkConflictsOfKey) origin = one.value.value_or(origin);
-      }
-    } else if (settings.error().code != wire::ErrorCode::kUnknownTopicOrPartition) {
-      origin.resize(origin.rfind('.'));
-    }
+    auto as_admin = cluster->options();
+    as_admin.channel.client_id = "adminclient-moldau";
+    client::Cluster other(cluster->loop(), std::move(as_admin));
+    auto listed = co_await client::Admin(other).list_topics();
+    co_await other.close();
+    const auto topics = CO_TRY(std::move(listed));
+    const auto found = std::ranges::find(topics, base::TopicName(origin), &client::TopicInfo::name);
+    if (found != topics.end() && found->internal) origin.resize(origin.rfind('.'));
   }
   co_return origin == target.name ? "" : origin;
 }
@@ -276,7 +275,9 @@ rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
   const auto asked = acl_asked_by(*options);
   if (!asked) co_return wrong_acl_words(asked.error());
   const std::string& name = asked->target.name;
-  const std::string origin = co_await find_acl_origin(cluster, asked->target);
+  const auto found = co_await find_acl_origin(cluster, asked->target);
+  if (!found) co_return failed(found.error());
+  const std::string& origin = *found;
   std::vector<AclFilter> filters;
   for (const std::string& one : std::set{name, std::string(metadata::unrehearsed(name)), origin}) {
     if (!one.empty()) filters.push_back(acls_about({.type = asked->target.type, .name = one}));
