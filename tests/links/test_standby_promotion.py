@@ -111,5 +111,5 @@ def test_no_promotion_leaves_a_revocation_behind_in_silence(folder):
         main.run("acl", "allow", "link", "cluster-action", "cluster")
         standby.told("main", "users", "problem", "None")
         said = standby.run("link", "switchover", "main", "--topic", "orders").stderr
-        expect("1 of the users here differ" in said, said)
+        expect("1 of the users here differ" in said and "the user " in said, said)
         expect(not standby.admits("eve", "first"), "eve has outlived the switchover")

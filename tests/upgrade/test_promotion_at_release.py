@@ -73,3 +73,17 @@ def test_a_rollback_keeps_the_producers_of_a_promotion_without_a_marker(folder):
         restart_as(us, MOLDAU)
         expect_inherited_by(released, eu, us)
         same(us.records("orders")[2]["offset"], 2)
+
+
+@since(0, 13)
+@before(0, 14)
+@guards("access")
+def test_no_rehearsal_begins_on_a_broker_that_would_expose_its_forks(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", start=False) as us:
+        start_released(us)
+        us.binary = MOLDAU
+        eu.create_topic("orders", 1)
+        us.link_from(eu, "orders")
+        us.wait("it refuses", lambda: "upgrade it" in us.run(
+            "link", "rehearse", "eu", status=1).stderr)
+        expect("__rehearsal" not in us.run("topic", "list").stdout, "it has created a fork")
