@@ -80,6 +80,43 @@ def test_the_failover_of_a_deleted_link_replaces_the_writer_only_on_request(fold
 
 
 @guards("one-writer")
+def test_a_new_link_follows_only_the_copies_that_its_command_names(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        for topic in ("moved", "tested"):
+            eu.create_topic(topic, 1)
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "moved", "tested")
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        said = eu.run("link", "create", "us", "--source", us.bootstrap, "--topics", "moved").stderr
+        expect("promoted copy of topic moved" in said and "tested" not in said, said)
+        eu.wait_for_no_lag("us", "moved")
+        eu.run("link", "alter", "us", "--topics", ".*")
+        eu.wait_for_state("us", "tested", "refused", "two writers")
+        eu.write("tested", "a")
+
+
+@guards("one-writer")
+def test_forget_revokes_a_complete_switchover_only_on_request(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.create_topic("t", 1)
+        us.link_from(eu, "t")
+        us.wait_for_no_lag("eu", "t")
+        us.run("link", "switchover", "eu")
+        eu.wait("the source notes that it is complete", lambda: any(
+            b"moldau.link.completed" in log.read_bytes()
+            for log in eu[1].data.glob("__cluster_metadata-0/*.log")))
+        # The broker has applied that note once it has a later change.
+        eu.create_topic("later", 1)
+        eu.run("link", "forget", us.id)
+        eu.wait("the new writer fences it again",
+                lambda: "fenced topic t after" in eu[1].log.read_text())
+        eu.run("link", "forget", us.id, "--take-over")
+        us.wait_for_state("eu", "t", "promoted", "two writers")
+        eu.write("t", "a")
+
+
+@guards("one-writer")
 def test_a_way_back_names_the_mirror_of_a_deleted_topic(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         link_both_ways(eu, us)
@@ -129,3 +166,7 @@ def test_a_chain_says_that_it_does_not_compare_with_the_writer(folder):
         for command in ("describe", "verify"):
             ap.wait(f"{command} names the chain", lambda one=command: says_so(ap, one, "us"))
             expect(not says_so(us, command, "eu"), f"{command} doubts a mirror of the writer")
+        ap.wait("a healthy chain has no problem", lambda: not ap.link("us")["topics"][0]["problem"])
+        us.run("link", "pause", "eu")
+        eu.write("orders", ["two", "three"])
+        ap.wait_for_state("us", "orders", "mirroring", "lacks 2 record(s)")
