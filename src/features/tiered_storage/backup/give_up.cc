@@ -187,9 +187,7 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
     job->remark(word::kOrphaned, place.name, how_to_restore_orphans(cluster));
   }
   auto lost = CO_TRY(outcome_of(co_await tiering::give_up(&archive, range, false)));
-  const auto found = co_await archive.segment_at(&manifest, at);
-  if (!found && !tiering::is_loss(found.error())) co_return std::unexpected(found.error().message);
-  const auto segment = found.value_or(std::nullopt);
+  const auto segment = (co_await archive.segment_at(&manifest, at)).value_or(std::nullopt);
   tiering::LocalTail tail;
   if (lost.empty()) {
     if (!segment || co_await archive.read_index(*segment))
