@@ -271,7 +271,11 @@ void Moves::revoke(State& state, const Move& move, const links::TopicState& befo
   const auto* lifted = before.in<links::Fenced>();
   const std::uint8_t attempt = lifted == nullptr ? 0 : attempt_of(lifted->by);
   if (attempt == 0 || !is_in(state, move.at, LinkState::kOpen)) return;
-  if (completed != lifted->by) state.meant.revoke(term, move.other, attempt);
+  const bool promoted = std::ranges::any_of(state.meant.terms, [&](const MeantTerm& one) {
+    return one.writer == move.other && one.attempt == attempt;
+  });
+  if (promoted && completed == lifted->by && !move.kind->command.takes_over) return;
+  state.meant.revoke(term, move.other, attempt);
   const links::LocalTopic* mirror = topic(state, move.other);
   if (mirror != nullptr && mirror->id() == lifted->by.copy_id) {
     state.memories[move.other].revoked[move.at] = attempt;
