@@ -18,7 +18,6 @@ NODES = ["broker,controller", "broker"]
 SINGLE = {"default.replication.factor": 1, "min.insync.replicas": 1,
           "offsets.topic.replication.factor": 1}
 KEPT_MS = (5000, 15_000, 40_000)
-YOUNG_CUT_SECONDS = 3
 
 
 def commit(producer, *topics):
@@ -37,7 +36,8 @@ def test_a_topic_that_the_cluster_refuses_holds_back_no_cut(folder):
         wait_for_committed(us, "small", 1)
 
 
-def fail_over_right_behind_a_commit(folder):
+@guards("link-cut")
+def test_a_failover_without_lag_from_a_running_source_keeps_every_transaction(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("t", 1)
         us.link_from(eu, "t")
@@ -46,18 +46,8 @@ def fail_over_right_behind_a_commit(folder):
         wait_for_committed(us, "t", 1)
         commit(bank, "t")
         us.wait("the marker is copied", lambda: len(us.batches("t", 0)) == 4)
-        return us.query("link", "failover", "eu"), len(us.values("t", *COMMITTED))
-
-
-@guards("link-cut")
-def test_a_failover_without_lag_from_a_running_source_keeps_every_transaction(folder):
-    """The command waits only while the cut is young. After a stall it reports an older one, and
-    goes back to that by right."""
-    for name in ("first", "after-stall"):
-        done, kept = fail_over_right_behind_a_commit(folder / name)
-        if kept != 1 or done["cut_age_seconds"] < YOUNG_CUT_SECONDS:
-            break
-    expect(kept == 2, done)
+        done = fail_over(us, "eu")
+        expect(len(us.values("t", *COMMITTED)) == 2, done)
 
 
 @thorough
