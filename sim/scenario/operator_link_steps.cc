@@ -141,14 +141,14 @@ void OperatorWorld::skip_or_rejoin() {
 }
 
 // The source of the route forgets the other region.
-void OperatorWorld::forget_at(LinkRoute route, bool takes_over) {
+void OperatorWorld::forget_at(LinkRoute route) {
   BriefClient other(world_, route.into);
   std::ignore = world_.run(other.get()->refresh(std::nullopt, other.get()->default_deadline()));
   const std::string cluster_id = other.get()->cluster_id();
   model_.forgot(desk_.glance(), route.from, cluster_id);
-  auto request = client::link_request(wire::LinkCommand::kForget, cluster_id);
-  request.takes_over = takes_over;
-  if (manage(route.from, request)) mark("cluster forgotten");
+  if (manage(route.from, client::link_request(wire::LinkCommand::kForget, cluster_id))) {
+    mark("cluster forgotten");
+  }
 }
 
 void OperatorWorld::forget() {
@@ -353,8 +353,7 @@ void OperatorWorld::revoke_switchover() {
   }
   world_.cut(route.into, route.from);
   cut_off_ = true;
-  // The switchover may have been complete before the cut.
-  forget_at(route, true);
+  forget_at(route);
   // A way back may have been faster than the cut.
   if (!world_.run_for(std::chrono::milliseconds(100)) || !takes_writes()) return;
   write_to(source);

@@ -81,7 +81,7 @@ class OperatorWorld {
   bool fail_over_at(LinkRoute route, TopicSet topics);
   // False when the stop may be there again with good reason.
   bool remedy(LinkRoute route, const std::string& topic, const std::string& problem);
-  void forget_at(LinkRoute route, bool takes_over = false);
+  void forget_at(LinkRoute route);
   // Of regions at rest: the link and the name of a current mirror whose source takes writes.
   [[nodiscard]] std::optional<std::pair<LinkRoute, std::string>> any_standby();
   void link_anew(LinkRoute route, bool merges, const TopicSet& pattern);

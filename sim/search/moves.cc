@@ -31,7 +31,6 @@ constexpr auto kMoveKinds = std::to_array<MoveKind>({
      &Budget::commands,
      {LinkCommand::kCancelSwitchover}},
     {"link forget ", Action::kCommand, &Budget::commands, {LinkCommand::kForget}},
-    {"link forget --take-over ", Action::kCommand, &Budget::commands, {LinkCommand::kForget, true}},
     {"link create ", Action::kCommand, &Budget::commands, {LinkCommand::kCreate}},
     {"link delete ", Action::kCommand, &Budget::commands, {LinkCommand::kDelete}},
     {"link undelete ", Action::kCommand, &Budget::commands, {LinkCommand::kUndelete}},
@@ -248,7 +247,7 @@ void Moves::command(State& state, const Move& move) {
   const ImageId next = brokers_.command(given, image, state.sites[move.other].image);
   if (std::exchange(image, next) == next) return;
   Memory& memory = state.memories[move.at];
-  if (given.kind == LinkCommand::kFailover && given.takes_over) {
+  if (given.takes_over) {
     state.meant.take_over(memory.term, state.meant.count);
   } else if (given.kind == LinkCommand::kCreate) {
     state.linked[move.at] =
@@ -257,27 +256,17 @@ void Moves::command(State& state, const Move& move) {
     memory.purpose = Purpose::kRehearsal;
   } else if (given.kind == LinkCommand::kUndelete) {
     memory.deleted = 0;
-  } else if (given.kind == LinkCommand::kForget) {
-    revoke(state, move, before->stored());
+  } else if (given.kind == LinkCommand::kForget && is_in(state, move.at, LinkState::kOpen)) {
+    const auto* lifted = before->stored().in<links::Fenced>();
+    if (lifted != nullptr && attempt_of(lifted->by) > 0) revoke(state, move, lifted->by);
   }
 }
 
-// A switchover that its source knows to be complete is revoked only by --take-over.
-void Moves::revoke(State& state, const Move& move, const links::TopicState& before) const {
-  const TermNumber term = state.memories[move.at].term;
-  const std::optional<links::Fence>& completed = before.history.completed;
-  if (move.kind->command.takes_over && completed && completed->cluster_id == name_of(move.other))
-    state.meant.revoke(term, move.other, attempt_of(*completed));
-  const auto* lifted = before.in<links::Fenced>();
-  const std::uint8_t attempt = lifted == nullptr ? 0 : attempt_of(lifted->by);
-  if (attempt == 0 || !is_in(state, move.at, LinkState::kOpen)) return;
-  const bool promoted = std::ranges::any_of(state.meant.terms, [&](const MeantTerm& one) {
-    return one.writer == move.other && one.attempt == attempt;
-  });
-  if (promoted && completed == lifted->by && !move.kind->command.takes_over) return;
-  state.meant.revoke(term, move.other, attempt);
+void Moves::revoke(State& state, const Move& move, const links::Fence& lifted) const {
+  const std::uint8_t attempt = attempt_of(lifted);
+  state.meant.revoke(state.memories[move.at].term, move.other, attempt);
   const links::LocalTopic* mirror = topic(state, move.other);
-  if (mirror != nullptr && mirror->id() == lifted->by.copy_id) {
+  if (mirror != nullptr && mirror->id() == lifted.copy_id) {
     state.memories[move.other].revoked[move.at] = attempt;
   }
 }

@@ -116,7 +116,7 @@ class Moves {
   void check_current(const State& state, const Move& move);
   void transit(State& state, Cluster at);
   void command(State& state, const Move& move);
-  void revoke(State& state, const Move& move, const links::TopicState& before) const;
+  void revoke(State& state, const Move& move, const links::Fence& lifted) const;
   void rehearse(State& state, const Move& move);
   void change_topic(State& state, const Move& move);
   [[nodiscard]] bool becomes_writable(State state, int commands);

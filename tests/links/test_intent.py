@@ -97,21 +97,15 @@ def test_a_new_link_follows_only_the_copies_that_its_command_names(folder):
 
 
 @guards("one-writer")
-def test_forget_revokes_a_complete_switchover_only_on_request(folder):
+def test_a_forgotten_new_writer_that_returns_does_not_fence_production(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         eu.create_topic("t", 1)
         us.link_from(eu, "t")
         us.wait_for_no_lag("eu", "t")
         us.run("link", "switchover", "eu")
-        eu.wait("the source notes that it is complete", lambda: any(
-            b"moldau.link.completed" in log.read_bytes()
-            for log in eu[1].data.glob("__cluster_metadata-0/*.log")))
-        # The broker has applied that note once it has a later change.
-        eu.create_topic("later", 1)
+        us[1].kill()
         eu.run("link", "forget", us.id)
-        eu.wait("the new writer fences it again",
-                lambda: "fenced topic t after" in eu[1].log.read_text())
-        eu.run("link", "forget", us.id, "--take-over")
+        us.start()
         us.wait_for_state("eu", "t", "promoted", "two writers")
         eu.write("t", "a")
 

@@ -199,7 +199,6 @@ rt::Task<int> decrypt_credentials(client::Cluster* cluster, const LinkOptions* o
 
 rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* options) {
   wire::ManageLinkRequest request = options->request(wire::LinkCommand::kForget);
-  request.takes_over = options->takes_over;
   if (options->name == wire::kForgetUnreadable) {
     co_return co_await change_link(cluster, options, std::move(request), "forgot what was",
                                    "had such settings, and go on without them.");
@@ -207,9 +206,8 @@ rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* option
   co_return co_await change_link(
       cluster, options, std::move(request), "forgot cluster",
       "had a copy there, and no longer wait for it.\n"
-      "Any that it had fenced take writes here again. Its link fences them anew after a failover, "
-      "and after a complete switchover unless you give --take-over. If both clusters write a "
-      "topic, moldau link describe says so there.");
+      "Any that it had fenced take writes here again. If that cluster writes them too, they have "
+      "two writers: see moldau link describe there.");
 }
 
 rt::Task<int> undelete_topics(client::Cluster* cluster, const LinkOptions* options) {
@@ -486,8 +484,6 @@ void add_link(CLI::App& app, Action& action) {
                    "for the settings of links that stop a topic")
       ->required();
   forget.takes_topics();
-  forget.command->add_flag("--take-over", forget.options->takes_over,
-                           "Stay the writer even if a switchover to that cluster was complete");
 }
 
 }  // namespace moldau::cmd

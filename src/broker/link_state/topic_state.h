@@ -232,7 +232,6 @@ struct HistoryState {
   std::optional<Lineage> lineage;
   std::vector<std::string> spared;            // the ids of the terms with Term::spared
   std::optional<Fence> lifted;                // of the last switchover that `link forget` has ended
-  std::optional<Fence> completed;             // of a switchover whose new writer has visited
   std::string forgotten;                      // the cluster of the last mirror that was forgotten
   std::string rewound;                        // the term for which it last gave up a tail
   std::optional<std::int64_t> rewound_epoch;  // its highest leader epoch then

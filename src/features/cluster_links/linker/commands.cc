@@ -155,7 +155,7 @@ Planned<Intent> plan_forgetting_all(const metadata::Image& image,
       return refuse_command("The link " + peer.link + " still merges " + topic.name() +
                             " with that cluster. Delete the link first.");
     }
-    if (auto change = links::plan_forgetting(topic, request.name, request.takes_over)) {
+    if (auto change = links::plan_forgetting(topic, request.name)) {
       intent.changes.push_back(std::move(*change));
       intent.topics.push_back(topic.topic().name);
     }

@@ -100,7 +100,6 @@ Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopi
   next.link = link.name;
   next.source = source.id;
   next.history.aborted.reset();
-  next.history.completed.reset();
   next.history.trim = {};
   next.history.tails.clear();
   for (std::size_t i = 0; i < boundary.size(); ++i) {

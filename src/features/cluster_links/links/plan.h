@@ -175,10 +175,8 @@ void answer_visit(const LocalTopic& topic, const Reports& reports,
 [[nodiscard]] std::string revoked_term_of(const TopicState& source);
 // Whether the lineage comes from such an attempt, which its mirror had sealed already.
 [[nodiscard]] bool comes_from_revoked(const TopicState& source, const Lineage& lineage);
-// Removes what the topic knows of that cluster; nothing when that is nothing. It revokes a complete
-// switchover to that cluster only with `takes_over`.
+// Removes what the topic knows of that cluster; nothing when that is nothing.
 [[nodiscard]] std::optional<Change> plan_forgetting(const LocalTopic& topic,
-                                                    std::string_view cluster_id,
-                                                    bool takes_over = false);
+                                                    std::string_view cluster_id);
 
 }  // namespace moldau::links

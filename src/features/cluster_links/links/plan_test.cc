@@ -241,29 +241,6 @@ TEST_F(LinkPlan, ALiftedFenceEndsItsAttemptAndNoLaterOne) {
   EXPECT_TRUE(fences(7));
 }
 
-// Guards: one-writer
-TEST_F(LinkPlan, OnlyATakeOverRevokesACompleteSwitchover) {
-  store(local().step_to(Fenced{{"us", source_.id, 3 - kStepsOfSwitchover}}));
-  EXPECT_EQ(visit("us", 0), "");
-  promote_source(local().id(), {Offset(4)});
-  const auto visit_changes = [&] {
-    const auto change =
-        plan_visit(local(), false, {.reader = {.cluster_id = "us"}, .may_alter = true},
-                   {.copy_id = source_.id, .lineage = lineage_of(source_).as_claim().text()})
-            .value_or(std::nullopt);
-    if (change) store(*change);
-    return change.has_value();
-  };
-  EXPECT_TRUE(visit_changes());
-  EXPECT_FALSE(visit_changes());
-  for (const bool takes_over : {false, true}) {
-    store(plan_forgetting(local(), "us", takes_over).value_or(Change()));
-    EXPECT_EQ(local().state(), LinkState::kOpen);
-    EXPECT_NE(visit_changes(), takes_over);
-    EXPECT_EQ(local().state(), takes_over ? LinkState::kOpen : LinkState::kFenced);
-  }
-}
-
 TEST(UpstreamLag, IsAProblemOnlyIfItLasts) {
   const auto problem_after = [](std::int64_t lag_ms) {
     wire::DescribeLinksResponse upstream;

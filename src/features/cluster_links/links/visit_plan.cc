@@ -67,28 +67,16 @@ VisitPlanned move_fence(const LocalTopic& topic, const Visitor& visitor,
   return topic.step_to(Fenced{{visitor.reader.cluster_id, asked.copy_id, asked.fence}});
 }
 
-// Empty for the fence after a failover, which names no attempt.
-std::string term_begun_by(const Fence& fence) {
-  if (fence.attempt <= 0 || fence.attempt >= INT64_MAX - kStepsOfSwitchover) return {};
-  return fence.copy_id.to_string() + "/" + std::to_string(fence.attempt + kStepsOfSwitchover);
-}
-
 // A writer that was replaced stops taking writes, although it may have no link to learn that by.
-// That takes the right which the fence of a switchover takes. One that a switchover has fenced
-// notes that the switchover is complete.
+// That takes the right which the fence of a switchover takes.
 std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& visitor,
                                         const wire::VisitSourceRequest::Topic& asked) {
-  const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
-  if (!visitor.may_alter || topic.merged() || !theirs) return std::nullopt;
-  const auto* fenced = topic.stored().in<Fenced>();
-  if (fenced != nullptr && topic.stored().history.completed != fenced->by &&
-      theirs->place_of(term_begun_by(fenced->by))) {
-    TopicState next = topic.stored();
-    next.history.completed = fenced->by;
-    return topic.change_to(next);
+  if (!visitor.may_alter || topic.state() != config::LinkState::kOpen || topic.merged()) {
+    return std::nullopt;
   }
+  const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
   const Lineage own = Lineage::of(topic.id(), topic.stored(), "");
-  if (topic.state() != config::LinkState::kOpen ||
+  if (!theirs ||
       comes_from_revoked(topic.stored(), *theirs) != comes_from_revoked(topic.stored(), own))
     return std::nullopt;
   const Verdict verdict = verdict_on(own, *theirs);
@@ -189,7 +177,8 @@ bool is_revoked(const TopicState& source, const Fence& attempt) {
 
 std::string revoked_term_of(const TopicState& source) {
   const std::optional<Fence>& lifted = source.history.lifted;
-  return lifted ? term_begun_by(*lifted) : "";
+  if (!lifted || lifted->attempt >= INT64_MAX - kStepsOfSwitchover) return {};
+  return lifted->copy_id.to_string() + "/" + std::to_string(lifted->attempt + kStepsOfSwitchover);
 }
 
 bool comes_from_revoked(const TopicState& source, const Lineage& lineage) {
@@ -197,20 +186,18 @@ bool comes_from_revoked(const TopicState& source, const Lineage& lineage) {
   return !term.empty() && lineage.place_of(term);
 }
 
-std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view cluster_id,
-                                      bool takes_over) {
+std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view cluster_id) {
   const auto* fenced = topic.stored().in<Fenced>();
   const bool lifts = fenced != nullptr && fenced->by.cluster_id == cluster_id;
   TopicState next = lifts ? topic.next_step(Open{}) : topic.stored();
   const auto reader = next.readers.extract(std::string(cluster_id));
-  const std::optional<Fence>& completed = topic.stored().history.completed;
-  if (takes_over && completed && completed->cluster_id == cluster_id)
-    next.history.lifted = completed;
-  // Who forgets a merge wants the topic to fail back.
-  if (reader && !reader.mapped().merges) {
-    if (topic.link().empty()) next.history.forgotten = cluster_id;
-    if (lifts && completed != fenced->by && !term_begun_by(fenced->by).empty())
-      next.history.lifted = fenced->by;
+  if (reader && !reader.mapped().merges && topic.link().empty())
+    next.history.forgotten = cluster_id;
+  // The fence after a failover has no attempt, and who forgets a merge wants the topic to fail
+  // back.
+  if (lifts && fenced->by.attempt > 0 && fenced->by.attempt < INT64_MAX && reader &&
+      !reader.mapped().merges) {
+    next.history.lifted = fenced->by;
   }
   std::erase_if(next.merge.peers,
                 [&](const auto& peer) { return peer.second.cluster_id == cluster_id; });
