@@ -166,7 +166,8 @@ std::string print(const Reader& value) {
 }
 
 bool parse(std::string_view text, Promotion& value) {
-  const auto [command, term, groups, damaged, saw_all] = first_fields<5>(text);
+  const auto [command, term, groups, damaged, saw_all, time] = first_fields<6>(text);
+  if (!time.empty() && !parse(time, value.own_time.emplace())) return false;
   value.saw_all_groups = saw_all == "1";
   std::int32_t partition = -1;
   if (!damaged.empty() && !parse_natural(damaged, partition)) return false;
@@ -178,6 +179,7 @@ bool parse(std::string_view text, Promotion& value) {
 std::string print(const Promotion& value) {
   std::string rest = value.damaged.value() < 0 ? "" : print(value.damaged.value());
   if (value.saw_all_groups) rest += ";1";
+  if (value.own_time) rest += (value.saw_all_groups ? ";" : ";;") + print(*value.own_time);
   return print(value.command) + ";" + value.term + ";" + print(value.groups_left) +
          (rest.empty() ? "" : ";" + rest);
 }

@@ -143,6 +143,8 @@ struct Promotion {
   std::int32_t groups_left = 0;  // that kept their own offsets
   base::PartitionIndex damaged{-1};
   bool saw_all_groups = false;  // of every kind, that read the topic at the source
+  // By this cluster's clock, if the new term's time had to follow a clock that is ahead.
+  std::optional<base::Timestamp> own_time;
 
   friend bool operator==(const Promotion&, const Promotion&) = default;
 };

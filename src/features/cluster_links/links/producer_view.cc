@@ -19,14 +19,15 @@ namespace {
 // later.
 constexpr base::Timestamp kTimeOfRestore(1);
 
-// When a link's promotion, or a restore, began the term that this cluster writes.
+// When a link's promotion, or a restore, began the term that this cluster writes, by its clock.
 std::optional<base::Timestamp> time_of_promotion(const LocalTopic& topic) {
   const TopicState& state = topic.stored();
   const bool written = state.in<Open>() != nullptr || state.in<Fenced>() != nullptr;
   if (written && state.history.term.empty() && has_restored_producers(topic)) return kTimeOfRestore;
   if (!written || !state.history.promotion || state.history.promotion->term != state.history.parent)
     return std::nullopt;
-  return Lineage::of(topic.id(), state, "").last().began;
+  return state.history.promotion->own_time.value_or(
+      Lineage::of(topic.id(), state, "").last().began);
 }
 
 bool has_had_other_writer(const LocalTopic& topic) {

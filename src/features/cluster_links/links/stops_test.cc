@@ -6,6 +6,7 @@
 #include "links/checkpoints.h"
 #include "links/description.h"
 #include "links/plan.h"
+#include "links/producer_view.h"
 #include "links/state_test.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
@@ -156,6 +157,27 @@ TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
       verdict_on(Lineage::of(source_, {}, ""), Lineage::of(id_, local().stored(), ""));
   EXPECT_EQ(verdict.boundary, (Offsets{Offset(10), Offset(4)}));
   EXPECT_EQ(local().get(config::kLinkEndsKey), "60,4");
+}
+
+TEST_F(LinkStops, ProducersAreJudgedByTheOwnClockIfTheFormerWritersIsAhead) {
+  using base::Timestamp;
+  add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
+                               .feature_level = metadata::kLineageLevel});
+  make_mirror();
+  TopicState next = local().stored();
+  Lineage(Term{.id = id_.to_string()})
+      .followed_by({.id = source_.to_string() + "/1", .began = Timestamp(900)})
+      .store(next, true);
+  next.history.promotion = {.term = next.history.term};
+  store(local().change_to(next));
+  store(forced_step(local(), LinkState::kClosing));
+  put(config::kLinkEndsKey, "60,4");
+  next = local().next_step(Open{});
+  note_new_term(next, {.image = &delta_.image(), .now = Timestamp(100)}, local());
+  store(local().change_to(next));
+  EXPECT_EQ(past_in(delta_.image(), Reports())->promoted, Timestamp(100));
+  EXPECT_TRUE(WriterState(local()).has_overtaken(Timestamp(99), Timestamp(200)));
+  EXPECT_FALSE(WriterState(local()).has_overtaken(Timestamp(101), Timestamp(1'000)));
 }
 
 TEST_F(LinkStops, AMirrorThatRejoinsDoesNotFenceItsSource) {

@@ -103,7 +103,10 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
     const std::optional<Stop>& stop = notes[i].note.stop;
     if (stop && is_loss(stop->kind)) starts[i] = std::min(starts[i], stop->from.end);
   }
-  lineage_of(situation, topic)
+  const Lineage before = lineage_of(situation, topic);
+  if (whole && next.history.promotion && before.last().began >= situation.now)
+    next.history.promotion->own_time = situation.now;
+  before
       .followed_by({.id = topic.id().to_string() + "/" + std::to_string(topic.step()),
                     .writer = situation.cluster_id,
                     .began = situation.now,
