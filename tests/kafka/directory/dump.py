@@ -144,7 +144,11 @@ def move_the_last_time(times):
 def move_the_last_offset(times):
     at = times.stat().st_size - TIME_ENTRY.size
     timestamp, offset = TIME_ENTRY.unpack_from(times.read_bytes(), at)
-    change(times, at, TIME_ENTRY, timestamp, offset - 1)
+    # The tool has another message for an offset that ends a batch, and a batch may have one record.
+    ends = {batch.base_offset - int(times.stem) - 1
+            for batch in segments.batches(times.with_suffix(".log"))}
+    inside = next(each for each in reversed(range(offset)) if each not in ends)
+    change(times, at, TIME_ENTRY, timestamp, inside)
 
 
 # Suffix of the file, what is done to it, options of Kafka's tool, what it must say.
