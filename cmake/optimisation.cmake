@@ -65,6 +65,7 @@ optimise_only(serde framing errors json "[a-z_]*schema" model "(de|en)code" bran
               "message_[a-z_]+")
 optimise(logstate storage objects sim_bucket)
 optimise(peers server tunnel)
+optimise(balance)
 optimise(replica replication txn coordinator link_state)
 optimise_only(coord "group_[a-z]+" "(live_)?groups" shard appends record durable_state sequel upkeep
               idle_times offset_fetch_forms response_error assignors subscription target topics_hash

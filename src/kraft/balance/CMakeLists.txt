@@ -1,0 +1,1 @@
+add_module(balance DEPS base config)
