@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 #include <utility>
 
+#include "balance/placement.h"
 #include "base/assert.h"
+#include "config/residency.h"
 
 namespace moldau::controller {
 namespace {
@@ -125,11 +128,84 @@ class Racks {
   std::int64_t unfenced_ = 0;
 };
 
+// Places for a topic whose commits need several racks or regions. A stripe would not do: it knows
+// no regions, and takes the brokers without a rack for one more rack.
+class SiteSpread {
+ public:
+  SiteSpread(const std::vector<UsableBroker>& brokers, const RackLayout& layout)
+      : min_racks_(layout.min_racks), by_region_(layout.min_regions > 1) {
+    for (const UsableBroker& broker : brokers) {
+      const std::string_view region = config::region_of_rack(broker.rack);
+      seats_.push_back(
+          {.broker = &broker, .region = region, .has_rack = !broker.rack.value_or("").empty()});
+    }
+  }
+
+  std::vector<base::BrokerId> place(std::int32_t replication_factor, base::Rng& chance) {
+    shuffle(seats_, chance);
+    // A broker without a rack adds none, like one whose rack has a replica.
+    for (Seat& seat : seats_) seat.in_region = seat.in_rack = seat.has_rack ? 0 : 1;
+    std::vector<base::BrokerId> replicas;
+    int racks = 0;
+    for (auto next = seats_.begin(); std::cmp_less(replicas.size(), replication_factor); ++next) {
+      const auto worse = [&](const Seat& seat) {
+        return std::tuple(replicas.empty() && seat.broker->fenced,
+                          racks < min_racks_ && seat.in_rack > 0, by_region_ ? seat.in_region : 0,
+                          seat.in_rack, seat.broker->fenced, seat.replicas);
+      };
+      std::iter_swap(next, std::ranges::min_element(next, seats_.end(), {}, worse));
+      replicas.push_back(next->broker->id);
+      ++next->replicas;
+      if (next->in_rack == 0) ++racks;
+      if (!next->has_rack) continue;
+      for (Seat& seat : seats_) {
+        if (seat.region == next->region) ++seat.in_region;
+        if (seat.broker->rack == next->broker->rack) ++seat.in_rack;
+      }
+    }
+    return replicas;
+  }
+
+ private:
+  struct Seat {
+    const UsableBroker* broker = nullptr;
+    std::string_view region;
+    bool has_rack = false;
+    int replicas = 0;   // of all partitions
+    int in_region = 0;  // of the partition that is being placed
+    int in_rack = 0;
+  };
+
+  int min_racks_;
+  bool by_region_;
+  std::vector<Seat> seats_;
+};
+
+// A fenced broker of the best rank stands before the other ranks, so it leads when it returns.
+void sort_by_leader_racks(const std::vector<UsableBroker>& brokers, const RackLayout& layout,
+                          std::vector<std::vector<base::BrokerId>>& placed) {
+  struct Claim {
+    std::size_t rank = 0;
+    bool fenced = false;
+    int leads = 0;
+    auto operator<=>(const Claim&) const = default;
+  };
+  std::map<base::BrokerId, Claim> claims;
+  for (const UsableBroker& broker : brokers) {
+    claims[broker.id] = {.rank = balance::leader_rank(layout.leader_racks, broker.rack),
+                         .fenced = broker.fenced};
+  }
+  for (auto& replicas : placed) {
+    std::ranges::stable_sort(replicas, {}, [&](base::BrokerId id) { return claims[id]; });
+    ++claims[replicas.front()].leads;
+  }
+}
+
 }  // namespace
 
 std::expected<std::vector<std::vector<base::BrokerId>>, std::string> place_replicas(
     const std::vector<UsableBroker>& brokers, std::int32_t partitions,
-    std::int32_t replication_factor, base::Rng& chance) {
+    std::int32_t replication_factor, base::Rng& chance, const RackLayout& layout) {
   if (replication_factor <= 0) {
     return std::unexpected("Invalid replication factor " + std::to_string(replication_factor) +
                            ": the replication factor must be positive.");
@@ -148,7 +224,13 @@ std::expected<std::vector<std::vector<base::BrokerId>>, std::string> place_repli
   }
   std::vector<std::vector<base::BrokerId>> placed;
   placed.reserve(static_cast<std::size_t>(partitions));
-  for (std::int32_t i = 0; i < partitions; ++i) placed.push_back(racks.place(replication_factor));
+  const bool spans = layout.min_racks > 1 || layout.min_regions > 1;
+  SiteSpread sites(brokers, layout);
+  for (std::int32_t i = 0; i < partitions; ++i) {
+    placed.push_back(spans ? sites.place(replication_factor, chance)
+                           : racks.place(replication_factor));
+  }
+  if (spans || !layout.leader_racks.empty()) sort_by_leader_racks(brokers, layout, placed);
   return placed;
 }
 

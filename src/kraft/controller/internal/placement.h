@@ -21,9 +21,17 @@ struct UsableBroker {
   bool fenced = false;
 };
 
-// The replicas of each partition, leader first; the message when there are too few brokers.
+// What a topic asks of its racks. With the defaults the placement is that of Apache Kafka.
+struct RackLayout {
+  int min_racks = 1;
+  int min_regions = 1;  // above 1, the replicas spread over regions first
+  std::vector<std::string> leader_racks{};
+};
+
+// The replicas of each partition, preferred leader first; the message when there are too few
+// brokers. They span the racks and regions of `layout` wherever these brokers allow it.
 [[nodiscard]] std::expected<std::vector<std::vector<base::BrokerId>>, std::string> place_replicas(
     const std::vector<UsableBroker>& brokers, std::int32_t partitions,
-    std::int32_t replication_factor, base::Rng& chance);
+    std::int32_t replication_factor, base::Rng& chance, const RackLayout& layout = {});
 
 }  // namespace moldau::controller
