@@ -78,6 +78,12 @@ enum class PlantedBug : std::uint8_t {
   kClaimNeverUpheld,           // a follower truncates whatever its leader lacks
   kFollowerExpiresByOwnClock,  // it applies retention itself, by a clock that nobody has checked
   kRestoredVoterCounts,        // any majority elects
+  // Of commits over racks.
+  kEligibleByCountAlone,  // the controller ends the ELR when enough replicas of one rack are left
+  kEligibleKept,          // replicas stay eligible although the minimum has changed
+  kMinimumKeepsEpochs,    // a leader that has not read a raised minimum may shrink its ISR
+  kMoveEndsInOneRack,     // a move ends although the ISR that remains lacks a rack
+  kCancelLeavesOneRack,   // a cancel removes the only complete replica of a rack
   // Of links between clusters.
   kMirrorSkipsBatch,     // a new leader of a mirror goes on one batch too far
   kFenceIgnored,         // the source of a switchover goes on taking records

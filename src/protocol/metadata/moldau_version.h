@@ -24,5 +24,7 @@ inline constexpr std::int16_t kErasLevel = 6;
 // From this level on, a tier's manifests may hold the indexes of small segments. Release 0.13.0
 // serves up to 6.
 inline constexpr std::int16_t kInlineIndexesLevel = 7;
+// From this level on, a commit may need several racks or regions. Release 0.14.0 serves up to 7.
+inline constexpr std::int16_t kRackRulesLevel = 8;
 
 }  // namespace moldau::metadata

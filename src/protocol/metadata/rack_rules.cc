@@ -1,0 +1,93 @@
+#include "metadata/rack_rules.h"
+
+#include <algorithm>
+#include <set>
+#include <variant>
+
+#include "config/link_settings.h"
+#include "config/rack_settings.h"
+#include "config/table.h"
+#include "config/value.h"
+#include "metadata/moldau_version.h"
+
+namespace moldau::metadata {
+
+RackOf racks_in(const Image& image) {
+  return [&image](base::BrokerId id) {
+    const BrokerRegistration* broker = image.broker(id);
+    if (broker == nullptr || !broker->rack) return std::string_view();
+    return std::string_view(*broker->rack);
+  };
+}
+
+bool rack_rules_count(const Image& image) {
+  return image.feature_level(kMoldauVersionFeature) >= kRackRulesLevel;
+}
+
+Minimum stored_minimum(const ConfigValues& of_topic, const ConfigValues& of_cluster) {
+  const auto read = [&](std::string_view key) {
+    for (const ConfigValues* values : {&of_topic, &of_cluster}) {
+      const auto stored = values->find(key);
+      if (stored == values->end()) continue;
+      const auto value =
+          config::parse_value(*config::find_key(config::Scope::kTopic, key), stored->second);
+      if (value) return static_cast<std::int32_t>(std::get<std::int64_t>(*value));
+    }
+    return 1;
+  };
+  return {.racks = read(config::kMinRacksKey), .regions = read(config::kMinRegionsKey)};
+}
+
+Minimum minimum_of(const Image& image, std::string_view topic, std::int32_t replicas) {
+  if (!rack_rules_count(image)) return {.replicas = replicas};
+  return minimum_with(image, image.configs(ResourceType::kTopic, topic), replicas);
+}
+
+Minimum minimum_with(const Image& image, const ConfigValues& of_topic, std::int32_t replicas) {
+  // A topic's own value brings the level with it. One for all brokers may be an older release's.
+  Minimum minimum = rack_rules_count(image)
+                        ? stored_minimum(of_topic, image.configs(ResourceType::kBroker, ""))
+                        : stored_minimum(of_topic, {});
+  minimum.replicas = replicas;
+  return minimum;
+}
+
+bool can_commit_without(std::span<const base::BrokerId> members, base::BrokerId leaver,
+                        const RackOf& rack_of, const Minimum& minimum) {
+  std::vector<base::BrokerId> others(members.begin(), members.end());
+  std::erase(others, leaver);
+  return can_commit(spread_of(others, rack_of), minimum);
+}
+
+std::string rack_shortage(std::span<const base::BrokerId> members, const RackOf& rack_of,
+                          const Minimum& minimum) {
+  const Spread spread = spread_of(members, rack_of);
+  if (can_commit(spread, minimum.racks_only())) return {};
+  const bool of_regions = can_commit(spread, {.replicas = 0, .racks = minimum.racks});
+  std::set<std::string_view> names;
+  for (const base::BrokerId id : members) {
+    names.insert(of_regions ? region_of(rack_of(id)) : rack_of(id));
+  }
+  names.erase("");
+  std::string listed;
+  for (const std::string_view name : names) listed.append(listed.empty() ? "" : ", ").append(name);
+  return "in " + std::to_string(names.size()) + (of_regions ? " region" : " rack") +
+         (names.size() == 1 ? "" : "s") + (names.empty() ? "" : " (" + listed + ")") + ", but " +
+         std::string(of_regions ? config::kMinRegionsKey : config::kMinRacksKey) + " is " +
+         std::to_string(of_regions ? minimum.regions : minimum.racks);
+}
+
+std::vector<std::string> leader_racks_with(const Image& image, const ConfigValues& of_topic) {
+  const bool own = of_topic.contains(config::kLeaderRacksKey);
+  return config::split_list(config::text_at(
+      own ? of_topic : image.configs(ResourceType::kBroker, ""), config::kLeaderRacksKey));
+}
+
+std::size_t leader_rank(std::span<const std::string> leader_racks, std::string_view rack) {
+  const auto listed = std::ranges::find_if(leader_racks, [&](const std::string& entry) {
+    return !entry.empty() && (entry == rack || entry == region_of(rack));
+  });
+  return static_cast<std::size_t>(listed - leader_racks.begin());
+}
+
+}  // namespace moldau::metadata
