@@ -453,20 +453,30 @@ base::BrokerEpoch Broker::previous_broker_epoch() const {
   return epoch;
 }
 
+LifecycleOptions Broker::lifecycle_options() {
+  return {.id = config_.node_id,
+          .registration = registration(),
+          .offline_directories = [this] { return offline_directories(); },
+          .cordoned_directories = [this] { return cordoned_directories(); },
+          .follows_metadata = [this] { return raft_->in_touch(); },
+          .disk_stall = [this] { return disk_probe_.longest_stall(); },
+          .disk_report = [this] { return disk_report(); },
+          .add_tags =
+              [this](wire::UnknownTags& tags) {
+                for (const auto& feature : features_) feature->add_to_heartbeat(tags);
+              },
+          .read_tags =
+              [this](const wire::UnknownTags& tags) {
+                for (const auto& feature : features_) feature->heartbeat_accepted(tags);
+              },
+          .lease = &session_lease_,
+          .session_timeout = config_.controller.broker_session_timeout,
+          .heartbeat_interval = config_.controller.broker_heartbeat_interval,
+          .start_patience = config_.controller.initial_registration_timeout};
+}
+
 rt::Task<StartResult<void>> Broker::start_broker() {
-  lifecycle_ = std::make_unique<Lifecycle>(
-      loop0(), channels_->heartbeats,
-      LifecycleOptions{.id = config_.node_id,
-                       .registration = registration(),
-                       .offline_directories = [this] { return offline_directories(); },
-                       .cordoned_directories = [this] { return cordoned_directories(); },
-                       .follows_metadata = [this] { return raft_->in_touch(); },
-                       .disk_stall = [this] { return disk_probe_.longest_stall(); },
-                       .disk_report = [this] { return disk_report(); },
-                       .lease = &session_lease_,
-                       .session_timeout = config_.controller.broker_session_timeout,
-                       .heartbeat_interval = config_.controller.broker_heartbeat_interval,
-                       .start_patience = config_.controller.initial_registration_timeout});
+  lifecycle_ = std::make_unique<Lifecycle>(loop0(), channels_->heartbeats, lifecycle_options());
   const auto broker_epoch = [this] { return lifecycle_->broker_epoch(); };
   producer_ids_ =
       std::make_unique<ProducerIds>(loop0(), channels_->assignments, config_.node_id, broker_epoch);

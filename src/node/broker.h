@@ -71,7 +71,7 @@ class Broker final : public BrokerServices {
 
   // Before start(). The constructor adds those of features.cc.
   void add_feature(std::unique_ptr<Feature> feature);
-  [[nodiscard]] const FeatureList& features() const { return features_; }
+  [[nodiscard]] const FeatureList& features() const override { return features_; }
   [[nodiscard]] const ApiTable& apis() const override { return apis_; }
 
   [[nodiscard]] rt::Task<StartResult<void>> start();
@@ -205,6 +205,7 @@ class Broker final : public BrokerServices {
   rt::Task<> watch_disks();
   rt::Task<> on_gateways(rt::Task<> (*step)(Gateway*));
   rt::Task<StartResult<void>> bring_up();
+  [[nodiscard]] LifecycleOptions lifecycle_options();
   rt::Task<StartResult<void>> start_broker();
   rt::Task<StartResult<void>> register_controller();
   rt::Task<> keep_controller_registered();

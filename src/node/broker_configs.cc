@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "apis/admin/config_resources.h"
+#include "config/balance_settings.h"
 #include "node/broker.h"
 #include "node/current_metadata.h"
 #include "node/storage_options.h"
@@ -14,6 +15,7 @@ void Broker::follow_configs(const config::Layers& layers) {
   security_.follow(layers);
   throttles_.leader.set_rate(config::resolve_leader_throttle(layers));
   throttles_.follower.set_rate(config::resolve_follower_throttle(layers));
+  throttles_.new_replicas.set_rate(config::resolve_balance(layers).rate);
   const auto slow = config::resolve_slow_request_time(layers);
   for (const auto& shard : shards_) shard->slow_requests().set_threshold(slow);
   const bool verifies = config::resolve_txn_verification(layers);

@@ -390,6 +390,13 @@ constexpr std::string_view kShownElsewhere[] = {
     "listeners",
     "listener.security.protocol.map",
     "transaction.partition.verification.enable",
+    // balancing_test.cc
+    "moldau.balance.enable",
+    "moldau.balance.interval.ms",
+    "moldau.balance.down.ms",
+    "moldau.balance.disk.percent",
+    "moldau.balance.rate",
+    "moldau.balance.exclude.topics",
     // coord/internal/consumer_heartbeat_test.cc
     "group.consumer.assignment.interval.ms",
     // coord/internal/share_groups_test.cc

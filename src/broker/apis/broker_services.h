@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "apis/api_context.h"
 #include "apis/coordinator_topic.h"
@@ -22,6 +24,9 @@
 namespace moldau::broker {
 
 class ActivitySource;
+class Feature;
+
+using FeatureList = std::vector<std::unique_ptr<Feature>>;
 
 class BrokerServices : public ReplicationServices {
  public:
@@ -42,6 +47,7 @@ class BrokerServices : public ReplicationServices {
   virtual rt::Task<> remove_awaited_topics(ApiContext* shard, std::set<base::TopicName>* names) = 0;
 
   // Loop 0.
+  [[nodiscard]] virtual const FeatureList& features() const = 0;
   [[nodiscard]] virtual RaftDriver& raft() const = 0;
   // For longer than an election takes, the node has not heard of the quorum's leader.
   [[nodiscard]] virtual bool cut_off() const = 0;

@@ -25,6 +25,7 @@
 #include "base/limit_use.h"
 #include "replication/replica_manager.h"
 #include "rt/task.h"
+#include "wire/unknown_tag.h"
 
 namespace moldau::broker {
 
@@ -68,6 +69,17 @@ class Feature {
   // removes the names of the topics that the feature is going to create.
   virtual rt::Task<> remove_awaited_topics(ApiContext* shard, std::set<base::TopicName>* names);
 
+  // The tagged fields of heartbeats. A feature appends its own, with rising numbers.
+  // The broker is about to send a heartbeat.
+  virtual void add_to_heartbeat(wire::UnknownTags& /*request*/) {}
+  // The active controller has accepted a heartbeat of that broker.
+  virtual void respond_to_heartbeat(base::BrokerId /*broker*/, const wire::UnknownTags& /*request*/,
+                                    wire::UnknownTags& /*response*/) {}
+  // The broker has received a response without an error.
+  virtual void heartbeat_accepted(const wire::UnknownTags& /*response*/) {}
+
+  // A client has asked the broker for its health, with a DescribeLogDirs request.
+  virtual void add_beside_health(wire::UnknownTags& /*response*/) const {}
   // For /readyz and `moldau check`, while the node serves.
   virtual void check_health(Health& /*health*/) const {}
   // On each loop, at any time. Only loop 0 adds what the loops share.
@@ -76,8 +88,6 @@ class Feature {
   // At any time, also before start(). Must not wait for another node.
   virtual rt::Task<MetricFamilies> metrics();
 };
-
-using FeatureList = std::vector<std::unique_ptr<Feature>>;
 
 // One T(shard) for each loop. Each is used only on its own loop.
 template <class T>

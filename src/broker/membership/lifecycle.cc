@@ -122,12 +122,14 @@ rt::Task<> Lifecycle::send_heartbeat() {
   if (const auto report = options_.disk_report()) {
     request.unknown_tags.push_back(wire::disk_report_tag(*report));
   }
+  options_.add_tags(request.unknown_tags);
   if (state() != LifecycleState::kStarting) {
     request.cordoned_log_dirs = options_.cordoned_directories();
   }
   const auto response =
       co_await controller_->call<wire::BrokerHeartbeatResponse>(std::move(request));
   if (!response) co_return session_.failed(response.error().message, loop_->now());
+  if (response->error_code == wire::ErrorCode::kNone) options_.read_tags(response->unknown_tags);
   session_.received(*response, options_.follows_metadata(), loop_->now());
   controller_->set_session_timeout(session_.timeout());
 }

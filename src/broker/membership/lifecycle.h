@@ -42,6 +42,10 @@ struct LifecycleOptions {
   std::function<bool()> follows_metadata = [] { return true; };
   std::function<base::Duration()> disk_stall = [] { return base::Duration(); };
   std::function<std::optional<wire::DiskReport>()> disk_report;
+  // The features add tagged fields to each heartbeat, and read those of a response without an
+  // error.
+  std::function<void(wire::UnknownTags&)> add_tags;
+  std::function<void(const wire::UnknownTags&)> read_tags;
   SessionLease* lease = nullptr;
   base::Duration session_timeout = std::chrono::seconds(9);
   base::Duration heartbeat_interval = std::chrono::seconds(2);

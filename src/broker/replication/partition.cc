@@ -180,6 +180,7 @@ rt::Task<> Partition::wait_open() {
 
 void Partition::set_registration(const metadata::Partition& registration) {
   replicated_ = registration.replicas.size() > 1;
+  being_added_ = registration.adding_replicas.contains(replicas_->node_id());
   follows_in_sync_ = registration.isr.contains(replicas_->node_id());
   isr_has_spare_ = std::cmp_greater(registration.isr.size(), config_->min_insync_replicas);
   const bool on_request = is_elected_on_request(registration);

@@ -182,6 +182,7 @@ void set_error(wire::FetchResponse::PartitionData& data, wire::ErrorCode error);
 void fill_partition_data(wire::FetchResponse::PartitionData& data, ReadOutcome& outcome);
 
 class ReplicaManager;
+class ReplicationThrottle;
 
 class Partition final : public storage::LogListener, private RemoteLog::Owner {
  public:
@@ -337,6 +338,8 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   void matched_leader();
   void set_leader_high_watermark(base::Offset offset);
   rt::Task<storage::Result<void>> truncate(Truncation truncation);
+  // The throttle for fetched records that begin at this offset; null when they have none.
+  [[nodiscard]] ReplicationThrottle* follower_throttle(base::Offset from) const;
   [[nodiscard]] bool throttled_as_follower() const;
   // Whether consumers may read here although another replica leads.
   [[nodiscard]] bool serves_as_follower() const;
@@ -517,6 +520,9 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   std::uint16_t isr_size_ = 0;     // for the metrics; 0 on a follower
   replica::PartitionState state_;  // a log that only refuses appends says so itself
   std::unique_ptr<std::string> failure_;
+  // Of a replica that is being added: the leader's high watermark when the copy began.
+  base::Offset copy_end_ = base::kNoOffset;
+  bool being_added_ = false;      // by a reassignment
   bool replicated_ = false;       // other brokers have replicas
   bool follows_in_sync_ = false;  // the metadata has it in the ISR
   bool isr_has_spare_ = false;    // the ISR is large enough for acks=all without this replica

@@ -88,9 +88,20 @@ bool Partition::throttled_as_leader() const {
   return names_replica(config_->leader_throttled_replicas, id_.partition, replicas_->node_id());
 }
 
+ReplicationThrottle* Partition::follower_throttle(base::Offset from) const {
+  if (follows_in_sync_) return nullptr;
+  ReplicationThrottles& throttles = replicas_->node().throttles();
+  if (throttles.follower.has_limit() &&
+      names_replica(config_->follower_throttled_replicas, id_.partition, replicas_->node_id())) {
+    return &throttles.follower;
+  }
+  if (!being_added_ || !throttles.balancing.load(std::memory_order_relaxed)) return nullptr;
+  // If later records counted too, producers could keep the replica from ever catching up.
+  return copy_end_ == base::kNoOffset || from < copy_end_ ? &throttles.new_replicas : nullptr;
+}
+
 bool Partition::throttled_as_follower() const {
-  return !follows_in_sync_ &&
-         names_replica(config_->follower_throttled_replicas, id_.partition, replicas_->node_id());
+  return log_ != nullptr && follower_throttle(log_->end_offset()) != nullptr;
 }
 
 void Partition::brokers_changed(const metadata::Image& image) {
@@ -175,6 +186,7 @@ storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch>
 }
 
 void Partition::set_leader_high_watermark(base::Offset offset) {
+  if (being_added_ && copy_end_ == base::kNoOffset) copy_end_ = offset;
   apply(core().step(replica::LeaderHighWatermark{offset}, now()));
   if (remote_ != nullptr) remote_->leader_has(offset);
 }

@@ -171,6 +171,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     scope_.spawn(truncate(ticket, {.end = start, .everything = true}, {}));
     return false;
   }
+  const base::Offset fetched_from = partition.log()->end_offset();
   const bool appended = has_records && append(followed, *data.records);
   if (find(ticket) == nullptr) return false;
   if (const auto marks = wire::compaction_in(data.unknown_tags)) {
@@ -187,11 +188,11 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
   }
   if (!followed.ready) return false;
   followed.backoff.reset();
-  if (!appended || !partition.throttled_as_follower()) return appended;
-  ReplicationThrottle& throttle = replicas_->node().throttles().follower;
+  ReplicationThrottle* throttle = appended ? partition.follower_throttle(fetched_from) : nullptr;
+  if (throttle == nullptr) return appended;
   const base::Instant now = replicas_->loop().now();
-  throttle.charge(data.records->size(), now);
-  if (throttle.free_at() <= now) return true;
+  throttle->charge(data.records->size(), now);
+  if (throttle->free_at() <= now) return true;
   leave_session(followed);
   scope_.spawn(make_ready(ticket, base::Duration(0)));
   return false;
@@ -250,11 +251,12 @@ rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
   rt::Loop& loop = replicas_->loop();
   if (delay.count() > 0) co_await rt::sleep_for(loop, delay, scope_.token());
   // In short steps, since the throttle may be lifted or the replica get in sync.
-  const ReplicationThrottle& throttle = replicas_->node().throttles().follower;
-  while (find(ticket) != nullptr && find(ticket)->partition->throttled_as_follower() &&
-         throttle.free_at() > loop.now()) {
+  while (find(ticket) != nullptr && find(ticket)->partition->log() != nullptr) {
+    const Partition& partition = *find(ticket)->partition;
+    const auto* throttle = partition.follower_throttle(partition.log()->end_offset());
+    if (throttle == nullptr || throttle->free_at() <= loop.now()) break;
     co_await rt::sleep_until(
-        loop, std::min(throttle.free_at(), loop.now() + std::chrono::seconds(1)), scope_.token());
+        loop, std::min(throttle->free_at(), loop.now() + std::chrono::seconds(1)), scope_.token());
   }
   Followed* followed = find(ticket);
   if (followed == nullptr) co_return;

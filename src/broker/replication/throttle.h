@@ -24,6 +24,7 @@ class ReplicationThrottle {
   }
 
   [[nodiscard]] std::int64_t rate() const { return rate_.load(std::memory_order_relaxed); }
+  [[nodiscard]] bool has_limit() const { return rate() != kNoLimit; }
 
   // No throttled bytes may move before this instant.
   [[nodiscard]] base::Instant free_at() const {
@@ -56,6 +57,8 @@ class ReplicationThrottle {
 struct ReplicationThrottles {
   ReplicationThrottle leader;
   ReplicationThrottle follower;
+  ReplicationThrottle new_replicas;     // moldau.balance.rate; it holds while `balancing` is set
+  std::atomic<bool> balancing = false;  // as the active controller has said last
   ReplicationThrottle tier_copy;
   ReplicationThrottle tier_fetch;
 };

@@ -4,14 +4,20 @@
 #include <utility>
 
 #include "apis/admin/controller.h"
+#include "apis/feature.h"
 
 namespace moldau::broker {
 namespace {
 
-rt::Task<> pass_heartbeat_connection(BrokerServices* node, base::BrokerId broker,
-                                     std::shared_ptr<const std::atomic<bool>> open) {
+// Returns the tags of the response.
+rt::Task<wire::UnknownTags> note_heartbeat(BrokerServices* node, base::BrokerId broker,
+                                           std::shared_ptr<const std::atomic<bool>> open,
+                                           wire::UnknownTags request, wire::UnknownTags response) {
   node->controller().set_heartbeat_connection(broker, std::move(open));
-  co_return;
+  for (const auto& feature : node->features()) {
+    feature->respond_to_heartbeat(broker, request, response);
+  }
+  co_return response;
 }
 
 }  // namespace
@@ -30,14 +36,17 @@ rt::Task<wire::BrokerHeartbeatResponse> handle_broker_heartbeat(
     ApiContext* shard, RequestContext context, wire::BrokerHeartbeatRequest request) {
   const base::BrokerId broker = request.broker_id;
   const rt::StopToken peer_gone = context.peer_gone;
+  wire::UnknownTags tags = request.unknown_tags;
   auto response =
       co_await handle_by_controller<wire::BrokerHeartbeatRequest, Operation::kClusterAction>(
           *shard, std::move(context), std::move(request));
   if (response.error_code != wire::ErrorCode::kNone || peer_gone.stop_requested())
     co_return response;
   auto open = shard->heartbeat_connections().watch(broker, peer_gone);
-  co_await rt::call(shard->loop(), shard->broker().loop0(),
-                    pass_heartbeat_connection(&shard->broker(), broker, std::move(open)));
+  response.unknown_tags =
+      co_await rt::call(shard->loop(), shard->broker().loop0(),
+                        note_heartbeat(&shard->broker(), broker, std::move(open), std::move(tags),
+                                       std::move(response.unknown_tags)));
   co_return response;
 }
 

@@ -10,6 +10,7 @@
 #include "apis/admin/log_ends.h"
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "apis/feature.h"
 #include "apis/handlers.h"
 #include "rt/call_all.h"
 #include "wire/log_end.h"
@@ -60,6 +61,12 @@ rt::Task<std::vector<DirectoryState>> directories(BrokerServices& broker) {
   co_return states;
 }
 
+rt::Task<wire::UnknownTags> health_tags(BrokerServices* broker, std::string health) {
+  wire::UnknownTags tags{{.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health)}};
+  for (const auto& feature : broker->features()) feature->add_beside_health(tags);
+  co_return tags;
+}
+
 // Whether the request asks for the partition: no list means all.
 class Filter {
  public:
@@ -93,8 +100,8 @@ rt::Task<wire::DescribeLogDirsResponse> handle_describe_log_dirs(
   if (std::ranges::find(request.unknown_tags, kHealthTag, &wire::UnknownTag::tag) !=
       request.unknown_tags.end()) {
     const Health health = co_await rt::call(shard.loop(), broker.loop0(), broker.health());
-    response.unknown_tags.push_back(
-        {.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())});
+    response.unknown_tags =
+        co_await rt::call(shard.loop(), broker.loop0(), health_tags(&broker, health.encode()));
     // A disk that hangs may not report its space either.
     const bool only_health =
         request.unknown_tags.size() == 1 && request.topics && request.topics->empty();
@@ -105,6 +112,7 @@ rt::Task<wire::DescribeLogDirsResponse> handle_describe_log_dirs(
     const Activity activity =
         co_await rt::call(shard.loop(), broker.loop0(), broker.activity().load(*wish));
     response.unknown_tags.push_back(activity.to_tag());
+    std::ranges::sort(response.unknown_tags, {}, &wire::UnknownTag::tag);
   }
   const bool names_none = request.topics && request.topics->empty();
   rt::CallAll<std::vector<LogSize>> calls(shard.loop());

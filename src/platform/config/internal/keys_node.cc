@@ -187,6 +187,27 @@ constexpr Key kNodeRows[] = {
      kHonoured,
      "The moldau.residency that the controller gives a topic which is created without one. It "
      "changes no topic that exists."},
+    {"moldau.balance.enable", Type::kBoolean, "false", any(), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "Experimental. The active controller moves replicas off dead brokers and full disks, and "
+     "spreads them over racks and brokers. Turning it off lets running moves end."},
+    {"moldau.balance.interval.ms", Type::kInt, "30000", at_least(100), Importance::kLow,
+     Update::kClusterWide, kHonoured,
+     "The time between two rounds of balancing. A move that ends also starts a round."},
+    {"moldau.balance.down.ms", Type::kLong, "900000", at_least(0), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "Balancing replaces the replicas of a broker that has been fenced, or of a data directory "
+     "that has been offline, for so long."},
+    {"moldau.balance.disk.percent", Type::kInt, "80", between(1, 100), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "Balancing moves replicas off a data directory whose disk is fuller, and fills none further."},
+    {"moldau.balance.rate", Type::kLong, "50000000", at_least(1), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "Bytes a second that a broker copies for its new replicas while balancing is on. Records "
+     "that are written during the copy do not count."},
+    {"moldau.balance.exclude.topics", Type::kList, "", any(), Importance::kLow,
+     Update::kClusterWide, kHonoured,
+     "Topics that balancing leaves alone: names, or prefixes that end in *."},
     {"moldau.page.cache.bytes", Type::kLong, "1073741824", between(-1, 1099511627776),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "How much of what is written stays in the page cache while readers are behind the tail cache; "
