@@ -147,6 +147,8 @@ class Log {
   [[nodiscard]] base::Offset end_offset() const;
   [[nodiscard]] base::Offset durable_end() const;
   [[nodiscard]] base::Offset recovery_point() const;
+  // The newest durable batches, which the journal has and the segment's file still lacks.
+  [[nodiscard]] base::ByteChain deferred_batches() const;
   // As the owner last said, at start as the checkpoint said; within [log start, end].
   [[nodiscard]] base::Offset high_watermark() const;
   // Bounds retention and is what the next checkpoint holds; never lowers below log start.

@@ -44,6 +44,11 @@ struct LogStoreOptions {
   // From so many on, bytes in place go past the page cache while no reader is behind the tail
   // cache.
   std::size_t direct_bytes = rt::kDirectBlockBytes;
+  // See internal/log/deferred_writes.h. Memory for batches that wait for their segments, the time
+  // after which they are written, and the size from which on a segment takes part.
+  std::size_t deferred_bytes_max = std::size_t{24} << 20;
+  base::Milliseconds64 deferred_time{5'000};
+  std::uint64_t deferred_from = std::uint64_t{64} << 10;
   // A read of less is cheaper to copy than to map, and nothing is checked ahead of it.
   std::size_t mapped_bytes_min = std::size_t{64} << 10;
   // Small batches share a checked span of about this size.
@@ -122,6 +127,8 @@ struct LogStoreStats {
   std::uint64_t in_place_bytes = 0;
   std::uint64_t direct_bytes = 0;  // of those
   std::uint64_t in_place_syncs = 0;
+  std::size_t deferred_bytes = 0;  // that segments lack at present
+  std::uint64_t deferred_writes = 0;
   std::uint64_t forgotten_bytes = 0;  // given back to the kernel's page cache
   std::uint64_t reserved_bytes = 0;   // blocks that segments got ahead of their end
   std::uint64_t reads_cached = 0;
@@ -220,6 +227,7 @@ class LogStore {
   [[nodiscard]] rt::Task<> end_checkpoint_period();
   [[nodiscard]] rt::Task<> close_idle_files();
   [[nodiscard]] rt::Task<> hurry_deletions();
+  [[nodiscard]] rt::Task<> hurry_deferred_writes();
   // Stops the logs whose directories somebody has removed: their open files still take writes.
   [[nodiscard]] rt::Task<> stop_removed_logs();
   [[nodiscard]] rt::Task<> stop_removed_logs_in(const DataDirectory* directory);

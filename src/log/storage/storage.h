@@ -50,6 +50,7 @@ struct StorageOptions {
   std::string cluster_id;        // empty: what the first directory says
   base::BrokerId node_id{-1};
   LogSync sync = LogSync::kAck;
+  bool defers = false;  // until set_deferring()
   LogStoreOptions store;
   std::size_t journal_bytes_max = std::size_t{128} << 20;  // one per directory
   base::Milliseconds64 recovery_point_interval{60'000};  // log.flush.offset.checkpoint.interval.ms
@@ -128,6 +129,9 @@ class Storage {
   void set_cleaner(const CleanerOptions& options);
   // What moves of logs between directories may write, all together; in force at once.
   void set_move_rate(std::int64_t bytes_per_second);
+  // Whether journaled batches may reach their segments after they count as durable. When it is
+  // turned off, those that wait are written at once, in the background.
+  void set_deferring(bool on);
   // The directories at these paths, and no others, are cordoned from now on.
   void set_cordoned(const std::vector<std::string>& paths);
   [[nodiscard]] rt::Task<Result<void>> raise_quorum_epoch(base::LeaderEpoch epoch);

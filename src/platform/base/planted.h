@@ -19,6 +19,8 @@ enum class PlantedBug : std::uint8_t {
   kNamesNotSynced,      // a new segment's name may be lost, and it with all that is in it
   kOldJournalReplayed,  // although somebody else has used the directory since
   kReplayedTwice,       // what a segment has of the journal already is written behind itself
+  kDeferredFreed,       // the journal gives up batches that their segment still lacks
+  kDeferredSkipped,     // a batch that is deferred during its log's write counts as written
   kDeletionForgotten,   // DeleteRecords is answered before the log's new start is durable
   kFullForEver,         // a node whose disk was full takes no records when there is space again
   kDamageNotTold,       // records are given up, and the log of the node does not say so

@@ -209,6 +209,9 @@ void read_log(ValuesReader& values, LogSettings& log) {
     log.cordoned_dirs = log.dirs;
   }
   log.sync = values.text("moldau.log.sync") == "os" ? LogSync::kOs : LogSync::kAck;
+  if (const auto defer = values.text("moldau.log.defer"); defer != "auto") {
+    log.defers = defer == "always";
+  }
   log.journal_bytes = values.int64("moldau.journal.bytes");
   log.producer_bytes = values.int64("moldau.producer.state.bytes");
   log.disk_reserve_bytes = values.int64("moldau.disk.reserve.bytes");

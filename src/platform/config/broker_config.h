@@ -168,6 +168,8 @@ struct LogSettings {
   std::string working_directory;  // of the process; empty when it is not known
   std::vector<std::string> cordoned_dirs;
   LogSync sync = LogSync::kAck;
+  std::optional<bool> defers;           // moldau.log.defer; nothing for auto
+  std::int64_t deferred_bytes = 0;      // for each core; 0: the store's own limit
   std::int64_t journal_bytes = 0;       // moldau.journal.bytes, for each data directory
   std::int64_t disk_reserve_bytes = 0;  // moldau.disk.reserve.bytes, the same
   std::int64_t tail_cache_bytes = 0;    // moldau.tail.cache.bytes, for each core

@@ -121,6 +121,11 @@ constexpr Key kNodeRows[] = {
      Update::kReadOnly, kHonoured,
      "When a record counts as stored: ack after it is synced to the disk, os after it is in the "
      "page cache."},
+    {"moldau.log.defer", Type::kString, "auto", one_of("auto,always,never"), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "Whether small appends, which are durable in the journal, reach their segments later and in "
+     "large writes. After a crash Moldau must then run on the directory before Apache Kafka does. "
+     "auto: only while moldau.version is above 0, which keeps Kafka out."},
     {"moldau.journal.bytes", Type::kLong, "134217728", between(1048576, 17179869184),
      Importance::kMedium, Update::kReadOnly, kHonoured,
      "Size of the journal of a data directory; small appends are made durable there."},
