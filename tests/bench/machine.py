@@ -70,6 +70,16 @@ def returned_mb():
         return 0
 
 
+def disk_writes(folder):
+    """The writes and the bytes that the folder's block device has taken; zeros without one."""
+    device = os.stat(folder).st_dev
+    path = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    if not path.exists():
+        return 0, 0
+    fields = path.read_text("ascii").split()
+    return int(fields[4]), int(fields[6]) * 512
+
+
 class Activity:
     """What the whole machine did since its making: how quiet it was beside broker and client."""
 

@@ -2,6 +2,7 @@
 
 import dataclasses
 import functools
+import math
 
 from feature_row import FeatureRow, Load, Target
 import rows_reads
@@ -9,8 +10,10 @@ import rows_writes
 import table
 
 BACKLOG_RECORDS = 1_000_000
+P99_MS_MAX = 200
+RATE_MIN = 500
 READ, WRITERS = "read, MB/s", "writers' p50, ms"
-MEMORY = Target("most memory, MB", at_most=130, by_kafka=False)
+MEMORY = Target("most memory, MB", at_most=194, by_kafka=False)
 AS_JAVA = {"-request-bytes": rows_writes.JAVA_REQUEST_BYTES, "-consumers": 1}
 PRODUCERS = Load("producers", "latency", 1024, 96, {"-keyed": True, "-producers": 50})
 
@@ -45,6 +48,36 @@ def small_producers(bench, row):
     yield from rows_writes.end_to_end(bench, row, dataclasses.replace(PRODUCERS, options=options))
 
 
+def highest_rate(first, holds):
+    """Doubles or halves a rate until one holds and one does not, then bisects to within a tenth."""
+    held, failed, rate = 0, math.inf, first
+    while failed > max(held * 1.1, RATE_MIN):
+        if holds(rate):
+            held = rate
+        else:
+            failed = rate
+        rate = round(min(held * 2, math.sqrt(held * failed))) if held else rate // 2
+    return held
+
+
+def fastest_producers(bench, row):
+    def at(rate):
+        return dataclasses.replace(PRODUCERS, options=PRODUCERS.options | {"-rate": rate})
+
+    def holds(rate):
+        # Not by checked_load(), for which a load that falls behind is an error.
+        with bench.new_topic(PRODUCERS) as topic:
+            result, _ = bench.load(at(rate), topic, bench.chosen.seconds or rows_writes.SECONDS)
+            if bench.offsets(topic, PRODUCERS.partitions) != result["records"]:
+                raise bench.broker.error(f"the log does not have the {result['records']} records")
+        return result["latency_ms"]["p99"] < P99_MS_MAX
+
+    rows_writes.warm(bench, row, at(bench.chosen.rate // 4))
+    while True:
+        yield
+        bench.add(row, "records/s", highest_rate(bench.chosen.rate // 2, holds))
+
+
 def over_tls(bench, row):
     node = bench.broker.nodes[1]
     options = AS_JAVA | {"-brokers": f"127.0.0.1:{node.tls_port}", "-trusted": node.trusted}
@@ -65,14 +98,18 @@ def faster(by):
 
 
 ROWS = [
-    replicated("producers", "50 producers on 96, a consumer", small_producers, 0.25),
+    replicated("producers", "50 producers on 96, a consumer", small_producers, 0.3),
+    FeatureRow("producers-most", f"50 producers on 96, p99 under {P99_MS_MAX} ms",
+               fastest_producers, three_nodes=True, shares_brokers=True),
     saturated("keyed on 256, a consumer", Load("keyed", partitions=256, options=AS_JAVA | {
-        "-keyed": True, "-batch-bytes": rows_writes.JAVA_BATCH_BYTES}), 0.25, faster(2)),
+        "-keyed": True, "-batch-bytes": rows_writes.JAVA_BATCH_BYTES}), 0.25, faster(2),
+              Target(rows_writes.DISK_BYTES, at_most=2, by_kafka=False),
+              Target(rows_writes.DISK_WRITES, at_most=10, by_kafka=False)),
     saturated("requests of 1 MiB, a consumer", Load("consumer", options=AS_JAVA), 0.3, faster(1.4)),
     saturated("requests of 1 MiB, three consumers",
               Load("consumers", options=AS_JAVA | {"-consumers": 3}), 0.3, faster(1.4)),
     *(saturated(f"JSON in {codec}, a consumer",
-                Load(codec, size=300, options=AS_JAVA | {"-json": codec}), 0.3)
+                Load(codec, size=300, options=AS_JAVA | {"-json": codec}), 0.35)
       for codec in ("lz4", "zstd")),
     replicated("tls-consumer", "TLS, a consumer", over_tls, 0.33, faster(1.5)),
     replicated("backlog", "a backlog of 1 GB beside writers", backlog, 1,

@@ -122,7 +122,7 @@ def without_delay(nodes):
 
 ROWS = [
     FeatureRow("reads", "read 2 GB", from_the_start, shares_brokers=True, targets=(
-        Target("right after writing: broker CPU, us a record", at_most=2),
+        Target("right after writing: broker CPU, us a record", at_most=1.5),
         Target("right after writing: MB/s", at_least=1), Target("again: MB/s", at_least=1),
         Target("cold: MB/s", at_least=1))),
     FeatureRow("reads-groups", "read 40 MB each", by_many_groups, prepare=without_delay,

@@ -1,15 +1,19 @@
 """franz-go writes as fast as it can, or at a rate with a consumer behind it."""
 
 import functools
+import operator
 
 import bare_disk
 from feature_row import FeatureRow, Load, Target
+import machine
 import table
 
 SECONDS = 12
 DISK_SECONDS = 3
 JAVA_BATCH_BYTES = 16 << 10  # Java's batch.size unless it is told otherwise
 JAVA_REQUEST_BYTES = 1 << 20  # the same for max.request.size
+DISK_BYTES = "bytes to the disk for each byte of a replica's values"
+DISK_WRITES = "writes to the disk for each MiB of a replica's values"
 END_TO_END = Load("e2e", "latency", 1024, 12, {"-keyed": True, "-linger": 1})
 
 
@@ -35,12 +39,18 @@ def saturate(load, bench, row):
         yield
         disk, _ = bare_disk.rates(bench.chosen.folder, min(DISK_SECONDS, seconds / 5))
         bench.pause()
-        done = once(bench, load, seconds)
+        with bench.new_topic(load) as topic:
+            before = machine.disk_writes(bench.chosen.folder)
+            done = bench.checked_load(load, topic, seconds)
+            writes, size = map(operator.sub, machine.disk_writes(bench.chosen.folder), before)
         written = done.result["bytes_per_second"] / 1e6 * copies
         bench.add(row, "records/s", done.result["records_per_second"])
         bench.add(row, "written by all replicas, MB/s", written)
         bench.add(row, "the disk by itself, MB/s", disk)
         bench.add(row, "written, by what the disk takes", written / disk)
+        replica_bytes = done.result["bytes"] * copies
+        bench.add(row, DISK_BYTES, size / replica_bytes)
+        bench.add(row, DISK_WRITES, writes / (replica_bytes / 2**20))
         bench.add_costs(row, done.written, done.costs)
 
 

@@ -83,11 +83,11 @@ class Figures:
         found = self.values(row, metric, system)
         return statistics.median(found) if found else None
 
-    def ratios(self, row, metric):
-        """Moldau by Kafka, of each round that has both."""
+    def ratios(self, row, metric, peer="Kafka"):
+        """Moldau by the peer, of each round that has both."""
         pairs = (each.get((row, metric), {}) for each in self.rounds)
-        return [pair["Moldau"] / pair["Kafka"] for pair in pairs
-                if len(pair) == len(SYSTEMS) and pair["Kafka"] > 0]
+        return [pair["Moldau"] / pair[peer] for pair in pairs
+                if "Moldau" in pair and pair.get(peer, 0) > 0]
 
     def ratio(self, row, metric):
         found = self.ratios(row, metric)
@@ -96,19 +96,23 @@ class Figures:
     def keep_pairs(self):
         """Drops rows that ran on only one of their systems, and rounds of which nothing is left."""
         for at, each in enumerate(self.rounds):
-            paired = {row for (row, _), pair in each.items() if len(pair) == len(SYSTEMS)}
+            paired = {row for (row, _), pair in each.items() if pair.keys() >= set(SYSTEMS)}
             self.rounds[at] = {key: pair for key, pair in each.items()
                                if key[0] in paired or key[0] in MOLDAU_ALONE}
         self.rounds = [each for each in self.rounds if each]
 
-    def cells(self):
-        lines = [["row", "figure", "Kafka", "spread", "Moldau", "spread", "Moldau / Kafka",
+    def further_systems(self):
+        return sorted({system for each in self.rounds for pair in each.values() for system in pair}
+                      - set(SYSTEMS))
+
+    def cells(self, peer="Kafka"):
+        lines = [["row", "figure", peer, "spread", "Moldau", "spread", f"Moldau / {peer}",
                   "spread"]]
         for row, metric in self.keys():
             line = [row, metric]
             rounds = sum((row, metric) in each for each in self.rounds)
-            for found in (*(self.values(row, metric, system) for system in SYSTEMS),
-                          self.ratios(row, metric)):
+            for found in (*(self.values(row, metric, system) for system in (peer, "Moldau")),
+                          self.ratios(row, metric, peer)):
                 line += spread_of(found, rounds)
             lines.append(line)
         return lines
@@ -117,7 +121,7 @@ class Figures:
         """Rows whose figures say something about the client or the machine as well."""
         found = []
         for row, metric in self.keys():
-            for system in SYSTEMS:
+            for system in (*SYSTEMS, *self.further_systems()):
                 values = self.values(row, metric, system)
                 if metric == CLIENT_CORE and max(values, default=0) > CLIENT_BOUND_PERCENT:
                     found.append(f"{row} on {system}: the client took {number(max(values))} % of "
@@ -155,7 +159,7 @@ def load(path):
         for each in document["rounds"]:
             figures.rounds.append({
                 (entry["row"], entry["figure"]):
-                    {system: entry[system] for system in SYSTEMS if system in entry}
+                    {system: entry[system] for system in entry.keys() - {"row", "figure"}}
                 for entry in each})
         sessions = document["sessions"]
     except (OSError, ValueError, KeyError, TypeError) as error:

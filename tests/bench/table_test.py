@@ -15,6 +15,7 @@ sys.path.insert(0, str(HERE))
 
 import chart  # noqa: E402
 import machine  # noqa: E402
+import rows_production  # noqa: E402
 import table  # noqa: E402
 import warming  # noqa: E402
 
@@ -60,6 +61,28 @@ class Ratio(unittest.TestCase):
         self.assertIsNone(figures_of((100, None), (None, 30)).ratio(ROW, METRIC))
         self.assertIsNone(figures_of((0, 30)).ratio(ROW, METRIC))
         self.assertIsNone(figures_of((100, 30)).ratio(ROW, "MB/s"))
+
+
+class FurtherSystem(unittest.TestCase):
+    def test_has_ratios_of_its_own_after_a_file(self):
+        figures = figures_of((100, 20))
+        figures.add(ROW, METRIC, "0.11.0", 10)
+        with tempfile.TemporaryDirectory() as folder:
+            table.save(f"{folder}/figures", figures, [])
+            figures, _ = table.load(f"{folder}/figures")
+        self.assertEqual(figures.further_systems(), ["0.11.0"])
+        self.assertEqual([line[6] for line in figures.cells("0.11.0")], ["Moldau / 0.11.0", "2"])
+        self.assertEqual(figures.ratio(ROW, METRIC), 0.2)
+
+
+class HighestRate(unittest.TestCase):
+    def test_is_within_a_tenth_below_the_limit(self):
+        for limit in (700, 9_999, 10_000, 33_333, 200_000):
+            found = rows_production.highest_rate(10_000, limit.__ge__)
+            self.assertTrue(limit / 1.1 <= found <= limit, f"{found} for {limit}")
+
+    def test_is_zero_if_no_rate_holds(self):
+        self.assertEqual(rows_production.highest_rate(10_000, lambda _: False), 0)
 
 
 class Rounds(unittest.TestCase):
