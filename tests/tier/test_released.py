@@ -125,3 +125,17 @@ def test_a_node_of_3836a958_opens_with_its_store(folder):
 @guards("upgrade", "restore")
 def test_a_store_of_3836a958_is_restored(folder):
     expect_it_is_restored(folder, "3836a958")
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_03e7f693_opens_with_its_store(folder):
+    expect_it_opens(folder, "03e7f693", "--take-over")
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_03e7f693_is_restored_with_an_inline_index(folder):
+    unpack(folder, "03e7f693")
+    with Site(folder, "new", 1, SETTINGS) as site:
+        site.restore(Site(folder, "old"), "--take-over")
+        expect(site.read("notes") == ["first", "inline"], "the notes")
+        expect_it_goes_on(site)

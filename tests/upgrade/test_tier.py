@@ -57,6 +57,7 @@ def test_a_cluster_with_an_era_rolls_back_and_stays_the_owner(folder):
         start_released(site)
         site.tiered("orders")
         site.tier("sync")
+        site.run("cluster", "features", "downgrade", "moldau.version=5")
         for binary in (MOLDAU, RELEASED, MOLDAU):
             site[1].stop()
             site[1].command[0] = binary

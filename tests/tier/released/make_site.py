@@ -2,7 +2,7 @@
 """Writes a node and its store for test_released.py, with the binary of a release and named after
 its commit. The node gets kill -9 after a sync, while a transaction is open.
 
-usage: MOLDAU=$(tests/upgrade/released.sh 0.11.0) tests/tier/released/make_site.py d456742a
+usage: MOLDAU=$(tests/upgrade/released.sh 0.14.0) tests/tier/released/make_site.py 03e7f693
 """
 
 import pathlib
@@ -33,7 +33,17 @@ def archive_of(commit):
     return HERE / f"{commit}-site.tar.gz"
 
 
+def has_inline_index(site):
+    return any(path.read_bytes()[5] == 2 for path in site.objects("manifest"))
+
+
 def fill(site):
+    # Only later copies that neither a sync nor a cut asks for have an inline index.
+    site.tiered("notes", 1)
+    site.write("notes", ["first"])
+    site.tier("sync")
+    site.write("notes", ["inline"])
+    site.wait("a manifest holds an index", lambda: has_inline_index(site))
     site.run("user", "set", "alice", text="alice-secret\n")
     site.run("acl", "allow", "alice", "read", "topic:orders")
     site.tiered("orders", 1, *COLD)
@@ -51,11 +61,12 @@ def fill(site):
     site.tier("sync")
     expect(site.objects("*.page"), "no manifest has a page")
     expect(site.objects("eras/[!.]*"), "the store has no era")
+    expect(has_inline_index(site), "no manifest has kept its inline index")
     leave_open(site, "open")
 
 
 def make(folder, archive):
-    with Site(folder, "old", 1, SETTINGS) as site:
+    with Site(folder, "old", 1, SETTINGS | {"moldau.tier.sync.ms": 2000}) as site:
         fill(site)
         site[1].kill()
         subprocess.run(["tar", "--owner=0", "--group=0", "--sort=name", "--sparse", "-czf", archive,
