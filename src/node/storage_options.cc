@@ -25,6 +25,8 @@ storage::StorageOptions storage_options(const config::BrokerConfig& config,
       config.log.sync == config::LogSync::kOs ? storage::LogSync::kOs : storage::LogSync::kAck;
   options.store = store;
   options.store.tail_cache_bytes_max = static_cast<std::size_t>(config.log.tail_cache_bytes);
+  options.store.read_ahead_bytes_max =
+      std::min(store.read_ahead_bytes_max, options.store.tail_cache_bytes_max);
   if (config.log.unsynced_bytes > 0) {
     options.store.pending_bytes_max = static_cast<std::size_t>(config.log.unsynced_bytes);
   }

@@ -71,6 +71,9 @@ std::optional<base::Offset> Log::held_for_cut() const {
 }
 
 std::uint64_t Log::size_bytes() const { return state_->size_bytes(); }
+std::uint64_t Log::end_position() const {
+  return state_->segments.empty() ? 0 : state_->active().size;
+}
 const Error* Log::failure() const { return state_->failure.get(); }
 void Log::set_listener(LogListener* listener) { state_->listener = listener; }
 const LogOptions& Log::options() const { return *state_->options; }

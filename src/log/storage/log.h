@@ -161,6 +161,8 @@ class Log {
   [[nodiscard]] std::optional<base::Offset> held_for_cut() const;
   // Bytes of batches in [from, end_offset), or in the whole log.
   [[nodiscard]] std::uint64_t size_bytes() const;
+  // Where the next batch will lie in its file, unless it begins a new segment.
+  [[nodiscard]] std::uint64_t end_position() const;
   // Of all segments, also of a log that is not prepared: that one is looked at on disk, once.
   [[nodiscard]] rt::Task<std::uint64_t> bytes_on_disk();
   // The error that stopped the log; null while it works.

@@ -53,6 +53,8 @@ struct LogStoreOptions {
   std::size_t mapped_bytes_min = std::size_t{64} << 10;
   // Small batches share a checked span of about this size.
   std::size_t span_bytes = std::size_t{128} << 10;
+  // Read past the page cache for fetches that have not come yet.
+  std::size_t read_ahead_bytes_max = std::size_t{10} << 20;
   // Size of a segment from which on blocks are reserved ahead of its end.
   std::uint64_t space_ahead_from = std::uint64_t{1} << 20;
   // Small appends write zeros into such blocks behind themselves, up to the next multiple of this;

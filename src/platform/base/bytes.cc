@@ -16,7 +16,7 @@ std::atomic<LargeBlockSource*>& large_block_source() {
 }
 
 LargeBlockSource* source_for(std::size_t capacity) {
-  return capacity < kLargeBlockBytes ? nullptr : large_block_source().load();
+  return capacity < kDiskBlockBytesMin ? nullptr : large_block_source().load();
 }
 
 }  // namespace
@@ -26,7 +26,7 @@ void set_large_block_source(LargeBlockSource& source) { large_block_source() = &
 namespace internal {
 
 Block* Block::allocate(std::size_t capacity) {
-  LargeBlockSource* const source = source_for(capacity);
+  LargeBlockSource* const source = capacity < kLargeBlockBytes ? nullptr : source_for(capacity);
   void* memory = source == nullptr ? nullptr : source->take(sizeof(Block) + capacity);
   if (memory == nullptr) memory = std::malloc(sizeof(Block) + capacity);
   // Out of memory is fatal by design: there is nothing left to do it with.
@@ -42,8 +42,9 @@ void Block::release() {
   if (references.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
   if (mapped) std::default_delete<Mapping>()(mapping_of(*this));
   LargeBlockSource* const source = mapped ? nullptr : source_for(capacity);
+  const std::size_t bytes = sizeof(Block) + capacity;
   this->~Block();
-  if (source == nullptr || !source->give_back(this)) std::free(this);
+  if (source == nullptr || !source->give_back(this, bytes)) std::free(this);
 }
 
 }  // namespace internal
@@ -71,6 +72,18 @@ SharedBytes SharedBytes::compacted() const {
   constexpr std::size_t kPinnedTimesMax = 4;
   if (pinned() <= size_ * kPinnedTimesMax) return *this;
   return copy_of(span());
+}
+
+ByteBuffer ByteBuffer::for_disk(std::size_t bytes, std::size_t alignment) {
+  const std::size_t capacity = bytes + alignment;
+  LargeBlockSource* const source = source_for(capacity);
+  void* memory = source == nullptr ? nullptr : source->take(sizeof(internal::Block) + capacity);
+  ByteBuffer buffer;
+  if (memory == nullptr) return buffer;
+  buffer.block_ = ::new (memory) internal::Block;
+  buffer.block_->capacity = capacity;
+  buffer.size_ = alignment - reinterpret_cast<std::uintptr_t>(buffer.block_->data()) % alignment;
+  return buffer;
 }
 
 void ByteBuffer::reserve(std::size_t capacity) {

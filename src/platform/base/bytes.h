@@ -126,6 +126,10 @@ class ByteBuffer {
  public:
   ByteBuffer() = default;
   explicit ByteBuffer(std::size_t capacity) { reserve(capacity); }
+  // Room for `bytes` more in large pages, which a disk reads and fills without a copy. It begins
+  // with size() bytes of filling, up to a multiple of `alignment` in memory. It has no capacity
+  // when there are no such pages (large_blocks.h).
+  [[nodiscard]] static ByteBuffer for_disk(std::size_t bytes, std::size_t alignment);
   ByteBuffer(const ByteBuffer&) = delete;
   ByteBuffer& operator=(const ByteBuffer&) = delete;
   ByteBuffer(ByteBuffer&& other) noexcept

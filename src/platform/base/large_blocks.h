@@ -7,6 +7,8 @@
 namespace moldau::base {
 
 inline constexpr std::size_t kLargeBlockBytes = std::size_t{4} << 20;
+// From this size on, ByteBuffer::for_disk() asks the source too.
+inline constexpr std::size_t kDiskBlockBytesMin = std::size_t{64} << 10;
 
 // Any thread.
 class LargeBlockSource {
@@ -14,7 +16,7 @@ class LargeBlockSource {
   // Null when it has none.
   [[nodiscard]] virtual void* take(std::size_t bytes) = 0;
   // False when the block is not from here.
-  [[nodiscard]] virtual bool give_back(void* block) = 0;
+  [[nodiscard]] virtual bool give_back(void* block, std::size_t bytes) = 0;
 
  protected:
   ~LargeBlockSource() = default;

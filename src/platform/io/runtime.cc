@@ -183,7 +183,7 @@ rt::IoResult<std::unique_ptr<Runtime>> Runtime::create(RuntimeOptions options) {
   }
   ::signal(SIGPIPE, SIG_IGN);
   raise_descriptor_limit();
-  internal::pool_large_blocks();
+  internal::pool_large_blocks(cores);
   internal::limit_thread_caches(cores * internal::kThreadCacheBytesPerCore);
   auto runtime = std::make_unique<internal::LoopRuntime>(options, cores, backend);
   TRY(runtime->open());

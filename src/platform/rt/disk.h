@@ -218,7 +218,7 @@ class Disk {
     return {*this, std::move(file), position, slices, DiskOperation::Kind::kDirectWrite};
   }
   // As much as the runtime sees fit; null when there is none. A large slice of write_directly() is
-  // not copied when it begins with this memory, and with a block of the file.
+  // not copied when it begins at the same place of a block in memory and in the file.
   [[nodiscard]] virtual std::unique_ptr<DirectMemory> direct_memory();
   // Makes durable all that was written before the call, and the file's size (fdatasync).
   DiskAwait sync(FileRef file) { return {*this, std::move(file)}; }

@@ -405,15 +405,18 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::read_frame() {
     awaits_turn_ = false;
     if (!turn->held_) co_return std::unexpected(broken());
   }
+  auto left = static_cast<std::size_t>(size);
   base::ByteBuffer buffer;
-  for (auto left = static_cast<std::size_t>(size); left > 0;) {
+  if (disk_alignment_ > 0) buffer = base::ByteBuffer::for_disk(left, disk_alignment_);
+  const std::size_t filling = buffer.size();
+  while (left > 0) {
     buffer.reserve(base::next_capacity(buffer.size() + left, buffer.size(), kReadStepBytes));
-    const std::size_t step = buffer.capacity() - buffer.size();
+    const std::size_t step = std::min(left, buffer.capacity() - buffer.size());
     received = co_await receive_all(*connection_, buffer.extend(step), &received_bytes_);
     if (!received) co_return ended(received.error());
     left -= step;
   }
-  co_return buffer.freeze();
+  co_return buffer.freeze().slice(filling);
 }
 
 rt::Task<> Channel::read_answers() {

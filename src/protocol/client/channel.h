@@ -138,6 +138,10 @@ class Channel {
   // For as long as the caller keeps `turn`.
   void read_in_turn(const std::shared_ptr<ResponseTurn>& turn) { turn_ = turn; }
 
+  // Large responses begin at a multiple of `alignment`, in memory that a disk reads without a copy,
+  // while there is some. The peer is trusted with the size that it announces.
+  void receive_for_disk(std::size_t alignment) { disk_alignment_ = alignment; }
+
   // Sets the request timeout. While calls are in flight it only grows: responses come in order.
   void allow_silence(base::Duration timeout);
 
@@ -196,6 +200,7 @@ class Channel {
   std::uint64_t sent_pieces_ = 0;  // of large requests
   bool receiving_ = false;         // a response has begun to arrive
   std::weak_ptr<ResponseTurn> turn_;
+  std::size_t disk_alignment_ = 0;  // 0: responses may lie anywhere
   bool awaits_turn_ = false;
   std::optional<base::Duration> quickest_fetch_;
   std::int32_t next_correlation_id_ = 0;

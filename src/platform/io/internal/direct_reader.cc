@@ -8,7 +8,6 @@
 #include <unistd.h>
 #include <utility>
 
-#include "base/large_blocks.h"
 #include "io/internal/clock.h"
 #include "io/internal/descriptor.h"
 #include "io/internal/event_loop.h"
@@ -78,16 +77,17 @@ base::SharedBytes DirectReader::read_blocks(int direct, dev_t device, const rt::
   const std::size_t lead = range.position % rt::kDirectBlockBytes;
   const std::size_t needed = lead + range.length;
   const std::size_t whole = needed + bytes_to_next_block(needed);
-  base::ByteBuffer buffer(whole + rt::kDirectBlockBytes);
-  std::byte* const memory = buffer.extend(whole + rt::kDirectBlockBytes).data();
-  const std::size_t skipped = bytes_to_next_block(reinterpret_cast<std::uintptr_t>(memory));
-  // A smaller block has small pages, and pinning those costs more than a copy.
-  const base::MutableBytes large =
-      whole < base::kLargeBlockBytes ? buffers_->take(whole) : base::MutableBytes();
+  base::ByteBuffer buffer = base::ByteBuffer::for_disk(whole, rt::kDirectBlockBytes);
+  // Any other block has small pages, and the disk is slower with those than a copy is.
+  const bool copies = buffer.capacity() == 0;
+  const base::MutableBytes large = copies ? buffers_->take(whole) : base::MutableBytes();
+  if (copies && large.empty()) return {};
+  const std::size_t skipped = buffer.size();
+  std::byte* const memory = buffer.extend(whole).data();
   std::size_t done = 0;
   while (done < needed) {
     const std::size_t piece = std::min(whole - done, kDirectBufferBytes);
-    std::byte* const place = memory + skipped + done;
+    std::byte* const place = memory + done;
     std::byte* const into = large.empty() ? place : large.data();
     const base::Instant began = monotonic_now();
     const ssize_t count =

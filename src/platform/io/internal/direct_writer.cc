@@ -39,8 +39,11 @@ class Pieces {
         left_ = slices_.front();
         slices_ = slices_.subspan(1);
       }
-      if (needs_no_copy()) list_uncopied();
-      copy();
+      if (needs_no_copy()) {
+        copy(round_up(filled_, kBlock) - filled_);
+        list_uncopied();
+      }
+      copy(kDirectBufferBytes - filled_);
     }
     const std::size_t whole = round_up(filled_, kBlock);
     std::memset(buffer_ + filled_, 0, whole - filled_);
@@ -62,8 +65,8 @@ class Pieces {
 
   [[nodiscard]] bool needs_no_copy() const {
     // What is copied before it and behind it may be a part each, too.
-    return left_.size() >= kUncopiedBytesMin && filled_ % kBlock == 0 && count_ + 3 <= kPartsMax &&
-           reinterpret_cast<std::uintptr_t>(left_.data()) % kBlock == 0;
+    return left_.size() >= kUncopiedBytesMin && count_ + 3 <= kPartsMax &&
+           reinterpret_cast<std::uintptr_t>(left_.data()) % kBlock == filled_ % kBlock;
   }
   void list_uncopied() {
     list_copied(filled_);
@@ -72,8 +75,8 @@ class Pieces {
     left_ = left_.subspan(size);
     bytes_ += size;
   }
-  void copy() {
-    const std::size_t size = std::min(left_.size(), kDirectBufferBytes - filled_);
+  void copy(std::size_t bytes_max) {
+    const std::size_t size = std::min(left_.size(), bytes_max);
     if (size == 0) return;
     std::memcpy(buffer_ + filled_, left_.data(), size);
     left_ = left_.subspan(size);

@@ -1,8 +1,9 @@
 // DirectWriter writes a file that is written in order to the disk, past the page cache: one copy
 // into a buffer in large pages and one call that returns when the bytes are durable. Against the
 // page cache, where each page is found, marked, looked for and written back, and the disk asked to
-// sync: docs/internals/decisions/0003-group-commit.md has the figures. Large slices that begin with
-// a block, in memory and in the file, go from where they are.
+// sync: docs/internals/decisions/0003-group-commit.md has the figures. The whole blocks of a large
+// slice go from where they are, if it begins at the same place of a block in memory and in the
+// file.
 //
 // Direct writes take whole blocks. What the block in which a write begins has before it is kept
 // from the write before, or read when the file was changed in another way since; behind its end its

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/large_blocks.h"
+#include "io/internal/page_arena.h"
 #include "io/internal/page_pool.h"
 #endif
 
@@ -45,26 +46,44 @@ std::size_t property(const char* name) {
 
 std::size_t trimmable_bytes() { return property("tcmalloc.pageheap_free_bytes"); }
 
-// Under a limit the allocator serves them: it gives free pages back at once when it has to.
+// Under a limit the allocator serves them: it gives free pages back at once when it has to. The
+// arena stays in use while it is a small part of that limit.
 struct PooledBlocks final : base::LargeBlockSource {
-  void* take(std::size_t bytes) override { return heap_limit() > 0 ? nullptr : pool.take(bytes); }
-  bool give_back(void* block) override { return pool.give_back(block); }
+  static constexpr std::size_t kArenasInLimitMin = 16;
+
+  explicit PooledBlocks(std::size_t cores) : arena(cores * kArenaBytesPerCore) {}
+
+  void* take(std::size_t bytes) override {
+    const std::size_t limit = heap_limit();
+    if (bytes >= base::kLargeBlockBytes) return limit > 0 ? nullptr : pool.take(bytes);
+    return limit > 0 && limit < kArenasInLimitMin * arena.bytes_max() ? nullptr : arena.take(bytes);
+  }
+  bool give_back(void* block, std::size_t bytes) override {
+    return bytes >= base::kLargeBlockBytes ? pool.give_back(block) : arena.give_back(block, bytes);
+  }
+  [[nodiscard]] PagePool::Use use() const {
+    const PagePool::Use pooled = pool.use();
+    const PagePool::Use cut = arena.use();
+    return {.used_bytes = pooled.used_bytes + cut.used_bytes,
+            .free_bytes = pooled.free_bytes + cut.free_bytes};
+  }
 
   PagePool pool;
+  PageArena arena;
 };
 
 // Never destroyed: a block may outlive main().
-PooledBlocks& pooled_blocks() {
-  static PooledBlocks& blocks = *std::make_unique<PooledBlocks>().release();
+PooledBlocks& pooled_blocks(std::size_t cores = 1) {
+  static PooledBlocks& blocks = *std::make_unique<PooledBlocks>(cores).release();
   return blocks;
 }
 
 }  // namespace
 
-void pool_large_blocks() { base::set_large_block_source(pooled_blocks()); }
+void pool_large_blocks(std::size_t cores) { base::set_large_block_source(pooled_blocks(cores)); }
 
 HeapUse heap_use() {
-  const PagePool::Use pooled = pooled_blocks().pool.use();
+  const PagePool::Use pooled = pooled_blocks().use();
   const std::size_t used = property("generic.current_allocated_bytes") + pooled.used_bytes;
   const std::size_t trimmable = trimmable_bytes() + pooled.free_bytes;
   const std::size_t in_caches = property("tcmalloc.central_cache_free_bytes") +
@@ -75,6 +94,7 @@ HeapUse heap_use() {
 
 void trim_heap() {
   pooled_blocks().pool.trim();
+  pooled_blocks().arena.trim();
   for (std::size_t left = trimmable_bytes(); left > 0; left -= std::min(left, kTrimStepBytes)) {
     MallocExtension::instance()->ReleaseToSystem(kTrimStepBytes);
   }
@@ -83,7 +103,8 @@ void trim_heap() {
 std::size_t heap_resident_bytes() {
   // In this order, since the size only grows.
   const std::size_t returned = property("tcmalloc.pageheap_unmapped_bytes");
-  return property("generic.heap_size") - returned;
+  const PagePool::Use cut = pooled_blocks().arena.use();
+  return property("generic.heap_size") - returned + cut.used_bytes + cut.free_bytes;
 }
 
 void limit_thread_caches(std::size_t bytes) {
@@ -106,7 +127,7 @@ void return_pages_at_once(bool on) {
 
 #else
 
-void pool_large_blocks() {}
+void pool_large_blocks(std::size_t /*cores*/) {}
 HeapUse heap_use() { return {}; }
 void trim_heap() {}
 void limit_thread_caches(std::size_t /*bytes*/) {}

@@ -13,9 +13,12 @@ struct HeapUse {
   std::size_t trimmable_bytes = 0;  // of these in whole pages
 };
 
-// From now on, and while there is no limit, large blocks of bytes come from a PagePool. It counts
-// as a part of the heap.
-void pool_large_blocks();
+// Blocks for the disk that do not fit are on the allocator's heap, and are copied.
+inline constexpr std::size_t kArenaBytesPerCore = std::size_t{24} << 20;
+// From now on, and while there is no limit, large blocks of bytes come from a PagePool. Smaller
+// ones for the disk come from a PageArena, which the first call sizes. Both count as parts of the
+// heap.
+void pool_large_blocks(std::size_t cores);
 
 [[nodiscard]] HeapUse heap_use();
 // Gives the trimmable bytes back to the system.
