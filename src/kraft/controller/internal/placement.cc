@@ -196,7 +196,7 @@ void sort_by_leader_racks(const std::vector<UsableBroker>& brokers, const RackLa
                          .fenced = broker.fenced};
   }
   for (auto& replicas : placed) {
-    std::ranges::stable_sort(replicas, {}, [&](base::BrokerId id) { return claims[id]; });
+    std::ranges::sort(replicas, {}, [&](base::BrokerId id) { return std::pair(claims[id], id); });
     ++claims[replicas.front()].leads;
   }
 }
