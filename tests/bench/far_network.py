@@ -11,12 +11,13 @@ import fcntl
 import multiprocessing
 import os
 import pathlib
+import random
 import select
 import struct
 import subprocess
 import time
 
-TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x0001, 0x1000
+TUNSETIFF, IFF_TUN, IFF_TAP, IFF_NO_PI = 0x400454CA, 0x0001, 0x0002, 0x1000
 PACKET_BYTES_MAX = 65536
 QUEUED_PACKETS_MAX = 10_000
 
@@ -32,13 +33,13 @@ class Place:
         subprocess.run([*self.prefix, "ip", *line.split()], check=True)
 
 
-def open_device(name):
+def open_device(name, kind=IFF_TUN):
     device = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
-    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", name.encode(), IFF_TUN | IFF_NO_PI))
+    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", name.encode(), kind | IFF_NO_PI))
     return device
 
 
-def carry(one, other, delay):
+def carry(one, other, delay, loss=0):
     opposite = {one: other, other: one}
     under_way = collections.deque()
     while True:
@@ -50,7 +51,9 @@ def carry(one, other, delay):
                     under_way.append((due, opposite[device], os.read(device, PACKET_BYTES_MAX)))
         now = time.monotonic()
         while under_way and under_way[0][0] <= now:
-            os.write(*under_way.popleft()[1:])
+            _, device, packet = under_way.popleft()
+            if random.random() >= loss:
+                os.write(device, packet)
 
 
 class FarNetwork:

@@ -62,11 +62,12 @@ class NetworkNode(ClusterNode):
             self.environment["KAFKA_LOG_LEVEL"] = "INFO"
         else:
             self.program = [*self.command, "--cores", "2"]
+        if cluster.has_balancer:
             self.settings["listeners"] += f",FRONT://:{FRONT}"
             self.settings["advertised.listeners"] += f",FRONT://{BALANCER}"
             self.settings["listener.security.protocol.map"] += ",FRONT:PLAINTEXT"
             self.settings["listener.name.front.moldau.routing"] = "any"
-        self.move_to(cluster.network.new_machine())
+        self.move_to(cluster.new_machine())
 
     def move_to(self, machine):
         """The node's name leads to this machine from now on, and its next launch is there."""
@@ -131,13 +132,18 @@ class Deployment(Cluster):
     kafka_home: the nodes are Apache Kafka, which cannot serve behind one address.
     """
 
+    probe = "true"  # a command that fails where the machine forbids this network
+    has_balancer = True
+    replaces_producers = True
+
     def __init__(self, folder, settings, disk, has_sidecars, kafka_home):
         super().__init__(folder, dynamic=True, settings={
             "transaction.state.log.num.partitions": 3, "auto.create.topics.enable": "false",
             "transaction.state.log.replication.factor": 3, **settings})
         self.disk, self.has_sidecars, self.kafka_home = disk, has_sidecars, kafka_home
+        self.has_balancer, self.client_settings = self.has_balancer and not kafka_home, {}
         self.network = Network(folder)
-        self.nodes = {number: NetworkNode(self, folder, number) for number in self.nodes}
+        self.nodes = {number: self.new_node(folder, number) for number in self.nodes}
         self.voters = list(self)
         key = "controller.quorum.bootstrap.servers"
         self.settings[key] = ",".join(node.controller for node in self)
@@ -152,7 +158,7 @@ class Deployment(Cluster):
         self.routes = {"direct": self.bootstrap}
         self.format()
         self.start()
-        if not kafka_home:
+        if self.has_balancer:
             self.routes["proxied"] = BALANCER
             # The recipe of docs/operating/load-balancers.md, with names in place of addresses.
             self.proxies.append(Proxy(folder / "balancer.log", [
@@ -161,6 +167,15 @@ class Deployment(Cluster):
                 f"default-server check port {HTTP} inter 1s fall 2 rise 1",
                 "default-server resolvers names resolve-prefer ipv4 resolve-opts allow-dup-ip",
                 *(f"server node{node.id} {node.name}:{FRONT}" for node in self)]))
+
+    def new_machine(self):
+        return self.network.new_machine()
+
+    def new_node(self, folder, node_id):
+        return NetworkNode(self, folder, node_id)
+
+    def prepare(self, victim):
+        """The last step before the fault, while the clients run."""
 
     def start(self):
         for node in self:
@@ -172,7 +187,7 @@ class Deployment(Cluster):
 
     def replace(self, node):
         """A node with the same id and name, on a new machine with a new disk."""
-        self.nodes[node.id] = NetworkNode(self, self.folder / "replacement", node.id)
+        self.nodes[node.id] = self.new_node(self.folder / "replacement", node.id)
         return self.nodes[node.id]
 
     def join_again(self, node):

@@ -9,10 +9,11 @@ from collections.abc import Callable
 import confluent_kafka as kafka
 from confluent_kafka.admin import AdminClient
 
-from deployment import BROKER, CONTROLLER
+from deployment import BROKER, CONTROLLER, Deployment
 from harness import expect, guards
 from machines import CLIENTS, HangingDisk, MemoryDisk, RealDisk, run
 from node import MOLDAU
+from sites import Sites
 from workload import PARTITIONS, create_topics, read_all, retry
 
 SILENT_CONNECTIONS_MAX = 10
@@ -23,6 +24,7 @@ FAULTS = {}
 class Fault:
     inject: Callable
     has_victim: bool = True
+    deployment: type = Deployment
     disk: type = MemoryDisk
     has_sidecars: bool = False
     settings: dict = dataclasses.field(default_factory=dict)
@@ -67,6 +69,19 @@ def hung_machine(trial, _cluster, victim):
     trial.hold()
     victim.machine.reconnect()
     victim.resume()
+
+
+@guards("lost-machine")
+@fault(deployment=Sites)
+def lost_site(trial, cluster, victim):
+    """Of three sites 80 ms apart, with TLS and 1 % loss, the leading one is lost with its disk."""
+    victim.machine.disconnect()
+    victim.kill()
+    victim.erase()
+    trial.hold()
+    trial.workload.wait_for_progress("all clients resume without the site")
+    trial.end_fault()
+    cluster.join_again(cluster.replace(victim))
 
 
 @guards("empty-disk")

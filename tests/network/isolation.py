@@ -16,10 +16,11 @@ DISK_PROBES = {MemoryDisk: "true", HangingDisk: "bindfs --no-allow-other a b",
                RealDisk: "mkfs.ext4 -q image 8M && mount -n -o loop image a"}
 
 
-def why_forbidden(disk):
-    """None if the machine allows a trial with this kind of disk."""
+def why_forbidden(disk, probe="true"):
+    """None if the machine allows a trial with this kind of disk, and the further probe."""
     done = subprocess.run(
-        [*ISOLATED, "sh", "-c", f"{PROBE} && {DISK_PROBES[disk]}", tempfile.gettempdir()],
+        [*ISOLATED, "sh", "-c", f"{PROBE} && {DISK_PROBES[disk]} && {probe}",
+         tempfile.gettempdir()],
         capture_output=True, text=True, check=False)
     if done.returncode == 0:
         return None

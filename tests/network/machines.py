@@ -52,8 +52,8 @@ class Network:
             run("mount", "--no-mtab", "--bind", folder / name, f"/etc/{name}")
         self.names = NameServer(folder, CLIENTS)
 
-    def new_machine(self):
-        return Machine(self.folder, next(self.numbers))
+    def new_machine(self, kind=None):
+        return (kind or Machine)(self.folder, next(self.numbers))
 
 
 class Machine:
@@ -66,11 +66,14 @@ class Machine:
         run("unshare", f"--net={namespace}", "ip", "link", "set", "lo", "up")
         self.prefix = ["nsenter", f"--net={namespace}"]
         port = f"port{number}"
-        run(*self.prefix, "ip", "link", "add", "eth0", "up", "type", "veth", "peer", "name", port,
-            "netns", os.getpid())
+        self.lay_cable(port, namespace)
         run(*self.prefix, "ip", "address", "add", f"{self.address}/24", "dev", "eth0")
         run("ip", "link", "set", port, "up", "master", "switch")
         self.reconnect()
+
+    def lay_cable(self, port, _namespace):
+        run(*self.prefix, "ip", "link", "add", "eth0", "up", "type", "veth", "peer", "name", port,
+            "netns", os.getpid())
 
     def drop(self, match, chain="input"):
         """Silently drops the packets that an nftables expression matches."""

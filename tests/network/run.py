@@ -98,8 +98,9 @@ def main():
     os.environ["KAFKA_OPTS"] = f"-XX:-UsePerfData {os.environ.get('KAFKA_OPTS', '')}"
     options = parse_options()
     trials = choose_trials(options)
-    reasons = {disk: why_forbidden(disk) for disk in {FAULTS[name].disk for name, _ in trials}}
-    allowed = [(name, role) for name, role in trials if not reasons[FAULTS[name].disk]]
+    needs = {name: (FAULTS[name].disk, FAULTS[name].deployment.probe) for name, _ in trials}
+    reasons = {need: why_forbidden(*need) for need in set(needs.values())}
+    allowed = [(name, role) for name, role in trials if not reasons[needs[name]]]
     skipped = (len(trials) - len(allowed)) * options.rounds
     reason = "; ".join(sorted(set(filter(None, reasons.values()))))
     if skipped:

@@ -15,7 +15,6 @@ import types
 from faults import FAULTS, bystander
 
 from checker import longest_stop
-from deployment import Deployment
 from harness import Failure, expect
 from workload import Committer, Transactor, Workload, Writer
 
@@ -67,13 +66,14 @@ class Trial:
 
     def run(self):
         settings = self.fault.settings | dict(each.split("=", 1) for each in self.options.set)
-        self.cluster = cluster = Deployment(self.folder, settings, self.fault.disk,
-                                            self.fault.has_sidecars, self.options.kafka)
+        self.cluster = cluster = self.fault.deployment(
+            self.folder, settings, self.fault.disk, self.fault.has_sidecars, self.options.kafka)
         self.workload = Workload(cluster, pathlib.Path(self.options.flights))
         self.workload.wait_for_progress("the clients begin")
         cluster.wait_until_whole()
         controller = cluster.active_controller()
         victim = controller if self.options.role == "controller" else bystander(cluster, controller)
+        cluster.prepare(victim)
         fencings = cluster.fencings()
         self.log(f"the fault begins: victim {victim.id}, active controller {controller.id}")
         started = time.monotonic()

@@ -97,9 +97,9 @@ class Client(threading.Thread):
 
     PAUSE_SECONDS = 0.2
 
-    def __init__(self, name, bootstrap, flights):
+    def __init__(self, name, connection, flights):
         super().__init__(name=name, daemon=True)
-        self.flights, self.own = flights, {"bootstrap.servers": bootstrap, "client.id": name}
+        self.flights, self.own = flights, connection | {"client.id": name}
         self.lanes, self.error, self.stopping = [[]], None, threading.Event()
 
     def run(self):
@@ -197,17 +197,20 @@ class Transactor(Client):
         self.abandoned.append(self.producer)
         self.producer = None
 
+    def send_offset(self, number):
+        # The call hangs, beyond its own timeout, when the broker that the client takes for the
+        # group's coordinator has left the metadata.
+        concurrent.futures.ThreadPoolExecutor(1).submit(
+            self.producer.send_offsets_to_transaction, self.group.at(number),
+            self.group.consumer.consumer_group_metadata()).result(SEND_OFFSETS_SECONDS)
+
     def transact(self, number):
         self.outcomes[number] = ABORTED
         self.producer.begin_transaction()
         for partition in range(PARTITIONS):
             self.producer.produce(self.name, partition=partition, **self.flights.record(number))
         self.producer.flush()
-        # The call hangs, beyond its own timeout, when the broker that the client takes for the
-        # group's coordinator has left the metadata.
-        concurrent.futures.ThreadPoolExecutor(1).submit(
-            self.producer.send_offsets_to_transaction, self.group.at(number),
-            self.group.consumer.consumer_group_metadata()).result(SEND_OFFSETS_SECONDS)
+        self.send_offset(number)
         ending = time.monotonic()
         if number % 4 == 0:
             retry(self.producer.abort_transaction)
@@ -231,6 +234,32 @@ class Transactor(Client):
         checker.check_transactions(self.outcomes, logs[self.name], self.final_offset)
         expect("OUT_OF_ORDER_SEQUENCE_NUMBER" not in self.errors,
                "a leader did not know the producer's last sequence number")
+
+
+class LastingTransactor(Transactor):
+    """One producer for the whole trial: an error that an abort does not cure fails the trial."""
+
+    def step(self, number):
+        if self.producer is None:
+            self.producer = kafka.Producer(PRODUCER | self.own | {"transactional.id": self.name})
+            retry(self.producer.init_transactions)
+        try:
+            self.transact(number)
+            self.succeed()
+        except kafka.KafkaException as error:
+            self.errors.append(error.args[0].name())
+            retry(self.producer.abort_transaction)
+
+    def send_offset(self, number):
+        """It sends none, because only a new producer ends a hang of that call."""
+
+    def abandon_producer(self):
+        """It lets an EndTxn that timed out arrive before the next transaction begins."""
+        time.sleep(REQUEST_SECONDS)
+
+    def finish(self, number):
+        super().finish(number)
+        self.final_offset = max(self.outcomes)
 
 
 class Committer(Client):
@@ -303,11 +332,13 @@ class Workload:
                  for route in cluster.routes}
         self.topics = list(itertools.chain(*names.values()))
         create_topics(cluster, self.topics, [[1, 2, 3], [2, 3, 1], [3, 1, 2]])
+        transactor = Transactor if cluster.replaces_producers else LastingTransactor
         for route, (plain, *transactional) in names.items():
-            common = cluster.routes[route], self.flights
+            connection = {"bootstrap.servers": cluster.routes[route], **cluster.client_settings}
+            common = connection, self.flights
             self.clients |= {
                 (Writer, route): [Writer(plain, *common)],
-                (Transactor, route): [Transactor(name, *common) for name in transactional],
+                (Transactor, route): [transactor(name, *common) for name in transactional],
                 (Committer, route): [Committer(plain, f"{route}-offsets-{n}", *common)
                                      for n in range(3)],
                 (Reader, route): [Reader(names[route], f"{route}-reader", *common)]}
