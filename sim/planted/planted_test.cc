@@ -88,6 +88,8 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kOldJournalReplayed, "produce-consume"},
                       Plant{PlantedBug::kReplayedTwice, "produce-consume"},
                       Plant{PlantedBug::kDeletionForgotten, "produce-consume"},
+                      Plant{PlantedBug::kDeferredFreed, "produce-consume"},
+                      Plant{PlantedBug::kDeferredSkipped, "produce-consume"},
                       Plant{PlantedBug::kChangeAnsweredEarly, "topics"},
                       Plant{PlantedBug::kTombstonesGoAtOnce, "compaction"},
                       Plant{PlantedBug::kCleanedNotSynced, "compaction"},
@@ -111,6 +113,17 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kFollowerFetchesUnsynced, "power-loss"},
                       Plant{PlantedBug::kDamagedReplicaStays, "damaged-replica"},
                       Plant{PlantedBug::kSnapshotNotChecked, "damaged-snapshot"}));
+
+// Each first seed begins with the trap for its bug.
+INSTANTIATE_TEST_SUITE_P(
+    OfZones, PlantedBugs,
+    ::testing::Values(
+        Plant{PlantedBug::kEligibleByCountAlone, "zones", "too few sites", {}, 1},
+        Plant{PlantedBug::kEligibleKept, "zones", "may lead, and lacks", {}, 2},
+        Plant{PlantedBug::kMinimumKeepsEpochs, "zones", "min.insync.replicas=2 and", {}, 3},
+        Plant{PlantedBug::kMinimumKeepsEpochs, "zones", "min.insync.replicas=3 and", {}, 4},
+        Plant{PlantedBug::kMoveEndsInOneRack, "zones", "too few sites", {}, 5},
+        Plant{PlantedBug::kCancelLeavesOneRack, "zones", "too few sites", {}, 6}));
 
 // Each takes several faults in a certain order, which no script gives. Features would only cost
 // time.

@@ -139,6 +139,16 @@ config::BrokerConfig ClusterSetup::config_of(std::size_t server) const {
   return valid_config(properties);
 }
 
+void ClusterSetup::add_broker(const std::string& rack) {
+  ASSERT(servers.size() == brokers && !is_voter(brokers - 1));
+  const std::size_t server = brokers++;
+  ServerSetup added = servers.back();
+  added.host = host_of_server(*this, server);
+  set_identity(added.properties, *this, server);
+  added.properties.set("broker.rack", rack);
+  servers.push_back(std::move(added));
+}
+
 std::string ClusterSetup::describe(std::size_t server) const {
   std::string text = "settings:";
   for (const auto& [key, entry] : servers[server].properties.entries()) {
@@ -160,8 +170,12 @@ ClusterSetup draw_setup(const ServersOptions& options, base::Rng& rng) {
     return setup;
   }
   ASSERT(options.count >= kClusterNodesMin && options.count <= kClusterNodesMax);
-  draw_voters(setup, options.sole_controller, rng);
-  setup.follower_reads = rng.chance(1, 3);
+  if (options.racks.empty()) {
+    draw_voters(setup, options.sole_controller, rng);
+    setup.follower_reads = rng.chance(1, 3);
+  } else {
+    setup.voters = kClusterNodesMin;
+  }
   setup.timeouts_differ = rng.chance(1, 2);
   const bool several_disks = rng.chance(1, 3);
   set_quorum_properties(common.properties, setup);
@@ -171,6 +185,7 @@ ClusterSetup draw_setup(const ServersOptions& options, base::Rng& rng) {
     ServerSetup& server = setup.servers.emplace_back(common);
     server.host = host_of_server(setup, i);
     set_identity(server.properties, setup, i);
+    if (!options.racks.empty()) server.properties.set("broker.rack", options.racks.at(i));
     draw_timeouts(server.properties, rng);
     if (several_disks && setup.is_broker(i)) draw_disks(server, rng);
   }

@@ -32,6 +32,8 @@ struct ServersOptions {
   // The quorum may be one separate controller, because the scenario never takes that one's disk.
   bool sole_controller = false;
   bool acts_large = false;  // as in WorldOptions
+  // One for each broker, and then the first three brokers vote. Empty: both are drawn.
+  std::vector<std::string> racks = {};
 };
 
 struct ServerSetup {
@@ -57,6 +59,8 @@ struct ClusterSetup {
     return server >= first_voter && server < first_voter + voters;
   }
   [[nodiscard]] config::BrokerConfig config_of(std::size_t server) const;
+  // Appends a broker that is set like the last server, which must be a broker that does not vote.
+  void add_broker(const std::string& rack);
   // For the world's log.
   [[nodiscard]] std::string describe(std::size_t server) const;
 };

@@ -49,7 +49,8 @@ TrialOptions cluster_trial(const ClusterShape& shape, base::Rng& rng) {
   return {.broker = std::move(properties),
           .loops = 1 + rng.below(2),
           .dynamic_quorum = shape.dynamic_quorum,
-          .sole_controller = shape.sole_controller};
+          .sole_controller = shape.sole_controller,
+          .racks = shape.racks};
 }
 
 // Slow enough for the many seconds that timeouts take.

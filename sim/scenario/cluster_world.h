@@ -39,6 +39,7 @@ struct ClusterShape {
   std::vector<std::pair<std::string, std::string>> more = {};  // settings of all servers
   base::Duration passing_stays{0};                             // as in WorkloadOptions
   void (*change_workload)(WorkloadOptions&, base::Rng&) = nullptr;
+  std::vector<std::string> racks = {};  // as in ServersOptions
 };
 
 class ClusterWorld {

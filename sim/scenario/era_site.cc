@@ -7,6 +7,8 @@
 #include <fmt/core.h>
 
 #include "config/link_settings.h"
+#include "replication/partition.h"
+#include "sim/scenario/modes.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/region_setup.h"
 #include "sim/scenario/scenario.h"
@@ -22,7 +24,8 @@ EraSite::EraSite(Simulation& world, Shape shape, base::Rng& rng) : shape_(std::m
     machines_.push_back(&world.add_node({.name = host, .loops = 1}));
     voters += fmt::format("{}{}@{}:{}", id == 1 ? "" : ",", id, host, kControllerPort);
   }
-  config::Properties properties = region_properties(0, shape_.nodes, rng);
+  config::Properties properties =
+      with_modes(region_properties(0, shape_.nodes, rng), world.options().seed);
   const RegionSettings settings{
       {"controller.quorum.voters", voters},
       {"remote.log.storage.system.enable", shape_.store != nullptr ? "true" : "false"},
@@ -38,7 +41,8 @@ EraSite::EraSite(Simulation& world, Shape shape, base::Rng& rng) : shape_(std::m
                    fmt::format("PLAINTEXT://{0}:{1},CONTROLLER://{0}:{2}", machine->name(),
                                kServerPort, kControllerPort));
     BrokerProcess& made = *processes_.emplace_back(
-        std::make_unique<BrokerProcess>(world, *machine, valid_config(properties)));
+        std::make_unique<BrokerProcess>(world, *machine, valid_config(properties), broker::Guards(),
+                                        store_options_of(world.options().seed)));
     made.format_as({.cluster_id = shape_.cluster_id, .ignore_formatted = true});
     if (Bucket* store = shape_.store) {
       made.use_stores([store](rt::Loop& loop) { return store->open(loop); });
@@ -63,12 +67,14 @@ client::ClusterOptions EraSite::client_options() const {
 }
 
 void EraSite::start() {
+  deferred_.clear();
   for (const auto& one : processes_) {
     if (!one->running()) one->restart();
   }
 }
 
 void EraSite::crash(CrashKind kind) {
+  deferred_ = deferred();
   for (const auto& one : processes_) {
     if (one->running()) one->crash(kind);
   }
@@ -106,14 +112,30 @@ std::string EraSite::setting(std::string_view topic, std::string_view key) const
   return std::string(config::text_at(image()->configs(metadata::ResourceType::kTopic, topic), key));
 }
 
-std::vector<Backup> EraSite::back_up() const {
-  std::vector<Backup> backups;
-  for (Node* machine : machines_) backups.emplace_back(*machine, kDataDirectory);
-  return backups;
+EraSite::Disks EraSite::back_up() const {
+  Disks disks{.deferred = deferred()};
+  for (Node* machine : machines_) disks.backups.emplace_back(*machine, kDataDirectory);
+  return disks;
 }
 
-void EraSite::restore(const std::vector<Backup>& backups) {
-  for (std::size_t node = 0; node < backups.size(); ++node) backups[node].restore(*machines_[node]);
+void EraSite::restore(const Disks& disks) {
+  for (std::size_t i = 0; i < disks.backups.size(); ++i) disks.backups[i].restore(*machines_[i]);
+  deferred_ = disks.deferred;
+}
+
+RecordSet EraSite::deferred() const {
+  RecordSet found = deferred_;
+  for (const auto& one : processes_) {
+    if (!one->serving()) continue;
+    const broker::PartitionHost& host = one->broker().shard(0).partitions();
+    for (const base::TopicIdPartition& id : host.ids()) {
+      const broker::Partition* copy = host.find_awake(id);
+      if (copy == nullptr || copy->log() == nullptr) continue;
+      const base::SharedBytes batches = copy->log()->deferred_batches().flatten();
+      found += records_in(batches.text());
+    }
+  }
+  return found;
 }
 
 RecordSet EraSite::in_files(std::initializer_list<std::string_view> suffixes) const {

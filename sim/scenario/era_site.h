@@ -49,17 +49,27 @@ class EraSite {
   [[nodiscard]] std::string setting(std::string_view topic, std::string_view key) const;
 
   // Of all nodes at one moment.
-  [[nodiscard]] std::vector<Backup> back_up() const;
-  void restore(const std::vector<Backup>& backups);
+  struct Disks {
+    std::vector<Backup> backups;
+    RecordSet deferred;
+  };
+  [[nodiscard]] Disks back_up() const;
+  void restore(const Disks& disks);
+  // In segments, or in a journal on their way there.
+  [[nodiscard]] RecordSet in_logs() const { return in_files({".log"}) + deferred(); }
   [[nodiscard]] RecordSet in_files(std::initializer_list<std::string_view> suffixes) const;
   [[nodiscard]] RecordSet set_aside() const;
 
   History history;
 
  private:
+  // A journal's bytes cannot tell these records from those that it has given up.
+  [[nodiscard]] RecordSet deferred() const;
+
   Shape shape_;
   std::vector<Node*> machines_;
   std::vector<std::unique_ptr<BrokerProcess>> processes_;
+  RecordSet deferred_;  // while the nodes are down
 };
 
 }  // namespace moldau::sim

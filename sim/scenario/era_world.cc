@@ -214,7 +214,7 @@ RecordSet EraWorld::kept() {
     found += records;
   }
   for (const EraSite* site : twins_)
-    found += site->in_files({".log", ".log.swap"}) + site->set_aside();
+    found += site->in_logs() + site->in_files({".log.swap"}) + site->set_aside();
   return found;
 }
 
@@ -240,7 +240,7 @@ std::string EraWorld::places_of(std::size_t number) {
     if (in_object(key).contains(number)) places += " " + key;
   }
   for (const EraSite* site : twins_) {
-    if (site->in_files({".log"}).contains(number)) places += " a segment of " + site->name();
+    if (site->in_logs().contains(number)) places += " a segment of " + site->name();
   }
   return places.empty() ? " no file or object" : places;
 }

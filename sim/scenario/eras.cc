@@ -25,7 +25,7 @@ constexpr base::Duration kEraNoticeTime = 4s;
 constexpr base::Duration kEraFreeingTime = 100ms;
 
 struct DisksCopy {
-  std::vector<Backup> disks;
+  EraSite::Disks disks;
   History history;
   config::Era era;
   // Left to the store in that moment: the journal may say so, and a start removes their files.
@@ -228,9 +228,9 @@ class EraScript {
       world_.note(fmt::format("copy {} of the disks is made at {}", number, site.name()));
       const auto now = site.process(0).running() ? metadata::era_of(*site.image()) : std::nullopt;
       disks_.push_back({site.back_up(), site.history, now.value_or(era)});
-      const RecordSet in_both = site.in_files({".log"}) & ledger().ever_stored;
+      const RecordSet in_both = site.in_logs() & ledger().ever_stored;
       world_.simulation().after(kEraFreeingTime, [this, &site, number, in_both] {
-        disks_[number].being_freed = in_both - site.in_files({".log"});
+        disks_[number].being_freed = in_both - site.in_logs();
       });
     };
     const auto in_transaction = [&](const RecordSet& open) {

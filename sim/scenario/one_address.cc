@@ -73,6 +73,7 @@ bool stop_an_entry(ClusterWorld& world) {
 bool move_a_leader(ClusterWorld& world) {
   const base::TopicPartition partition = world.any_partition();
   const metadata::Partition now = world.registration(partition);
+  if (now.reassigning()) return stop_an_entry(world);
   std::vector<base::BrokerId> replicas = now.replicas.to_vector();
   for (std::size_t i = 0; i < world.servers().brokers(); ++i) {
     if (std::ranges::count(replicas, id_of_server(i)) > 0) continue;

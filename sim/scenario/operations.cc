@@ -6,6 +6,7 @@
 #include "client/cluster.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
+#include "sim/scenario/modes.h"
 #include "sim/scenario/patient_client.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
@@ -20,6 +21,8 @@ namespace moldau::sim {
 namespace {
 
 constexpr std::int8_t kDeleteConfig = 1;
+constexpr std::int8_t kPreferredElection = 0;
+constexpr std::int8_t kUncleanElection = 1;
 
 wire::ErrorCode outcome_of(const wire::AlterPartitionReassignmentsResponse& response) {
   if (response.error_code != wire::ErrorCode::kNone) return response.error_code;
@@ -83,10 +86,8 @@ wire::ErrorCode operate(ClusterWorld& world, const Request& request) {
   return wire::ErrorCode::kRequestTimedOut;
 }
 
-}  // namespace
-
-bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
-              const std::optional<std::vector<base::BrokerId>>& replicas) {
+wire::ErrorCode ask_to_reassign(ClusterWorld& world, const base::TopicPartition& partition,
+                                const std::optional<std::vector<base::BrokerId>>& replicas) {
   wire::AlterPartitionReassignmentsRequest request;
   request.topics.push_back({.name = partition.topic});
   request.topics.front().partitions.push_back(
@@ -94,41 +95,82 @@ bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
   const wire::ErrorCode code = operate<wire::AlterPartitionReassignmentsResponse>(world, request);
   if (code == wire::ErrorCode::kNone) {
     world.trial().mark(replicas ? "partition reassigned" : "reassignment cancelled");
-  } else if (replicas || code != wire::ErrorCode::kNoReassignmentInProgress) {
-    world.trial().problems().add(partition.to_string() +
-                                 " cannot be reassigned: " + wire::to_string(code));
+  }
+  return !replicas && code == wire::ErrorCode::kNoReassignmentInProgress ? wire::ErrorCode::kNone
+                                                                         : code;
+}
+
+bool expect_agreed(ClusterWorld& world, wire::ErrorCode code, const std::string& otherwise) {
+  if (code != wire::ErrorCode::kNone) {
+    world.trial().problems().add(otherwise + ": " + wire::to_string(code));
   }
   return world.trial().problems().empty();
 }
 
-bool elect_unclean(ClusterWorld& world, const base::TopicPartition& partition) {
-  if (!world.registration(partition).has_leader()) world.trial().mark("unclean election");
-  wire::ElectLeadersRequest request{.election_type = 1};
+bool elect_by_type(ClusterWorld& world, const base::TopicPartition& partition, std::int8_t type) {
+  wire::ElectLeadersRequest request{.election_type = type};
   request.topic_partitions.emplace().push_back(
       {.topic = partition.topic, .partitions = {partition.partition}});
-  const wire::ErrorCode code = operate<wire::ElectLeadersResponse>(world, request);
-  if (code != wire::ErrorCode::kNone) {
-    world.trial().problems().add(partition.to_string() +
-                                 " gets no leader: " + wire::to_string(code));
-  }
-  return world.trial().problems().empty();
+  return expect_agreed(world, operate<wire::ElectLeadersResponse>(world, request),
+                       partition.to_string() + " gets no leader");
 }
 
-bool set_topic_config(ClusterWorld& world, const base::TopicName& topic, const std::string& key,
-                      const std::optional<std::string>& value) {
+bool set_config_of(ClusterWorld& world, metadata::ResourceType type, const std::string& name,
+                   const std::string& key, const std::optional<std::string>& value) {
   wire::IncrementalAlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
-  resource.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kTopic);
-  resource.resource_name = topic.value();
+  resource.resource_type = static_cast<std::int8_t>(type);
+  resource.resource_name = name;
   auto& config = resource.configs.emplace_back();
   config.name = key;
   config.value = value.value_or("");
   if (!value) config.config_operation = kDeleteConfig;
-  const wire::ErrorCode code = operate<wire::IncrementalAlterConfigsResponse>(world, request);
-  if (code != wire::ErrorCode::kNone) {
-    world.trial().problems().add(key + " cannot be changed: " + wire::to_string(code));
-  }
-  return world.trial().problems().empty();
+  return expect_agreed(world, operate<wire::IncrementalAlterConfigsResponse>(world, request),
+                       key + " cannot be changed");
+}
+
+}  // namespace
+
+bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
+              const std::optional<std::vector<base::BrokerId>>& replicas) {
+  return expect_agreed(world, ask_to_reassign(world, partition, replicas),
+                       partition.to_string() + " cannot be reassigned");
+}
+
+bool is_cancel_refused(ClusterWorld& world, const base::TopicPartition& partition) {
+  const wire::ErrorCode code = ask_to_reassign(world, partition, std::nullopt);
+  if (code == wire::ErrorCode::kInvalidReplicaAssignment) return true;
+  expect_agreed(world, code, "a move of " + partition.to_string() + " cannot be cancelled");
+  return false;
+}
+
+// A round that was planned before the setting may still begin its moves.
+bool place_by_hand(ClusterWorld& world, const base::TopicName& topic,
+                   const std::function<bool()>& script) {
+  const std::string key = "moldau.balance.exclude.topics";
+  Trial& trial = world.trial();
+  if (!modes_of(trial.world().options().seed).balances) return script();
+  return set_cluster_config(world, key, topic.value()) && trial.run_for(kBalanceInterval) &&
+         trial.wait_until_serving() && script() && set_cluster_config(world, key, std::nullopt);
+}
+
+bool elect_preferred(ClusterWorld& world, const base::TopicPartition& partition) {
+  return elect_by_type(world, partition, kPreferredElection);
+}
+
+bool elect_unclean(ClusterWorld& world, const base::TopicPartition& partition) {
+  if (!world.registration(partition).has_leader()) world.trial().mark("unclean election");
+  return elect_by_type(world, partition, kUncleanElection);
+}
+
+bool set_topic_config(ClusterWorld& world, const base::TopicName& topic, const std::string& key,
+                      const std::optional<std::string>& value) {
+  return set_config_of(world, metadata::ResourceType::kTopic, topic.value(), key, value);
+}
+
+bool set_cluster_config(ClusterWorld& world, const std::string& key,
+                        const std::optional<std::string>& value) {
+  return set_config_of(world, metadata::ResourceType::kBroker, "", key, value);
 }
 
 bool throttle_replication(ClusterWorld& world, std::optional<int> rate) {

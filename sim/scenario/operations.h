@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,15 @@ namespace moldau::sim {
 [[nodiscard]] bool reassign(ClusterWorld& world, const base::TopicPartition& partition,
                             const std::optional<std::vector<base::BrokerId>>& replicas);
 
+// Cancels the reassignment under way, if there is one. True if the controller refuses that.
+[[nodiscard]] bool is_cancel_refused(ClusterWorld& world, const base::TopicPartition& partition);
+
+// Runs a script that relies on where the topic's replicas are. Balancing leaves the topic alone
+// meanwhile. The cluster must be able to settle before the script, and have a quorum after it.
+[[nodiscard]] bool place_by_hand(ClusterWorld& world, const base::TopicName& topic,
+                                 const std::function<bool()>& script);
+
+[[nodiscard]] bool elect_preferred(ClusterWorld& world, const base::TopicPartition& partition);
 // Of any replica that runs, in sync or not.
 [[nodiscard]] bool elect_unclean(ClusterWorld& world, const base::TopicPartition& partition);
 
@@ -23,6 +33,9 @@ namespace moldau::sim {
 [[nodiscard]] bool set_topic_config(ClusterWorld& world, const base::TopicName& topic,
                                     const std::string& key,
                                     const std::optional<std::string>& value);
+// The same for all brokers.
+[[nodiscard]] bool set_cluster_config(ClusterWorld& world, const std::string& key,
+                                      const std::optional<std::string>& value);
 
 // Limits what replicas outside the ISR copy of the topic that keeps all, in bytes a second. Without
 // a rate it lifts the limit.

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "sim/scenario/modes.h"
 #include "sim/scenario/others.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/trial.h"
@@ -83,6 +84,10 @@ class ProduceConsume {
 
   // The last end of the process.
   bool end() {
+    // Only Moldau can open a directory whose segments lack what the journal has.
+    if (plan_.last_end == LastEnd::kOthers && modes_of(trial_.world().options().seed).defers) {
+      return trial_.crash_and_restart(CrashKind::kProcess);
+    }
     switch (plan_.last_end) {
       case LastEnd::kStop:
         return trial_.stop_and_restart();

@@ -5,6 +5,7 @@
 
 #include "sim/scenario/cluster.h"
 #include "sim/scenario/cluster_world.h"
+#include "sim/scenario/operations.h"
 #include "sim/scenario/queue_load.h"
 
 namespace moldau::sim {
@@ -19,7 +20,8 @@ bool queue_script(ClusterWorld& world) {
   if (!load.create()) return false;
   load.start_writers();
   if (!world.run_up_to(6s) || !cluster_script(world) || !world.heal()) return false;
-  if (!world.trial().run_for(3s) || !load.move_a_follower(world)) return false;
+  const auto move = [&] { return load.move_a_follower(world); };
+  if (!world.trial().run_for(3s) || !place_by_hand(world, load.topic(), move)) return false;
   if (world.rng().chance(1, 3) && !load.stop_state_writes(world)) return false;
   if (!load.finish_and_judge()) return false;
   for (std::size_t i = 0; i < world.servers().size(); ++i) world.crash(i, CrashKind::kPower);

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "base/trace.h"
 #include "replication/route.h"
+#include "sim/scenario/modes.h"
 #include "sim/scenario/served_topic.h"
 #include "sim/scenario/servers.h"
 #include "sim/scenario/short_clients.h"
@@ -29,6 +30,8 @@ constexpr base::Duration kQuietPatience = 1min;
 constexpr base::Duration kQuietLookEvery = 50ms;
 // The clocks leap over a longer interval of retention, once in this time.
 constexpr base::Duration kQuietWaitMax = 15s;
+// A broker becomes a target after two intervals, and reports its disks with a heartbeat.
+constexpr base::Duration kBalancingRests = 6 * kBalanceInterval;
 
 // What refuses the clients of other topics than ours, or stops their retention.
 constexpr std::array kUnquietFindings = {
@@ -50,6 +53,7 @@ class QuietVisit {
   client::ClientResult<void> judge() {
     LOG_INFO(client_.loop().log(), "sim", "the quiet rule is checked");
     TRY(await(&QuietVisit::not_whole));
+    if (modes_of(world_->options().seed).balances) TRY(await_last_move());
     set_clock();
     for (const BrokerProcess* node : nodes_) {
       if (!node->machine().disk_options().capacity_bytes) tighten_disk(*node);
@@ -96,6 +100,29 @@ class QuietVisit {
       world_->run_for(kQuietLookEvery);
     }
     return {};
+  }
+
+  [[nodiscard]] std::vector<metadata::Replicas> placement() const {
+    std::vector<metadata::Replicas> all;
+    const broker::ImagePtr image = first().image();
+    for (const auto& [id, topic] : image->topics()) {
+      for (const auto& [index, partition] : topic->partitions) all.push_back(partition.replicas);
+    }
+    return all;
+  }
+
+  // The cluster is also whole between two moves that undo each other.
+  client::ClientResult<void> await_last_move() {
+    const base::Instant end = world_->now() + kQuietPatience;
+    std::vector<metadata::Replicas> last = placement();
+    for (base::Instant since = world_->now(); world_->now() < since + kBalancingRests;) {
+      if (since >= end) return client::fail(client::ClientErrorKind::kTimeout, "moves do not end");
+      world_->run_for(kQuietLookEvery);
+      if (placement() == last) continue;
+      last = placement();
+      since = world_->now();
+    }
+    return await(&QuietVisit::not_whole);
   }
 
   template <class T>

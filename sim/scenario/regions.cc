@@ -10,6 +10,7 @@
 #include "record/linked.h"
 #include "record/reader.h"
 #include "replication/route.h"
+#include "sim/scenario/modes.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/trial.h"
@@ -101,6 +102,7 @@ void Regions::add_region(std::size_t region, std::size_t nodes, bool stray, cons
   config::Properties properties = region_properties(region, nodes, rng_);
   const std::string cluster_id = base::Uuid::random(rng_).to_string();
   const base::Duration skew = up_to(rng_, std::chrono::seconds(20));
+  const std::uint64_t seed = world_.options().seed;
   const std::size_t loops = 1 + rng_.below(2);
   for (std::size_t i = 0; i < nodes; ++i) {
     const std::string host = region_host(region, i);
@@ -112,7 +114,8 @@ void Regions::add_region(std::size_t region, std::size_t nodes, bool stray, cons
     if (adjust) adjust(properties, host);
     made.machines.push_back(&machine);
     made.processes.push_back(
-        std::make_unique<BrokerProcess>(world_, machine, valid_config(properties)));
+        std::make_unique<BrokerProcess>(world_, machine, valid_config(with_modes(properties, seed)),
+                                        broker::Guards(), store_options_of(seed)));
     made.processes.back()->format_as({.cluster_id = cluster_id, .ignore_formatted = true});
   }
   client::ClusterOptions options = client_options(region);
@@ -264,7 +267,8 @@ std::string Regions::unsettled() const {
       if (active < region.machines.size()) return name + " misses a broker";
       for (const auto& [id, topic] : image->topics()) {
         for (const auto& [index, partition] : topic->partitions) {
-          if (partition.has_leader() && partition.isr.size() == partition.replicas.size()) continue;
+          const bool whole = partition.isr.size() == partition.replicas.size();
+          if (partition.has_leader() && whole && !partition.reassigning()) continue;
           return fmt::format("{} says that {}-{} is not whole", name, topic->name.view(),
                              index.value());
         }

@@ -17,10 +17,18 @@ namespace {
 
 constexpr std::size_t kImagesKept = 32;
 
-// The headers in the segment files, as the kernel shows them, of batches that end by `upto`.
+// The headers of the batches that end by `upto`: those in the segment files, as the kernel shows
+// them, and then those that wait for their write.
 std::vector<HeldBatch> batches_on(Node& machine, const storage::Log& log, base::Offset upto,
                                   bool dense) {
   std::vector<HeldBatch> held;
+  const auto hold = [&](const record::BatchHeader& header) {
+    if (header.next_offset() <= log.log_start_offset()) return;
+    held.push_back({.base = header.base_offset,
+                    .next = header.next_offset(),
+                    .epoch = header.partition_leader_epoch,
+                    .crc = dense ? header.crc : 0});
+  };
   std::array<std::byte, record::kBatchHeaderBytes> bytes{};
   for (const std::string& path : machine.files(log.path())) {
     const auto inode = machine.file_system().find(path);
@@ -29,12 +37,15 @@ std::vector<HeldBatch> batches_on(Node& machine, const storage::Log& log, base::
       const auto header = record::parse_header(bytes);
       if (!header || header->next_offset() > upto) break;  // Zeros may follow the last one.
       at += header->size();
-      if (header->next_offset() <= log.log_start_offset()) continue;
-      held.push_back({.base = header->base_offset,
-                      .next = header->next_offset(),
-                      .epoch = header->partition_leader_epoch,
-                      .crc = dense ? header->crc : 0});
+      hold(*header);
     }
+  }
+  record::BatchIterator deferred(log.deferred_batches().flatten());
+  while (const auto batch = deferred.next().value_or(std::nullopt)) {
+    const record::BatchHeader& header = batch->header();
+    // During its write the file shows a batch too.
+    const bool is_written = !held.empty() && header.next_offset() <= held.back().next;
+    if (!is_written && header.next_offset() <= upto) hold(header);
   }
   return held;
 }
@@ -84,10 +95,7 @@ std::string half_decided(const metadata::Image& image, const metadata::Partition
 }  // namespace
 
 ReplicaWatch::ReplicaWatch(const Servers& servers, Problems& problems)
-    : servers_(&servers),
-      problems_(&problems),
-      quorum_("the quorum", problems),
-      seen_(servers.size()) {}
+    : servers_(&servers), problems_(&problems), quorum_("the quorum", problems) {}
 
 ReplicaLedger& ReplicaWatch::ledger(const base::TopicIdPartition& id, std::string_view topic) {
   const auto found = partitions_.find(id);
@@ -122,7 +130,11 @@ std::map<base::TopicIdPartition, ReplicaWatch::Copies> ReplicaWatch::all_copies(
 ReplicaWatch::LocalStarts ReplicaWatch::local_starts(const base::TopicName& topic) const {
   LocalStarts starts;
   for (const auto& [id, copies] : all_copies()) {
-    if (copies.size() < kReplicationFactor || copies.begin()->second->topic() != topic) continue;
+    if (copies.begin()->second->topic() != topic) continue;
+    const auto image = servers_->newest_image();
+    const metadata::Partition* now = image->partition(id);
+    const auto is_open = [&](base::BrokerId one) { return copies.contains(server_of(one)); };
+    if (now == nullptr || !std::ranges::all_of(now->replicas, is_open)) continue;
     for (const auto& [server, copy] : copies) {
       const base::Offset local = copy->log()->local_log_start_offset();
       base::Offset& start = starts.try_emplace(id.partition, local).first->second;
@@ -133,6 +145,7 @@ ReplicaWatch::LocalStarts ReplicaWatch::local_starts(const base::TopicName& topi
 }
 
 void ReplicaWatch::look() {
+  seen_.resize(servers_->size());
   for (std::size_t server = 0; server < servers_->size(); ++server) {
     const BrokerProcess& process = servers_->process(server);
     if (!process.has_quorum()) continue;

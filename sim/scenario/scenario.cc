@@ -24,11 +24,12 @@
 #include "sim/scenario/topics.h"
 #include "sim/scenario/transfers.h"
 #include "sim/scenario/year.h"
+#include "sim/scenario/zones.h"
 
 namespace moldau::sim {
 namespace {
 
-constexpr std::array<std::string_view, 19> kProduceConsumeMarks = {
+constexpr std::array<std::string_view, 22> kProduceConsumeMarks = {
     "journal replayed",
     "journal filled a gap",
     "journal discarded",
@@ -46,6 +47,9 @@ constexpr std::array<std::string_view, 19> kProduceConsumeMarks = {
     "zeros behind a segment cut",
     "written past the page cache",
     "journaled from the stage",
+    "segment write deferred",
+    "deferred batches written",
+    "deferred batches fill their memory",
     "crash during the first start",
     "metadata log truncated",
 };
@@ -93,7 +97,7 @@ constexpr std::array<std::string_view, 17> kDamageMarks = {
     "damaged: segment",
 };
 
-constexpr std::array<std::string_view, 12> kClusterMarks = {
+constexpr std::array<std::string_view, 14> kClusterMarks = {
     "controller moved",
     "leader moved",
     "leader alone in the ISR",
@@ -106,6 +110,8 @@ constexpr std::array<std::string_view, 12> kClusterMarks = {
     "controller killed in a decision",
     "checked ahead",
     "read directly",
+    "segment write deferred",
+    "balancing began a move",
 };
 
 constexpr std::array<std::string_view, 2> kVoterMarks = {"voter removed", "disk emptied"};
@@ -158,7 +164,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
 }
 
 // The comment above a scenario names the promises of docs/guarantees.md that it checks.
-constexpr std::array<Scenario, 46> kScenarios = {{
+constexpr std::array<Scenario, 47> kScenarios = {{
     // Guards: crash
     {.name = "produce-consume",
      .unit = "batches",
@@ -240,6 +246,8 @@ constexpr std::array<Scenario, 46> kScenarios = {{
     of_cluster("moving-replicas", run_moving_replicas, kReassignmentMarks),
     // Guards: moves
     of_cluster("moved-leader", run_moved_leader, kReassignmentMarks),
+    // Guards: moves, empty-disk
+    of_cluster("zones", run_zones, kZonesMarks, 12),
     // Guards: crash
     of_cluster("power-loss", run_power_loss, kLeaderMarks),
     of_cluster("damaged-replica", run_damaged_replica, kDamagedReplicaMarks),

@@ -11,6 +11,7 @@
 #include "quorum/operator_files.h"
 #include "replication/partition.h"
 #include "rt/sleep.h"
+#include "sim/scenario/modes.h"
 #include "sim/scenario/scenario.h"
 #include "sim_runtime/file_system.h"
 
@@ -22,8 +23,8 @@ constexpr base::Duration kMetadataLookEvery = std::chrono::milliseconds(2);
 
 // What a node does after megabytes, or with thousands of files, the small logs of a world would
 // never see.
-storage::LogStoreOptions draw_store_options(base::Rng& rng) {
-  storage::LogStoreOptions options;
+storage::LogStoreOptions draw_store_options(std::uint64_t seed, base::Rng& rng) {
+  storage::LogStoreOptions options = store_options_of(seed);
   if (rng.chance(1, 2)) options.checkpoint_bytes = 500 + rng.below(5'000);
   if (rng.chance(1, 2)) options.recovery_point_bytes = 1'000 + rng.below(20'000);
   options.open_files_max = rng.chance(1, 4) ? 4 + rng.below(8) : 256;
@@ -107,7 +108,7 @@ Servers::Servers(Simulation& world, const ServersOptions& options, base::Rng& rn
   for (std::size_t i = 0; i < setup_.servers.size(); ++i) {
     Node& machine = world.add_node({.name = setup_.servers[i].host, .loops = options.loops});
     machines_.push_back(&machine);
-    storage::LogStoreOptions store = draw_store_options(rng);
+    storage::LogStoreOptions store = draw_store_options(world.options().seed, rng);
     broker::LargeDecisions large;
     if (setup_.acts_large) shrink_thresholds(store, large, rng);
     machine.disk_options().maps_cached = setup_.acts_large;
@@ -205,20 +206,37 @@ void Servers::use_stores(const objects::Stores::Opener& opener) {
   for (const auto& one : processes_) one->use_stores(opener);
 }
 
+std::unique_ptr<BrokerProcess> Servers::new_process(std::size_t server, std::size_t model,
+                                                    std::string name) {
+  const Node& old = machine(model);
+  Node& fresh = world_->add_node({.name = std::move(name), .loops = old.loops().size()});
+  // The world's clocks may have leapt since it began.
+  fresh.shift_wall_clock(std::chrono::milliseconds(old.wall_now() - fresh.wall_now()));
+  auto made = std::make_unique<BrokerProcess>(*world_, fresh, setup_.config_of(server),
+                                              broker::Guards(), process(model).store_options());
+  made->use_stores(stores_);
+  return made;
+}
+
+void Servers::add_broker(const std::string& rack) {
+  const std::size_t server = size();
+  ASSERT(machine(server - 1).alive());
+  setup_.add_broker(rack);
+  processes_.push_back(new_process(server, server - 1, setup_.servers[server].host));
+  machines_.push_back(&processes_.back()->machine());
+  format_as_member(server, false);
+}
+
 void Servers::replace_machine(std::size_t server, bool same_host) {
   ASSERT(setup_.is_broker(server) && process(server).serving());
   committed_before_ = committed();
-  Node& old = machine(server);
-  Node& fresh = world_->add_node({.name = old.name() + "n", .loops = old.loops().size()});
-  // The world's clocks may have leapt since it began.
-  fresh.shift_wall_clock(std::chrono::milliseconds(old.wall_now() - fresh.wall_now()));
+  const std::string name = machine(server).name() + "n";
   std::string& host = setup_.servers[server].host;
-  if (!same_host) host = fresh.name();
+  if (!same_host) host = name;
+  auto next = new_process(server, server, name);
+  Node& fresh = next->machine();
   world_->move_name(host, fresh);
   const base::BrokerEpoch epoch = process(server).broker().broker_epoch();
-  auto next = std::make_unique<BrokerProcess>(*world_, fresh, setup_.config_of(server),
-                                              broker::Guards(), process(server).store_options());
-  next->use_stores(stores_);
   former_.push_back({.server = server,
                      .machine = std::exchange(machines_[server], &fresh),
                      .process = std::exchange(processes_[server], std::move(next)),

@@ -78,6 +78,8 @@ class Servers {
   // Of a broker that serves: a new machine with empty disks takes its place, under the same host
   // name or a new one, and is not started yet. The old process goes on as a former server.
   void replace_machine(std::size_t server, bool same_host);
+  // One more broker, as ClusterSetup::add_broker() sets it. It is not started yet.
+  void add_broker(const std::string& rack);
   // Those whose process still runs.
   [[nodiscard]] const std::vector<FormerServer>& former() const { return former_; }
   // Ends the former processes for which `ends` is true.
@@ -105,6 +107,9 @@ class Servers {
 
  private:
   void log_setup() const;
+  // A machine and a process like those of `model`, with the settings of `server`.
+  [[nodiscard]] std::unique_ptr<BrokerProcess> new_process(std::size_t server, std::size_t model,
+                                                           std::string name);
   void format_as_member(std::size_t server, bool founds, bool new_metadata_log = false);
   [[nodiscard]] bool is_voter_everywhere(std::size_t server) const;
   [[nodiscard]] base::Offset committed() const;

@@ -30,6 +30,8 @@ constexpr std::array<std::pair<wire::ApiKey, std::uint64_t>, 11> kSilencedOnceIn
     {wire::ApiKey::kAlterPartition, 2},
 }};
 
+}  // namespace
+
 // It follows the four bytes of the frame's size.
 std::optional<wire::ApiKey> api_key_of_frame(base::Bytes frame) {
   constexpr std::size_t kAt = 4;
@@ -37,8 +39,6 @@ std::optional<wire::ApiKey> api_key_of_frame(base::Bytes frame) {
   return static_cast<wire::ApiKey>(std::to_integer<int>(frame[kAt]) << 8 |
                                    std::to_integer<int>(frame[kAt + 1]));
 }
-
-}  // namespace
 
 SilentConnections::SilentConnections(const Servers& servers, base::Rng rng)
     : servers_(&servers), rng_(rng) {

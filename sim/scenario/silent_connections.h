@@ -17,6 +17,8 @@
 
 namespace moldau::sim {
 
+[[nodiscard]] std::optional<wire::ApiKey> api_key_of_frame(base::Bytes frame);
+
 class SilentConnections {
  public:
   SilentConnections(const Servers& servers, base::Rng rng);

@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "sim/scenario/errand.h"
+#include "sim/scenario/modes.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 
@@ -18,11 +19,12 @@ constexpr std::size_t kStandbyRegion = 2;
 constexpr base::Duration kStandbyLimit = 2min;
 constexpr base::Duration kLinkLookEvery = 200ms;
 
-config::BrokerConfig standby_config(const RegionSettings& more, base::Rng& rng) {
+config::BrokerConfig standby_config(const RegionSettings& more, std::uint64_t seed,
+                                    base::Rng& rng) {
   config::Properties properties = region_properties(kStandbyRegion, 1, rng);
   set_region_node(properties, kStandbyRegion, 0, 1);
   for (const auto& [key, value] : more) properties.set(key, value);
-  return valid_config(properties);
+  return valid_config(with_modes(properties, seed));
 }
 
 // A link is named after its source.
@@ -41,7 +43,9 @@ Standby::Standby(ClusterWorld& world, const RegionSettings& more, base::Rng rng)
       rng_(rng),
       machine_(
           &world.trial().world().add_node({.name = region_host(kStandbyRegion, 0), .loops = 1})),
-      process_(world.trial().world(), *machine_, standby_config(more, rng_)) {
+      process_(world.trial().world(), *machine_,
+               standby_config(more, world.trial().world().options().seed, rng_), {},
+               store_options_of(world.trial().world().options().seed)) {
   process_.format_as(
       {.cluster_id = base::Uuid::random(rng_).to_string(), .ignore_formatted = true});
 }

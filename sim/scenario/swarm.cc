@@ -173,11 +173,10 @@ bool end_replaced_processes(ClusterWorld& world) {
 }
 
 bool run_swarm_round(ClusterWorld& world, const Features& features, LastingFaults& lasting,
-                     std::size_t victim, bool with_fault_plan) {
+                     std::size_t victim, bool with_fault_plan, int rate) {
   Trial& trial = world.trial();
   // A starting broker gives up on a controller that it does not reach, or that has its id in use.
   trial.excuse_ends({"initial.broker.registration.timeout.ms", "is taken"});
-  const int rate = one_of(world.rng(), {0, 0, 8'000, 25'000});
   if (rate > 0 && !throttle_replication(world, rate)) return false;
   std::vector<FaultEnd> open;
   if (!lasting.copies.maybe_return(victim, open)) return false;
@@ -219,7 +218,12 @@ bool swarm_script(ClusterWorld& world, const Features& features, LastingFaults& 
       victim = rng.chance(1, 4) ? world.any_leader() : rng.below(world.servers().brokers());
     }
     const bool with_fault_plan = round == 0 && rng.chance(1, 3);
-    if (!run_swarm_round(world, features, lasting, victim, with_fault_plan)) return false;
+    const int rate = one_of(rng, {0, 0, 8'000, 25'000});
+    const auto run = [&] {
+      return run_swarm_round(world, features, lasting, victim, with_fault_plan, rate);
+    };
+    // Under such a throttle a move takes longer than the cluster has to settle.
+    if (!(rate > 0 ? place_by_hand(world, base::TopicName("kept"), run) : run())) return false;
     for (const auto& feature : features) {
       if (!feature->episode(round) || !world.heal()) return false;
     }

@@ -37,6 +37,8 @@ inline constexpr auto kSwarmMarks = std::to_array<std::string_view>({
     "clock days ahead",
     "clock days behind",
     "start with a wrong clock",
+    "segment write deferred",
+    "balancing began a move",
     // Where two features meet.
     "older disk ends before the store",
     "queue delivered from the store",

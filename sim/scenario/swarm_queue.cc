@@ -40,11 +40,12 @@ class QueueFeature final : public SwarmFeature {
 
   bool episode(int round) override {
     if (round > 0) return true;
-    if (!world_->heal() || !own_->move_a_follower(*world_)) return false;
+    const auto move = [this] { return own_->move_a_follower(*world_); };
+    if (!world_->heal() || !place_by_hand(*world_, own_->topic(), move)) return false;
     if (rng_.chance(1, 3) && !own_->stop_state_writes(*world_)) return false;
     // The store would bring the lost records back, and a mirror would rightly stop.
     if (pair_->has(Feature::kTier) || pair_->has(Feature::kLinks)) return true;
-    return truncate_log();
+    return place_by_hand(*world_, own_->topic(), [this] { return truncate_log(); });
   }
 
   bool finish() override {

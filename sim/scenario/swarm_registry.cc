@@ -46,7 +46,8 @@ class RegistryFeature final : public SwarmFeature {
 
   bool episode(int round) override {
     if (round != loss_round_) return true;
-    return pair_->standby != nullptr ? promote(*pair_->standby) : elect_stale_replica();
+    if (pair_->standby != nullptr) return promote(*pair_->standby);
+    return place_by_hand(*world_, partition_.topic, [this] { return elect_stale_replica(); });
   }
 
   bool finish() override {

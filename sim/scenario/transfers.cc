@@ -55,15 +55,13 @@ bool work_and_restart(ClusterWorld& world) {
 }
 
 // Of five servers the last two may die together, whichever are the voters.
-bool elect_stale_replica(ClusterWorld& world) {
+bool elect_stale_replica_of(ClusterWorld& world, const base::TopicPartition& partition) {
   constexpr std::size_t kLeader = 3;
   constexpr std::size_t kFollower = 4;
   // With one stuck teller among busy ones, a wait of kProgressLimit would cost minutes.
   constexpr base::Duration kTellersGoOn = 45s;
   Servers& servers = world.servers();
   const std::size_t stale = servers.controller() == 0 ? 1 : 0;
-  const base::TopicPartition partition =
-      any_of_topic(world, world.rng().chance(1, 2) ? kAccountsTopic : broker::kTransactionsTopic);
   world.trial().watch().spare(partition.topic);
   const std::vector replicas{id_of_server(kLeader), id_of_server(kFollower), id_of_server(stale)};
   if (!reassign(world, partition, replicas) || !world.heal()) return false;
@@ -85,6 +83,13 @@ bool elect_stale_replica(ClusterWorld& world) {
   };
   return world.trial().run_while(leaderless, kProgressLimit, "two replicas are dead") &&
          elect_unclean(world, partition) && world.run_up_to(1s) && world.heal(kTellersGoOn);
+}
+
+bool elect_stale_replica(ClusterWorld& world) {
+  const base::TopicPartition partition =
+      any_of_topic(world, world.rng().chance(1, 2) ? kAccountsTopic : broker::kTransactionsTopic);
+  return place_by_hand(world, partition.topic,
+                       [&] { return elect_stale_replica_of(world, partition); });
 }
 
 }  // namespace

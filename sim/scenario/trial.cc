@@ -9,6 +9,7 @@
 #include "base/trace.h"
 #include "node/broker.h"
 #include "record/batch.h"
+#include "sim/scenario/modes.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/quiet_rule.h"
 
@@ -40,13 +41,14 @@ Trial::Trial(const WorldOptions& world, const TrialOptions& options, base::Rng r
               .net = options.net,
               .on_log = world.on_log}),
       servers_(world_,
-               {.properties = options.broker,
+               {.properties = with_modes(options.broker, world.seed),
                 .count = std::max<std::size_t>(world.nodes, 1),
                 .loops = options.loops,
                 .dynamic_quorum = options.dynamic_quorum,
                 .front = world.front,
                 .sole_controller = options.sole_controller,
-                .acts_large = world.acts_large},
+                .acts_large = world.acts_large,
+                .racks = options.racks},
                rng_),
       watch_(servers_, problems_) {
   if (world.front == Front::kBalancer) balancer_.emplace(servers_, rng_.fork());

@@ -36,8 +36,9 @@ struct TrialOptions {
   config::Properties broker;  // of a sole server
   std::size_t loops = 2;      // of each server
   NetOptions net;
-  bool dynamic_quorum = false;   // of a cluster
-  bool sole_controller = false;  // as in ServersOptions
+  bool dynamic_quorum = false;          // of a cluster
+  bool sole_controller = false;         // as in ServersOptions
+  std::vector<std::string> racks = {};  // likewise
 };
 
 class Trial {
