@@ -125,6 +125,26 @@ TEST_F(TightDisk, AReplicaThatWasMovedAwayLeavesNoStray) {
   EXPECT_EQ(finding(1, HealthKind::kDeletionOwed), "");
 }
 
+// Guards: set-aside
+TEST_F(TightDisk, AStrayStaysWhileTheLeaderHasTheOnlyOtherCopy) {
+  cluster_.create("t", {1, 2, 3});
+  put("shared", 1);
+  cluster_.stop(1);
+  keep_replicas_2_and_3();
+  cluster_.crash(3);
+  // Broker 3 leaves the ISR only when there is a quorum again, and no comparison may come first.
+  cluster_.world.refuse(cluster_.machine(1), cluster_.machine(2), 9092, true);
+  cluster_.restart(1);
+  await_isr(2, {2});
+  cluster_.world.run_for(1s);
+  cluster_.world.refuse(cluster_.machine(1), cluster_.machine(2), 9092, false);
+  cluster_.world.run_for(90s);
+  EXPECT_EQ(cluster_.broker(1).storage().aside_files().size(), 1U);
+  cluster_.restart(3);
+  EXPECT_TRUE(
+      cluster_.eventually([&] { return cluster_.broker(1).storage().aside_files().empty(); }));
+}
+
 TEST_F(TightDisk, AStrayIsComparedAcrossBatchesThatExceedOneRead) {
   cluster_.create("t", {1, 2, 3}, {{"max.message.bytes", "2000000"}});
   for (const std::size_t bytes : {1U, 1'100'000U, 1U}) put("shared", bytes);
