@@ -4,6 +4,8 @@ from generator import types
 from generator.model import Message, Struct
 
 KIND_CONSTANT = {"request", "response"}
+# Each record passes these, so their lists come from the loop's pool.
+REUSING = {"ProduceRequest", "ProduceResponse", "FetchRequest", "FetchResponse"}
 
 
 def members(message: Message, struct: Struct) -> list[str]:
@@ -44,16 +46,35 @@ def includes(message: Message) -> list[str]:
         found.add('"wire/unknown_tag.h"')
     if message.kind in KIND_CONSTANT:
         found.add('"wire/api_key.h"')
+    if message.name in REUSING:
+        found |= {"<memory>", '"base/reused_memory.h"'}
     system = sorted(name for name in found if name.startswith("<"))
     own = sorted(name for name in found if name.startswith('"'))
     return [f"#include {name}" for name in system] + [""] + [f"#include {name}" for name in own]
+
+
+def allocators(message: Message) -> list[str]:
+    """Specialises std::allocator, so that the lists of all messages are plain std::vector."""
+    if message.name not in REUSING:
+        return []
+    lines = []
+    for struct in message.structs:
+        name = types.struct_name(message.name, struct)
+        lines += [
+            "", f"namespace moldau::wire {{ struct {name}; }}", "template <>",
+            f"class std::allocator<moldau::wire::{name}>",
+            f"    : public moldau::base::ReusedAllocator<moldau::wire::{name}> {{",
+            " public:", "  allocator() = default;", "  template <class Other>",
+            "  constexpr allocator(const allocator<Other>& /*other*/) noexcept {}", "};",
+        ]
+    return lines
 
 
 def write(message: Message) -> str:
     lines = [f"// {text}" for text in message.comment]
     lines.append(f"// Generated from {message.stem}.schema. A plain value; any loop.")
     lines += ["#pragma once", ""]
-    lines += includes(message) + ["", "namespace moldau::wire {", ""]
+    lines += includes(message) + allocators(message) + ["", "namespace moldau::wire {", ""]
     for struct in message.structs:
         lines.append(f"struct {types.struct_name(message.name, struct)} {{")
         lines += members(message, struct)

@@ -15,7 +15,7 @@ BlockPool*& pool_of_thread() {
 }
 
 constexpr bool is_pooled(std::size_t bytes) {
-  return bytes > 0 && bytes <= BlockPool::kBlockBytesMax;
+  return bytes - 1 < BlockPool::kBlockBytesMax;  // 0 wraps around
 }
 constexpr std::size_t list_for(std::size_t bytes) { return (bytes - 1) / BlockPool::kSizeStep; }
 constexpr std::size_t bytes_in_list(std::size_t list) { return (list + 1) * BlockPool::kSizeStep; }

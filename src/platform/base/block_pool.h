@@ -19,9 +19,7 @@ class BlockPool {
 #endif
   static constexpr std::size_t kKeptBytesMax = std::size_t{1} << 20;
 
-  // A pool that would keep more frees all, so that sizes which nobody needs cannot fill it.
-  explicit BlockPool(std::size_t kept_bytes_max = kKeptBytesMax)
-      : kept_bytes_max_(kept_bytes_max) {}
+  BlockPool() = default;
   BlockPool(const BlockPool&) = delete;
   BlockPool& operator=(const BlockPool&) = delete;
   ~BlockPool() { clear(); }
@@ -29,6 +27,8 @@ class BlockPool {
   // The calling thread uses this pool from here on, or the heap with null.
   static void use(BlockPool* pool);
 
+  // A pool that would keep more frees all, so that sizes which nobody needs cannot fill it.
+  void set_limit(std::size_t bytes) { kept_bytes_max_ = bytes; }
   [[nodiscard]] std::size_t kept_bytes() const { return kept_bytes_; }
   void clear();
 
@@ -37,7 +37,7 @@ class BlockPool {
   friend void give_back_reused(void* block, std::size_t bytes) noexcept;
 
   std::size_t kept_bytes_ = 0;
-  std::size_t kept_bytes_max_;
+  std::size_t kept_bytes_max_ = kKeptBytesMax;
   // A kept block begins with the address of the next one.
   std::array<void*, kBlockBytesMax / kSizeStep> first_{};
 };

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <new>
 
+#include "base/block_pool.h"
 #include "base/large_blocks.h"
 
 namespace moldau::base {
@@ -19,6 +20,23 @@ LargeBlockSource* source_for(std::size_t capacity) {
   return capacity < kDiskBlockBytesMin ? nullptr : large_block_source().load();
 }
 
+static_assert(BlockPool::kBlockBytesMax < kDiskBlockBytesMin);
+
+void* take_block(std::size_t capacity) {
+  const std::size_t bytes = sizeof(internal::Block) + capacity;
+  if (bytes <= BlockPool::kBlockBytesMax) return take_reused(bytes);
+  LargeBlockSource* const source = capacity < kLargeBlockBytes ? nullptr : source_for(capacity);
+  void* const memory = source == nullptr ? nullptr : source->take(bytes);
+  return memory == nullptr ? std::malloc(bytes) : memory;
+}
+
+void give_back_block(void* memory, std::size_t capacity) {
+  const std::size_t bytes = sizeof(internal::Block) + capacity;
+  if (bytes <= BlockPool::kBlockBytesMax) return give_back_reused(memory, bytes);
+  LargeBlockSource* const source = source_for(capacity);
+  if (source == nullptr || !source->give_back(memory, bytes)) std::free(memory);
+}
+
 }  // namespace
 
 void set_large_block_source(LargeBlockSource& source) { large_block_source() = &source; }
@@ -26,9 +44,7 @@ void set_large_block_source(LargeBlockSource& source) { large_block_source() = &
 namespace internal {
 
 Block* Block::allocate(std::size_t capacity) {
-  LargeBlockSource* const source = capacity < kLargeBlockBytes ? nullptr : source_for(capacity);
-  void* memory = source == nullptr ? nullptr : source->take(sizeof(Block) + capacity);
-  if (memory == nullptr) memory = std::malloc(sizeof(Block) + capacity);
+  void* const memory = take_block(capacity);
   // Out of memory is fatal by design: there is nothing left to do it with.
   ASSERT(memory != nullptr);
   auto* block = ::new (memory) Block;
@@ -41,10 +57,9 @@ static Mapping*& mapping_of(Block& block) { return *reinterpret_cast<Mapping**>(
 void Block::release() {
   if (references.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
   if (mapped) std::default_delete<Mapping>()(mapping_of(*this));
-  LargeBlockSource* const source = mapped ? nullptr : source_for(capacity);
-  const std::size_t bytes = sizeof(Block) + capacity;
+  const std::size_t allocated = mapped ? sizeof(void*) : capacity;
   this->~Block();
-  if (source == nullptr || !source->give_back(this, bytes)) std::free(this);
+  give_back_block(this, allocated);
 }
 
 }  // namespace internal
@@ -101,15 +116,9 @@ void ByteBuffer::append(Bytes bytes) {
   std::memcpy(extend(bytes.size()).data(), bytes.data(), bytes.size());
 }
 
-MutableBytes ByteBuffer::extend(std::size_t size) {
-  if (size == 0) return {};
+void ByteBuffer::grow_by(std::size_t size) {
   constexpr std::size_t kFirstCapacity = 64;
-  if (size_ + size > capacity()) {
-    reserve(std::max({size_ + size, capacity() * 2, kFirstCapacity}));
-  }
-  const MutableBytes added{block_->data() + size_, size};
-  size_ += size;
-  return added;
+  reserve(std::max({size_ + size, capacity() * 2, kFirstCapacity}));
 }
 
 SharedBytes ByteBuffer::freeze() {
@@ -130,6 +139,10 @@ SharedBytes ByteArena::copy_of(Bytes bytes) {
   std::memcpy(used_.block_->data() + at, bytes.data(), bytes.size());
   used_.size_ += bytes.size();
   return used_.slice(at);
+}
+
+void ByteChain::reserve(std::size_t parts) {
+  if (parts > 1) parts_.reserve(parts);
 }
 
 void ByteChain::append(SharedBytes bytes) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/reused_memory.h"
 
 namespace moldau::base {
 
@@ -155,7 +156,12 @@ class ByteBuffer {
   void reserve(std::size_t capacity);
   void append(Bytes bytes);
   // Adds `size` bytes that the caller fills in at once; the span is valid until the next growth.
-  [[nodiscard]] MutableBytes extend(std::size_t size) [[clang::lifetimebound]];
+  [[nodiscard]] MutableBytes extend(std::size_t size) [[clang::lifetimebound]] {
+    if (size == 0) return {};
+    if (size_ + size > capacity()) grow_by(size);
+    size_ += size;
+    return {block_->data() + size_ - size, size};
+  }
   // Drops bytes from the end.
   void shrink(std::size_t size) {
     ASSERT(size <= size_);
@@ -166,6 +172,8 @@ class ByteBuffer {
   [[nodiscard]] SharedBytes freeze();
 
  private:
+  void grow_by(std::size_t size);
+
   internal::Block* block_ = nullptr;
   std::size_t size_ = 0;
 };
@@ -207,6 +215,8 @@ class ByteChain {
   }
   ~ByteChain() = default;
 
+  // Makes room for so many slices in all.
+  void reserve(std::size_t parts);
   void append(SharedBytes bytes);
   void append(const ByteChain& other) {
     ASSERT(&other != this);
@@ -226,8 +236,8 @@ class ByteChain {
   }
 
  private:
-  SharedBytes only_;                // while there is one
-  std::vector<SharedBytes> parts_;  // all, when there are more
+  SharedBytes only_;                 // while there is one
+  ReusedVector<SharedBytes> parts_;  // all, when there are more
   std::size_t size_ = 0;
 };
 

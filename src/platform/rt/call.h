@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/reused_memory.h"
 #include "rt/job.h"
 #include "rt/loop.h"
 #include "rt/task.h"
@@ -19,7 +20,7 @@ namespace internal {
 
 // The frame that runs on the other loop. Its last act is to post the caller's job back.
 struct RemoteRun {
-  struct promise_type {
+  struct promise_type : base::ReusedFrame {
     struct Final {
       [[nodiscard]] bool await_ready() const noexcept { return false; }
       void await_suspend(std::coroutine_handle<promise_type> self) const noexcept {

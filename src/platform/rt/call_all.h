@@ -5,11 +5,12 @@
 #pragma once
 
 #include <coroutine>
-#include <deque>
+#include <list>
 #include <optional>
 #include <vector>
 
 #include "base/assert.h"
+#include "base/reused_memory.h"
 #include "rt/call.h"
 #include "rt/job.h"
 #include "rt/loop.h"
@@ -81,7 +82,7 @@ class CallAll {
   };
 
   Loop* from_;
-  std::deque<One> calls_;
+  std::list<One, base::ReusedAllocator<One>> calls_;
   std::size_t running_ = 0;
   std::coroutine_handle<> waiter_;
 };

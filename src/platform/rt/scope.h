@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/reused_memory.h"
 #include "rt/job.h"
 #include "rt/loop.h"
 #include "rt/owned.h"
@@ -97,7 +98,7 @@ class Scope {
   std::size_t size_ = 0;
 };
 
-struct Scope::Child::promise_type : Scope::Node {
+struct Scope::Child::promise_type : Scope::Node, base::ReusedFrame {
   struct Final {
     [[nodiscard]] bool await_ready() const noexcept { return false; }
     void await_suspend(std::coroutine_handle<promise_type> self) const noexcept {

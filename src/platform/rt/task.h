@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/reused_memory.h"
 #include "rt/bill.h"
 
 namespace moldau::rt {
@@ -31,7 +32,7 @@ struct TaskFinal {
   void await_resume() const noexcept {}
 };
 
-struct TaskPromiseBase {
+struct TaskPromiseBase : base::ReusedFrame {
   std::coroutine_handle<> continuation = std::noop_coroutine();
   Bill* bill = nullptr;
 

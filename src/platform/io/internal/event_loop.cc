@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "io/internal/clock.h"
+#include "io/internal/heap.h"
 #include "io/internal/loop_disk.h"
 #include "io/internal/loop_net.h"
 #include "io/internal/loop_work.h"
@@ -17,7 +18,16 @@
 namespace moldau::io::internal {
 
 namespace {
-thread_local const EventLoop* current_loop = nullptr;
+
+thread_local EventLoop* current_loop = nullptr;
+
+// A kept block holds its whole span of the heap resident, which counts in a container.
+std::size_t pool_bytes_max() {
+  constexpr std::size_t kPartOfLimit = 4096;
+  const std::size_t most = base::BlockPool::kKeptBytesMax;
+  return heap_limit() == 0 ? most : std::min(most, heap_limit() / kPartOfLimit);
+}
+
 }  // namespace
 
 EventLoop::EventLoop(std::size_t index, Shared& shared, std::uint64_t seed)
@@ -38,9 +48,14 @@ rt::IoResult<void> EventLoop::open() {
   return poller_.open();
 }
 
+EventLoop* EventLoop::switch_to(EventLoop* loop) {
+  base::BlockPool::use(loop == nullptr ? nullptr : &loop->blocks_);
+  return std::exchange(current_loop, loop);
+}
+
 void EventLoop::run() {
   ASSERT(current_loop == nullptr);
-  current_loop = this;
+  switch_to(this);
   // Timers may be late by this much; the kernel's default is 50 us.
   constexpr unsigned long kTimerSlackNs = 1000;
   ::prctl(PR_SET_TIMERSLACK, kTimerSlackNs);
@@ -48,7 +63,7 @@ void EventLoop::run() {
   disk_->open();
   while (!finished()) turn();
   disk_->close();
-  current_loop = nullptr;
+  switch_to(nullptr);
 }
 
 void EventLoop::stop() {
@@ -57,11 +72,11 @@ void EventLoop::stop() {
 }
 
 void EventLoop::drain() {
-  const EventLoop* before = std::exchange(current_loop, this);
+  EventLoop* const before = switch_to(this);
   do {
     run_posted();
   } while (!ready_.empty());
-  current_loop = before;
+  switch_to(before);
 }
 
 bool EventLoop::finished() const {
@@ -71,6 +86,7 @@ bool EventLoop::finished() const {
 
 void EventLoop::turn() {
   turns_.add();
+  blocks_.set_limit(pool_bytes_max());  // The heap gets its limit after the loops are made.
   posts_received_.add(inbox_.drain(ready_));
   if (!timers_.empty()) run_timers();
   if (load_.permille(now_) > kVisitingLoadMax) {
@@ -96,13 +112,13 @@ void EventLoop::visit() {
   std::unique_lock running(running_, std::try_to_lock);
   bool sleeps_on = running.owns_lock() && asleep_.load(std::memory_order_relaxed);
   if (sleeps_on) {
-    const EventLoop* before = std::exchange(current_loop, this);
+    EventLoop* const before = switch_to(this);
     const base::Instant began = monotonic_now();
     busy_.start(began);
     visited_ = true;
     run_posted(began + Visitor::kPatience);
     visited_ = false;
-    current_loop = before;
+    switch_to(before);
     busy_.stop(monotonic_now());
     queue_depth_.set(ready_.size());
     sleeps_on = ready_.empty() && timers_.next() >= wake_at_ &&

@@ -12,6 +12,7 @@
 #include <span>
 #include <string_view>
 
+#include "base/block_pool.h"
 #include "io/internal/busy_clock.h"
 #include "io/internal/counter.h"
 #include "io/internal/inbox.h"
@@ -97,6 +98,8 @@ class EventLoop final : public rt::Loop {
   // In thousandths. A busier loop needs its thread for itself.
   static constexpr std::uint64_t kVisitingLoadMax = 700;
 
+  // Makes the calling thread run that loop, or none. Returns the one that it ran before.
+  static EventLoop* switch_to(EventLoop* loop);
   void turn();
   void run_posted(base::Instant until = base::kNever);
   void run_timers();
@@ -137,6 +140,7 @@ class EventLoop final : public rt::Loop {
   Counter queue_depth_max_;
   BusyClock busy_;
   base::Instant started_;
+  base::BlockPool blocks_;
 
   alignas(64) Inbox inbox_;  // written by other threads: kept off the loop's own cache lines
   std::atomic<bool> stopping_{false};
