@@ -57,7 +57,8 @@ class Serve {
   explicit operator bool() const {
     return by_reference_ != nullptr || by_pointer_ != nullptr || with_owner_ != nullptr;
   }
-  [[clang::coro_wrapper]] rt::Task<Answer> operator()(ApiContext& shard, Request request) const {
+  [[clang::coro_wrapper, clang::coro_disable_lifetimebound]] rt::Task<Answer> operator()(
+      ApiContext& shard, Request&& request) const {
     if (by_reference_ != nullptr) return by_reference_(shard, std::move(request));
     if (by_pointer_ != nullptr) return by_pointer_(&shard, std::move(request));
     return with_owner_(owner_, &shard, std::move(request));
@@ -168,16 +169,22 @@ template <class RequestType>
   return charge_request(shard, request, in);
 }
 
+// answer() for a caller that can estimate the encoded size, which costs as much as the encoding.
 template <class Response>
-Answer answer(ApiContext& shard, const RequestContext& context, const Response& response) {
+Answer sized_answer(ApiContext& shard, const RequestContext& context, const Response& response,
+                    std::size_t bytes) {
   // Records are not copied into the block: most of a large answer needs no room in it.
-  const std::size_t size = encoded_size(response, context.api_version) + sizeof(std::int64_t);
-  wire::Writer out(std::min(size, kAnswerBlockBytes));
+  wire::Writer out(std::min(bytes + sizeof(std::int64_t), kAnswerBlockBytes));
   encode_response_header(context, out);
   encode(response, context.api_version, out);
   auto frame = out.finish();
   if (!frame) return refuse_unencodable(shard, context, frame.error());
   return {.frame = std::move(*frame), .errors = out.take_error_codes()};
+}
+
+template <class Response>
+Answer answer(ApiContext& shard, const RequestContext& context, const Response& response) {
+  return sized_answer(shard, context, response, encoded_size(response, context.api_version));
 }
 
 // The answer, which says how long the connection pauses after it.

@@ -473,7 +473,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
     co_await become_link(std::move(frame));
     co_return false;
   }
-  Request request{.context = context(), .frame = frame.bytes};
+  Request request{.context = context(), .frame = std::move(frame.bytes)};
   request.context.peer_gone = scope_.token();
   request.context.closed = rt::StopToken(closed_);
   const std::optional<ServedApi> api = read_header(request);
@@ -496,34 +496,37 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
     while (holds_back_next_fetch() && !closing_) co_await changed_.wait();
   }
   if (handed_back_) co_return false;
-  Slot& slot = slots_.emplace_back(std::move(frame.share));
+  Slot& slot = slots_.emplace_back(std::move(frame.share), std::move(request));
   slot.request = {.api_key = api->key,
                   .api_version = version,
-                  .correlation_id = request.context.correlation_id,
-                  .client_id = request.context.client_id,
+                  .correlation_id = slot.unserved.context.correlation_id,
+                  .client_id = slot.unserved.context.client_id,
                   .arrived = arrived,
                   .began = arrived,
                   .ready = arrived};
   slot.logs_in = verdict == Verdict::kLogIn;
-  slot.brief = slots_.size() == 1 && (slot.logs_in || is_brief(api->key, request.frame.size()));
+  start_serving(*api, slot);
+  co_return true;
+}
+
+void ClientConnection::start_serving(const ServedApi& api, Slot& slot) {
+  Request& request = slot.unserved;
+  slot.brief = slots_.size() == 1 && (slot.logs_in || is_brief(api.key, request.frame.size()));
   request.share = &slot.share;
   request.overdrawn = &slot.overdrawn;
   request.recipient = &recipient_;
-  const bool may_commit = api->key != wire::ApiKey::kProduce && !fetches_records(api->key);
+  const bool may_commit = api.key != wire::ApiKey::kProduce && !fetches_records(api.key);
   if (may_commit && account_.shared() != nullptr && !is_between_nodes()) {
     request.context.principal.account = account_.shared();
   }
-  if (stream_ != nullptr) speak_for_client(request.context, !api->pipelined);
+  if (stream_ != nullptr) speak_for_client(request.context, !api.pipelined);
   ++running_;
-  processor_->request_began(may_wait_for_others(api->key));
-  if (!api->pipelined) {
+  processor_->request_began(may_wait_for_others(api.key));
+  if (!api.pipelined) {
     alone_ = true;
     request.context.next_request = rt::StopToken(next_request_.emplace());
-    scope_.spawn(serve_alone(*api, std::move(request), slot));
-    co_return true;
   }
-  scope_.spawn(serve(*api, std::move(request), slot));
-  co_return true;
+  scope_.spawn(serve(api, &slot));
 }
 
 // Inlined, its frame would be a part of the frame of every connection.
@@ -553,50 +556,47 @@ bool ClientConnection::finish_login_step() {
   return true;
 }
 
-rt::Task<> ClientConnection::serve_alone(ServedApi api, Request request, Slot& slot) {
-  co_await serve(api, std::move(request), slot);
-  alone_ = false;
-}
-
-rt::Task<> ClientConnection::serve(ServedApi api, Request request, Slot& slot) {
-  if (!api.pipelined && !slot.brief) slot.estimate = estimate_response(request);
+rt::Task<> ClientConnection::serve(ServedApi api, Slot* slot) {
+  Request& request = slot->unserved;
+  if (!api.pipelined && !slot->brief) slot->estimate = estimate_response(request);
   ResponseRoom::Share building;
-  const bool waits = slot.estimate.bytes > 0 || gate_.locked() || lacks_answer_room(api, slot) ||
-                     lacks_frame_room(slot);
-  if (waits && !co_await wait_for_memory(api, &slot, &building)) {
-    slot.answer.close = true;
-    co_return finish(api, slot);
+  const bool waits = slot->estimate.bytes > 0 || gate_.locked() || lacks_answer_room(api, *slot) ||
+                     lacks_frame_room(*slot);
+  if (waits && !co_await wait_for_memory(api, slot, &building)) {
+    request.frame = {};
+    slot->answer.close = true;
+    co_return finish(api, *slot);
   }
-  slot.request.began = processor_->loop().now();
+  slot->request.began = processor_->loop().now();
   base::Logger& log = processor_->loop().log();
-  const bool traced = !slot.logs_in && log.enabled(base::LogLevel::kTrace);
+  const bool traced = !slot->logs_in && log.enabled(base::LogLevel::kTrace);
   if (traced) [[unlikely]] {
-    trace_request(log, {*listener_, peer(), slot.request}, request.frame.slice(request.body_from));
+    trace_request(log, {*listener_, peer(), slot->request}, request.frame.slice(request.body_from));
   }
   Quotas& quotas = processor_->quotas();
   auto owner = quotas.enabled() ? quotas.owner_of_time(request.context) : std::nullopt;
   rt::Bill bill(processor_->owner_of(request.context.principal));
-  rt::Task<Answer> handler = slot.logs_in          ? login_->serve(std::move(request))
+  rt::Task<Answer> handler = slot->logs_in         ? login_->serve(std::move(request))
                              : session_ == nullptr ? processor_->serve_request(std::move(request))
                                                    : session_->serve(std::move(request));
   if (owner) {
-    slot.answer = co_await Quotas::FirstRun(quotas, *owner, std::move(handler).billed_to(&bill));
-    if (!slot.answer.to_follower) quotas.add_time(*owner, bill.settle());
+    slot->answer = co_await Quotas::FirstRun(quotas, *owner, std::move(handler).billed_to(&bill));
+    if (!slot->answer.to_follower) quotas.add_time(*owner, bill.settle());
   } else {
-    slot.answer = co_await std::move(handler).billed_to(&bill);
+    slot->answer = co_await std::move(handler).billed_to(&bill);
   }
-  if (slot.logs_in && !finish_login_step()) slot.answer = {.frame = std::nullopt, .close = true};
+  if (slot->logs_in && !finish_login_step()) slot->answer = {.frame = std::nullopt, .close = true};
   // The user may have been deleted meanwhile. A fetch would bring it later records, and an older
   // controller makes a token that comes after the deletion.
   const bool fetches = fetches_records(api.key);
   if ((fetches || api.key == wire::ApiKey::kCreateDelegationToken) && has_lost_account()) {
     close_for_lost_account();
-    slot.answer = {.frame = std::nullopt, .close = true};
+    slot->answer = {.frame = std::nullopt, .close = true};
   }
-  if (slot.answer.frame && traced) [[unlikely]] {
-    trace_answer(log, {*listener_, peer(), slot.request}, *slot.answer.frame);
+  if (slot->answer.frame && traced) [[unlikely]] {
+    trace_answer(log, {*listener_, peer(), slot->request}, *slot->answer.frame);
   }
-  finish(api, slot);
+  finish(api, *slot);
 }
 
 void ClientConnection::finish(const ServedApi& api, Slot& slot) {
@@ -619,6 +619,7 @@ void ClientConnection::finish(const ServedApi& api, Slot& slot) {
                              ? slot.request.ready - slot.request.began
                              : slot.answer.waiting;
   --running_;
+  if (!api.pipelined) alone_ = false;
   processor_->request_ended(may_wait_for_others(api.key));
   ApiStats& stats = processor_->stats().of(api.key);
   stats.charged_bytes += slot.share.charged_bytes() + slot.estimate.bytes;
@@ -658,16 +659,18 @@ rt::Task<> ClientConnection::write_answers() {
 
 rt::Task<bool> ClientConnection::send_ready() {
   std::array<FrameSize, kAnswersPerSendMax> sizes;
-  std::vector<base::Bytes> slices;
+  base::ReusedVector<base::Bytes> slices;
   slices.reserve(2 * kAnswersPerSendMax);
   std::vector<MappedSlice> mapped;
   std::size_t count = 0;
   std::size_t total = 0;
   bool hang_up = false;
+  bool refuses_login = false;
   const base::Instant sending = processor_->loop().now();
   for (const Slot& slot : slots_) {
     if (!slot.ready || count == kAnswersPerSendMax || hang_up) break;
     hang_up = slot.answer.close;
+    refuses_login = hang_up && slot.logs_in;
     if (slot.answer.frame) {
       base::store_be(sizes[count].data(), static_cast<std::int32_t>(slot.answer.frame->size()));
       slices.emplace_back(sizes[count]);
@@ -683,8 +686,9 @@ rt::Task<bool> ClientConnection::send_ready() {
   }
   sending_ = true;
   if (stream_ != nullptr) {
-    for (std::size_t i = 0; i < count; ++i) {
-      const std::optional<base::ByteChain>& frame = slots_[i].answer.frame;
+    auto slot = slots_.begin();
+    for (std::size_t i = 0; i < count; ++i, ++slot) {
+      const std::optional<base::ByteChain>& frame = slot->answer.frame;
       if (frame && !co_await send_on_stream(&processor_->loop(), stream_, *frame)) co_return false;
     }
   } else if (!mapped.empty()) {
@@ -698,9 +702,7 @@ rt::Task<bool> ClientConnection::send_ready() {
   sending_ = false;
   const base::Instant sent = processor_->loop().now();
   processor_->answer_budget().note_sent(recipient_, total, sent - sending);
-  if (hang_up && slots_[count - 1].logs_in) {
-    co_await rt::sleep_for(processor_->loop(), kRefusalReadTime, scope_.token());
-  }
+  if (refuses_login) co_await rt::sleep_for(processor_->loop(), kRefusalReadTime, scope_.token());
   for (std::size_t i = 0; i < count; ++i) {
     const ServedRequest& request = slots_.front().request;
     processor_->count_request(request, request.phases(sending, sent), peer());

@@ -12,13 +12,14 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "base/reused_memory.h"
 #include "base/time.h"
 #include "rt/net.h"
 #include "rt/scope.h"
@@ -95,8 +96,10 @@ class ClientConnection {
  private:
   // One request, from its arrival until its answer is written.
   struct Slot {
-    explicit Slot(FrameBudget::Share held) : share(std::move(held)) {}
+    Slot(FrameBudget::Share&& held, Request&& read)
+        : share(std::move(held)), unserved(std::move(read)) {}
     FrameBudget::Share share;
+    Request unserved;  // until its handler takes it
     ResponseEstimate estimate;
     Allowance::Charge overdrawn;
     Allowance::Charge pass;  // of recipient_, for this answer
@@ -136,9 +139,9 @@ class ClientConnection {
   [[nodiscard]] bool settle_seat(bool spoken);
   void refuse_size(std::int32_t size);
   rt::Task<> become_link(Frame frame);
+  void start_serving(const ServedApi& api, Slot& slot);
   void speak_for_client(RequestContext& context, bool alone);
-  rt::Task<> serve_alone(ServedApi api, Request request, Slot& slot);
-  rt::Task<> serve(ServedApi api, Request request, Slot& slot);
+  rt::Task<> serve(ServedApi api, Slot* slot);
   // By another node.
   [[nodiscard]] bool is_relayed() const;
   [[nodiscard]] bool is_full() const;
@@ -174,7 +177,7 @@ class ClientConnection {
   AccountWatch account_;
   std::unique_ptr<LoginSession> login_;  // on a listener with SASL
   FrameReader frames_;
-  std::deque<Slot> slots_;  // in order of arrival; references stay valid
+  std::list<Slot, base::ReusedAllocator<Slot>> slots_;  // in order of arrival
   rt::Signal changed_;
   bool closing_ = false;
   bool handed_back_ = false;

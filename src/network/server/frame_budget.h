@@ -63,9 +63,13 @@ class FrameBudget {
           parked_(std::exchange(other.parked_, false)),
           over_(std::exchange(other.over_, false)),
           overdrawn_(std::move(other.overdrawn_)),
-          reserved_(std::move(other.reserved_)) {}
+          reserved_(std::move(other.reserved_)) {
+      other.moved_ = true;
+    }
     Share& operator=(Share&&) = delete;
-    ~Share() { budget_->give_back(*this); }
+    ~Share() {
+      if (!moved_) budget_->give_back(*this);
+    }
 
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     // It went over the budget, and its frame is not whole yet: it never waits.
@@ -116,6 +120,7 @@ class FrameBudget {
     bool complete_ = false;
     bool parked_ = false;
     bool over_ = false;
+    bool moved_ = false;
     Allowance::Charge overdrawn_;
     Allowance::Charge reserved_;
   };

@@ -96,10 +96,12 @@ rt::Task<std::expected<void, FrameError>> FrameReader::receive_rest(base::ByteBu
   co_return {};
 }
 
-rt::Task<std::expected<void, FrameError>> FrameReader::begin() { co_return co_await stage(1); }
+[[clang::coro_wrapper]] rt::Task<std::expected<void, FrameError>> FrameReader::begin() {
+  return stage(1);
+}
 
 rt::Task<std::expected<Frame, FrameError>> FrameReader::next(rt::StopToken token) {
-  CO_TRY(co_await stage(sizeof(std::int32_t)));
+  if (staged().size() < sizeof(std::int32_t)) CO_TRY(co_await stage(sizeof(std::int32_t)));
   const auto size = base::load_be<std::int32_t>(staged().data());
   if (size < 0 || static_cast<std::size_t>(size) > frame_bytes_max_) {
     refused_size_ = size;
@@ -134,7 +136,7 @@ rt::Task<std::expected<Frame, FrameError>> FrameReader::next(rt::StopToken token
     staged_from_ = 0;
     staged_to_ = staging_.size();
   }
-  CO_TRY(co_await receive_rest(block, frame_size, frame.share, token));
+  if (here < frame_size) CO_TRY(co_await receive_rest(block, frame_size, frame.share, token));
   in_frame_ = false;
   known_ = true;
   sends_large_ = sends_large_ || frame_size > kFrameClaimBytes;

@@ -6,6 +6,7 @@
 
 #include "base/block_growth.h"
 #include "base/endian.h"
+#include "base/reused_memory.h"
 #include "client/login.h"
 #include "wire/api_versions_request.h"
 #include "wire/registry.h"
@@ -25,6 +26,8 @@ constexpr std::chrono::days kSessionMax(365);
 constexpr std::size_t kSizeBytes = sizeof(std::int32_t);
 // A claimed size is believed in steps: memory follows the bytes that really come.
 constexpr std::size_t kReadStepBytes = std::size_t{1} << 20;
+// A fetch of a few partitions fits.
+constexpr std::size_t kRequestBytesUsual = 256;
 // A large request leaves in pieces, since each one that the system takes shows progress.
 constexpr std::size_t kRequestPieceBytes = std::size_t{256} << 10;
 // A fetch asks for what a gigabit network carries in one round trip.
@@ -279,7 +282,7 @@ rt::Task<bool> Channel::send_frame(base::ByteChain frame, std::shared_ptr<Pendin
   const auto turn = co_await sending_.lock();
   if (closed_) co_return false;
   if (pending != nullptr) pending_.push_back(std::move(pending));
-  std::vector<base::Bytes> slices;
+  base::ReusedVector<base::Bytes> slices;
   slices.reserve(frame.parts().size());
   for (const auto& part : frame.parts()) slices.push_back(part.span());
   rt::IoResult<std::size_t> sent = 0;
@@ -309,7 +312,7 @@ rt::Task<ClientResult<void>> Channel::call_untyped_at(CallMessages messages, std
                                                       base::Instant deadline) {
   const Exchange what{
       .key = messages.key(), .version = version, .id = next_id(), .deadline = deadline};
-  wire::Writer out(wire::kHeaderBytesUsual);
+  wire::Writer out(kRequestBytesUsual);
   wire::begin_request(out, what.key, version, what.id, options_.client_id);
   messages.encode_request(version, out);
   auto frame = wire::end_frame(out);
@@ -365,7 +368,7 @@ rt::Task<ClientResult<base::SharedBytes>> Channel::exchange(Exchange what, base:
     co_return base::SharedBytes{};
   }
   rt::Event done(*loop_);
-  const auto pending = std::make_shared<Pending>();
+  const auto pending = std::allocate_shared<Pending>(base::ReusedAllocator<Pending>());
   pending->id = what.id;
   pending->done = &done;
   const bool sent = co_await send_frame(std::move(frame), pending);

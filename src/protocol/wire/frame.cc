@@ -53,11 +53,12 @@ void begin_request(Writer& out, ApiKey key, std::int16_t version, base::Correlat
   ASSERT(header_version.has_value());
   ASSERT(out.size() == 0);
   out.i32(0);
-  const RequestHeader header{.request_api_key = static_cast<std::int16_t>(key),
-                             .request_api_version = version,
-                             .correlation_id = id,
-                             .client_id = client_id};
-  encode(header, *header_version, out);
+  // A RequestHeader would copy the client id, which is not compact in any version.
+  out.i16(static_cast<std::int16_t>(key));
+  out.i16(version);
+  out.i32(id.value());
+  client_id ? out.string(*client_id, false) : out.null_string(false);
+  if (header_version == 2) out.uvarint(0);  // no tagged fields
 }
 
 void begin_response(Writer& out, ApiKey key, std::int16_t version, base::CorrelationId id) {

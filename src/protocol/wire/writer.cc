@@ -13,16 +13,18 @@ namespace moldau::wire {
 
 std::expected<base::ByteChain, WireError> Writer::finish() {
   if (size() > kMessageBytesMax) fail(WireError::kTooLarge);
-  const auto splices = std::exchange(splices_, {});
+  auto splices = std::exchange(splices_, {});
   const auto error = std::exchange(error_, {});
   spliced_bytes_ = 0;
-  const base::SharedBytes block = block_.freeze();
+  base::SharedBytes block = block_.freeze();
   if (error) return std::unexpected(*error);
+  if (splices.empty()) return base::ByteChain(std::move(block));
   base::ByteChain chain;
+  chain.reserve(2 * splices.size() + 1);
   std::size_t from = 0;
-  for (const auto& splice : splices) {
+  for (auto& splice : splices) {
     chain.append(block.slice(from, splice.at - from));
-    chain.append(splice.bytes);
+    chain.append(std::move(splice.bytes));
     from = splice.at;
   }
   chain.append(block.slice(from));
@@ -119,7 +121,7 @@ void Writer::records(const base::ByteChain& records, bool flexible) {
 
 void Writer::array(std::size_t count, bool flexible) { length(count, flexible); }
 
-void Writer::unknown_tags(const UnknownTags& tags, std::size_t& next, std::uint32_t limit) {
+void Writer::write_unknown_tags(const UnknownTags& tags, std::size_t& next, std::uint32_t limit) {
   for (; next < tags.size() && tags[next].tag < limit; ++next) {
     const UnknownTag& tag = tags[next];
     if (next > 0 && tags[next - 1].tag >= tag.tag) fail(WireError::kTagOrder);

@@ -12,9 +12,9 @@
 #include <optional>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/bytes.h"
+#include "base/reused_memory.h"
 #include "base/uuid.h"
 #include "base/varint.h"
 #include "wire/error_counts.h"
@@ -89,7 +89,9 @@ class Writer {
   void null_array(bool flexible) { null_bytes(flexible); }
 
   // Unknown tags from `next` on that are below `limit`, the next tag the schema defines.
-  void unknown_tags(const UnknownTags& tags, std::size_t& next, std::uint32_t limit);
+  void unknown_tags(const UnknownTags& tags, std::size_t& next, std::uint32_t limit) {
+    if (!tags.empty()) write_unknown_tags(tags, next, limit);
+  }
 
   // Replaces four bytes written earlier with i32(); `at` counts unspliced bytes (see mark()).
   [[nodiscard]] std::size_t mark() const { return block_.size(); }
@@ -103,10 +105,11 @@ class Writer {
 
   template <class T>
   void number(T value);
+  void write_unknown_tags(const UnknownTags& tags, std::size_t& next, std::uint32_t limit);
   void length(std::size_t size, bool flexible);
 
   base::ByteBuffer block_;
-  std::vector<Splice> splices_;
+  base::ReusedVector<Splice> splices_;
   std::size_t spliced_bytes_ = 0;
   std::optional<WireError> error_;
   ErrorCounts error_codes_;

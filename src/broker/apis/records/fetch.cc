@@ -6,7 +6,6 @@
 #include <forward_list>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
@@ -17,6 +16,7 @@
 #include "apis/records/leader_hint.h"
 #include "apis/records/session_charge.h"
 #include "apis/security/residency_gate.h"
+#include "base/reused_memory.h"
 #include "record/filter.h"
 #include "record/linked.h"
 #include "replication/read_policy.h"
@@ -36,6 +36,8 @@ constexpr std::int16_t kFetchStorageErrorVersion = 6;
 constexpr std::int16_t kFetchRackVersion = 11;
 // A client that may not wait here hears of new records so much later at most.
 constexpr base::Milliseconds32 kPauseMax(1000);
+// Of a partition or a topic in a response, without its records or name.
+constexpr std::size_t kFetchEntryBytes = 48;
 
 using PartitionData = wire::FetchResponse::PartitionData;
 
@@ -51,7 +53,7 @@ struct FetchAnswer {
 // The partitions of one loop.
 struct Group {
   std::size_t loop = 0;
-  std::vector<FetchItem> items;
+  base::ReusedVector<FetchItem> items;
   std::size_t bytes_asked = 0;
   bool answered = false;
 };
@@ -106,7 +108,8 @@ class FetchOperation {
     if (groups_.empty()) co_return;
     granted_ = granted;
     if (granted) deadline_ = shard_.loop().now();
-    auto poll = std::make_shared<FetchPoll>(shard_.broker().shard_count(), bytes_min_);
+    auto poll = std::allocate_shared<FetchPoll>(base::ReusedAllocator<FetchPoll>(),
+                                                shard_.broker().shard_count(), bytes_min_);
     if (groups_.size() == 1 && groups_.front().loop == shard_.loop().index()) {
       Group& group = groups_.front();
       keep(group, *poll,
@@ -166,7 +169,7 @@ class FetchOperation {
   }
 
   [[nodiscard]] const FetchPlan& plan() const { return plan_; }
-  [[nodiscard]] std::vector<FetchAnswer>& items() { return items_; }
+  [[nodiscard]] base::ReusedVector<FetchAnswer>& items() { return items_; }
   [[nodiscard]] std::optional<BatchWanted> wanted() const { return wanted_; }
   // For records to come.
   [[nodiscard]] base::Duration waited() const { return waited_; }
@@ -224,6 +227,7 @@ class FetchOperation {
     const auto asked = static_cast<std::size_t>(std::max(target.bytes_max, 0));
     group->bytes_asked += asked;
     bytes_asked_ += asked;
+    group->items.reserve(plan_.targets.size() / shard_.broker().shard_count() + 1);
     group->items.push_back({.position = items_.size() - 1,
                             .id = id,
                             .current_leader_epoch = target.current_leader_epoch,
@@ -303,7 +307,7 @@ class FetchOperation {
     shard_.tell_parks_too_many();
   }
 
-  void keep(const Group& group, FetchPoll& poll, std::vector<FetchItem> items) {
+  void keep(const Group& group, FetchPoll& poll, base::ReusedVector<FetchItem> items) {
     const bool starved = poll.place(group.loop).starved && !granted_;
     for (FetchItem& item : items) {
       const bool read_nothing = !item.data.records || item.data.records->empty();
@@ -332,10 +336,11 @@ class FetchOperation {
   bool for_link_ = false;
   bool sends_files_ = false;
   std::string rack_;
-  std::vector<FetchAnswer> items_;
-  std::vector<Group> groups_;  // in the order in which the request first names one of their items
-  std::vector<SessionPlace> changed_;
-  std::forward_list<AnswerBudget::Hold> holds_;
+  base::ReusedVector<FetchAnswer> items_;
+  base::ReusedVector<Group>
+      groups_;  // in the order in which the request first names one of their items
+  base::ReusedVector<SessionPlace> changed_;
+  std::forward_list<AnswerBudget::Hold, base::ReusedAllocator<AnswerBudget::Hold>> holds_;
   std::optional<BatchWanted> granted_;
   std::optional<BatchWanted> wanted_;
   rt::Event first_;  // a loop has answered
@@ -439,12 +444,30 @@ rt::Task<bool> wait_for_turn(AnswerBudget* budget, BatchWanted* wanted, AnswerBu
 
 // Whether the response without its records is a small one. Records get memory when they are read.
 bool may_use_reserve(const wire::FetchRequest& request) {
-  constexpr std::size_t kPartitionEntryBytes = 48;
   std::size_t bytes = 0;
   for (const auto& topic : request.topics) {
-    bytes += topic.topic.view().size() + (topic.partitions.size() + 1) * kPartitionEntryBytes;
+    bytes += topic.topic.view().size() + (topic.partitions.size() + 1) * kFetchEntryBytes;
   }
   return bytes <= AnswerBudget::kSmallBytes - AnswerBudget::kSmallRecordBytes;
+}
+
+// An estimate of the response without the slices of records that it shares with the log.
+std::size_t copied_bytes(const wire::FetchResponse& response) {
+  constexpr std::size_t kAbortedEntryBytes = 17;
+  std::size_t bytes = kFetchEntryBytes;
+  for (const auto& topic : response.responses) {
+    bytes += topic.topic.view().size() + (topic.partitions.size() + 1) * kFetchEntryBytes;
+    for (const PartitionData& data : topic.partitions) {
+      if (data.aborted_transactions) {
+        bytes += data.aborted_transactions->size() * kAbortedEntryBytes;
+      }
+      if (!data.records) continue;
+      for (const base::SharedBytes& part : data.records->parts()) {
+        if (part.size() < wire::kSplicedBytesMin) bytes += part.size();
+      }
+    }
+  }
+  return bytes;
 }
 
 }  // namespace
@@ -519,7 +542,8 @@ rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
     response = co_await handle_fetch(shard, request.context, std::move(message), &waited,
                                      request.overdrawn, request.recipient);
   }
-  Answer answered = throttled_answer(shard, request.context, response, response.throttle_time_ms);
+  Answer answered = sized_answer(shard, request.context, response, copied_bytes(response));
+  answered.throttle = response.throttle_time_ms;
   answered.waiting = waited;
   answered.to_follower = from_broker;
   co_return answered;

@@ -1,7 +1,7 @@
 #include "apis/records/fetch_poll.h"
 
 #include <algorithm>
-#include <deque>
+#include <list>
 #include <optional>
 #include <utility>
 
@@ -16,7 +16,9 @@ namespace {
 // For one partition of a fetch. A read ends with its segment, or at the consumer's limit of bytes.
 constexpr int kReadsPastEmptyMax = 64;
 
-std::size_t most_asked(const std::vector<FetchItem>& items) {
+using FetchWatches = std::list<FetchWatch, base::ReusedAllocator<FetchWatch>>;
+
+std::size_t most_asked(const base::ReusedVector<FetchItem>& items) {
   std::size_t most = 0;
   for (const FetchItem& item : items) most = std::max(most, item.bytes_left);
   return most;
@@ -71,7 +73,7 @@ void remove_empty_batches(base::ByteChain& records) {
 // The reads of one poll on one loop.
 class LoopReads {
  public:
-  LoopReads(ApiContext& shard, std::vector<FetchItem>& items, const FetchTerms& terms)
+  LoopReads(ApiContext& shard, base::ReusedVector<FetchItem>& items, const FetchTerms& terms)
       : shard_(shard),
         items_(items),
         terms_(terms),
@@ -142,7 +144,7 @@ class LoopReads {
   [[nodiscard]] bool starved() const { return starved_; }
 
   // False when something has moved since it was read.
-  [[nodiscard]] bool watch(rt::TimedEvent& event, std::deque<FetchWatch>& watches) const {
+  [[nodiscard]] bool watch(rt::TimedEvent& event, FetchWatches& watches) const {
     for (const FetchItem& item : items_) {
       if (has_news(item)) return false;
       shard_.partitions().find(item.id)->watch(watches.emplace_back(event));
@@ -321,8 +323,8 @@ class LoopReads {
   }
 
   ApiContext& shard_;
-  std::vector<FetchItem>& items_;
-  FetchTerms terms_;
+  base::ReusedVector<FetchItem>& items_;
+  const FetchTerms& terms_;
   AnswerBudget::Hold& hold_;
   std::size_t bytes_left_;
   std::size_t weight_max_;
@@ -338,9 +340,11 @@ class LoopReads {
 
 }  // namespace
 
-rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<FetchItem> items,
-                                            FetchTerms terms, std::shared_ptr<FetchPoll> poll,
-                                            rt::StopToken token) {
+rt::Task<base::ReusedVector<FetchItem>> fetch_here(ApiContext& shard,
+                                                   base::ReusedVector<FetchItem> items,
+                                                   FetchTerms terms,
+                                                   std::shared_ptr<FetchPoll> poll,
+                                                   rt::StopToken token) {
   LoopReads reads(shard, items, terms);
   FetchPoll::Place& place = poll->place(shard.loop().index());
   QuietSlice* quiet = reads.watch_quiet();
@@ -358,7 +362,7 @@ rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard, std::vector<Fetch
     }
     if (shard.loop().now() >= deadline) break;
     rt::TimedEvent event(shard.loop(), deadline);
-    std::deque<FetchWatch> watches;
+    FetchWatches watches;
     if (!reads.watch(event, watches)) continue;
     place.parked = &event;
     const base::Instant parked_at = shard.loop().now();

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/reused_memory.h"
 #include "base/time.h"
 #include "replication/fetch_session.h"
 #include "rt/stop.h"
@@ -91,16 +92,14 @@ class FetchPoll {
   }
 
  private:
-  std::vector<Place> places_;
+  base::ReusedVector<Place> places_;
   std::size_t bytes_min_;
   std::atomic<std::size_t> bytes_ = 0;
 };
 
 // The items with their data. `token` must belong to this loop; it ends the wait.
-[[nodiscard]] rt::Task<std::vector<FetchItem>> fetch_here(ApiContext& shard,
-                                                          std::vector<FetchItem> items,
-                                                          FetchTerms terms,
-                                                          std::shared_ptr<FetchPoll> poll,
-                                                          rt::StopToken token);
+[[nodiscard]] rt::Task<base::ReusedVector<FetchItem>> fetch_here(
+    ApiContext& shard, base::ReusedVector<FetchItem> items, FetchTerms terms,
+    std::shared_ptr<FetchPoll> poll, rt::StopToken token);
 
 }  // namespace moldau::broker

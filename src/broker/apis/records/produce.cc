@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
@@ -16,6 +15,7 @@
 #include "apis/transactions/must_abort.h"
 #include "apis/transactions/txn_verifier.h"
 #include "base/endian.h"
+#include "base/reused_memory.h"
 #include "metadata/reserved_topics.h"
 #include "record/batch.h"
 #include "replication/route.h"
@@ -44,7 +44,7 @@ struct ProduceItem {
 
 // What one loop did for a request.
 struct Produced {
-  std::vector<ProduceItem> items;
+  base::ReusedVector<ProduceItem> items;
   base::Duration busy{0};  // when it is counted
   base::Duration committing{0};
 };
@@ -79,7 +79,7 @@ void refuse_claim(wire::ErrorCode error, const TxnClaim& claim, const Partition&
 // The partitions of one request on one loop, from the tickets to the answers.
 class LoopProduce {
  public:
-  LoopProduce(ApiContext& shard, std::vector<ProduceItem>& items, const ProduceTerms& terms,
+  LoopProduce(ApiContext& shard, base::ReusedVector<ProduceItem>& items, const ProduceTerms& terms,
               rt::Bill* bill)
       : shard_(shard),
         bill_(bill),
@@ -197,11 +197,11 @@ class LoopProduce {
 
   ApiContext& shard_;
   rt::Bill* bill_;
-  std::vector<ProduceItem>& items_;
+  base::ReusedVector<ProduceItem>& items_;
   ProduceTerms terms_;
   ProduceWait wait_;
-  std::vector<ParkedProduce> parked_;
-  std::vector<Place> places_;
+  base::ReusedVector<ParkedProduce> parked_;
+  base::ReusedVector<Place> places_;
   bool waits_ = false;
   base::Duration committing_{0};
   rt::Scope aside_;  // validations and verifications; last: its frames use the members above
@@ -219,7 +219,7 @@ rt::Task<> doubt_sequence_error(ApiContext* shard, Partition* partition, Produce
   outcome->error = wire::ErrorCode::kNotLeaderOrFollower;
 }
 
-rt::Task<Produced> produce_here(ApiContext& shard, std::vector<ProduceItem> items,
+rt::Task<Produced> produce_here(ApiContext& shard, base::ReusedVector<ProduceItem> items,
                                 ProduceTerms terms, bool timed) {
   LoopProduce produce(shard, items, terms, co_await rt::CurrentBill());
   const base::Duration began = timed ? Quotas::clock(shard.loop()) : base::Duration(0);
@@ -326,7 +326,6 @@ class Plan {
     std::size_t partitions = 0;
     for (const auto& topic : request.topic_data) partitions += topic.partition_data.size();
     outcomes_.reserve(partitions);
-    for (auto& items : by_loop_) items.reserve(partitions / by_loop_.size() + 1);
     if (const auto error = check_transaction(shard, context, request);
         error != wire::ErrorCode::kNone) {
       outcomes_.resize(partitions);
@@ -349,7 +348,7 @@ class Plan {
     }
   }
 
-  [[nodiscard]] std::vector<ProduceOutcome>& outcomes() { return outcomes_; }
+  [[nodiscard]] base::ReusedVector<ProduceOutcome>& outcomes() { return outcomes_; }
   [[nodiscard]] base::Duration committing() const { return committing_; }
 
   // Yields how long the loops were busy with it, if that is counted.
@@ -394,6 +393,7 @@ class Plan {
       outcome.leader_epoch = partition->leader_epoch;
       return nullptr;
     }
+    by_loop_[here->loop].reserve(outcomes_.capacity() / by_loop_.size() + 1);
     by_loop_[here->loop].push_back(
         {.position = outcomes_.size() - 1,
          .id = id,
@@ -404,8 +404,8 @@ class Plan {
   }
 
   ApiContext& shard_;
-  std::vector<ProduceOutcome> outcomes_;
-  std::vector<std::vector<ProduceItem>> by_loop_;
+  base::ReusedVector<ProduceOutcome> outcomes_;
+  base::ReusedVector<base::ReusedVector<ProduceItem>> by_loop_;
   base::Duration committing_{0};
 };
 
@@ -434,7 +434,7 @@ void fill(wire::ProduceResponse::PartitionProduceResponse& data, ProduceOutcome&
 
 wire::ProduceResponse response_of(const ApiContext& shard, const RequestContext& context,
                                   const wire::ProduceRequest& request,
-                                  std::vector<ProduceOutcome>& outcomes) {
+                                  base::ReusedVector<ProduceOutcome>& outcomes) {
   wire::ProduceResponse response;
   const ImagePtr image = shard.image();
   LeaderHints hints(*image, context.listener->name);
@@ -459,6 +459,16 @@ wire::ProduceResponse response_of(const ApiContext& shard, const RequestContext&
   }
   if (context.api_version >= kProduceHintVersion) hints.fill(response.node_endpoints);
   return response;
+}
+
+// Of a response without errors.
+std::size_t usual_bytes(const wire::ProduceResponse& response) {
+  constexpr std::size_t kProduceEntryBytes = 36;
+  std::size_t bytes = 0;
+  for (const auto& topic : response.responses) {
+    bytes += topic.name.view().size() + (topic.partition_responses.size() + 1) * kProduceEntryBytes;
+  }
+  return bytes;
 }
 
 }  // namespace
@@ -494,7 +504,9 @@ rt::Task<Answer> serve_produce(ApiContext& shard, Request request) {
         .frame = std::nullopt, .close = failed, .throttle = throttle, .errors = std::move(errors)};
   }
   wire::ProduceResponse response = response_of(shard, request.context, message, plan.outcomes());
-  Answer answer = throttled_answer(shard, request.context, response, throttle);
+  response.throttle_time_ms = throttle;
+  Answer answer = sized_answer(shard, request.context, response, usual_bytes(response));
+  answer.throttle = throttle;
   answer.committing = plan.committing();
   co_return answer;
 }
