@@ -28,6 +28,7 @@
 #include "storage/internal/log/direct_reads.h"
 #include "storage/internal/log/log_state.h"
 #include "storage/internal/log/page_window.h"
+#include "storage/internal/log/reads_ahead.h"
 #include "storage/internal/log/segment.h"
 #include "storage/internal/log/tail_cache.h"
 #include "storage/internal/pending_syncs.h"
@@ -132,7 +133,8 @@ struct StoreState {
   PageWindow page_window;
   CheckedSpans checked_spans;
   ChecksAhead checks_ahead;
-  DirectReads direct_reads{4 * options.span_bytes};
+  DirectReads direct_reads{direct_read_bytes_min(options)};
+  ReadsAhead reads_ahead{*this, *loop};
   bool forgetting = false;  // a task gives pages back
   // With the bytes that were counted for each, which a segment that is gone cannot tell.
   std::deque<std::pair<std::weak_ptr<Segment>, std::size_t>> loaded_indexes;

@@ -5,9 +5,13 @@
 
 namespace moldau::storage::internal {
 
-void CheckedSpans::add(Segment& segment, std::span<const CheckedSpan> spans, base::Instant now) {
+std::uint64_t CheckedSpans::number_of(Segment& segment) {
   if (segment.checked_as == 0) segment.checked_as = ++last_number_;
-  const std::uint64_t number = segment.checked_as;
+  return segment.checked_as;
+}
+
+void CheckedSpans::add(Segment& segment, std::span<const CheckedSpan> spans, base::Instant now) {
+  const std::uint64_t number = number_of(segment);
   for (const CheckedSpan& span : spans) {
     const auto after = spans_.lower_bound({number, span.from});
     if (after != spans_.end() && after->first.first == number && after->second.from < span.upto) {

@@ -34,6 +34,8 @@ class CheckedSpans {
   // Another process may make the kernel drop the pages and read them again from a damaged disk.
   static constexpr base::Duration kTrustedFor = std::chrono::minutes(5);
 
+  // Never 0. It is another one after forget().
+  [[nodiscard]] std::uint64_t number_of(Segment& segment);
   // Leaves out those that overlap what is known.
   void add(Segment& segment, std::span<const CheckedSpan> spans, base::Instant now);
   // The segment's bytes have changed, or have to be read from the disk again.

@@ -24,16 +24,23 @@ void DirectReads::note_append(std::size_t bytes, base::Instant now) {
   if (appended_bytes_ >= busy_bytes_) busy_until_ = now + kBusyFor;
 }
 
-void DirectReads::note_served(SegmentReaders& readers, base::Offset from, base::Offset upto,
+void DirectReads::note_served(SegmentReaders& readers, base::Offset from, const ServedRead& served,
                               base::Instant now) {
   if (follows_another_reader(readers, from, now)) readers.cached_until = now + kSharedFor;
-  readers.served_upto = upto;
+  if (now - readers.served_at >= kSharedFor) readers.furthest = from;
+  if (from < readers.furthest) {
+    credit_bytes_ = std::min<std::uint64_t>(credit_bytes_ + 2 * served.bytes, kCreditBytesMax);
+  } else {
+    credit_bytes_ -= std::min<std::uint64_t>(credit_bytes_, served.bytes);
+  }
+  readers.furthest = std::max(readers.furthest, served.upto);
+  readers.served_upto = served.upto;
   readers.served_at = now;
 }
 
 bool DirectReads::suits(const SegmentReaders& readers, base::Offset from, base::Instant now) const {
-  return now < busy_until_ && running_ < kMax && now >= readers.cached_until &&
-         !follows_another_reader(readers, from, now);
+  return (now < busy_until_ || credit_bytes_ == 0) && running_ < kMax &&
+         now >= readers.cached_until && !follows_another_reader(readers, from, now);
 }
 
 void DirectReads::end(SegmentReaders& readers, bool read, base::Instant now) {
@@ -50,13 +57,11 @@ bool avoids_page_cache(const LogState& log, const Segment& segment, base::Offset
          store.direct_reads.suits(segment.readers, from, store.loop->now());
 }
 
-bool is_worth_a_direct_read(const LogState& log, std::size_t bytes) {
-  return bytes >= 4 * log.store->options.span_bytes;
-}
+std::size_t direct_read_bytes_min(const LogStoreOptions& options) { return 4 * options.span_bytes; }
 
 rt::Task<base::SharedBytes> try_direct_read(LogState* log, SegmentRef segment, rt::FileRange range,
                                             ReadRequest request) {
-  if (!is_worth_a_direct_read(*log, range.length) ||
+  if (range.length < direct_read_bytes_min(log->store->options) ||
       range.position + range.length > segment->synced ||
       !avoids_page_cache(*log, *segment, request.from, request)) {
     co_return base::SharedBytes();
@@ -71,15 +76,15 @@ rt::Task<base::SharedBytes> try_direct_read(LogState* log, SegmentRef segment, r
 }
 
 void note_disk_read(LogState& log, Segment& segment, const ReadRequest& request,
-                    base::Offset upto) {
+                    const ServedRead& served) {
   const base::Instant now = log.store->loop->now();
   ++log.store->stats.reads_disk;
   // A reader that does without the page cache does not make the writers fill it.
   if (!segment.readers.direct || !avoids_page_cache(log, segment, request.from, request)) {
     log.last_disk_read = now;
   }
-  if (request.from < std::min(upto, request.mapped_upto)) {
-    DirectReads::note_served(segment.readers, request.from, upto, now);
+  if (request.from < std::min(served.upto, request.mapped_upto)) {
+    log.store->direct_reads.note_served(segment.readers, request.from, served, now);
   }
 }
 

@@ -78,9 +78,10 @@ struct Slice {
   bool reached_end = false;    // every batch that was read lies before the wanted offset
   bool after_gap = false;      // the first batch begins above the wanted offset
   std::optional<record::LostOffsets> lost;  // `batches` is one placeholder without its record
-  std::vector<CheckedSpan> spans;           // of `batches`, if they may be mapped
+  std::vector<CheckedSpan> spans;           // of `batches`
   // A consumer's fetch removes empty batches, and cannot look into a mapping.
   bool has_empty = false;
+  bool direct = false;  // it has not come through the page cache
 };
 
 struct SliceFault {
@@ -282,6 +283,41 @@ rt::Task<std::expected<Slice, SliceFault>> cut_slice(LogState* log, base::Shared
   co_return co_await rt::run_work(*log->store->loop, cut);
 }
 
+// Nothing when the file has to be read, which also deals with whatever is unusual.
+rt::Task<std::optional<Slice>> take_read_ahead(LogState* log, SegmentRef segment,
+                                               ReadRequest request) {
+  const ReadCursor* cursor = cursor_at(*log, *segment, request.from);
+  if (cursor == nullptr || !avoids_page_cache(*log, *segment, request.from, request)) {
+    co_return std::nullopt;
+  }
+  if (cursor->batch_bytes > std::max(request.bytes_max, request.first_bytes_max)) {
+    co_return std::nullopt;
+  }
+  const ReadStart start{.position = cursor->position, .offset_min = cursor->passed};
+  const std::uint64_t number = segment->checked_as;
+  const base::SharedBytes bytes =
+      co_await log->store->reads_ahead.take(segment.get(), start.position);
+  if (bytes.empty() || segment->deleted) co_return std::nullopt;
+  auto slice = co_await cut_slice(log, bytes, start, limit_of(*log, segment), request);
+  if (!slice || slice->batches.empty() || number != segment->checked_as) co_return std::nullopt;
+  log->store->loop->mark("read ahead directly");
+  if (segment->file != nullptr) log->store->open_files.touch(*segment);
+  slice->batches = slice->batches.compacted();
+  slice->direct = true;
+  co_return std::move(*slice);
+}
+
+void read_ahead_of(LogState& log, Segment& segment, const Slice& slice,
+                   const ReadRequest& request) {
+  const bool in_tail = !log.tail().empty() && slice.next_offset >= log.tail().front().base_offset;
+  if (in_tail || !log.is_open() || slice.next_offset >= request.mapped_upto) {
+    return log.store->reads_ahead.drop(segment);
+  }
+  log.store->reads_ahead.expect(segment, {.position = slice.next_position,
+                                          .batch_bytes = slice.next_bytes,
+                                          .fetch_bytes = request.bytes_max});
+}
+
 // Means nothing when the log was truncated or the segment replaced meanwhile.
 rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequest request) {
   // Its file, and even the log's directory, may not exist yet.
@@ -289,6 +325,8 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
     co_return Slice{.next_offset = request.from, .next_position = 0, .reached_end = true};
   }
   const std::uint64_t truncations = log.truncations;
+  if (auto ahead = co_await take_read_ahead(&log, segment, request)) co_return std::move(*ahead);
+  if (truncations != log.truncations || segment->deleted) co_return Slice();
   ReadStart start = CO_TRY(co_await find_start(log, segment, request.from));
   const rt::FileRef file = CO_TRY(co_await open_segment(log, segment));
   std::size_t wanted = std::min(request.bytes_max, kDiskReadBytesMax) + kIndexSlackBytes;
@@ -315,8 +353,7 @@ rt::Task<Result<Slice>> read_segment(LogState& log, SegmentRef segment, ReadRequ
     if (!slice) {
       co_return note_damage(log, segment, slice.error().position, slice.error().text);
     }
-    // The check says nothing of what the page cache has, or will read.
-    if (direct || slice->has_empty) slice->spans.clear();
+    slice->direct = direct;
     const bool too_large = slice->unread && slice->wanted > request.bytes_max;
     if (std::exchange(probes, false) && !too_large) continue;
     // If the index names the very offset that is missing, the batch there has a damaged base
@@ -394,7 +431,8 @@ rt::Task<> check_ahead(LogState* log, AheadPlan plan) {
 // While the reader is busy with `served`, the disk brings what it will probably ask for next.
 void begin_check_ahead(LogState& log, const SegmentRef& segment, const CheckedSpan& served,
                        const ReadRequest& request) {
-  const bool is_large = segment->readers.direct || is_worth_a_direct_read(log, request.bytes_max);
+  const bool is_large =
+      segment->readers.direct || request.bytes_max >= direct_read_bytes_min(log.store->options);
   if (is_large && avoids_page_cache(log, *segment, served.upto, request)) return;
   base::Offset upto = std::min(request.upto, request.mapped_upto);
   if (!log.tail().empty()) upto = std::min(upto, log.tail().front().base_offset);
@@ -468,7 +506,10 @@ ReadResult result_of(LogState& log, const SegmentRef& segment, const Slice& slic
                      const ReadRequest& request) {
   log.store->stats.bytes_checked += slice.batches.size();
   base::SharedBytes batches;
-  if (!slice.spans.empty() && slice.batches.size() >= log.store->options.mapped_bytes_min &&
+  if (slice.direct) read_ahead_of(log, *segment, slice, request);
+  // The check of a direct read says nothing of what the page cache has, or will read.
+  const bool may_map = !slice.direct && !slice.has_empty && !slice.spans.empty();
+  if (may_map && slice.batches.size() >= log.store->options.mapped_bytes_min &&
       slice.next_offset <= request.mapped_upto) {
     log.store->checked_spans.add(*segment, slice.spans, log.store->loop->now());
     if (segment->file != nullptr) {
@@ -588,7 +629,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
     if (segment == nullptr) segment = log.segments.front();
     ReadRequest part = request;
     if (auto checked = try_checked(log, segment, part)) {
-      note_disk_read(log, *segment, request, checked->next_offset);
+      note_disk_read(log, *segment, request, {checked->next_offset, checked->batches.size()});
       co_return std::move(*checked);
     }
     if (!part.at_least_one_batch && known_batch_bytes(log, *segment, part.from) > part.bytes_max) {
@@ -601,7 +642,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
       if (co_await mending.helps(slice.error().code)) continue;
       co_return std::unexpected(as_retriable(log, slice.error()));
     }
-    note_disk_read(log, *segment, request, slice->next_offset);
+    note_disk_read(log, *segment, request, {slice->next_offset, slice->batches.size()});
     if (slice->reached_end) {
       const Segment* above = log.segment_after(segment);
       // The offset lies in a gap, and the batch behind it is not written yet.
