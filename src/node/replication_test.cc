@@ -192,7 +192,7 @@ TEST(Replication, AnIdlePartitionCostsAFetchNothing) {
     base::Duration waited(0);
     const wire::FetchResponse response = sim::run_task(
         cluster.world, cluster.machine(1).loop(0),
-        handle_follower_fetch(&cluster.broker(1).shard(0), std::move(context), request, &waited));
+        handle_follower_fetch(&cluster.broker(1).shard(0), &context, request, &waited));
     EXPECT_EQ(response.error_code, ErrorCode::kNone);
     request.session_id = response.session_id;
     ++request.session_epoch;

@@ -43,7 +43,8 @@ bool is_replica_offline(const metadata::Image& image, const base::TopicIdPartiti
 // The partitions of one session on one loop.
 class FollowerSlice {
  public:
-  explicit FollowerSlice(ReplicaManager& replicas) : replicas_(&replicas) {}
+  FollowerSlice(ReplicaManager& replicas, std::uint64_t& looks)
+      : replicas_(&replicas), looks_(&looks) {}
 
   rt::Task<FollowerNews> fetch(FollowerFetch asked);
   void end_wait() {
@@ -70,6 +71,7 @@ class FollowerSlice {
     replica::FetchPosition position;
     base::Offset log_start{-1};  // the follower's
     std::size_t bytes_max = 0;
+    std::optional<std::uint16_t> block_place;
     base::Offset sent_high_watermark{-1};
     base::Offset sent_log_start{-1};
     storage::CompactionMarks sent_marks;
@@ -95,8 +97,9 @@ class FollowerSlice {
   [[nodiscard]] wire::FetchResponse::PartitionData& item_of(Entry& entry);
 
   ReplicaManager* replicas_;
+  std::uint64_t* looks_;
   std::map<base::TopicIdPartition, Entry> entries_;
-  std::deque<base::TopicIdPartition> changed_;
+  std::deque<base::TopicIdPartition, base::ReusedAllocator<base::TopicIdPartition>> changed_;
   // For the next fetch: first those whose records did not fit, so that all get their turn.
   std::vector<base::TopicIdPartition> held_back_;
   std::vector<base::TopicIdPartition> again_;
@@ -153,9 +156,8 @@ void FollowerSlice::take_changes(const FollowerFetch& asked) {
     ids->clear();
   }
   take_joining();
-  for (const FetchTarget& target : asked.changed) {
-    const base::TopicIdPartition id{.topic_id = target.topic_id, .partition = target.partition};
-    Entry& entry = entries_.try_emplace(id, *this, id).first->second;
+  for (const FollowerTarget& target : asked.changed) {
+    Entry& entry = entries_.try_emplace(target.id, *this, target.id).first->second;
     entry.position = {.fetch_offset = target.fetch_offset,
                       .current_leader_epoch = target.current_leader_epoch,
                       .last_fetched_epoch = target.last_fetched_epoch,
@@ -163,8 +165,9 @@ void FollowerSlice::take_changes(const FollowerFetch& asked) {
                       .broker_epoch = asked.broker_epoch,
                       .isolation = replica::Isolation::kLogEnd};
     entry.log_start = target.log_start_offset;
-    entry.incomplete = asked.incomplete.contains(id);
-    entry.lacks_space = asked.without_space.contains(id);
+    entry.incomplete = target.incomplete;
+    entry.lacks_space = target.lacks_space;
+    entry.block_place = target.block_place;
     entry.bytes_max = static_cast<std::size_t>(std::max(target.bytes_max, 0));
     // The follower may have ignored the last response about this partition.
     entry.sent_high_watermark = base::kNoOffset;
@@ -193,7 +196,9 @@ void FollowerSlice::mark_changed(Entry& entry, bool urgent) {
 
 rt::Task<> FollowerSlice::read_changed() {
   // First the progress of all: it releases producers, who should not wait for reads from the disk.
-  std::vector<std::pair<Entry*, ReadTerms>> reads;
+  base::ReusedVector<std::pair<Entry*, ReadTerms>> reads;
+  reads.reserve(changed_.size());
+  if (news_.items.empty()) news_.items.reserve(changed_.size() + 1);
   while (!changed_.empty() && !lost_) {
     while (!changed_.empty()) {
       const auto found = entries_.find(changed_.front());
@@ -218,6 +223,7 @@ rt::Task<> FollowerSlice::read_changed() {
 }
 
 std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
+  ++*looks_;
   Partition* partition = replicas_->partitions().find_awake(entry.id);
   ReadOutcome outcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
   if (partition != nullptr) outcome = partition->check_follower_fetch(entry.position);
@@ -330,6 +336,7 @@ wire::FetchResponse::PartitionData& FollowerSlice::item_of(Entry& entry) {
     entry.item = news_.items.size();
     FollowerNews::Item& item = news_.items.emplace_back();
     item.topic_id = entry.id.topic_id;
+    item.block_place = entry.block_place;
     item.data.partition_index = entry.id.partition;
   }
   return news_.items[entry.item].data;
@@ -343,7 +350,7 @@ rt::Task<FollowerNews> FollowerReads::fetch(FollowerFetch asked) {
   const bool last = asked.last;
   if (asked.first) {
     drop_idle();
-    slices_.emplace(key, std::make_unique<FollowerSlice>(*replicas_));
+    slices_.emplace(key, std::make_unique<FollowerSlice>(*replicas_, looks_));
   }
   const auto found = slices_.find(key);
   if (found == slices_.end()) co_return FollowerNews{.session_lost = true};

@@ -9,10 +9,11 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/reused_memory.h"
 #include "base/time.h"
 #include "replica/log_claim.h"
 #include "replication/fetch_session.h"
@@ -35,6 +36,19 @@ struct FollowerSessionKey {
   friend auto operator<=>(const FollowerSessionKey&, const FollowerSessionKey&) = default;
 };
 
+// A partition that a follower's fetch names.
+struct FollowerTarget {
+  base::TopicIdPartition id;
+  base::LeaderEpoch current_leader_epoch{-1};
+  base::Offset fetch_offset;
+  base::LeaderEpoch last_fetched_epoch{-1};
+  base::Offset log_start_offset{-1};
+  std::int32_t bytes_max = 0;
+  bool incomplete = false;
+  bool lacks_space = false;
+  std::optional<std::uint16_t> block_place;  // aligned_records.h
+};
+
 // What one fetch of a follower asks of one loop.
 struct FollowerFetch {
   FollowerSessionKey session;
@@ -42,10 +56,8 @@ struct FollowerFetch {
   bool last = false;   // the slice ends with this fetch
   base::BrokerId follower{-1};
   base::BrokerEpoch broker_epoch{-1};
-  std::vector<FetchTarget> changed;                            // with topic ids
+  base::ReusedVector<FollowerTarget> changed;
   std::map<base::TopicIdPartition, replica::LogClaim> claims;  // of some of those
-  std::set<base::TopicIdPartition> incomplete;                 // likewise
-  std::set<base::TopicIdPartition> without_space;              // likewise
   std::vector<base::TopicIdPartition> forgotten;
   base::Instant deadline;
   std::size_t bytes_max = 0;
@@ -55,8 +67,9 @@ struct FollowerNews {
   struct Item {
     base::TopicId topic_id;
     wire::FetchResponse::PartitionData data;
+    std::optional<std::uint16_t> block_place;
   };
-  std::vector<Item> items;
+  base::ReusedVector<Item> items;
   bool session_lost = false;  // the follower has to begin with a full fetch
   base::Duration waited{0};
 };
@@ -70,11 +83,14 @@ class FollowerReads {
   // a session. A partition that got an error leaves the session.
   rt::Task<FollowerNews> fetch(FollowerFetch asked);
   void end_wait(const FollowerSessionKey& session);
+  // How often a fetch has looked at a partition.
+  [[nodiscard]] std::uint64_t looks() const { return looks_; }
 
  private:
   void drop_idle();
 
   ReplicaManager* replicas_;
+  std::uint64_t looks_ = 0;
   std::map<FollowerSessionKey, std::unique_ptr<FollowerSlice>> slices_;
 };
 

@@ -8,6 +8,7 @@
 #include "base/backoff.h"
 #include "replica/incomplete_tag.h"
 #include "replica/no_space_tag.h"
+#include "replication/aligned_records.h"
 #include "replication/replica_manager.h"
 #include "rt/call.h"
 #include "wire/api_versions_request.h"
@@ -168,6 +169,7 @@ rt::Task<bool> ReplicaFetcher::connect() {
     co_return false;
   }
   channel_ = std::move(*opened);
+  channel_->receive_for_disk(kPlacedBlockBytes);
   if (followed_.empty() || !channel_->common_version(wire::ApiKey::kFetch, kReplicaStateVersion,
                                                      wire::FetchRequest::kStableVersion)) {
     report_connection("it serves no Fetch of version 15 or newer, as Kafka does since 3.5");
@@ -199,6 +201,11 @@ wire::FetchRequest ReplicaFetcher::next_request() {
   for (const base::TopicIdPartition& id : without_space_) {
     if (followed_.at(id).partition->log()->has_space_to_catch_up()) tell_leader(id);
   }
+  looks_ += without_space_.size() + changed_.size();
+  // Most requests name one topic.
+  if (!changed_.empty()) {
+    entry_of_topic(request.topics, changed_.begin()->topic_id).partitions.reserve(changed_.size());
+  }
   for (const base::TopicIdPartition& id : changed_) {
     Followed& followed = followed_.at(id);
     if (!std::exchange(followed.in_session, true)) ++in_session_;
@@ -220,6 +227,9 @@ wire::FetchRequest ReplicaFetcher::next_request() {
     if (!log.has_space_to_catch_up()) {
       without_space_.insert(id);
       asked.unknown_tags.push_back({.tag = replica::kNoSpaceTag, .bytes = {}});
+    }
+    if (followed.gets_large_batches) {
+      asked.unknown_tags.push_back(block_place_tag(log.end_position()));
     }
     // A start that is not durable yet must not complete a DeleteRecords.
     asked.log_start_offset = followed.moving_start ? base::Offset(0) : log.log_start_offset();

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,6 +16,7 @@
 
 #include "base/backoff.h"
 #include "base/ids.h"
+#include "base/reused_memory.h"
 #include "peers/peer_channel.h"
 #include "replication/partition.h"
 #include "rt/scope.h"
@@ -36,6 +38,8 @@ class ReplicaFetcher {
   void tell_leader(const base::TopicIdPartition& id);
   // After all partitions were removed.
   rt::Task<> stop();
+  // How often a partition was looked at for a request or a response.
+  [[nodiscard]] std::uint64_t looks() const { return looks_; }
 
  private:
   struct Followed {
@@ -44,7 +48,8 @@ class ReplicaFetcher {
     bool ready = false;        // it may be fetched
     bool in_session = false;
     bool moving_start = false;
-    bool claims = false;  // its fetches show its log (replica/log_claim.h)
+    bool claims = false;              // its fetches show its log (replica/log_claim.h)
+    bool gets_large_batches = false;  // its fetches tell where its file ends (aligned_records.h)
     base::Offset leader_start{0};
     std::optional<base::Backoff> backoff;  // from an error until the next success
   };
@@ -94,8 +99,10 @@ class ReplicaFetcher {
   base::BrokerId leader_;
   std::map<base::TopicIdPartition, Followed> followed_;
   std::uint64_t serial_ = 0;
+  std::uint64_t looks_ = 0;
   // What the next request has to tell the leader.
-  std::set<base::TopicIdPartition> changed_;
+  std::set<base::TopicIdPartition, std::less<>, base::ReusedAllocator<base::TopicIdPartition>>
+      changed_;
   std::set<base::TopicIdPartition> forgotten_;
   std::set<base::TopicIdPartition> without_space_;  // the leader is told when that ends
   std::size_t in_session_ = 0;

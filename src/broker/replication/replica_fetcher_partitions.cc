@@ -9,6 +9,7 @@
 #include "base/planted.h"
 #include "metadata/expiry_feature.h"
 #include "replica/incomplete_tag.h"
+#include "replication/aligned_records.h"
 #include "replication/hole_exchange.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
@@ -106,8 +107,9 @@ bool follows_compaction(ReplicaManager& replicas, Partition& partition,
 
 rt::Task<> ReplicaFetcher::take_response(wire::FetchResponse response) {
   storage::LogStore& store = replicas_->log_store();
-  std::vector<Ticket> appended;
+  base::ReusedVector<Ticket> appended;
   for (const auto& topic : response.responses) {
+    looks_ += topic.partitions.size();
     for (const PartitionData& data : topic.partitions) {
       while (data.records && !data.records->empty() && !store.has_room()) {
         co_await store.room(scope_.token());
@@ -203,6 +205,7 @@ bool ReplicaFetcher::append(Followed& followed, const base::ByteChain& records) 
   if (!batches) retry_later(followed, batches.error());
   if (!batches || batches->empty()) return false;
   const Ticket ticket = ticket_of(followed);
+  followed.gets_large_batches = records.size() >= batches->size() * kPlacedBatchBytesMin;
   clip_placeholder(batches->front(), followed.partition->log()->end_offset());
   const base::Offset first = batches->front().header.base_offset;
   if (first < followed.partition->log()->end_offset()) {

@@ -534,7 +534,8 @@ rt::Task<Answer> serve_fetch(ApiContext& shard, Request request) {
   }
   wire::FetchResponse response;
   if (follower_of(message) >= base::BrokerId(0)) {
-    response = co_await handle_follower_fetch(&shard, request.context, std::move(message), &waited);
+    response =
+        co_await handle_follower_fetch(&shard, &request.context, std::move(message), &waited);
   } else {
     if (auto refused = charge_fetch_session(shard, request, message.session_id)) {
       co_return std::move(*refused);

@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "apis/broker_services.h"
+#include "base/reused_memory.h"
 #include "replica/incomplete_tag.h"
 #include "replica/no_space_tag.h"
+#include "replication/aligned_records.h"
 #include "replication/hole_filler.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
@@ -45,17 +47,19 @@ class FollowerFetchOperation {
         first_(shard.loop()) {}
 
   void plan(const wire::FetchRequest& request, bool allowed) {
-    for (FetchTarget& target : targets_of(request)) {
-      const wire::ErrorCode error =
-          allowed ? add(target) : wire::ErrorCode::kTopicAuthorizationFailed;
-      if (error == wire::ErrorCode::kNone) continue;
-      wire::FetchResponse::PartitionData data;
-      data.partition_index = target.partition;
-      set_error(data, error);
-      if (!allowed) data.aborted_transactions.emplace();
-      add_to_response(target.topic, target.topic_id, std::move(data));
+    for (const auto& topic : request.topics) {
+      const FoundTopic found = find(topic.topic, topic.topic_id);
+      for (const auto& asked : topic.partitions) {
+        const wire::ErrorCode error =
+            allowed ? add(found, asked) : wire::ErrorCode::kTopicAuthorizationFailed;
+        if (error == wire::ErrorCode::kNone) continue;
+        wire::FetchResponse::PartitionData data;
+        data.partition_index = asked.partition;
+        set_error(data, error);
+        if (!allowed) data.aborted_transactions.emplace();
+        partitions_of(topic.topic, topic.topic_id).push_back(std::move(data));
+      }
     }
-    if (allowed) add_claims(request);
     for (const auto& topic : request.forgotten_topics_data) {
       const metadata::Topic* known = find(topic.topic, topic.topic_id).topic;
       for (const base::PartitionIndex index : topic.partitions) {
@@ -87,6 +91,7 @@ class FollowerFetchOperation {
       if (waits_[loop]) scope.spawn(end_on(loop));
     }
     co_await scope.join();
+    align_records(response_, context_->api_version, placed_);
   }
 
   [[nodiscard]] bool session_lost() const { return session_lost_; }
@@ -110,42 +115,51 @@ class FollowerFetchOperation {
     return find_topic(*image_, name, id, context_->api_version >= kFetchTopicIdVersion);
   }
 
-  wire::ErrorCode add(const FetchTarget& target) {
-    const FoundTopic found = find(target.topic, target.topic_id);
+  wire::ErrorCode add(const FoundTopic& found, const wire::FetchRequest::FetchPartition& asked) {
     if (found.topic == nullptr) return found.error;
-    if (found.topic->partitions.find(target.partition) == nullptr) {
+    if (found.topic->partitions.find(asked.partition) == nullptr) {
       return wire::ErrorCode::kUnknownTopicOrPartition;
     }
-    const std::size_t loop = loop_of({found.topic->id, target.partition}, by_loop_.size());
-    by_loop_[loop].changed.emplace_back(target).topic_id = found.topic->id;
+    const base::TopicIdPartition id{found.topic->id, asked.partition};
+    FollowerFetch& fetch = by_loop_[loop_of(id, by_loop_.size())];
+    fetch.changed.push_back({.id = id,
+                             .current_leader_epoch = asked.current_leader_epoch,
+                             .fetch_offset = asked.fetch_offset,
+                             .last_fetched_epoch = asked.last_fetched_epoch,
+                             .log_start_offset = asked.log_start_offset,
+                             .bytes_max = asked.partition_max_bytes});
+    const wire::UnknownTags& tags = asked.unknown_tags;
+    if (tags.empty()) return wire::ErrorCode::kNone;
+    FollowerTarget& target = fetch.changed.back();
+    target.incomplete = wire::has_tag(tags, replica::kIncompleteTag);
+    target.lacks_space = wire::has_tag(tags, replica::kNoSpaceTag);
+    target.block_place = block_place_in(tags);
+    if (auto claim = replica::claim_in(tags)) fetch.claims.emplace(id, std::move(*claim));
     return wire::ErrorCode::kNone;
   }
 
-  // Followers that make claims name topics by their ids.
-  void add_claims(const wire::FetchRequest& request) {
-    for (const auto& topic : request.topics) {
-      for (const auto& partition : topic.partitions) {
-        auto claim = replica::claim_in(partition.unknown_tags);
-        const bool incomplete = wire::has_tag(partition.unknown_tags, replica::kIncompleteTag);
-        const bool lacks_space = wire::has_tag(partition.unknown_tags, replica::kNoSpaceTag);
-        if (!claim && !incomplete && !lacks_space) continue;
-        const base::TopicIdPartition id{topic.topic_id, partition.partition};
-        FollowerFetch& fetch = by_loop_[loop_of(id, by_loop_.size())];
-        if (claim) fetch.claims.emplace(id, std::move(*claim));
-        if (incomplete) fetch.incomplete.insert(id);
-        if (lacks_space) fetch.without_space.insert(id);
-      }
-    }
-  }
-
-  void add_to_response(const base::TopicName& name, const base::TopicId& id,
-                       wire::FetchResponse::PartitionData data) {
+  // Of the response's last topic, which becomes this one.
+  std::vector<wire::FetchResponse::PartitionData>& partitions_of(const base::TopicName& name,
+                                                                 const base::TopicId& id) {
     auto& topics = response_.responses;
     if (topics.empty() || topics.back().topic_id != id || topics.back().topic != name) {
       topics.emplace_back().topic = name;
       topics.back().topic_id = id;
     }
-    topics.back().partitions.push_back(std::move(data));
+    return topics.back().partitions;
+  }
+
+  void add_by_id(FollowerNews::Item& item, std::size_t items) {
+    const bool is_first = response_.responses.empty();
+    auto& partitions = partitions_of({}, item.topic_id);
+    if (is_first) partitions.reserve(items);  // Most responses have one topic.
+    const auto& records = item.data.records;
+    if (item.block_place && records && records->size() >= kPlacedRecordBytesMin) {
+      placed_.push_back({.topic = response_.responses.size() - 1,
+                         .partition = partitions.size(),
+                         .place = *item.block_place});
+    }
+    partitions.push_back(std::move(item.data));
   }
 
   rt::Task<> fetch_on(std::size_t loop, std::size_t bytes_max) {
@@ -165,10 +179,10 @@ class FollowerFetchOperation {
     waited_ = std::max(waited_, news.waited);
     for (FollowerNews::Item& item : news.items) {
       if (context_->api_version >= kFetchTopicIdVersion) {
-        add_to_response({}, item.topic_id, std::move(item.data));
+        add_by_id(item, news.items.size());
       } else if (const metadata::Topic* topic = image_->topic(item.topic_id)) {
         item.data.unknown_tags.clear();  // Most of these versions cannot carry tagged fields.
-        add_to_response(topic->name, {}, std::move(item.data));
+        partitions_of(topic->name, {}).push_back(std::move(item.data));
       }
     }
     waits_[loop] = false;
@@ -185,15 +199,16 @@ class FollowerFetchOperation {
   const RequestContext* context_;
   FollowerSession* session_;
   ImagePtr image_;
-  std::vector<FollowerFetch> by_loop_;
-  std::vector<bool> waits_;  // by loop: it has not returned
-  rt::Event first_;          // a loop has returned
+  base::ReusedVector<FollowerFetch> by_loop_;
+  base::ReusedVector<bool> waits_;  // by loop: it has not returned
+  rt::Event first_;                 // a loop has returned
   base::Instant deadline_;
   std::size_t bytes_max_ = 0;
   base::BrokerEpoch broker_epoch_{-1};
   bool session_lost_ = false;
   base::Duration waited_{0};
   wire::FetchResponse response_;
+  base::ReusedVector<PlacedRecords> placed_;
 };
 
 }  // namespace
@@ -205,14 +220,15 @@ bool is_from_broker(const ApiContext& shard, const RequestContext& context,
                                    kClusterResource);
 }
 
-rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestContext context,
+rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard,
+                                                    const RequestContext* context,
                                                     wire::FetchRequest request,
                                                     base::Duration* waited) {
   FollowerSessions& sessions = shard->replicas().follower_sessions();
   wire::FetchResponse response;
   if (const auto hole = hole_request_in(request.unknown_tags)) {
     HoleResponse found;
-    if (may_replicate(*shard, context)) {
+    if (may_replicate(*shard, *context)) {
       BrokerServices& broker = shard->broker();
       ApiContext& owner = broker.shard(loop_of(hole->partition, broker.shard_count()));
       found =
@@ -221,7 +237,7 @@ rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestCo
     response.unknown_tags.push_back(hole_tag(found));
     co_return response;
   }
-  if (is_from_broker(*shard, context, request)) {
+  if (is_from_broker(*shard, *context, request)) {
     FetchContacts& contacts = shard->replicas().fetch_contacts();
     contacts.heard.insert(follower_of(request));
     if (wire::has_follower_probe_tag(request.unknown_tags)) {
@@ -230,7 +246,7 @@ rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestCo
       co_return response;
     }
   }
-  const bool allowed = may_replicate(*shard, context);
+  const bool allowed = may_replicate(*shard, *context);
   if (!allowed) {
     // Its sessions would evict those of followers, and shrink their responses.
     if (request.session_epoch > kInitialSessionEpoch) {
@@ -245,7 +261,7 @@ rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestCo
     response.error_code = session.error();
     co_return response;
   }
-  FollowerFetchOperation operation(*shard, context, **session);
+  FollowerFetchOperation operation(*shard, *context, **session);
   operation.plan(request, allowed);
   co_await operation.run();
   sessions.end_fetch(**session, operation.session_lost(), shard->loop().now());

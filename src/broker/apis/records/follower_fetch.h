@@ -26,7 +26,8 @@ class ApiContext;
                                   const wire::FetchRequest& request);
 
 // `waited` grows by the time that the fetch waited for records.
-rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard, RequestContext context,
+rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard,
+                                                    const RequestContext* context,
                                                     wire::FetchRequest request,
                                                     base::Duration* waited);
 
