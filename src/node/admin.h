@@ -124,7 +124,8 @@ struct PartitionSnapshot {
   bool leader_is_preferred = false;  // whoever leads: it is the first replica
   std::size_t replicas = 0;
   std::size_t in_sync = 0;
-  std::size_t in_sync_min = 0;  // that acks=all needs
+  bool under_min_isr = false;  // The ISR cannot commit.
+  bool at_min_isr = false;     // It can, but the loss of one member could end that.
   base::Offset log_start{0};
   base::Offset log_end{0};
   std::uint64_t bytes = 0;  // on disk
@@ -148,6 +149,8 @@ struct ControllerSnapshot {
   std::size_t brokers_fenced = 0;
   std::size_t partitions_offline = 0;        // without a leader
   std::size_t partitions_not_preferred = 0;  // led by another replica than the first
+  std::optional<bool> can_lose_a_rack = std::nullopt;
+  std::optional<bool> can_lose_a_region = std::nullopt;
 };
 
 struct TopicsSnapshot {

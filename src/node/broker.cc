@@ -7,6 +7,7 @@
 #include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
 #include "controller/broker_defaults.h"
+#include "metadata/controller_racks.h"
 #include "metadata/expiry_feature.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/metadata_version.h"
@@ -342,6 +343,10 @@ rt::Task<StartResult<void>> Broker::register_controller() {
   request.listeners = listeners_.registered<wire::ControllerRegistrationRequest::Listener>(
       ListenerKind::kController);
   request.features = wire_features<wire::ControllerRegistrationRequest::Feature>();
+  if (const std::string rack = config_.rack.value_or(""); !rack.empty()) {
+    request.features.push_back(
+        {.name = std::string(metadata::kRackFeaturePrefix) + rack, .max_supported_version = 1});
+  }
   // Without limit: the others may be waiting for this node's vote. QuorumCheck says whom for.
   wire::ErrorCode logged = wire::ErrorCode::kNotController;
   while (!scope_.stop_requested()) {

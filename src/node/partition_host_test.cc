@@ -57,7 +57,7 @@ TEST(RestingPartition, IsToldOfLikeOthers) {
   for (const PartitionSnapshot& partition : seen.topics[0].partitions) {
     EXPECT_TRUE(partition.leads);
     EXPECT_EQ(partition.in_sync, 1U);
-    EXPECT_EQ(partition.in_sync_min, 1U);
+    EXPECT_TRUE(partition.at_min_isr);
     EXPECT_EQ(partition.log_end.value(), partition.partition.value() == 0 ? 1 : 0);
   }
   wire::DescribeLogDirsRequest all;

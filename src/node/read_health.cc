@@ -7,7 +7,9 @@
 
 #include "apis/append.h"
 #include "apis/health.h"
+#include "metadata/rack_rules.h"
 #include "node/broker.h"
+#include "node/read_rack_loss.h"
 #include "node/shard.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
@@ -35,8 +37,6 @@ std::string aside_text(const storage::Storage& storage, const std::string& direc
 
 // After so many partitions, other tasks of the loop get a turn.
 constexpr std::size_t kHealthChecksInTurn = 2'000;
-// Since a voter last had all records. One that a new leader has not heard of counts at once.
-constexpr std::int64_t kVoterBehindMs = 10'000;
 
 std::string partition_text(const base::TopicName& topic, base::PartitionIndex index) {
   return topic.value() + "-" + std::to_string(index.value());
@@ -83,9 +83,14 @@ void check_topic_health(Broker& broker, const metadata::Topic& topic, Health& he
     if (config == nullptr) config = broker.publisher().topic_config(topic);
     if (partition.leader != self || partition.isr.size() >= partition.replicas.size()) continue;
     health.add(HealthKind::kUnderReplicated, partition_text(topic.name, index));
-    if (std::cmp_less(partition.isr.size(), config->min_insync_replicas)) {
-      health.add(HealthKind::kUnderMinIsr, partition_text(topic.name, index));
-    }
+    const ImagePtr image = broker.image();
+    const metadata::RackOf rack_of = metadata::racks_in(*image);
+    const auto minimum =
+        metadata::minimum_of(*image, topic.name.view(), config->min_insync_replicas);
+    if (metadata::can_commit(metadata::spread_of(partition.isr.span(), rack_of), minimum)) continue;
+    const std::string shortage = metadata::rack_shortage(partition.isr.span(), rack_of, minimum);
+    health.add(HealthKind::kUnderMinIsr, partition_text(topic.name, index),
+               shortage.empty() ? "" : "the in-sync replicas are " + shortage);
   }
   if (config != nullptr && !config->unreadable_key.empty()) {
     health.add(HealthKind::kCleanupSuspended, topic.name.view(),
@@ -160,30 +165,6 @@ void check_clocks(const ClockKeeper& clock, base::BrokerId self, Health& health)
   }
 }
 
-// Only the quorum's leader knows how far the voters are.
-rt::Task<Health> health_of_voters(Broker* broker) {
-  Health health;
-  if (broker->raft().leader_and_epoch().leader != broker->node_id()) co_return health;
-  wire::DescribeQuorumRequest request;
-  request.topics.emplace_back().topic_name = base::TopicName("__cluster_metadata");
-  request.topics[0].partitions.emplace_back().partition_index = base::PartitionIndex(0);
-  const auto response = co_await broker->raft().describe_quorum(
-      std::move(request), {.listener = broker->config().network.controller_listener_names.front(),
-                           .api_version = wire::DescribeQuorumRequest::kStableVersion});
-  const base::Timestamp now = broker->loop0().wall_now();
-  for (const auto& topic : response.topics) {
-    for (const auto& quorum : topic.partitions) {
-      for (const auto& voter : quorum.current_voters) {
-        const bool behind = voter.replica_id != broker->node_id() &&
-                            now - voter.last_caught_up_timestamp > kVoterBehindMs;
-        if (!behind) continue;
-        health.add(HealthKind::kVoterBehind, "node " + std::to_string(voter.replica_id.value()));
-      }
-    }
-  }
-  co_return health;
-}
-
 // Only loop 0 touches `of_node`.
 rt::Task<std::vector<base::LimitUse>> limits_of_loop(Broker* broker, std::size_t loop,
                                                      bool has_storage,
@@ -228,7 +209,9 @@ rt::Task<Health> Broker::health() {
   check_certificates(*this, health);
   check_clocks(clock_, node_id(), health);
   for (const auto& feature : features_) feature->check_health(health);
-  health.merge(co_await health_of_voters(this));
+  for (const auto& [voter, keeps_up] : co_await read_voters(this)) {
+    if (!keeps_up) health.add(HealthKind::kVoterBehind, "node " + std::to_string(voter.value()));
+  }
   const ImagePtr seen = image();
   std::size_t checked = 0;
   for (const auto& [id, topic] : seen->topics()) {

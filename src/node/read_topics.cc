@@ -4,6 +4,8 @@
 #include <iterator>
 #include <map>
 
+#include "metadata/rack_rules.h"
+#include "node/read_rack_loss.h"
 #include "node/shard.h"
 #include "replication/uncounted_replicas.h"
 #include "rt/call_all.h"
@@ -17,14 +19,19 @@ constexpr std::size_t kPartitionsInTurnMax = 500;
 
 using ByName = std::map<base::TopicName, TopicSnapshot>;
 
-void add_registration(const metadata::Partition& registered, const config::TopicConfig& config,
+void add_registration(const metadata::Image& image, const base::TopicName& topic,
+                      const metadata::Partition& registered, const config::TopicConfig& config,
                       PartitionSnapshot& seen) {
   seen.leader_is_preferred = registered.has_preferred_leader();
   seen.replicas = registered.replicas.size();
   seen.in_sync = registered.isr.size();
-  const auto wanted = static_cast<std::size_t>(config.min_insync_replicas);
-  seen.in_sync_min =
-      std::min(wanted, seen.replicas - static_cast<std::size_t>(uncounted_replicas(registered)));
+  const metadata::Minimum minimum =
+      metadata::minimum_of(image, topic.view(), config.min_insync_replicas)
+          .capped_at(seen.replicas - static_cast<std::size_t>(uncounted_replicas(registered)));
+  const metadata::RackOf rack_of = metadata::racks_in(image);
+  const auto isr = registered.isr.span();
+  seen.under_min_isr = !metadata::can_commit(metadata::spread_of(isr, rack_of), minimum);
+  seen.at_min_isr = !seen.under_min_isr && !metadata::can_lose_any_member(isr, rack_of, minimum);
 }
 
 // One that rests: nobody has ever written to it.
@@ -37,7 +44,7 @@ void add_resting(Shard& shard, const base::TopicIdPartition& id, ByName& topics)
   PartitionSnapshot& seen = topics[topic->name].partitions.emplace_back();
   seen.partition = id.partition;
   seen.leads = registered->leader == shard.node_id();
-  add_registration(*registered, *config, seen);
+  add_registration(*image, topic->name, *registered, *config, seen);
 }
 
 rt::Task<> look(Partition& partition, PartitionSnapshot& seen) {
@@ -81,7 +88,9 @@ rt::Task<ByName> topics_here(Shard& shard) {
       seen.partition = id.partition;
       const ImagePtr image = shard.image();
       const metadata::Partition* registered = image->partition(id);
-      if (registered != nullptr) add_registration(*registered, partition->config(), seen);
+      if (registered != nullptr) {
+        add_registration(*image, partition->topic(), *registered, partition->config(), seen);
+      }
       co_await look(*partition, seen);
     } else if (shard.partitions().holds(id)) {
       add_resting(shard, id, topics);
@@ -134,7 +143,10 @@ rt::Task<TopicsSnapshot> read_topics(Broker& broker) {
     if (turn.is_over_after(partitions)) co_await rt::sleep_for(broker.loop0(), {});
   }
   if (broker.has_quorum() && broker.raft().leader_and_epoch().leader == broker.node_id()) {
-    all.controller = co_await look_at_cluster(broker.loop0(), broker.image());
+    ControllerSnapshot seen = co_await look_at_cluster(broker.loop0(), broker.image());
+    seen.can_lose_a_rack = co_await can_lose_a_site(&broker, metadata::SiteKind::kRack);
+    seen.can_lose_a_region = co_await can_lose_a_site(&broker, metadata::SiteKind::kRegion);
+    all.controller = seen;
   }
   co_return all;
 }

@@ -186,9 +186,14 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
   const bool quorum_lost = survey::quorum_is_lost(all);
   const survey::Findings findings = survey::health_findings(all);
   const std::string outage = outage_text(*facts);
+  const survey::RackVerdict racks = survey::judge_rack_loss(all);
+  // Without a quorum, the brokers repeat what they heard last.
+  const std::string balancing(all.balancing && !quorum_lost ? to_string(all.balancing->state) : "");
   if (options.client.json) {
     json::object document = overview_document(*facts);
     add_node_loss(loss, document);
+    add_rack_loss(racks, document);
+    document["balancing"] = balancing.empty() ? json::value() : json::value(balancing);
     document["quorum_lost"] = quorum_lost;
     document["healthy"] = outage.empty() && findings.empty();
     document["findings"] = findings_document(findings);
@@ -200,10 +205,12 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
     print_overview(*facts);
   } else {
     print_overview(*facts);
+    if (!balancing.empty()) std::cout << "balancing: " << balancing << "\n";
     print_health(outage, findings);
     print_unchecked(all);
     // Nobody expects it of one node or two.
     if (loss.nodes > 2) print_node_loss(loss);
+    print_rack_loss(racks);
   }
   co_return kExitDone;
 }

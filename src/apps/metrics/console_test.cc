@@ -256,13 +256,13 @@ broker::TopicSnapshot half_replicated(std::string name) {
                        .leads = true,
                        .replicas = 3,
                        .in_sync = 1,
-                       .in_sync_min = 2,
+                       .under_min_isr = true,
                        .log_end = base::Offset(7),
                        .bytes = 1000},
                       {.partition = base::PartitionIndex(4),
                        .replicas = 3,
                        .in_sync = 1,
-                       .in_sync_min = 2,
+                       .under_min_isr = true,
                        .bytes = 500}};
   return topic;
 }

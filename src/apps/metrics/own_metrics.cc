@@ -402,7 +402,7 @@ void replica_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
       if (!part.leads) continue;
       ++led;
       if (part.in_sync < part.replicas) ++lagging;
-      if (part.in_sync < part.in_sync_min) ++under_min;
+      if (part.under_min_isr) ++under_min;
     }
   }
   text.single("moldau_partitions_led", "gauge", "Partitions that this node leads.",
@@ -413,6 +413,17 @@ void replica_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
   text.single("moldau_partitions_under_min_isr", "gauge",
               "Of these, partitions that refuse acks=all: too few replicas are in sync.",
               static_cast<double>(under_min));
+}
+
+void rack_loss_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
+  const auto tell = [&](std::string_view name, std::string_view help, std::optional<bool> verdict) {
+    if (verdict) text.single(name, "gauge", help, *verdict ? 1 : 0);
+  };
+  const auto seen = topics.controller.value_or(broker::ControllerSnapshot());
+  tell("moldau_can_lose_a_rack", "Whether writes and records would outlive any one rack.",
+       seen.can_lose_a_rack);
+  tell("moldau_can_lose_a_region", "Whether writes and records would outlive any one region.",
+       seen.can_lose_a_region);
 }
 
 void held_back_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
@@ -517,6 +528,7 @@ void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMe
   commit_part(text, metrics.node);
   request_part(text, admin, metrics.node);
   replica_part(text, metrics.topics);
+  rack_loss_part(text, metrics.topics);
   held_back_part(text, metrics.topics);
   topic_part(text, metrics.topics);
   group_part(text, metrics.groups);

@@ -7,6 +7,7 @@
 #include "client/settings_admin.h"
 #include "config/describe.h"
 #include "config/layers.h"
+#include "metadata/rack_tags.h"
 #include "survey/cluster_rules.h"
 #include "survey/first_unread.h"
 #include "wire/describe_log_dirs_request.h"
@@ -126,6 +127,7 @@ rt::Task<client::ClientResult<void>> add_voters(client::Cluster& cluster, CheckF
   const auto answer = CO_TRY(co_await client::Admin(cluster).quorum());
   const auto& quorum = answer.topics[0].partitions[0];
   add_quorum(quorum, facts);
+  facts.controller_racks = metadata::controller_racks_in(answer.unknown_tags);
   add_told_health(quorum.leader_id, answer.unknown_tags, facts);
   co_return {};
 }
@@ -176,6 +178,7 @@ void add_quorum(const wire::DescribeQuorumResponse::PartitionData& quorum, Check
 
 // A broker of Apache Kafka ignores the field, and reports nothing.
 rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckFacts& facts) {
+  facts.balancing.reset();
   for (const BrokerFacts& asked : facts.cluster.brokers) {
     if (!asked.problem.empty()) continue;
     wire::DescribeLogDirsRequest request;
@@ -187,6 +190,11 @@ rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckF
     } else {
       response = CO_TRY(co_await cluster.call_broker<wire::DescribeLogDirsResponse>(
           asked.id, std::move(request)));
+      // A broker of an older release says nothing, as every broker does while balancing is off.
+      if (!facts.balancing || facts.balancing->state == wire::BalanceStatus::State::kOff) {
+        facts.balancing =
+            wire::balance_status_in(response.unknown_tags).value_or(wire::BalanceStatus());
+      }
     }
     add_told_health(asked.id, response.unknown_tags, facts);
   }
@@ -321,6 +329,22 @@ rt::Task<> add_voters_unless_lost(client::Cluster& cluster, CheckFacts& facts) {
 }
 
 }  // namespace
+
+MinIsrs min_isrs_of(const CheckFacts& facts) {
+  MinIsrs found = facts.min_isrs;
+  found.insert(facts.cluster.hidden.begin(), facts.cluster.hidden.end());
+  const std::vector<std::string> keys = MinIsr::keys();
+  for (const auto& [topic, settings] : facts.topics) {
+    if (!settings.contains(kMinIsrKey)) continue;
+    for (const std::string& key : keys) {
+      const auto set = settings.find(key);
+      if (set == settings.end()) continue;
+      found[base::TopicName(topic)].take(key, set->second,
+                                         facts.set_on_topics.contains({topic, key}));
+    }
+  }
+  return found;
+}
 
 bool is_own(ConfigResource kind, const std::string& name, const DescribedSetting& setting) {
   switch (static_cast<config::Source>(setting.config_source)) {

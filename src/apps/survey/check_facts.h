@@ -16,6 +16,7 @@
 #include "config/properties.h"
 #include "config/value.h"
 #include "survey/cluster_facts.h"
+#include "wire/balance_status.h"
 #include "wire/describe_configs_response.h"
 #include "wire/describe_links_response.h"
 #include "wire/describe_residency_response.h"
@@ -86,7 +87,13 @@ struct CheckFacts {
   std::vector<client::OpenTransaction> open_transactions;
   base::Timestamp now{0};             // when they were seen
   std::vector<std::string> not_seen;  // why something is missing here
+  MinIsrs min_isrs{};                 // where `topics` was not read
+  metadata::NodeRacks controller_racks{};
+  std::optional<wire::BalanceStatus> balancing{};  // nothing if no broker has told its health
 };
+
+// Of all topics whose settings were seen, hidden ones too.
+[[nodiscard]] MinIsrs min_isrs_of(const CheckFacts& facts);
 
 // Addresses at which nothing has responded, each with the failure. A broker there is not asked
 // again: each request to a hanging broker would take the whole timeout.

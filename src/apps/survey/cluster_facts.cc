@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "metadata/metadata_version.h"
+#include "metadata/rack_tags.h"
 #include "rt/call_all.h"
 #include "wire/hidden_topics.h"
 #include "wire/metadata_request.h"
@@ -46,6 +47,12 @@ rt::Task<> add_dirs(client::Cluster& cluster, std::vector<BrokerFacts>& brokers)
   }
 }
 
+metadata::NodeRacks ClusterFacts::racks() const {
+  metadata::NodeRacks found;
+  for (const BrokerFacts& broker : brokers) found[broker.id] = broker.rack;
+  return found;
+}
+
 PartitionCounts ClusterFacts::partitions() const {
   PartitionCounts counts;
   for (const client::TopicInfo& topic : topics) {
@@ -77,7 +84,10 @@ rt::Task<client::ClientResult<void>> add_hidden_topics(client::Cluster* cluster,
                                   .replicas = partition.replica_nodes,
                                   .isr = partition.isr_nodes});
     }
-    facts->hidden[topic.name].value = wire::hidden_min_isr_in(entry.unknown_tags);
+    const metadata::Minimum rule = metadata::hidden_rack_rule_in(entry.unknown_tags);
+    facts->hidden[topic.name] = {.value = wire::hidden_min_isr_in(entry.unknown_tags),
+                                 .racks = rule.racks,
+                                 .regions = rule.regions};
   }
   co_return {};
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "metadata/rack_loss.h"
 #include "survey/min_isr.h"
 
 namespace moldau::survey {
@@ -52,6 +53,7 @@ struct ClusterFacts {
   MinIsrs hidden{};
 
   [[nodiscard]] PartitionCounts partitions() const;
+  [[nodiscard]] metadata::NodeRacks racks() const;
   [[nodiscard]] std::span<const client::TopicInfo> visible_topics() const {
     return std::span(topics).first(topics.size() - hidden.size());
   }

@@ -12,7 +12,7 @@ constexpr std::string_view kRulesOfHealth[] = {
     kNoQuorumRule,          "quorum-silent",       "voter-behind", "voter-replaced",
     "controller-not-voter", "failed-directory",    "disk-stalled", "disk-full",
     "cordoned-directory",   "partition-read-only", "unreachable",  "partition-not-served",
-    "clock-wrong",
+    "clock-wrong",          "balance-blocked",
 };
 
 }  // namespace

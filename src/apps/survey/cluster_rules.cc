@@ -11,6 +11,7 @@
 #include "config/replication_floor.h"
 #include "metadata/metadata_version.h"
 #include "survey/human_text.h"
+#include "survey/rack_verdict.h"
 #include "survey/remedies.h"
 #include "survey/settings_rules.h"
 
@@ -556,14 +557,46 @@ void transactions_held(const CheckFacts& facts, Findings& found) {
   }
 }
 
+// These are notes, so that a cluster whose racks are mere labels keeps the exit code of `check`.
+void risks_of_racks(const CheckFacts& facts, Findings& found) {
+  const RackVerdict verdict = judge_rack_loss(facts);
+  const auto note = [&](const char* rule, const NodeLossRisk& risk, const char* why) {
+    found.push_back({.rule = rule, .what = risk.what, .why = why, .fix = risk.fix});
+  };
+  for (const NodeLossRisk& risk : verdict.risks) {
+    note("rack-loss", risk, "All nodes of a rack or a region can fail at once.");
+  }
+  if (verdict.unknown_racks) {
+    note("rack-unknown", *verdict.unknown_racks,
+         "Whether the cluster could lose a rack is not checked.");
+  }
+}
+
+void blocked_balancing(const CheckFacts& facts, Findings& found) {
+  if (!facts.balancing) return;
+  for (Finding& finding : balance_findings(*facts.balancing)) found.push_back(std::move(finding));
+}
+
 using ClusterRule = void (*)(const CheckFacts&, Findings&);
 constexpr ClusterRule kClusterRules[] = {
     missing_quorum_leader, brokers_away,        health_of_brokers,       disks,
     brokers_that_differ,   settings_of_brokers, settings_without_effect, quorum_health,
     old_features,          groups_left_behind,  transactions_held,       controllers_without_vote,
-    silent_quorum};
+    silent_quorum,         risks_of_racks,      blocked_balancing};
 
 }  // namespace
+
+Findings balance_findings(const wire::BalanceStatus& status) {
+  Findings found;
+  for (const wire::BalanceStatus::Obstacle& obstacle : status.obstacles) {
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "balance-blocked",
+                     .what = obstacle.what,
+                     .why = "Balancing is on, and cannot repair this by itself.",
+                     .fix = obstacle.fix});
+  }
+  return found;
+}
 
 bool may_lack_voters(const CheckFacts& facts) {
   const std::size_t voters = facts.voters.size();

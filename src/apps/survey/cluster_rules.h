@@ -11,6 +11,9 @@ namespace moldau::survey {
 // All of them, those about topics too.
 [[nodiscard]] Findings check_cluster(const CheckFacts& facts);
 
+// One finding for each obstacle.
+[[nodiscard]] Findings balance_findings(const wire::BalanceStatus& status);
+
 // True when an observer may be a controller that should vote. The brokers' settings tell.
 [[nodiscard]] bool may_lack_voters(const CheckFacts& facts);
 

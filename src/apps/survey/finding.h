@@ -27,6 +27,8 @@ struct Finding {
 using Findings = std::vector<Finding>;
 
 inline constexpr const char* kReplicateCommand = "moldau cluster replicate --execute";
+inline constexpr const char* kCheckWithAllTopics =
+    "run `moldau check` as a user who may describe every topic";
 
 inline constexpr const char* kNoQuorumRule = "no-quorum-leader";
 

@@ -1,15 +1,33 @@
 #include "survey/min_isr.h"
 
+#include <algorithm>
 #include <cstdlib>
+#include <tuple>
 #include <utility>
 
 #include "base/result.h"
 #include "client/admin.h"
 #include "config/layers.h"
+#include "config/rack_settings.h"
+#include "config/residency.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
 
 namespace moldau::survey {
+
+std::vector<std::string> MinIsr::keys() {
+  return {kMinIsrKey, std::string(config::kMinRacksKey), std::string(config::kMinRegionsKey),
+          std::string(config::kResidencyKey)};
+}
+
+void MinIsr::take(std::string_view key, const std::string& text, bool is_own) {
+  const std::pair read(std::max(1, static_cast<int>(std::strtol(text.c_str(), nullptr, 10))),
+                       is_own);
+  if (key == kMinIsrKey) std::tie(value, own) = read;
+  if (key == config::kMinRacksKey) std::tie(racks, own_racks) = read;
+  if (key == config::kMinRegionsKey) std::tie(regions, own_regions) = read;
+  if (key == config::kResidencyKey) residency = text;
+}
 
 rt::Task<client::ClientResult<MinIsrs>> read_min_isrs(client::Cluster* cluster,
                                                       std::set<base::TopicName> topics) {
@@ -21,7 +39,7 @@ rt::Task<client::ClientResult<MinIsrs>> read_min_isrs(client::Cluster* cluster,
       request.resources.push_back(
           {.resource_type = std::to_underlying(client::ConfigResource::kTopic),
            .resource_name = next->value(),
-           .configuration_keys = std::vector<std::string>{kMinIsrKey}});
+           .configuration_keys = MinIsr::keys()});
     }
     const auto response = CO_TRY(co_await cluster->call_any<wire::DescribeConfigsResponse>(
         std::move(request), cluster->default_deadline()));
@@ -33,10 +51,9 @@ rt::Task<client::ClientResult<MinIsrs>> read_min_isrs(client::Cluster* cluster,
                                                      wire::to_string(topic.error_code));
       }
       for (const auto& entry : topic.configs) {
-        if (entry.name != kMinIsrKey) continue;
-        found[base::TopicName(topic.resource_name)] = {
-            .value = std::strtoul(entry.value.value_or("1").c_str(), nullptr, 10),
-            .own = entry.config_source == std::to_underlying(config::Source::kTopic)};
+        found[base::TopicName(topic.resource_name)].take(
+            entry.name, entry.value.value_or(""),
+            entry.config_source == std::to_underlying(config::Source::kTopic));
       }
     }
   }

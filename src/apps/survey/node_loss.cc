@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "config/replication_floor.h"
+#include "metadata/rack_tags.h"
 #include "survey/finding.h"
 #include "wire/describe_quorum_request.h"
 
@@ -18,8 +19,9 @@ constexpr auto kQuorumGlanceTimeout = std::chrono::seconds(2);
 
 struct Copies {
   std::size_t replicas = 0;
-  std::size_t in_sync = 0;
   std::size_t min_isr = 0;  // 0: not known
+  bool replica_to_spare = false;
+  bool in_sync_to_spare = false;
 };
 
 struct Weakness {
@@ -29,29 +31,38 @@ struct Weakness {
 };
 
 // A topic is listed under the first that applies to one of its partitions.
-constexpr std::array<Weakness, 5> kWeaknesses{{
+constexpr std::array<Weakness, 6> kWeaknesses{{
     {[](Copies c) { return c.replicas == 1; }, "with one replica", kReplicateCommand},
     {[](Copies c) { return c.replicas == 2 && c.min_isr >= 2; },
      "with two replicas, and acks=all needs both", kReplicateCommand},
     {[](Copies c) { return c.min_isr >= c.replicas; }, "where acks=all needs every replica",
      "moldau config set topic NAME min.insync.replicas=2"},
-    {[](Copies c) { return c.in_sync <= std::max<std::size_t>(c.min_isr, 1); },
-     "with no in-sync replica to spare", "start the brokers that are down, and let them catch up"},
+    {[](Copies c) { return !c.replica_to_spare; },
+     "where acks=all needs the only replica in a rack or region",
+     "place replicas in one more rack or region, or two in each"},
+    {[](Copies c) { return !c.in_sync_to_spare; }, "with no in-sync replica to spare",
+     "start the brokers that are down, and let them catch up"},
     {[](Copies c) { return c.min_isr == 1; },
      "with min.insync.replicas=1, where acks=all may mean one copy", kReplicateCommand},
 }};
 
 void judge_topics(const ClusterFacts& cluster, const MinIsrs& min_isrs, NodeLoss& loss) {
   std::map<const Weakness*, std::vector<std::string>> weak;
+  const metadata::NodeRacks racks = cluster.racks();
+  const metadata::RackOf rack_of = metadata::racks_of_nodes(racks);
   for (const client::TopicInfo& topic : cluster.topics) {
     const MinIsrs& told = cluster.hidden.contains(topic.name) ? cluster.hidden : min_isrs;
     const auto known = told.find(topic.name);
     const std::size_t min_isr = known == told.end() ? 0 : known->second.value;
-    const auto first = std::ranges::find_if(kWeaknesses, [&](const Weakness& weakness) {
-      return std::ranges::any_of(topic.partitions, [&](const client::PartitionInfo& partition) {
-        return weakness.applies({partition.replicas.size(), partition.isr.size(), min_isr});
-      });
-    });
+    const auto minimum = min_isr == 0 ? metadata::Minimum() : known->second.minimum();
+    auto first = kWeaknesses.end();
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      const Copies copies{partition.replicas.size(), min_isr,
+                          metadata::can_lose_any_member(partition.replicas, rack_of, minimum),
+                          metadata::can_lose_any_member(partition.isr, rack_of, minimum)};
+      first = std::find_if(kWeaknesses.begin(), first,
+                           [&](const Weakness& weakness) { return weakness.applies(copies); });
+    }
     if (first != kWeaknesses.end()) weak[&*first].push_back(topic.name.value());
   }
   const bool too_few = std::ssize(cluster.brokers) < config::kSafeReplicas;
@@ -101,6 +112,7 @@ rt::Task<client::ClientResult<void>> glance_at_quorum(client::Cluster* cluster, 
     co_return client::fail(quorum.error_code, wire::to_string(quorum.error_code));
   }
   add_quorum(quorum, *facts);
+  facts->controller_racks = metadata::controller_racks_in(response.unknown_tags);
   co_return {};
 }
 
@@ -125,7 +137,8 @@ rt::Task<NodeLoss> read_node_loss(client::Cluster* cluster, CheckFacts* facts) {
   for (const client::TopicInfo& topic : facts->cluster.visible_topics()) names.insert(topic.name);
   const auto min_isrs = co_await read_min_isrs(cluster, std::move(names));
   const auto quorum = co_await glance_at_quorum(cluster, facts);
-  NodeLoss loss = judge_node_loss(facts->cluster, min_isrs.value_or(MinIsrs()), facts->voters);
+  facts->min_isrs = min_isrs.value_or(MinIsrs());
+  NodeLoss loss = judge_node_loss(facts->cluster, facts->min_isrs, facts->voters);
   if (!min_isrs) loss.not_seen.push_back(min_isrs.error().message);
   if (quorum) co_return loss;
   loss.not_seen.push_back("cannot describe the quorum: " + quorum.error().message);

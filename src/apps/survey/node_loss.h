@@ -27,7 +27,7 @@ struct NodeLoss {
 // Waits only briefly for the quorum, which may have no leader.
 [[nodiscard]] rt::Task<NodeLoss> read_node_loss(client::Cluster* cluster,
                                                 const ClusterFacts* facts);
-// The same for `facts->cluster`. It adds the quorum to the facts.
+// The same for `facts->cluster`. It adds the quorum and the minimums to the facts.
 [[nodiscard]] rt::Task<NodeLoss> read_node_loss(client::Cluster* cluster, CheckFacts* facts);
 
 }  // namespace moldau::survey

@@ -97,12 +97,7 @@ void nodes_that_are_down(const ReplaceFacts& facts, Findings& found) {
 
 void unsafe_restarts(const ReplaceFacts& facts, Findings& found) {
   const CheckFacts& check = facts.check;
-  MinIsrs min_isrs;
-  for (const auto& [name, settings] : check.topics) {
-    const auto value = settings.find(kMinIsrKey);
-    if (value == settings.end()) continue;
-    min_isrs[base::TopicName(name)].value = std::strtoull(value->second.c_str(), nullptr, 10);
-  }
+  const MinIsrs min_isrs = min_isrs_of(check);
   for (NodeLossRisk& risk : judge_node_loss(check.cluster, min_isrs, check.voters).risks) {
     found.push_back({.gravity = Gravity::kWarning,
                      .rule = "restart-not-safe",

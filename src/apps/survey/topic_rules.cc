@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "metadata/rack_rules.h"
 #include "survey/cluster_rules.h"
 #include "survey/remedies.h"
 #include "survey/settings_rules.h"
@@ -14,8 +15,6 @@ namespace moldau::survey {
 namespace {
 
 constexpr double kStrayLeadersPart = 0.2;
-constexpr const char* kCheckWithAllTopics =
-    "run `moldau check` as a user who may describe every topic";
 
 std::optional<std::int64_t> number_of_topic(const CheckFacts& facts, const std::string& topic,
                                             std::string_view key) {
@@ -73,13 +72,23 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
   std::vector<std::string> refusing;
   std::vector<std::string> lacking;
   std::set<base::BrokerId> missing;
+  std::string why = "Fewer replicas are in sync than min.insync.replicas demands.";
+  const MinIsrs min_isrs = min_isrs_of(facts);
+  const metadata::NodeRacks racks = facts.cluster.racks();
+  const metadata::RackOf rack_of = metadata::racks_of_nodes(racks);
   for (const client::TopicInfo& topic : facts.cluster.topics) {
-    const auto least = min_isr_of_topic(facts, topic.name);
+    const auto known = min_isrs.find(topic.name);
+    const auto minimum = known == min_isrs.end() ? metadata::Minimum() : known->second.minimum();
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
       const client::PartitionInfo& partition = topic.partitions[i];
       if (partition.leader == base::kNoBroker) continue;
       if (partition.isr.size() >= partition.replicas.size()) continue;
-      const bool refuses = least && std::cmp_less(partition.isr.size(), *least);
+      const bool refuses =
+          !metadata::can_commit(metadata::spread_of(partition.isr, rack_of), minimum);
+      if (refuses && refusing.empty()) {
+        const std::string shortage = metadata::rack_shortage(partition.isr, rack_of, minimum);
+        if (!shortage.empty()) why = "The in-sync replicas are " + shortage + ".";
+      }
       (refuses ? refusing : lacking).push_back(topic.name.value() + "-" + std::to_string(i));
       for (const base::BrokerId id : partition.replicas) {
         if (std::ranges::find(partition.isr, id) == partition.isr.end()) missing.insert(id);
@@ -95,7 +104,7 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
                      .where = some_of(refusing),
                      .what = counted(refusing.size(), "partition refuses", "partitions refuse") +
                              " records sent with acks=all",
-                     .why = "Fewer replicas are in sync than min.insync.replicas demands.",
+                     .why = why,
                      .fix = fix});
   }
   if (!lacking.empty()) {

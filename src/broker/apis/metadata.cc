@@ -13,6 +13,8 @@
 #include "config/residency.h"
 #include "controller/topic_name.h"
 #include "membership/metadata_publisher.h"
+#include "metadata/rack_rules.h"
+#include "metadata/rack_tags.h"
 #include "metadata/replica_status.h"
 #include "metadata/reserved_topics.h"
 #include "metadata/set_aside.h"
@@ -296,6 +298,9 @@ rt::Task<> replace_ids_by_min_isrs(BrokerServices* broker, wire::MetadataRespons
     if (topic == nullptr) continue;
     const auto min_isr = broker->publisher().topic_config(*topic)->min_insync_replicas;
     entry.unknown_tags.push_back(wire::hidden_min_isr_tag(static_cast<std::uint32_t>(min_isr)));
+    const metadata::Minimum minimum = metadata::minimum_of(*image, topic->name.view(), min_isr);
+    if (minimum.has_rack_rule())
+      entry.unknown_tags.push_back(metadata::hidden_rack_rule_tag(minimum));
   }
   co_return;
 }

@@ -7,11 +7,14 @@
 
 #include "client/link_admin.h"
 #include "client/reassignment_admin.h"
+#include "metadata/rack_tags.h"
 #include "rt/work.h"
 #include "survey/cluster_rules.h"
+#include "survey/rack_verdict.h"
 #include "web/internal/ask.h"
 #include "web/internal/views.h"
 #include "wire/describe_configs_request.h"
+#include "wire/describe_log_dirs_request.h"
 
 namespace moldau::web {
 namespace {
@@ -33,9 +36,9 @@ struct KeptFacts {
 rt::Task<> add_judged_settings(Call* call, survey::CheckFacts* facts) {
   facts->topics.clear();
   facts->set_on_topics.clear();
-  const std::vector<std::string> keys{"min.insync.replicas", "unclean.leader.election.enable",
-                                      "cleanup.policy",      "retention.ms",
-                                      "retention.bytes",     "moldau.link.state"};
+  std::vector<std::string> keys = survey::MinIsr::keys();
+  keys.insert(keys.end(), {"unclean.leader.election.enable", "cleanup.policy", "retention.ms",
+                           "retention.bytes", "moldau.link.state"});
   const auto topics = facts->cluster.visible_topics();
   for (std::size_t at = 0; at < topics.size();) {
     wire::DescribeConfigsRequest request;
@@ -147,12 +150,13 @@ rt::Task<json::value> look_at_quorum(Call* call, survey::CheckFacts* facts) {
     co_return json::value();
   }
   const auto& quorum = response->topics[0].partitions[0];
+  survey::add_quorum(quorum, *facts);
+  facts->controller_racks = metadata::controller_racks_in(response->unknown_tags);
   json::array replicas;
   for (const auto* kind : {&quorum.current_voters, &quorum.observers}) {
     for (const auto& replica : *kind) {
       const bool votes = kind == &quorum.current_voters;
       const auto behind = survey::time_behind(quorum, replica);
-      if (votes) facts->voters.push_back({.id = replica.replica_id, .behind = behind});
       const bool leads = replica.replica_id == quorum.leader_id;
       replicas.push_back(
           json::object{{"id", replica.replica_id.value()},
@@ -230,6 +234,19 @@ std::string health_sentence(const survey::CheckFacts& facts, std::size_t to_mend
   return text + ".";
 }
 
+json::object finding_document(const survey::Finding& finding) {
+  return {{"gravity", to_string(finding.gravity)},
+          {"rule", finding.rule},
+          {"where", finding.where},
+          {"what", finding.what},
+          {"why", finding.why},
+          {"fix", finding.fix}};
+}
+
+json::value verdict_document(std::optional<bool> verdict) {
+  return verdict ? json::value(*verdict) : json::value();
+}
+
 json::object cluster_document(const survey::CheckFacts& facts) {
   survey::Findings found = survey::check_cluster(facts);
   const auto to_mend = static_cast<std::size_t>(std::ranges::count_if(
@@ -243,16 +260,12 @@ json::object cluster_document(const survey::CheckFacts& facts) {
   std::size_t joined = left_out == 0 ? 0 : to_mend;
   for (const survey::Finding& finding : found) {
     joined += left_out == 0 && finding.gravity != survey::Gravity::kNote ? 1 : 0;
-    findings.push_back(json::object{{"gravity", to_string(finding.gravity)},
-                                    {"rule", finding.rule},
-                                    {"where", finding.where},
-                                    {"what", finding.what},
-                                    {"why", finding.why},
-                                    {"fix", finding.fix}});
+    findings.push_back(finding_document(finding));
   }
   const survey::PartitionCounts counts = facts.cluster.partitions();
   const auto topics =
       std::ranges::count(facts.cluster.visible_topics(), false, &client::TopicInfo::internal);
+  const survey::RackVerdict racks = survey::judge_rack_loss(facts);
   return {{"id", facts.cluster.id},
           {"health", to_mend == 0 ? "good" : to_string(found.front().gravity)},
           {"summary", health_sentence(facts, joined)},
@@ -262,6 +275,8 @@ json::object cluster_document(const survey::CheckFacts& facts) {
           {"partitions", counts.partitions},
           {"leaderless", counts.leaderless},
           {"under_replicated", counts.short_of_replicas},
+          {"can_lose_a_rack", verdict_document(racks.can_lose_a_rack)},
+          {"can_lose_a_region", verdict_document(racks.can_lose_a_region)},
           {"brokers", brokers_document(facts.cluster)},
           {"not_seen", texts_document(facts.not_seen)}};
 }
@@ -316,6 +331,29 @@ std::pair<std::int64_t, std::int64_t> bytes_of_move(const client::OngoingReassig
   return {whole * std::ssize(move.adding), left};
 }
 
+// A broker reports it with its health.
+rt::Task<> add_balancing(Call* call, json::object* document, NotSeen* not_seen) {
+  wire::DescribeLogDirsRequest request;
+  request.topics.emplace();
+  request.unknown_tags.push_back({.tag = broker::kHealthTag, .bytes = {}});
+  const auto response = co_await call->cluster->call_any<wire::DescribeLogDirsResponse>(
+      std::move(request), call->cluster->default_deadline());
+  json::value state;
+  json::array blocked;
+  if (response) {
+    const auto status =
+        wire::balance_status_in(response->unknown_tags).value_or(wire::BalanceStatus());
+    state = to_string(status.state);
+    for (const survey::Finding& finding : survey::balance_findings(status)) {
+      blocked.push_back(finding_document(finding));
+    }
+  } else {
+    not_seen->push_back("balancing: " + response.error().message);
+  }
+  (*document)["balancing"] = std::move(state);
+  (*document)["blocked"] = std::move(blocked);
+}
+
 }  // namespace
 
 rt::Task<Reply> view_cluster(Call* call) {
@@ -328,6 +366,8 @@ rt::Task<Reply> view_cluster(Call* call) {
   facts->not_seen = kept->not_seen_deeply;
   facts->health.clear();
   facts->voters.clear();
+  facts->observers.clear();
+  facts->balancing.reset();
   json::value quorum;
   if (describes) {
     const auto added = co_await survey::add_health(*call->cluster, *facts);
@@ -404,6 +444,7 @@ rt::Task<Reply> view_moves(Call* call) {
   document["bytes_left"] = left;
   document["bytes_per_second"] = if_known(rate);
   document["seconds_left"] = if_known(rate > 0 ? left / rate + 1 : -1);
+  co_await add_balancing(call, &document, &not_seen);
   document["not_seen"] = texts_document(not_seen);
   call->pace_by(moves.size());
   co_return document;

@@ -2,6 +2,7 @@
 import { AddAcl, DeleteUser, RemoveAcl, SetUser } from "./access.js";
 import { session, useLive, useQuery, withQuery } from "./api.js";
 import * as format from "./format.js";
+import { Findings } from "./overview.js";
 import { Records } from "./records.js";
 import { Badge, Card, Command, Empty, Heading, List, Meter, Name, Notice, Pager, Prose, Search, Stats, Table, Toggle, TopicLink, View, html, quiet, usePage } from "./ui.js";
 
@@ -31,6 +32,9 @@ export function Transactions() {
     <//>`;
 }
 
+const BALANCING_TONES = { off: "plain", idle: "good", moving: "accent", blocked: "warning" };
+const copied = (move) => (move.bytes ? 1 - move.bytes_left / move.bytes : 1);
+
 export function Moves() {
   const view = useLive(withQuery("/v1/moves", usePage()));
   const moves = view.data;
@@ -40,11 +44,15 @@ export function Moves() {
     { head: "Partition", kind: "number", cell: (move) => move.partition },
     { head: "From brokers", kind: "minor", cell: (move) => without(move.replicas, move.adding) },
     { head: "To brokers", cell: (move) => without(move.replicas, move.removing) },
-    { head: "Left to copy", kind: "number", cell: (move) => html`
-      <span class="gauge"><span>${format.bytes(move.bytes_left)}</span><${Meter} part=${move.bytes ? 1 - move.bytes_left / move.bytes : 1} label="Share that is copied" /></span>` },
+    { head: "Left to copy", kind: "number minor", cell: (move) => format.bytes(move.bytes_left) },
+    { head: "Copied", kind: "number", cell: (move) => html`
+      <span class="gauge"><span>${Math.floor(copied(move) * 100)} %</span><${Meter} part=${copied(move)} label="Share that is copied" /></span>` },
   ];
   return html`
-    <${Heading} title="Moves" badges=${total(view)} />
+    <${Heading} title="Moves" badges=${total(view)}>
+      ${moves?.balancing && html`<${Badge} tone=${BALANCING_TONES[moves.balancing]}>balancing: ${moves.balancing}<//>`}
+    <//>
+    ${moves?.blocked.length > 0 && html`<${Card} title="Blocked"><${Findings} of=${moves.blocked} /><//>`}
     ${moves?.total > 0 && html`<${Stats} items=${[
       ["Partitions moving", format.count(moves.total)],
       ["Left to copy", format.bytes(moves.bytes_left)],

@@ -19,15 +19,29 @@ const Finding = ({ finding: { gravity, where, what, why, fix } }) => html`
     </div>
   </li>`;
 
+export const Findings = ({ of }) => of.length > 0 && html`<ul class="findings">${of.map((finding) => html`<${Finding} finding=${finding} />`)}</ul>`;
+
+const isOfRacks = (finding) => finding.rule.startsWith("rack-");
+
+function Racks({ cluster }) {
+  const risks = cluster.findings.filter(isOfRacks);
+  const verdicts = [["rack", cluster.can_lose_a_rack], ["region", cluster.can_lose_a_region]].filter(([, can]) => can != null);
+  return verdicts.length + risks.length > 0 && html`
+    <${Card} title="Racks and regions">
+      ${verdicts.length > 0 && html`<p class="padded">${verdicts.map(([site, can]) => html`
+        <${Badge} tone=${can ? "good" : "warning"}>could ${can ? "" : "not "}lose a ${site} safely<//>${" "}`)}</p>`}
+      <${Findings} of=${risks} />
+    <//>`;
+}
+
 function Health({ cluster }) {
-  const list = (findings) => html`<ul class="findings">${findings.map((finding) => html`<${Finding} finding=${finding} />`)}</ul>`;
-  const notes = cluster.findings.filter((finding) => finding.gravity === "note");
+  const notes = cluster.findings.filter((finding) => finding.gravity === "note" && !isOfRacks(finding));
   const grave = cluster.findings.filter((finding) => finding.gravity !== "note");
   return html`
     <section class="card health ${cluster.health}">
       <h2 class="summary" aria-live="polite"><${Icon} name=${cluster.health} />${cluster.summary}</h2>
-      ${grave.length > 0 && list(grave)}
-      ${notes.length > 0 && html`<details><summary>${format.counted(notes.length, "note")}</summary>${list(notes)}</details>`}
+      <${Findings} of=${grave} />
+      ${notes.length > 0 && html`<details><summary>${format.counted(notes.length, "note")}</summary><${Findings} of=${notes} /></details>`}
       ${cluster.findings_left_out > 0 && html`
         <p class="padded"><code>moldau check</code> lists ${format.count(cluster.findings_left_out)} more.</p>`}
       <${NotSeen} reasons=${cluster.not_seen} />
@@ -120,6 +134,7 @@ export function Overview() {
       ]} />
       ${load && html`<${Load} load=${load} />`}
       <${Brokers} cluster=${cluster} />
+      <${Racks} cluster=${cluster} />
       ${cluster.quorum && html`<${Quorum} quorum=${cluster.quorum} />`}`}
     <//>`;
 }

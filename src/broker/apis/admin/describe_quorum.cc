@@ -6,6 +6,8 @@
 
 #include "apis/admin/controller.h"
 #include "apis/health.h"
+#include "metadata/controller_racks.h"
+#include "metadata/rack_tags.h"
 #include "wire/clock_tag.h"
 
 namespace moldau::broker {
@@ -35,17 +37,19 @@ rt::Task<wire::DescribeQuorumResponse> handle_describe_quorum(ApiContext* shard,
         co_await handle_by_raft<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse,
                                 &RaftDriver::describe_quorum, Operation::kDescribe>(
             *shard, std::move(context), std::move(request));
-    // No client can ask a controller without the broker role for its health.
+    if (described.error_code != wire::ErrorCode::kNone) co_return described;
+    // No client can ask a controller without the broker role for its health, or for its rack.
     BrokerServices& node = shard->broker();
-    if (node.config().is_broker || described.error_code != wire::ErrorCode::kNone) {
-      co_return described;
+    Health health;
+    if (!node.config().is_broker) {
+      health = co_await rt::call(shard->loop(), node.loop0(), refusals_of_controller(&node));
     }
-    const Health health =
-        co_await rt::call(shard->loop(), node.loop0(), refusals_of_controller(&node));
     if (health != Health()) {
       described.unknown_tags.push_back(
           {.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())});
     }
+    const metadata::NodeRacks racks = metadata::controller_racks(*shard->image());
+    if (!racks.empty()) described.unknown_tags.push_back(metadata::controller_racks_tag(racks));
     co_return described;
   }
   wire::DescribeQuorumResponse response;

@@ -13,6 +13,7 @@
 #include "wire/alter_configs_response.h"
 #include "wire/alter_replica_log_dirs_request.h"
 #include "wire/alter_replica_log_dirs_response.h"
+#include "wire/balance_status.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
 #include "wire/describe_log_dirs_request.h"
@@ -154,7 +155,10 @@ void add_directories(wire::DescribeLogDirsResponse& whole, wire::DescribeLogDirs
   Health health;
   if (!whole.unknown_tags.empty()) health = Health::decode(whole.unknown_tags[0].bytes.text());
   health.merge(Health::decode(told->bytes.text()));
+  auto balancing = wire::balance_status_in(whole.unknown_tags);
+  if (!balancing) balancing = wire::balance_status_in(part.unknown_tags);
   whole.unknown_tags = {{.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())}};
+  if (balancing) whole.unknown_tags.push_back(wire::balance_status_tag(*balancing));
 }
 
 void add_groups(wire::ListGroupsResponse& whole, wire::ListGroupsResponse& part,

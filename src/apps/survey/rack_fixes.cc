@@ -1,0 +1,182 @@
+#include "survey/rack_fixes.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "config/rack_settings.h"
+#include "config/replication_floor.h"
+#include "config/residency.h"
+#include "metadata/moldau_version.h"
+#include "survey/finding.h"
+
+namespace moldau::survey {
+namespace {
+
+// The next verdict names the topics that are left.
+constexpr std::size_t kTopicsInFixMax = 5;
+
+// These two are what `cluster replicate` leaves.
+std::size_t replicated_factor(std::size_t factor) {
+  return std::max<std::size_t>(factor, config::kSafeReplicas);
+}
+metadata::Minimum replicated_minimum(metadata::Minimum minimum) {
+  minimum.replicas = std::max<std::int32_t>(minimum.replicas, config::kSafeMinIsr);
+  return minimum;
+}
+
+// Returns the changes as arguments of `config set`, each after a space.
+std::string lower_minimum(metadata::Minimum& minimum, const metadata::Minimum& limit) {
+  std::string changes;
+  const auto lower = [&](std::string_view key, std::int32_t& value, std::int32_t most) {
+    if (value > most) changes += fmt::format(" {}={}", key, most);
+    value = std::min(value, most);
+  };
+  lower(kMinIsrKey, minimum.replicas, limit.replicas);
+  lower(config::kMinRacksKey, minimum.racks, limit.racks);
+  lower(config::kMinRegionsKey, minimum.regions, limit.regions);
+  return changes;
+}
+
+}  // namespace
+
+RackFixes::RackFixes(metadata::SiteKind kind, const metadata::NodeRacks& racks,
+                     const CheckFacts& facts, const MinIsrs& min_isrs)
+    : kind_(kind), loss_(kind, racks), facts_(&facts), min_isrs_(&min_isrs) {
+  serves_rules_ = std::ranges::any_of(facts.cluster.features, [](const auto& feature) {
+    return feature.name == metadata::kMoldauVersionFeature &&
+           feature.supported_max >= metadata::kRackRulesLevel;
+  });
+  rule_fits_all_ = std::ranges::none_of(facts.cluster.topics, [&](const auto& topic) {
+    const auto known = min_isrs.find(topic.name);
+    const bool inherits = known == min_isrs.end() || !has_own_rule(known->second);
+    return inherits && has_partition_in_one_site(topic);
+  });
+  const PartitionCounts counts = facts.cluster.partitions();
+  if (counts.leaderless + counts.short_of_replicas > 0) {
+    precondition_ = "when all replicas are in sync: ";
+  }
+}
+
+bool RackFixes::has_own_rule(const MinIsr& settings) const {
+  return of_regions() ? settings.own_regions : settings.own_racks;
+}
+
+bool RackFixes::has_partition_in_one_site(const client::TopicInfo& topic) const {
+  return std::ranges::any_of(topic.partitions, [&](const client::PartitionInfo& partition) {
+    return std::ranges::all_of(partition.replicas, [&](base::BrokerId id) {
+      return loss_.site_of(id) == loss_.site_of(partition.replicas[0]);
+    });
+  });
+}
+
+metadata::SiteRisks RackFixes::at_best(const MinIsr& settings, std::size_t factor,
+                                       const metadata::Minimum& minimum) const {
+  const config::Residency residency(settings.residency);
+  std::vector<const BrokerFacts*> unused;
+  for (const BrokerFacts& broker : facts_->cluster.brokers) {
+    if (residency.allows(metadata::region_of(broker.rack))) unused.push_back(&broker);
+  }
+  if (unused.size() < factor) return {"any", "any", "any"};
+  std::map<std::string_view, int> in_region;
+  std::map<std::string_view, int> in_rack;
+  std::vector<base::BrokerId> replicas;
+  while (replicas.size() < factor) {
+    const auto next = std::ranges::min_element(unused, {}, [&](const BrokerFacts* broker) {
+      return std::pair(in_region[metadata::region_of(broker->rack)], in_rack[broker->rack]);
+    });
+    if (of_regions() || minimum.regions > 1) ++in_region[metadata::region_of((*next)->rack)];
+    ++in_rack[(*next)->rack];
+    replicas.push_back((*next)->id);
+    unused.erase(next);
+  }
+  return loss_.of_partition(replicas, replicas, minimum);
+}
+
+std::string RackFixes::rebalance() const {
+  return fmt::format("moldau cluster rebalance {}--execute", of_regions() ? "--regions " : "");
+}
+
+std::string RackFixes::more_sites(const MinIsr& settings) const {
+  return fmt::format(
+      "run brokers in three {}s{}, then `{}`", settings.regions > 1 ? "region" : site_word(kind_),
+      settings.residency.empty() ? "" : " that the topic's moldau.residency allows", rebalance());
+}
+
+RackFix RackFixes::for_lost_records(const client::TopicInfo& topic, std::size_t factor) const {
+  const MinIsr& settings = min_isrs_->at(topic.name);
+  const auto helps = [&](std::size_t replicas, const metadata::Minimum& minimum) {
+    return at_best(settings, replicas, minimum).commits_alone.empty();
+  };
+  if (helps(factor, settings.minimum())) return {precondition_ + rebalance()};
+  if (helps(replicated_factor(factor), replicated_minimum(settings.minimum()))) {
+    return {precondition_ + kReplicateCommand};
+  }
+  // With a rule no site commits alone, but the controller accepts one only if the replicas meet it.
+  const auto spans_sites = [&](std::size_t replicas) {
+    return helps(replicas, {.replicas = static_cast<std::int32_t>(replicas)});
+  };
+  if (!serves_rules_) return {more_sites(settings)};
+  if (has_partition_in_one_site(topic)) {
+    if (spans_sites(factor)) return {precondition_ + rebalance()};
+    if (spans_sites(replicated_factor(factor))) return {precondition_ + kReplicateCommand};
+    return {more_sites(settings)};
+  }
+  const std::string rule =
+      fmt::format(" {}=2", of_regions() ? config::kMinRegionsKey : config::kMinRacksKey);
+  if (has_own_rule(settings) || !rule_fits_all_) return {precondition_, rule};
+  return {precondition_ + "moldau config set broker all" + rule};
+}
+
+RackFix RackFixes::for_stopped_writes(const client::TopicInfo& topic, std::size_t factor) const {
+  const MinIsr& settings = min_isrs_->at(topic.name);
+  const auto helps = [&](std::size_t replicas, const metadata::Minimum& minimum) {
+    return at_best(settings, replicas, minimum).needed_always.empty();
+  };
+  if (helps(factor, settings.minimum())) return {precondition_ + rebalance()};
+  metadata::Minimum minimum = replicated_minimum(settings.minimum());
+  if (helps(replicated_factor(factor), minimum)) return {precondition_ + kReplicateCommand};
+  std::string changes = lower_minimum(minimum, {config::kSafeMinIsr, 2, 2});
+  // A lower minimum must not trade the stop for a loss of records.
+  if (at_best(settings, replicated_factor(factor), minimum).none()) return {"", changes};
+  minimum = settings.minimum();
+  changes = lower_minimum(minimum, {.replicas = minimum.replicas});
+  if (!helps(factor, minimum)) return {more_sites(settings)};
+  const std::string text = more_sites(settings) + ". Until then, resume writes after a loss with: ";
+  if (settings.own_racks || settings.own_regions) return {text, changes};
+  return {text + "moldau config set broker all" + changes};
+}
+
+std::string RackFixes::for_voters_in(std::string_view site) const {
+  std::map<std::string_view, std::vector<base::BrokerId>> voters;
+  for (const VoterFacts& voter : facts_->voters)
+    voters[loss_.site_of(voter.id)].push_back(voter.id);
+  const std::string removal = voters[site].size() < 2 ? ""
+                                                      : fmt::format(" && moldau quorum remove {}",
+                                                                    voters[site].back().value());
+  const metadata::RackLoss controllers(kind_, facts_->controller_racks);
+  for (const base::BrokerId id : facts_->observers) {
+    const std::string_view other = controllers.site_of(id);
+    if (other.empty() || voters.contains(other)) continue;
+    return fmt::format("moldau quorum add {}{}", id.value(), removal);
+  }
+  return fmt::format(
+      "spread the voters evenly over three {0}s: start a node with process.roles=controller in "
+      "another {0}, then `moldau quorum add NODE{1}`",
+      site_word(kind_), removal);
+}
+
+std::string RackFixes::words(const RackFix& fix, std::span<const std::string> topics) const {
+  if (fix.topic_settings.empty()) return fix.text;
+  std::string commands;
+  for (const std::string& topic : topics.first(std::min(topics.size(), kTopicsInFixMax))) {
+    if (facts_->cluster.hidden.contains(base::TopicName(topic))) continue;
+    commands += fmt::format("{}moldau config set topic {}{}", commands.empty() ? "" : " && ", topic,
+                            fix.topic_settings);
+  }
+  return commands.empty() ? kCheckWithAllTopics : fix.text + commands;
+}
+
+}  // namespace moldau::survey

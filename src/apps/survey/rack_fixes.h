@@ -1,0 +1,59 @@
+// Chooses the next step against a risk of metadata/rack_loss.h. It names a command only if the
+// verdict on the layout that the command would give is better. Pure.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "metadata/rack_loss.h"
+#include "survey/check_facts.h"
+
+namespace moldau::survey {
+
+[[nodiscard]] constexpr std::string_view site_word(metadata::SiteKind kind) {
+  return kind == metadata::SiteKind::kRack ? "rack" : "region";
+}
+
+// Topics with an equal fix share one line of the verdict.
+struct RackFix {
+  std::string text;
+  std::string topic_settings = {};  // to be set on each of the topics, after the text
+
+  friend auto operator<=>(const RackFix&, const RackFix&) = default;
+};
+
+class RackFixes {
+ public:
+  // The arguments must outlive it.
+  RackFixes(metadata::SiteKind kind, const metadata::NodeRacks& racks, const CheckFacts& facts,
+            const MinIsrs& min_isrs);
+
+  [[nodiscard]] RackFix for_lost_records(const client::TopicInfo& topic, std::size_t factor) const;
+  [[nodiscard]] RackFix for_stopped_writes(const client::TopicInfo& topic,
+                                           std::size_t factor) const;
+  [[nodiscard]] std::string for_voters_in(std::string_view site) const;
+  [[nodiscard]] std::string words(const RackFix& fix, std::span<const std::string> topics) const;
+
+ private:
+  [[nodiscard]] bool of_regions() const { return kind_ == metadata::SiteKind::kRegion; }
+  [[nodiscard]] bool has_own_rule(const MinIsr& settings) const;
+  [[nodiscard]] bool has_partition_in_one_site(const client::TopicInfo& topic) const;
+  // The risks of `factor` replicas that are spread as widely as the topic may be.
+  [[nodiscard]] metadata::SiteRisks at_best(const MinIsr& settings, std::size_t factor,
+                                            const metadata::Minimum& minimum) const;
+  [[nodiscard]] std::string rebalance() const;
+  [[nodiscard]] std::string more_sites(const MinIsr& settings) const;
+
+  metadata::SiteKind kind_;
+  metadata::RackLoss loss_;
+  const CheckFacts* facts_;
+  const MinIsrs* min_isrs_;
+  bool serves_rules_ = false;
+  bool rule_fits_all_ = true;  // The controller would accept a minimum of 2 for all brokers.
+  std::string precondition_;   // A higher minimum stops the writes while replicas are away.
+};
+
+}  // namespace moldau::survey
