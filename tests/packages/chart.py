@@ -101,6 +101,9 @@ def chart_refuses_values(folder):
                          ({"tls": {"clientAuth": "required"}}, "tls.secretName"),
                          ({"registry": {"enabled": True}, "tls": {"secretName": "tls"}}, "neither"),
                          ({"userId": 0}, "userId"),
+                         ({"racks": {"minInSync": 2}}, "need racks.enabled"),
+                         ({"racks": {"enabled": True, "podsHaveLabel": True, "minInSync": 4}},
+                          "above replicas"),
                          ({"serviceAccount": {"create": False, "annotations": {"a": "b"}}},
                           "Annotate that account"),
                          ({"racks": {"enabled": True}}, "racks.podsHaveLabel")):
@@ -216,6 +219,22 @@ def chart_with_everything(folder):
                     text='"long"')
 
 
+def chart_with_zones(folder):
+    nodes = stateful_set(folder, {"balancing": {"enabled": True}, "racks": {
+        "enabled": True, "minInSync": 2, "leaders": ["zone-2", "zone-0"]}})
+    pods = pods_of(nodes, labels=lambda index: {ZONE: f"zone-{index}"})
+    with Containers(folder, pods) as cluster:
+        cluster.start()
+        cluster.create_topic("orders", 2)
+        cluster.wait("the rule is in force", lambda: ("moldau.min.insync.racks", "2") in [
+            (each["key"], each["value"])
+            for each in cluster.query("config", "describe", "topic", "orders", "--all")])
+        cluster.wait("the replicas are in the order of the zones", lambda: all(
+            each["replicas"] == [2, 0, 1] for each in cluster.partitions("orders")))
+        cluster.wait("balancing is on",
+                     lambda: cluster.query("cluster")["balancing"] not in ("off", None))
+
+
 def chart_with_client_certificates(folder):
     nodes = stateful_set(folder, {"replicas": 1, "tls": {
         "secretName": "tls", "clientAuth": "required", "combinedEntry": "tls-combined.pem"}})
@@ -231,4 +250,4 @@ def chart_with_client_certificates(folder):
 if __name__ == "__main__":
     sys.exit(run_checks([chart_schema, chart_refuses_values, chart_refuses_to_stop_voters,
                          chart_rollout, chart_with_everything, chart_with_client_certificates,
-                         chart_alerts]))
+                         chart_with_zones, chart_alerts]))

@@ -23,6 +23,14 @@ racks:
   # Kubernetes 1.35 copies the zone's label from the machine to the pod. Set this if something else
   # does, on an older version or for another label.
   podsHaveLabel: false
+  # Experimental. These two count for a new cluster. After that, use moldau config set broker all.
+  minInSync: 1  # moldau.min.insync.racks: the zones that a commit needs.
+  leaders: []   # moldau.leader.racks: the zones that should lead, best first.
+
+# Experimental. The cluster fills new brokers, rebuilds the replicas of dead ones and relieves disks.
+# The other keys moldau.balance.* go into settings.
+balancing:
+  enabled: false
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. The certificate needs the names *.RELEASE-nodes.NAMESPACE.svc,

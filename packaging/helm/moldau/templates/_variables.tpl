@@ -43,6 +43,20 @@
   valueFrom:
     fieldRef:
       fieldPath: metadata.labels['{{ .Values.racks.label }}']
+{{- if gt (int .Values.racks.minInSync) (int .Values.replicas) }}
+{{- fail "racks.minInSync is above replicas, and each zone needs a pod" }}
+{{- else if gt (int .Values.racks.minInSync) 1 }}
+- {name: KAFKA_MOLDAU_MIN_INSYNC_RACKS, value: "{{ .Values.racks.minInSync }}"}
+{{- end }}
+{{- with .Values.racks.leaders }}
+- {name: KAFKA_MOLDAU_LEADER_RACKS, value: {{ join "," . | quote }}}
+{{- end }}
+{{- else if or (gt (int .Values.racks.minInSync) 1) .Values.racks.leaders }}
+{{- fail "racks.minInSync and racks.leaders need racks.enabled" }}
+{{- end }}
+{{- /* After --reuse-values from an older chart, there is no such table. */}}
+{{- if (.Values.balancing).enabled }}
+- {name: KAFKA_MOLDAU_BALANCE_ENABLE, value: "true"}
 {{- end }}
 {{- end }}
 
