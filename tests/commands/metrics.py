@@ -58,8 +58,9 @@ def metrics_and_their_page(commands):
     told = {name: (kind, set(re.findall(r"`(\w+)`", labels)))
             for name, kind, labels in DESCRIBED.findall(
                 (DOCS / "reference" / "metrics.md").read_text())}
-    # This node has no TLS, link, registry or tier; the tests of each read those.
-    absent = ("moldau_tls_", "moldau_link_", "moldau_registry_", "moldau_tier_")
+    # This node has no TLS, rack, link, registry or tier; the tests of each read those.
+    absent = ("moldau_tls_", "moldau_link_", "moldau_registry_", "moldau_tier_",
+              "moldau_can_lose_")
     told = {name: row for name, row in told.items() if not name.startswith(absent)}
     live = page(commands.node, "both")
     expect(live.types.keys() == told.keys(), "on the page or on /metrics, not on both: "
