@@ -36,7 +36,12 @@ const char* StreamCursor::next_length() {
   // The length first, outside of the record's own bytes.
   record_left_ = base::kVarint32BytesMax;
   std::int32_t size = 0;
-  if (!varint(size)) return "a record's length is cut off";
+  MemoryCursor in(window_.data() + window_at_, window_.data() + window_end_);
+  if (in.varint(size)) [[likely]] {
+    window_at_ = window_end_ - in.remaining();
+  } else if (!varint(size)) {
+    return "a record's length is cut off";
+  }
   if (size < 0) return "a record has a negative length";
   record_left_ = static_cast<std::size_t>(size);
   record_size_ = record_left_;
