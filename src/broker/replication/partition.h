@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -330,7 +331,8 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   // --- As a follower, for its fetcher
   // Returns when the log is loaded and all of it is durable.
   rt::Task<storage::Result<void>> prepare_to_follow();
-  [[nodiscard]] storage::Result<void> append_fetched(std::vector<record::StoredBatch> batches);
+  // Moves from the batches.
+  [[nodiscard]] storage::Result<void> append_fetched(std::span<record::StoredBatch> batches);
   // What it shows to its leader; nothing when its log proves nothing.
   [[nodiscard]] std::optional<replica::LogClaim> claim() const;
   void set_missing_on_leader(replica::MissingStart missing) { missing_on_leader_ = missing; }
@@ -472,7 +474,7 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   rt::Task<std::optional<metadata::Partition>> wait_until_offline();
 
   // partition_holes.cc
-  void want_lost_records(const std::vector<record::StoredBatch>& batches);
+  void want_lost_records(std::span<const record::StoredBatch> batches);
   void seek_wanted();
   static rt::Task<> seek_wanted_of(ReplicaManager* replicas, base::TopicIdPartition id);
   rt::Task<> seek_once(Seeking* seeking);

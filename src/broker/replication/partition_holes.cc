@@ -33,7 +33,7 @@ struct Partition::Seeking {
   base::Instant not_before;
 };
 
-void Partition::want_lost_records(const std::vector<record::StoredBatch>& batches) {
+void Partition::want_lost_records(std::span<const record::StoredBatch> batches) {
   bool in_hole = false;
   for (const record::StoredBatch& batch : batches) {
     const bool begins = !std::exchange(in_hole, record::is_placeholder(batch.header)) && in_hole;

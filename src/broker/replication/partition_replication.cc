@@ -165,7 +165,7 @@ rt::Task<storage::Result<void>> Partition::prepare_to_follow() {
   co_return {};
 }
 
-storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch> batches) {
+storage::Result<void> Partition::append_fetched(std::span<record::StoredBatch> batches) {
   std::size_t bytes = 0;
   for (const record::StoredBatch& batch : batches) bytes += batch.size();
   want_lost_records(batches);
@@ -174,7 +174,7 @@ storage::Result<void> Partition::append_fetched(std::vector<record::StoredBatch>
     log_->assign_epoch_start(batches.front().header.partition_leader_epoch,
                              missing_on_leader_.from);
   }
-  const auto appended = log_->append_as_follower(std::move(batches));
+  const auto appended = log_->append_as_follower(batches);
   if (!appended) {
     append_failed(appended.error());
     return std::unexpected(appended.error());

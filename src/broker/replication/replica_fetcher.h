@@ -12,7 +12,6 @@
 #include <optional>
 #include <set>
 #include <string_view>
-#include <vector>
 
 #include "base/backoff.h"
 #include "base/ids.h"
@@ -88,7 +87,7 @@ class ReplicaFetcher {
   // False when the partition has left, or comes to make_ready() again.
   rt::Task<bool> rule_out_reused_epoch(Ticket ticket);
   rt::Task<> truncate(Ticket ticket, Truncation truncation,
-                      std::vector<record::StoredBatch> then_append);
+                      base::ReusedVector<record::StoredBatch> then_append);
   rt::Task<> return_into_range(Ticket ticket);
   rt::Task<> begin_from_store(Ticket ticket);
   rt::Task<> check_last_epoch(Ticket ticket);

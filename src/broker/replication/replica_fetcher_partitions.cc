@@ -38,9 +38,9 @@ bool is_metadata_lag(wire::ErrorCode error) {
 }
 
 // The whole batches; Apache Kafka may end with a part of one.
-std::expected<std::vector<record::StoredBatch>, std::string> checked_batches(
+std::expected<base::ReusedVector<record::StoredBatch>, std::string> checked_batches(
     const base::ByteChain& records) {
-  std::vector<record::StoredBatch> batches;
+  base::ReusedVector<record::StoredBatch> batches;
   record::BatchIterator iterator(records.flatten());
   for (;;) {
     const auto next = iterator.next();
@@ -214,7 +214,7 @@ bool ReplicaFetcher::append(Followed& followed, const base::ByteChain& records) 
     scope_.spawn(truncate(ticket, {.end = first}, std::move(*batches)));
     return false;
   }
-  const auto appended = followed.partition->append_fetched(std::move(*batches));
+  const auto appended = followed.partition->append_fetched(*batches);
   // A replica that cannot append may have left this fetcher.
   if (!appended && find(ticket) != nullptr) retry_later(followed, appended.error().message);
   return appended.has_value();
@@ -304,14 +304,14 @@ rt::Task<bool> ReplicaFetcher::rule_out_reused_epoch(Ticket ticket) {
 }
 
 rt::Task<> ReplicaFetcher::truncate(Ticket ticket, Truncation truncation,
-                                    std::vector<record::StoredBatch> then_append) {
+                                    base::ReusedVector<record::StoredBatch> then_append) {
   Followed* followed = find(ticket);
   if (followed == nullptr) co_return;
   const bool advances = truncation.end > followed->partition->log()->end_offset();
   auto done = co_await followed->partition->truncate(truncation);
   followed = find(ticket);
   if (followed != nullptr && done && !then_append.empty()) {
-    done = followed->partition->append_fetched(std::move(then_append));
+    done = followed->partition->append_fetched(then_append);
     followed = find(ticket);
   }
   if (followed == nullptr) co_return;

@@ -214,7 +214,7 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
   return info;
 }
 
-Result<AppendInfo> Log::append_as_follower(std::vector<record::StoredBatch> batches) {
+Result<AppendInfo> Log::append_as_follower(std::span<record::StoredBatch> batches) {
   internal::LogState& log = *state_;
   TRY(internal::check_appendable(log));
   ASSERT(!batches.empty());

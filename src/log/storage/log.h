@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -191,8 +192,11 @@ class Log {
                                                     bool verified = false,
                                                     base::PoolOwner owner = {});
   // As follower, or when somebody else decided offsets and epochs (raft): they must start at or
-  // after end_offset() and grow. The caller has checked the checksums.
-  [[nodiscard]] Result<AppendInfo> append_as_follower(std::vector<record::StoredBatch> batches);
+  // after end_offset() and grow. The caller has checked the checksums. Moves from the batches.
+  [[nodiscard]] Result<AppendInfo> append_as_follower(std::span<record::StoredBatch> batches);
+  [[nodiscard]] Result<AppendInfo> append_as_follower(std::vector<record::StoredBatch> batches) {
+    return append_as_follower(std::span(batches));
+  }
   // Returns when durable_end() >= upto, or with the error that keeps it from getting there; with
   // kUnknownServerError when the token stopped the wait.
   [[nodiscard]] rt::Task<Result<void>> wait_durable(base::Offset upto, rt::StopToken token = {});
