@@ -13,7 +13,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${storage}/log/log_files.cc ${storage}/recovery/log_loader.cc
           ${storage}/recovery/log_mending.cc ${storage}/dirs/space_budget.cc
           ${storage}/dirs/storage_recovery.cc ${storage}/journal/journal_replay.cc
-          ${storage}/journal/journaled_logs.cc
+          ${storage}/journal/journaled_logs.cc ${storage}/log/deferred_writes.cc
           ${src}/kraft/controller/internal/eligible_leaders.cc
           ${src}/kraft/controller/internal/reassignments.cc
           ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/reconcile.cc ${coord}/sync.cc

@@ -132,6 +132,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
           .accounts = [this] { logins_.accounts_changed(); },
           .applied =
               [this](base::Offset offset) {
+                if (storage_ != nullptr) storage_->set_deferring(defers_writes(config_, *image()));
                 if (lifecycle_ != nullptr) lifecycle_->applied(offset);
                 if (!config_.is_broker || !serving()) return;
                 for (const auto& feature : features_) feature->image_applied();

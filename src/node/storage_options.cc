@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "metadata/moldau_version.h"
+
 namespace moldau::broker {
 
 storage::CleanerOptions cleaner_options(const config::Layers& layers) {
@@ -30,6 +32,11 @@ storage::StorageOptions storage_options(const config::BrokerConfig& config,
   if (config.log.unsynced_bytes > 0) {
     options.store.pending_bytes_max = static_cast<std::size_t>(config.log.unsynced_bytes);
   }
+  options.defers = config.log.defers.value_or(false);
+  if (config.log.deferred_bytes > 0) {
+    options.store.deferred_bytes_max =
+        std::min(store.deferred_bytes_max, static_cast<std::size_t>(config.log.deferred_bytes));
+  }
   options.store.producer_bytes_max = static_cast<std::size_t>(config.log.producer_bytes) / loops;
   if (config.log.page_cache_bytes >= 0) {
     options.store.page_cache_bytes_max =
@@ -49,6 +56,10 @@ storage::StorageOptions storage_options(const config::BrokerConfig& config,
   options.cleaner.reset();
   if (config.log.cleaner_enabled) options.cleaner = cleaner_options(config.layers);
   return options;
+}
+
+bool defers_writes(const config::BrokerConfig& config, const metadata::Image& image) {
+  return config.log.defers.value_or(image.feature_level(metadata::kMoldauVersionFeature) > 0);
 }
 
 }  // namespace moldau::broker

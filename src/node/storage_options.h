@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "config/broker_config.h"
+#include "metadata/image.h"
 #include "storage/storage.h"
 
 namespace moldau::broker {
@@ -13,5 +14,8 @@ namespace moldau::broker {
 [[nodiscard]] storage::StorageOptions storage_options(const config::BrokerConfig& config,
                                                       const storage::LogStoreOptions& store,
                                                       std::size_t loops);
+
+// moldau.log.defer. By default only where Apache Kafka cannot come next, since it reads no journal.
+[[nodiscard]] bool defers_writes(const config::BrokerConfig& config, const metadata::Image& image);
 
 }  // namespace moldau::broker

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <memory>
 #include <unistd.h>
+#include <utility>
 
 #include <fmt/core.h>
 
@@ -19,6 +20,7 @@
 #include "logstate/producer_snapshot.h"
 #include "rt/disk.h"
 #include "storage/dropped_files.h"
+#include "storage/journaled_batches.h"
 
 namespace moldau::cmd {
 namespace {
@@ -73,7 +75,7 @@ class LogDump {
         ".log",     ".checkpoint",           ".refused",
         ".damaged", storage::kDroppedSuffix, storage::kUnconfirmedSuffix};
     if (std::ranges::any_of(kWithBatches, [&](auto end) { return path.ends_with(end); })) {
-      co_return co_await dump_log(std::move(path), info->size);
+      co_return co_await dump_log(std::move(path));
     }
     const auto content = co_await rt::read_file(*disk_, path, std::size_t{2} << 30);
     if (!content) {
@@ -124,8 +126,27 @@ class LogDump {
     co_return true;
   }
 
-  // Batch after batch through a window of the file.
-  rt::Task<bool> dump_log(std::string path, std::uint64_t size) {
+  // What the segment lacks, and the journal of its data directory has.
+  rt::Task<storage::LackedBatches> journaled_of(std::string path) {
+    std::error_code unknown;
+    const std::filesystem::path segment =
+        std::filesystem::absolute(path, unknown).lexically_normal();
+    const std::filesystem::path log = segment.parent_path();
+    const std::string name = log.filename().string();
+    if (!path.ends_with(".log") || content_of(name) == LogContent::kMetadata) co_return {};
+    if (std::exchange(journaled_log_, log) != log) {
+      auto read = co_await storage::read_journaled_batches(disk_, log.parent_path().string(), name);
+      if (!read) {
+        print_error("warning: " + read.error().message + "; the newest batches may be missing");
+      }
+      journaled_ = std::move(read).value_or(storage::JournaledBatches());
+    }
+    co_return journaled_[name + "/" + segment.filename().string()];
+  }
+
+  rt::Task<bool> dump_log(std::string path) {
+    // The journal comes first: what a running node frees there meanwhile is in the segment.
+    const storage::LackedBatches journaled = co_await journaled_of(path);
     const auto file = co_await disk_->open(path, rt::OpenMode::kRead);
     if (!file) {
       print_error("cannot read " + path + ": " + file.error().to_string());
@@ -135,13 +156,34 @@ class LogDump {
     const auto dropped = storage::parse_dropped_file_name(name_of(path));
     const std::string_view partition = dropped ? dropped->partition : directory_of(path);
     BatchDumper dumper(metadata ? LogContent::kMetadata : content_of(partition), options_->dump);
+    const auto size = co_await disk_->size(*file);
+    if (!size) {
+      print_error("cannot read " + path + ": " + size.error().to_string());
+      co_return false;
+    }
+    std::uint64_t end = 0;
+    bool well = co_await dump_batches(*file, *size, &dumper, &end);
+    if (journaled.contains(end) && !options_->dump.json) {
+      std::cout << "  (only moldau.journal has the batches from position " << end << " on)\n";
+    }
+    for (auto at = journaled.find(end); at != journaled.end(); at = journaled.find(end)) {
+      well = dumper.dump(at->second, end) && well;
+      end += at->second.header().size();
+    }
+    co_return well;
+  }
+
+  // Batch after batch through a window of the file. `end` moves behind each.
+  rt::Task<bool> dump_batches(rt::FileRef file, std::uint64_t size, BatchDumper* dumper,
+                              std::uint64_t* end) {
+    const std::string& path = file->path();
     bool well = true;
     std::uint64_t position = 0;
     std::size_t window = kReadBytes;
     while (position < size) {
       base::ByteBuffer buffer;
       const auto count = co_await disk_->read_at(
-          *file, position,
+          file, position,
           buffer.extend(
               static_cast<std::size_t>(std::min<std::uint64_t>(window, size - position))));
       if (!count) {
@@ -153,20 +195,21 @@ class LogDump {
       std::uint64_t taken = 0;
       for (;;) {
         const auto batch = batches.next();
-        if (!batch && co_await only_zeros(*file, position + taken, size)) co_return well;
+        if (!batch && co_await only_zeros(file, position + taken, size)) co_return well;
         if (!batch) {
           print_error(
               fmt::format("{} at position {}: {}", path, position + taken, batch.error().message));
           co_return false;
         }
         if (!*batch) break;
-        const bool good = dumper.dump(**batch, position + taken);
+        const bool good = dumper->dump(**batch, position + taken);
         well = well && good;
         taken = batches.position();
+        *end = position + taken;
       }
       const bool whole_file = position + *count >= size;
       if (taken == 0 && whole_file) {
-        if (co_await only_zeros(*file, position, size)) co_return well;
+        if (co_await only_zeros(file, position, size)) co_return well;
         print_error(fmt::format("{}: the last {} bytes, from position {}, are no whole batch", path,
                                 size - position, position));
         co_return false;
@@ -287,6 +330,8 @@ class LogDump {
 
   rt::Disk* disk_;
   const LogDumpOptions* options_;
+  std::filesystem::path journaled_log_;
+  storage::JournaledBatches journaled_;  // of that log
 };
 
 rt::Task<int> dump_files(rt::Loop& loop, const LogDumpOptions& options) {

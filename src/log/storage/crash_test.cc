@@ -34,6 +34,7 @@ class CrashWorld {
   explicit CrashWorld(std::uint64_t seed)
       : rng_(seed), world_(seed, options(rng_), 1 + rng_.below(2)) {
     world_.sets_aside = true;
+    defer_by_seed(world_, seed);
     const auto count = 1 + static_cast<int>(rng_.below(5));
     for (int i = 0; i < count; ++i) {
       producers_.push_back({.topic = "topic" + std::to_string(i),
@@ -227,7 +228,7 @@ class CrashWorld {
 TEST(Crash, WhatWasAcknowledgedIsServedAgain) {
   std::map<std::string, std::uint64_t> marks;
   std::uint64_t acknowledged = 0;
-  const std::uint64_t seeds = 120;
+  const std::uint64_t seeds = 160;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
     CrashWorld crash(seed);
@@ -237,8 +238,10 @@ TEST(Crash, WhatWasAcknowledgedIsServedAgain) {
     for (const auto& [name, count] : crash.world().simulation.marks()) marks[name] += count;
   }
   EXPECT_GT(acknowledged, seeds * 50);
-  for (const char* mark : {"journal replayed", "journal filled a gap", "torn tail cut",
-                           "crash during a segment roll", "duplicate recognised after a crash"}) {
+  for (const char* mark :
+       {"journal replayed", "journal filled a gap", "torn tail cut", "crash during a segment roll",
+        "duplicate recognised after a crash", "deferred batches written",
+        "deferred batches written in place", "deferred batches fill their memory"}) {
     EXPECT_GT(marks[mark], 0U) << mark;
   }
   for (const char* mark : {"journal entry refused", "journal damaged", "damaged segment",

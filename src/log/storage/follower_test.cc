@@ -30,6 +30,7 @@ class RandomFollower {
  public:
   explicit RandomFollower(std::uint64_t seed) : world_(seed), rng_(seed), has_gaps_(seed % 3 != 0) {
     world_.sets_aside = true;
+    defer_by_seed(world_, seed);
     if (seed % 4 == 0) world_.options().store.in_place_bytes = 0;
     if (seed % 2 == 0) world_.options().store.tail_cache_bytes_max = 0;
     start();

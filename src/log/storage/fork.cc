@@ -15,6 +15,7 @@
 #include "rt/work.h"
 #include "storage/internal/cleaner/batch_chunks.h"
 #include "storage/internal/log/compaction_note.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
@@ -182,6 +183,8 @@ rt::Task<Result<StagedFork>> ForkStaging::run() {
   CO_TRY(check());
   CO_TRY(co_await source_->wait_durable(terms_.end, token_));
   CO_TRY(check());
+  CO_TRY(co_await internal::write_deferred(&log));
+  CO_TRY(check());
   CO_TRY(co_await close_active());
   while (!internal::may_replace(log) && check()) co_await log.changed.wait(token_);
   CO_TRY(check());
@@ -200,6 +203,7 @@ rt::Task<Result<StagedFork>> ForkStaging::run() {
 
 rt::Task<Result<void>> ForkStaging::add_segments() {
   CO_TRY(check());
+  ASSERT(!log_->has_deferred() || log_->written_end >= terms_.end);
   std::vector<internal::SegmentRef> segments;
   base::Offset shared_upto{0};
   for (const internal::SegmentRef& segment : log_->segments) {

@@ -40,10 +40,11 @@ TEST_P(FullDisk, StopsTheLogUntilThereIsSpaceAndNothingElse) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
     World world(seed);
+    defer_by_seed(world, seed);
     world.start();
     Log* log = world.open("t");
     world.simulation.run_for(2s);  // The journal gets ready.
-    fill(world, *log, 5);
+    for (int i = 0; i < 5; ++i) fill(world, *log, 1);
     leave_now(world, 0);
     ASSERT_TRUE(world.append(*log, {.value_bytes = GetParam()}).has_value());
     expect_no_space(world.durable(*log));

@@ -36,6 +36,16 @@ base::Offset Log::durable_end() const { return state_->durable_end; }
 base::Offset Log::recovery_point() const { return state_->recovery_point; }
 base::Offset Log::high_watermark() const { return state_->high_watermark; }
 
+base::ByteChain Log::deferred_batches() const {
+  base::ByteChain batches;
+  const internal::DeferredBatches& deferred = state_->deferred;
+  for (std::uint64_t number = deferred.first_number; number < deferred.end_number; ++number) {
+    batches.append(state_->tail().at(number).header);
+    batches.append(state_->tail().at(number).body);
+  }
+  return batches;
+}
+
 void Log::set_high_watermark(base::Offset offset) {
   state_->high_watermark = std::clamp(offset, state_->log_start, state_->end);
   if (state_->producers != nullptr) state_->producers->advance_high_watermark(offset);

@@ -244,11 +244,13 @@ class LogCheck {
     SegmentWalk walk(bounds.base, bounds.limit, indexes, *listener_);
     const internal::ScanEnd end = CO_TRY(co_await internal::scan_segment(
         *loop_, *file, {.from = 0, .upto = bounds.bytes, .offset_min = bounds.base}, walk));
+    const base::Offset file_end = walk.next();
+    walk_journaled(bounds.base, end.position, walk);
     log_.batches += walk.batches();
     log_.end = walk.next();
     const bool whole = end.position >= bounds.bytes;
     const base::Offset expected = std::min(bounds.limit, bounds.durable);
-    if (!whole || (bounds.reaches_end && walk.next() < expected)) {
+    if (!whole || (bounds.reaches_end && file_end < expected)) {
       if (changes) {
         CO_TRY(co_await internal::make_private(&disk(), rt::parent_of(path), bounds.base));
         file = co_await disk().open(path, rt::OpenMode::kReadWrite);
@@ -265,6 +267,21 @@ class LogCheck {
                      "it and the time index do not fit the log: " + wrong);
     log_.findings.back().repaired = changes;
     co_return Result<void>();
+  }
+
+  // The batches that follow `position` in the journal alone. The indexes may have them already.
+  void walk_journaled(base::Offset base, std::uint64_t position, SegmentWalk& walk) {
+    const std::string name = log_.directory.substr(log_.directory.rfind('/') + 1);
+    const auto found =
+        notes_->journaled.find(name + "/" + internal::file_name(base, internal::kLogSuffix));
+    if (found == notes_->journaled.end()) return;
+    const LackedBatches& batches = found->second;
+    for (auto at = batches.find(position); at != batches.end(); at = batches.find(position)) {
+      const record::BatchHeader& header = at->second.header();
+      if (!walk.visit({.header = header, .position = position, .size = header.size()})) return;
+      position += header.size();
+      log_.bytes += header.size();
+    }
   }
 
   // A file that is missing is made anew.
@@ -446,6 +463,8 @@ rt::Task<Result<DirectoryNotes>> read_notes(rt::Disk& disk, std::string path) {
   }
   // Offsets that are not known are no reason to miss records.
   if (!notes.findings.empty()) notes.ours = false;
+  if (!notes.stopped_cleanly)
+    notes.journaled = CO_TRY(co_await read_journaled_batches(&disk, path));
   co_return std::move(notes);
 }
 

@@ -17,6 +17,7 @@
 #include "rt/task.h"
 #include "storage/data_directory.h"
 #include "storage/error.h"
+#include "storage/journaled_batches.h"
 
 namespace moldau::storage {
 
@@ -46,7 +47,8 @@ struct LogFinding {
 struct DirectoryNotes {
   std::map<base::TopicPartition, FoundPartition> partitions;
   bool stopped_cleanly = false;
-  bool ours = false;  // not Apache Kafka's
+  bool ours = false;           // not Apache Kafka's
+  JournaledBatches journaled;  // the next start writes them
   std::vector<LogFinding> findings;
 };
 

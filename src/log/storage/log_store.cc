@@ -11,6 +11,7 @@
 #include "rt/sleep.h"
 #include "storage/internal/dirs/log_move.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
@@ -505,8 +506,12 @@ rt::Task<Result<void>> LogStore::remove(Log& log, bool as_stray) {
   state.step(internal::LogEvent::kCloseBegins);
   state.listener = nullptr;
   co_await internal::settle(state);
+  Result<void> outcome;
+  // A stray's records are to stay, and the note would void their only copy.
+  if (as_stray) outcome = co_await internal::write_deferred(&state);
   // Before the files move: a replay must not make them again.
-  auto outcome = co_await internal::note_in_journal(state, internal::EntryKind::kRemove, state.end);
+  if (outcome)
+    outcome = co_await internal::note_in_journal(state, internal::EntryKind::kRemove, state.end);
   co_await retire(log);
   Result<std::string> renamed;
   if (outcome && state.directory_exists) {
@@ -708,6 +713,11 @@ rt::Task<> LogStore::end_checkpoint_period() {
 
 rt::Task<> LogStore::hurry_deletions() {
   state_->hurry_deletions();
+  co_return;
+}
+
+rt::Task<> LogStore::hurry_deferred_writes() {
+  for (const auto& committer : state_->committers) committer->deferred().relieve();
   co_return;
 }
 

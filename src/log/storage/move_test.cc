@@ -20,7 +20,7 @@ const base::DirectoryId kSecondDirectory(uuid(8));
 
 // With a log that lies in /data, in several segments.
 struct MovingLog {
-  explicit MovingLog(std::uint64_t seed) : two(seed), world(two.world) {
+  explicit MovingLog(std::uint64_t seed) : two(seed, true), world(two.world) {
     open();
     fill(world, *log, 200);  // More segments than are copied while it stands still.
   }

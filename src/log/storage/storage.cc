@@ -176,6 +176,12 @@ void Storage::set_move_rate(std::int64_t bytes_per_second) {
       static_cast<double>(bytes_per_second) / static_cast<double>(state_->stores.size());
 }
 
+void Storage::set_deferring(bool on) {
+  if (state_->deferring == on) return;
+  state_->deferring = on;
+  if (!on && !state_->scope.stop_requested()) state_->scope.spawn(state_->hurry_deferred_writes());
+}
+
 void Storage::set_cordoned(const std::vector<std::string>& paths) { state_->set_cordoned(paths); }
 
 rt::Task<Result<void>> Storage::raise_quorum_epoch(base::LeaderEpoch epoch) {

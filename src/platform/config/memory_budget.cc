@@ -103,6 +103,8 @@ void divide_budget(BrokerConfig& config, std::int64_t budget, bool chosen, std::
                std::max(part(MemoryUse::kResponses, budget / 4) / cores, kMebibyte));
   derive_limit(layers, "moldau.tail.cache.bytes", config.log.tail_cache_bytes,
                std::max(part(MemoryUse::kTailCache, budget / 8) / cores, kMebibyte));
+  // They take the place of dirty pages, so they come out of what the shares leave.
+  config.log.deferred_bytes = part(MemoryUse::kTailCache, budget / 10 * 3) / cores;
   layers.dedupe_bytes_default = part(MemoryUse::kCompaction, budget / 8);
 }
 

@@ -141,6 +141,9 @@ struct StoreState {
   std::size_t loaded_index_bytes = 0;
   CheckpointWriter* checkpoints = nullptr;
   const std::atomic<double>* move_bytes_per_second = nullptr;
+  const std::atomic<bool>* deferring = nullptr;
+  [[nodiscard]] bool defers() const { return deferring != nullptr && deferring->load(); }
+  std::size_t partition_directories = 1;
   const FileTimes* file_times = nullptr;
   std::atomic<std::uint64_t>* files_dropped = nullptr;  // by all loops
   std::size_t pending_bytes = 0;

@@ -20,7 +20,8 @@ inline std::uint64_t number_of(std::string_view topic) {
 // A node with the metadata log in /data, and four logs that take turns: a and c in /data, b and d
 // in /more; d is on the other loop.
 struct TwoDirectories {
-  explicit TwoDirectories(std::uint64_t seed) : world(seed) {
+  explicit TwoDirectories(std::uint64_t seed, bool may_defer = false) : world(seed) {
+    if (may_defer) defer_by_seed(world, seed);
     world
         .run(0, format_directory(world.node->disk(), {.path = std::string(kSecondPath),
                                                       .cluster_id = std::string(kClusterId),

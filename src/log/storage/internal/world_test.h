@@ -260,6 +260,18 @@ class World {
   std::map<base::DirectoryId, Registration> by_directory_;
 };
 
+// For random worlds, before their start: half of the seeds defer, with limits that small logs meet.
+inline void defer_by_seed(World& world, std::uint64_t seed) {
+  base::Rng rng(~seed);
+  StorageOptions& options = world.options();
+  options.defers = rng.chance(1, 2);
+  if (!options.defers) return;
+  options.store.deferred_from = 1;
+  options.store.deferred_bytes_max = rng.chance(1, 2) ? 5'000 : 1'000'000;
+  options.store.deferred_time = rng.chance(1, 3) ? 20ms : 5'000ms;
+  world.node->disk_options().direct_writes = rng.chance(3, 4);
+}
+
 // Damages a file that a running node uses.
 inline void turn_bits(World& world, std::string_view name, std::uint64_t position) {
   const auto turn = [](rt::Disk& disk, std::string path, std::uint64_t at) -> rt::Task<> {

@@ -48,6 +48,7 @@ class CompactionWorld {
  public:
   explicit CompactionWorld(std::uint64_t seed)
       : rng_(seed), world_(seed, storage_options(rng_), 1 + rng_.below(2)) {
+    defer_by_seed(world_, seed);
     options_ = {.segment_bytes = 1'500 + static_cast<std::int32_t>(rng_.below(4'000)),
                 .index_interval_bytes = 200,
                 .cleanup_delete = rng_.chance(1, 4),

@@ -9,6 +9,7 @@
 #include "logstate/leader_epoch_cache.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/tier_basis.h"
@@ -147,6 +148,7 @@ rt::Task<Result<void>> LogMove::copy_segment(SegmentRef segment) {
 }
 
 rt::Task<Result<void>> LogMove::copy_batches(SegmentRef segment, std::uint64_t upto) {
+  ASSERT(log_->deferred.segment != segment);
   const auto file = CO_TRY(co_await open_segment(*log_, segment));
   const auto copy = co_await copy_bytes(file, upto, file_name(segment->base_offset, kLogSuffix));
   if (!copy && copy.error().code == ErrorCode::kCorruptMessage) log_->damaged = segment;
@@ -287,6 +289,7 @@ rt::Task<Result<std::unique_ptr<LogState>>> LogMove::finish() {
   co_await log.gate.close();
   stands_still_ = true;
   if (log.failed()) co_return std::unexpected(*log.failure);
+  CO_TRY(co_await write_deferred(&log));
   if (!log.segments.empty() && !log.has_unwritten()) {
     // The last one's name may be all that says where the log ends.
     CO_TRY(co_await open_for_append(log));

@@ -254,4 +254,10 @@ rt::Task<Result<void>> StorageState::close_directory(std::size_t index,
   co_return Result<void>();
 }
 
+rt::Task<> StorageState::hurry_deferred_writes() {
+  for (const auto& store : stores) {
+    co_await rt::call(loop(), store->loop(), store->hurry_deferred_writes());
+  }
+}
+
 }  // namespace moldau::storage::internal

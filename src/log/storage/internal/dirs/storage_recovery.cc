@@ -7,6 +7,8 @@
 #include "base/result.h"
 #include "rt/call.h"
 #include "storage/internal/dirs/storage_state.h"
+#include "storage/internal/recovery/quarantine.h"
+#include "storage/journaled_batches.h"
 
 namespace moldau::storage::internal {
 
@@ -24,6 +26,26 @@ bool may_be_left_out(const Error& error) {
     default:
       return true;
   }
+}
+
+// A journal that must not be replayed may still have the last copy of deferred batches.
+rt::Task<Result<void>> keep_journaled_batches(rt::Loop* loop, std::string directory) {
+  rt::Disk& disk = loop->disk();
+  const JournaledBatches all = CO_TRY(co_await read_journaled_batches(&disk, directory));
+  for (const auto& [segment, batches] : all) {
+    base::ByteChain bytes;
+    for (const auto& [position, batch] : batches) bytes.append(batch.bytes());
+    const base::Offset first = batches.begin()->second.header().base_offset;
+    const std::string log = directory + "/" + rt::parent_of(segment);
+    const std::string path = CO_TRY(co_await free_damaged_path(disk, log, first));
+    const auto written = co_await rt::write_file_atomically(disk, path, bytes.flatten());
+    if (!written) co_return io_error("write", path, written.error());
+    LOG_WARN(loop->log(), "storage",
+             "the discarded journal has {batches} batches that {segment} lacks. They are not "
+             "served, and may have been acknowledged: moldau log dump --records {path} shows them",
+             batches.size(), segment, path);
+  }
+  co_return Result<void>();
 }
 
 }  // namespace
@@ -103,6 +125,8 @@ rt::Task<> StorageState::make_stores() {
     std::unique_ptr<LogStore> store(new LogStore(*on, options.store));
     store->state_->checkpoints = this;
     store->state_->move_bytes_per_second = &move_bytes_per_second;
+    store->state_->deferring = &deferring;
+    store->state_->partition_directories = options.log_dirs.size();
     store->state_->file_times = &file_times;
     store->state_->files_dropped = &files_dropped;
     for (std::size_t i = 0; i < directories.size(); ++i) {
@@ -220,6 +244,11 @@ rt::Task<Result<JournalOutcome>> StorageState::discard_one(std::size_t index,
     LOG_WARN(journal.loop().log(), "storage", "the journal of {directory} is discarded: {reason}",
              outcome.directory, outcome.reason);
     journal.loop().mark("journal discarded");
+    // Otherwise Apache Kafka has run here, which it can only where nothing is deferred. The
+    // segments then lack what it has truncated or compacted.
+    if (options.defers || directories[index]->own_high_watermarks_) {
+      CO_TRY(co_await keep_journaled_batches(&journal.loop(), outcome.directory));
+    }
   }
   CO_TRY(co_await journal.discard(evidence));
   co_return std::move(outcome);

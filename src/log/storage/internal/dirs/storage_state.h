@@ -112,6 +112,7 @@ struct StorageState final : CheckpointWriter {
   [[nodiscard]] Result<DataDirectory*> place(const LogSpec& spec,
                                              const ReplicaOrigin& origin) const;
   void set_cordoned(const std::vector<std::string>& paths);
+  [[nodiscard]] rt::Task<> hurry_deferred_writes();
   [[nodiscard]] std::size_t index_of(const DataDirectory& directory) const;
   // Why it is offline; null while it works.
   [[nodiscard]] const Error* outage_of(std::size_t index) const {
@@ -174,6 +175,7 @@ struct StorageState final : CheckpointWriter {
   std::atomic<double> cleaner_bytes_per_second = 0;  // of one of them, read on all loops
   // Of each store.
   std::atomic<double> move_bytes_per_second = 0;
+  std::atomic<bool> deferring = options.defers;
   std::atomic<std::uint64_t> files_dropped = 0;
   FileTimes file_times{*loops.front()};
   bool started = false;

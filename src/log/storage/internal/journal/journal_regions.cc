@@ -38,7 +38,8 @@ std::uint64_t end_of_last(const JournalRegion& region, const std::vector<ParsedE
   return gap.value_or(number);
 }
 
-// `next`: the first entry of the region behind it, if there is one.
+}  // namespace
+
 ReadRegion parse_region(base::SharedBytes bytes, const JournalRegion& region,
                         std::optional<std::uint64_t> next) {
   ReadRegion read{.bytes = std::move(bytes), .entries = {}, .end_entry = 0};
@@ -60,8 +61,6 @@ ReadRegion parse_region(base::SharedBytes bytes, const JournalRegion& region,
                 [&](const ParsedEntry& entry) { return entry.header.number >= read.end_entry; });
   return read;
 }
-
-}  // namespace
 
 // Without what cannot be read, acknowledged records might be missing for ever after an error that
 // passes: the start ends here.

@@ -35,6 +35,10 @@ struct ReadRegion {
 [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_slot(const Journal& journal,
                                                             std::size_t slot, std::size_t size);
 
+// `next`: the first entry of the region behind it, if there is one.
+[[nodiscard]] ReadRegion parse_region(base::SharedBytes bytes, const JournalRegion& region,
+                                      std::optional<std::uint64_t> next);
+
 class RegionReader {
  public:
   // Both outlive it.

@@ -339,10 +339,18 @@ rt::Task<Result<void>> JournalReplay::apply_region(JournalRegion&, const ReadReg
 
 // Where one entry was refused all behind it are kept aside, too.
 rt::Task<Result<void>> JournalReplay::apply_log(std::span<const LogEntry> entries) {
-  for (const LogEntry& entry : entries) {
+  for (std::size_t index = 0; index < entries.size(); ++index) {
+    const LogEntry& entry = entries[index];
     Plan& plan = plans_.at(entry.header.log);
     const LiveEntry& live = *live_entry(entry.header);
     if (plan.ghost || (live.in_place && !plan.refused_from.has_value())) continue;
+    if (plan.differs && !plan.refused_from.has_value()) {
+      const std::size_t count = CO_TRY(co_await append_run(entries.subspan(index)));
+      if (count > 0) {
+        index += count - 1;
+        continue;
+      }
+    }
     base::SharedBytes body = entry.body;
     if (live.keep_upto < entry.header.end_offset) body = cut_body(body, live.keep_upto);
     if (!plan.refused_from.has_value()) CO_TRY(co_await put_in_place(entry.header, plan, body));
@@ -351,6 +359,24 @@ rt::Task<Result<void>> JournalReplay::apply_log(std::span<const LogEntry> entrie
     }
   }
   co_return Result<void>();
+}
+
+// Deferred batches come by the thousand, and their file has nothing to compare them with.
+rt::Task<Result<std::size_t>> JournalReplay::append_run(std::span<const LogEntry> entries) {
+  const EntryHeader& first = entries.front().header;
+  const rt::FileRef file = CO_TRY(co_await open_file(segment_path(first), rt::OpenMode::kCreate));
+  const auto size = co_await loop_->disk().size(file);
+  if (!size) co_return io_error("look at", file->path(), size.error());
+  if (*size != first.position) co_return std::size_t{0};
+  std::vector<base::Bytes> bodies;
+  for (const LogEntry& entry : entries.first(run_of(entries))) {
+    if (live_entry(entry.header)->keep_upto < entry.header.end_offset) break;
+    bodies.push_back(entry.body.span());
+    outcome_.bytes_written += entry.body.size();
+  }
+  CO_TRY(co_await write(file, first.position, bodies));
+  CO_TRY(co_await sync_unless_kept(file));
+  co_return bodies.size();
 }
 
 base::TopicPartition JournalReplay::name_of(const EntryHeader& header, const Plan& plan) const {

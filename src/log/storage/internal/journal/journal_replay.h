@@ -117,6 +117,8 @@ class JournalReplay {
 
   [[nodiscard]] rt::Task<Result<void>> apply_region(JournalRegion& region, const ReadRegion& read);
   [[nodiscard]] rt::Task<Result<void>> apply_log(std::span<const LogEntry> entries);
+  // Yields how many of the first entries it has written: none, unless their file ends before them.
+  [[nodiscard]] rt::Task<Result<std::size_t>> append_run(std::span<const LogEntry> entries);
   [[nodiscard]] rt::Task<Result<void>> publish();
   // The topic id in the partition's directory; nothing when there is none. `file` is then open for
   // reading and writing.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/planted.h"
 #include "rt/scope.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/store_state.h"
@@ -65,8 +66,9 @@ std::size_t JournaledLogs::count() const {
 }
 
 bool JournaledLogs::is_due(const Listed& listed) {
-  return listed.log != nullptr &&
-         listed.log->recovery_point < std::min(listed.end, listed.log->durable_end);
+  if (listed.log == nullptr) return false;
+  if (base::planted(base::PlantedBug::kDeferredFreed) && listed.log->has_deferred()) return false;
+  return listed.log->recovery_point < std::min(listed.end, listed.log->durable_end);
 }
 
 bool JournaledLogs::is_due(std::uint64_t region) const {
@@ -124,7 +126,8 @@ rt::Task<bool> JournaledLogs::sync_all() {
 
 // The caller has passed the log's gate.
 rt::Task<> JournaledLogs::sync(LogState& log, Syncing& syncing) {
-  const auto synced = co_await sync_log(log);
+  auto synced = co_await log.committer->deferred().write_in_turn(&log);
+  if (synced) synced = co_await sync_written(&log);
   if (!synced) log.fail_write(synced.error());
   syncing.ok = syncing.ok && synced.has_value();
   --syncing.running;

@@ -37,7 +37,7 @@ class JournaledLogs {
   [[nodiscard]] std::size_t count() const;
 
   // Makes the region and those before it free. Everything with entries in them is written to the
-  // logs' files. False when a sync failed, now or earlier: they stay.
+  // logs' files, or deferred. False when a write or sync failed, now or earlier: they stay.
   [[nodiscard]] rt::Task<bool> flush(std::uint64_t region);
 
  private:

@@ -64,6 +64,7 @@ Committer::Committer(StoreState& store, DataDirectory& directory, Journal& journ
       space_(&space),
       names_(*store.loop, directory.path()),
       journaled_logs_(store, directory.outage()),
+      deferred_(store),
       stage_(store.loop->disk(), store.options.staged_round_bytes),
       work_(*store.loop),
       journal_answered_(*store.loop),
@@ -130,6 +131,7 @@ void Committer::adopt(LogState& log, std::uint64_t region) { journaled_logs_.ado
 void Committer::forget(LogState& log, bool files_whole) {
   std::erase(queue_, &log);
   journaled_logs_.forget(log, files_whole);
+  deferred_.forget(log);
 }
 
 std::unique_ptr<Round> Committer::take_round() {
@@ -150,6 +152,8 @@ void Committer::return_round(std::unique_ptr<Round> round) {
   round->journal_slices.clear();
   round->bytes = 0;
   round->journal_bytes = 0;
+  round->deferred_writes = 0;
+  round->deferred_bytes = 0;
   round->submitted_bytes = 0;
   round->staged = {};
   round->receipt = {};
@@ -163,6 +167,7 @@ rt::Task<> Committer::run() {
       co_await work_.wait(scope_.token());
       continue;
     }
+    if (deferred_.holds_up_rounds()) co_await deferred_.room();
     auto journaled = take_round();
     auto written = take_round();
     gather(*journaled, *written);
@@ -194,18 +199,24 @@ void Committer::gather(Round& journaled, Round& written) {
   const std::size_t journal_room = std::min(kJournaledBytesMax, journal_->submission_bytes_max());
   for (LogState* log : gathering_) {
     if (!admit(*log)) continue;
-    if (!log->next_is_synced()) {
+    const bool defers = deferred_.accepts(*log);
+    if (log->has_deferred() && !(defers && log->synced_writes())) {
+      put_off(*log);
+    } else if (!log->next_is_synced()) {
       add_small(written, *log);
     } else if (!log->synced_writes() || goes_in_place(*log, journaled)) {
-      if (!log->is_metadata && journal_->ready()) store_->loop->mark("synced in place");
-      in_place_.push_back(log);
+      add_in_place(*log);
     } else if (journaled.journal_bytes + journal_cost(*log) > journal_room) {
       log->gate.leave();  // Full: among the first of the next round.
       log->phase = CommitPhase::kQueued;
       queue_.push_back(log);
     } else {
       journaled.journal_bytes += journal_cost(*log);
-      add_small(journaled, *log);
+      if (defers) {
+        add_deferring(journaled, *log);
+      } else {
+        add_small(journaled, *log);
+      }
     }
   }
   gathering_.clear();
@@ -220,9 +231,20 @@ bool Committer::admit(LogState& log) {
     log.phase = CommitPhase::kBusy;
     return true;
   }
+  put_off(log);
+  return false;
+}
+
+// The log has passed its gate, and comes again when its files are open and up to date.
+void Committer::put_off(LogState& log) {
   log.phase = CommitPhase::kOpening;
   scope_.spawn(open_files(log));
-  return false;
+}
+
+void Committer::add_in_place(LogState& log) {
+  if (log.deferred.writing) return put_off(log);
+  if (!log.is_metadata && journal_->ready()) store_->loop->mark("synced in place");
+  in_place_.push_back(&log);
 }
 
 rt::Task<> Committer::open_files(LogState& log) {
@@ -298,8 +320,36 @@ void Committer::add(Round& round, LogState& log) {
   round.logs.push_back(commit);
 }
 
+void Committer::add_deferring(Round& round, LogState& log) {
+  add(round, log);
+  round.logs.back().defers = true;
+  ++round.deferred_writes;
+  round.deferred_bytes += round.logs.back().bytes;
+}
+
+// In place, one write takes the log's deferred batches and the new ones behind them.
+void Committer::add_with_deferred(Round& round, LogState& log) {
+  if (!log.has_deferred()) return add(round, log);
+  DeferredBatches& deferred = log.deferred;
+  const std::size_t first_slice = round.slices.size();
+  for (std::uint64_t number = deferred.first_number; number < deferred.end_number; ++number) {
+    round.slices.push_back(TailCache::bytes_of_held(log.tail().at(number)));
+  }
+  add(round, log);
+  SegmentWrite& write = round.writes.back();
+  write.position -= deferred.bytes;
+  write.bytes += deferred.bytes;
+  write.first_slice = first_slice;
+  write.slice_count = round.slices.size() - first_slice;
+  ASSERT(write.segment == deferred.segment && write.position == write.segment->written);
+  ASSERT(!deferred.writing);
+  deferred.writing = true;
+  round.logs.back().takes_deferred = true;
+}
+
 // For appends of a few pages.
 void Committer::add_small(Round& round, LogState& log) {
+  ASSERT(!log.has_deferred());
   add(round, log);
   SegmentWrite& last = round.writes.back();
   const base::Bytes zeros = fill_behind(log, *last.segment, last.position + last.bytes);
@@ -324,12 +374,13 @@ rt::Task<> Committer::write_segments(Round& round, WriteKind kind) {
 
 void Committer::list_writes(Round& round, WriteKind kind) {
   round.writing.clear();
-  for (const SegmentWrite& write : round.writes) {
+  for (SegmentWrite& write : round.writes) {
+    if (round.logs[write.log].defers) continue;
     store_->open_files.touch(*write.segment);
     const std::size_t count = write.slice_count + (write.fill_bytes > 0 ? 1 : 0);
     const auto slices =
         std::span<const base::Bytes>(round.slices).subspan(write.first_slice, count);
-    round.writing.add_write(kind, write.file, write.position, slices);
+    write.operation = round.writing.add_write(kind, write.file, write.position, slices);
   }
 }
 
@@ -337,8 +388,12 @@ void Committer::finish_writes(Round& round, WriteKind kind) {
   for (std::size_t i = 0; i < round.writes.size(); ++i) note_written(round, i, kind);
   for (const LogCommit& commit : round.logs) {
     LogState& log = *commit.log;
+    if (commit.takes_deferred) {
+      log.deferred.writing = false;
+      log.wake();
+    }
     if (log.failed()) continue;
-    log.next_to_write = commit.end_number;
+    if (!commit.defers) log.next_to_write = commit.end_number;
     if (base::planted(base::PlantedBug::kAnswerBeforeSync) && log.listener != nullptr) {
       log.listener->durable_end_moved(*log.log, commit.end_offset);
     }
@@ -349,12 +404,14 @@ void Committer::finish_writes(Round& round, WriteKind kind) {
 // another kind, which a second attempt might not show.
 bool Committer::metadata_lacked_space(const Round& round) const {
   bool lacked = false;
-  for (std::size_t i = 0; i < round.writes.size(); ++i) {
+  for (const SegmentWrite& write : round.writes) {
+    if (round.logs[write.log].defers) continue;
+    const std::size_t i = write.operation;
     const auto& result = round.writing.result(i);
     if (result) continue;
     if (round.writing.sync_failed(i) || result.error().code != rt::IoErrorCode::kNoSpace)
       return false;
-    lacked = lacked || round.logs[round.writes[i].log].log->is_metadata;
+    lacked = lacked || round.logs[write.log].log->is_metadata;
   }
   return lacked && !scope_.stop_requested();
 }
@@ -369,37 +426,29 @@ rt::Task<bool> Committer::make_space_for_metadata(std::optional<rt::IoError> err
 
 void Committer::note_written(Round& round, std::size_t index, WriteKind kind) {
   const SegmentWrite& write = round.writes[index];
-  LogState& log = *round.logs[write.log].log;
-  if (const auto& result = round.writing.result(index); !result) {
+  const LogCommit& commit = round.logs[write.log];
+  if (commit.defers) return;
+  LogState& log = *commit.log;
+  if (const auto& result = round.writing.result(write.operation); !result) {
     const std::string path = log.file_path(write.segment->base_offset, ".log");
-    const auto failed = round.writing.sync_failed(index) ? sync_error(log, path, result.error())
-                                                         : io_error("write", path, result.error());
+    const auto failed = round.writing.sync_failed(write.operation)
+                            ? sync_error(log, path, result.error())
+                            : io_error("write", path, result.error());
     log.fail_write(failed.error());
   }
   if (log.failed()) return;
-  write.segment->written = write.position + write.bytes;
-  if (write.fill_bytes > 0) write.segment->filled = write.segment->written + write.fill_bytes;
-  log.written_end = write.end_offset;
-  if (kind == WriteKind::kDirectWrite) note_direct(round, index);
-  if (kind != WriteKind::kWrite) note_synced(log, write.segment, write.segment->written);
-  // It was closed while this write was under way, which no sync has covered.
-  if (kind == WriteKind::kWrite && write.segment->file == nullptr) {
-    store_->sync_and_close(write.file, log.outage());
+  const FinishedWrite finished{.kind = kind,
+                               .went_directly = round.writing.went_directly(write.operation),
+                               .end_position = write.position + write.bytes,
+                               .end_offset = write.end_offset};
+  if (write.fill_bytes > 0) write.segment->filled = finished.end_position + write.fill_bytes;
+  if (finished.went_directly) store_->stats.direct_bytes += write.bytes - log.deferred.bytes;
+  note_write(log, write.segment, write.file, finished);
+  if (commit.takes_deferred) {
+    deferred_.remove(log, log.deferred.end_number);
+    store_->loop->mark("deferred batches written in place");
   }
   reserve_ahead(log, write.segment);
-}
-
-void Committer::note_direct(const Round& round, std::size_t index) {
-  const SegmentWrite& write = round.writes[index];
-  ASSERT(write.segment->synced == write.position);
-  if (!round.writing.went_directly(index)) {
-    write.segment->direct_refused = true;
-    return;
-  }
-  note_filled_block(*write.segment);
-  store_->page_window.skip(*write.segment, write.segment->written);
-  store_->stats.direct_bytes += write.bytes;
-  store_->loop->mark("written past the page cache");
 }
 
 rt::Task<> Committer::commit_written(std::unique_ptr<Round> round) {
@@ -408,21 +457,15 @@ rt::Task<> Committer::commit_written(std::unique_ptr<Round> round) {
   return_round(std::move(round));
 }
 
-// Whether the log's unwritten batches, all of its last segment, go past the page cache. They need
-// no page of it, neither written nor written back; but who reads them later finds them on the disk
-// only. A direct write makes nothing durable but itself, so what is before it must be. Small logs
-// stay as long as what was appended to them.
+// Whether the log's unwritten batches, all of its last segment, go past the page cache.
 bool Committer::writes_directly(const LogState& log) const {
-  if (log.is_metadata || log.pending_bytes < store_->options.direct_bytes) return false;
-  if (log.readers_behind()) return false;
-  const Segment& segment = *log.segments.back();
-  if (segment.direct_refused || segment.synced < segment.written) return false;
-  return segment.written >= space_ahead_from(log);
+  return log.pending_bytes >= store_->options.direct_bytes &&
+         can_write_directly(log, *log.segments.back());
 }
 
 void Committer::commit_alone(LogState& log, WriteKind kind) {
   auto round = take_round();
-  add(*round, log);
+  add_with_deferred(*round, log);
   scope_.spawn(commit_in_place(std::move(round), kind));
 }
 
@@ -436,7 +479,7 @@ void Committer::start_in_place() {
   });
   if (in_place_.size() > kSyncedWritesMax) {
     auto round = take_round();
-    for (LogState* log : in_place_) add(*round, *log);
+    for (LogState* log : in_place_) add_with_deferred(*round, *log);
     scope_.spawn(commit_in_place(std::move(round), WriteKind::kWrite));
   } else {
     for (LogState* log : in_place_) commit_alone(*log, WriteKind::kWriteAndSync);
@@ -481,8 +524,9 @@ bool Committer::goes_in_one_trip(const Round& round) const {
   if (base::planted(base::PlantedBug::kAnswerBeforeSync)) return false;
   // Files that are pushed out meanwhile would stay open for longer.
   if (store_->open_files.count() >= store_->options.open_files_max) return false;
-  return round.bytes < store_->options.staged_round_bytes &&
-         journal_->carries(round.writes.size(), round.bytes);
+  const std::size_t bytes = round.bytes - round.deferred_bytes;
+  return bytes < store_->options.staged_round_bytes &&
+         journal_->carries(round.writes.size() - round.deferred_writes, bytes);
 }
 
 // Afterwards round.logs holds those that must still be synced in place. The submission is finished
@@ -507,7 +551,15 @@ rt::Task<> Committer::commit_journaled(Round& round) {
     store_->stats.journaled.add(loop().now() - round.began, round.logs.size());
     for (const LogCommit& commit : round.logs) complete(commit);
     round.logs.clear();
+    deferred_.relieve();
   }
+  // The journal has refused these, and no file has them. Their next round finds it not ready.
+  std::erase_if(round.logs, [this](const LogCommit& commit) {
+    if (!commit.defers) return false;
+    if (commit.log->failed()) commit.log->drop_failed_tail();
+    release(*commit.log);
+    return true;
+  });
   ++submissions_finished_;
   submission_finished_.notify_all();
 }
@@ -516,6 +568,7 @@ void Committer::write_back(const Round& round) {
   write_back_.begin_round(round.bytes, journaled_logs_.count());
   std::vector<rt::FileRange> pieces;
   for (const SegmentWrite& write : round.writes) {
+    if (round.logs[write.log].defers) continue;
     const auto piece = write_back_.take(write.segment);
     if (!piece.has_value()) continue;
     pieces.push_back({.file = write.file, .position = piece->position, .length = piece->length});
@@ -604,6 +657,7 @@ void Committer::complete(const LogCommit& commit) {
   if (log.failed()) {
     log.drop_failed_tail();
   } else {
+    if (commit.defers) deferred_.add(log, commit.end_number);
     log.settle_pending(commit.bytes);
     log.set_durable_end(commit.end_offset);
     if (!log.synced_writes()) store_->await_flush(log);

@@ -6,7 +6,8 @@
 // cache (docs/internals/decisions/0006-past-the-page-cache.md). The crossover falls as the journal
 // fills, and to nothing when the journal cannot be used: then everything syncs in place. A log is
 // in one round at a time. Under a heavy load batches are copied for the journal before their round
-// (journal_stage.h). Nothing is allocated per log and round once the pools have grown. One loop.
+// (journal_stage.h). A journaled round may leave segments to deferred_writes.h. Nothing is
+// allocated per log and round once the pools have grown. One loop.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +24,7 @@
 #include "storage/internal/journal/journal.h"
 #include "storage/internal/journal/journal_stage.h"
 #include "storage/internal/journal/journaled_logs.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/disk_batch.h"
 #include "storage/internal/log/log_state.h"
 #include "storage/internal/log/write_back.h"
@@ -41,6 +43,7 @@ struct SegmentWrite {
   std::uint64_t first_number = 0;  // of its batches, in the tail
   std::uint64_t end_number = 0;
   std::size_t fill_bytes = 0;  // zeros behind them, one slice more, for the segment only
+  std::size_t operation = 0;   // in Round::writing, unless the log defers
   base::Offset base_offset{0};
   base::Offset end_offset{0};
 };
@@ -51,6 +54,8 @@ struct LogCommit {
   base::Offset end_offset{0};
   std::size_t bytes = 0;
   std::size_t staged_bytes = 0;  // in the stage, when that has all of these batches
+  bool defers = false;           // the round does not write to its segment
+  bool takes_deferred = false;   // its write begins with the batches that were deferred
 };
 
 struct Round {
@@ -61,7 +66,9 @@ struct Round {
   std::vector<base::Bytes> slices;
   base::Instant began;
   std::size_t bytes = 0;
-  std::size_t journal_bytes = 0;  // with entry headers and names, rounded up
+  std::size_t journal_bytes = 0;    // with entry headers and names, rounded up
+  std::size_t deferred_writes = 0;  // of `writes`
+  std::size_t deferred_bytes = 0;   // of `bytes`
   DiskBatch writing;
   // For the journal.
   std::vector<PendingEntry> entries;
@@ -84,6 +91,7 @@ class Committer final : public JournalParticipant {
   [[nodiscard]] SpaceShare& append_space() { return append_space_; }
   // Of the logs in the directory.
   [[nodiscard]] DirectorySync& names() { return names_; }
+  [[nodiscard]] DeferredWrites& deferred() { return deferred_; }
   void start();
   [[nodiscard]] rt::Task<> stop();
 
@@ -122,6 +130,10 @@ class Committer final : public JournalParticipant {
   [[nodiscard]] bool goes_in_place(const LogState& log, const Round& journaled) const;
   static void add(Round& round, LogState& log);
   static void add_small(Round& round, LogState& log);
+  static void add_deferring(Round& round, LogState& log);
+  static void add_with_deferred(Round& round, LogState& log);
+  void add_in_place(LogState& log);
+  void put_off(LogState& log);
   [[nodiscard]] rt::Task<> open_files(LogState& log);
 
   [[nodiscard]] bool goes_in_one_trip(const Round& round) const;
@@ -137,7 +149,6 @@ class Committer final : public JournalParticipant {
   void finish_writes(Round& round, WriteKind kind);
   [[nodiscard]] bool metadata_lacked_space(const Round& round) const;
   void note_written(Round& round, std::size_t index, WriteKind kind);
-  void note_direct(const Round& round, std::size_t index);
   void write_back(const Round& round);
   void build_entries(Round& round);
   [[nodiscard]] std::size_t count_staged(Round& round) const;
@@ -158,6 +169,7 @@ class Committer final : public JournalParticipant {
   SpaceShare append_space_{*space_};
   DirectorySync names_;
   JournaledLogs journaled_logs_;
+  DeferredWrites deferred_;
   JournalStage stage_;
   WriteBack write_back_;
   std::vector<LogState*> queue_;

@@ -11,6 +11,7 @@
 #include "storage/encode_producers.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
@@ -59,6 +60,7 @@ rt::Task<Result<void>> others_done(LogState& log) {
 }
 
 void forget_segment(LogState& log, const SegmentRef& segment) {
+  ASSERT(log.deferred.segment != segment);
   log.store->open_files.close(*segment);
   segment->deleted = true;
   std::erase(log.segments, segment);
@@ -109,6 +111,7 @@ class FindCut final : public BatchVisitor {
 // at the checksums.
 rt::Task<Result<Cut>> find_cut(LogState& log, SegmentRef segment, base::Offset offset,
                                bool checked) {
+  CO_TRY(co_await write_deferred(&log));
   // From a batch that surely lies before it.
   const std::uint64_t from = CO_TRY(co_await position_for(log, segment, offset - 1));
   const auto file = CO_TRY(co_await open_segment(log, segment));
@@ -172,6 +175,7 @@ void forget_from(LogState& log, base::Offset offset) {
 }
 
 rt::Task<Result<void>> truncate_files(LogState& log, base::Offset offset) {
+  ASSERT(!log.has_deferred());
   ++log.truncations;
   if (const SegmentRef cut = log.segment_for(offset)) CO_TRY(co_await make_private(&log, cut));
   while (log.segments.back()->base_offset > offset) {
@@ -369,6 +373,14 @@ rt::Task<> settle(LogState& log) {
          (log.phase != CommitPhase::kIdle || log.has_unwritten() || log.maintaining)) {
     co_await log.changed.wait();
   }
+  const auto written = co_await write_deferred(&log);
+  if (written) co_return;
+  // A log that closes is gone before it could try again.
+  if (log.closing()) {
+    log.fail(written.error());
+  } else {
+    log.fail_write(written.error());
+  }
 }
 
 namespace {
@@ -512,6 +524,7 @@ rt::Task<Result<void>> take_back(LogState& log) {
   // what the journal has and the segment lacks: the offsets are given again.
   while (log.phase == CommitPhase::kBusy) co_await log.changed.wait();
   if (log.segments.empty()) co_return Result<void>();
+  CO_TRY(co_await write_deferred(&log));
   const base::Offset offset = log.durable_end;
   CO_TRY(co_await note_in_journal(log, EntryKind::kTruncate, offset));
   co_await log.gate.close();
@@ -729,6 +742,7 @@ rt::Task<> start_behind_removed(LogState* log) {
 rt::Task<Result<void>> close_files(LogState& log) {
   if (log.failed()) co_return std::unexpected(*log.failure);
   if (!log.prepared || log.segments.empty() || !log.directory_exists) co_return Result<void>();
+  ASSERT(!log.has_deferred());
   CO_TRY(co_await settle_end(log));
   CO_TRY(co_await finish_rolled(log));
   const SegmentRef active = log.segments.back();

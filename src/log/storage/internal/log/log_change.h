@@ -14,8 +14,8 @@
 
 namespace moldau::storage::internal {
 
-// Nothing is unwritten, in a round or under maintenance any more. Call with closing or
-// changing_past set, so that nothing new begins.
+// Nothing is unwritten, deferred, in a round or under maintenance any more, unless the log has
+// failed. Call with closing or changing_past set, so that nothing new begins.
 [[nodiscard]] rt::Task<> settle(LogState& log);
 [[nodiscard]] rt::Task<Result<void>> note_in_journal(LogState& log, EntryKind kind,
                                                      base::Offset offset,

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "rt/scope.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/disk_batch.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/space_ahead.h"
@@ -232,6 +233,7 @@ bool files_ready(const LogState& log) {
 
 rt::Task<Result<void>> open_for_append(LogState& log) {
   if (!log.directory_exists) CO_TRY(co_await create_directory(log));
+  CO_TRY(co_await write_deferred(&log));
   CO_TRY(co_await settle_end(log));
   CO_TRY(co_await cut_filled_rolled(log));
   const auto segments = log.segments;  // The list may grow while a file is opened.
@@ -280,6 +282,36 @@ rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment) {
   co_return std::move(*file);
 }
 
+// A direct write makes nothing durable but itself, so what is before it must be. Small logs stay as
+// long as what was appended to them.
+bool can_write_directly(const LogState& log, const Segment& segment) {
+  if (log.is_metadata || log.readers_behind()) return false;
+  if (segment.direct_refused || segment.synced < segment.written) return false;
+  return segment.written >= space_ahead_from(log);
+}
+
+void note_write(LogState& log, const SegmentRef& segment, const rt::FileRef& file,
+                const FinishedWrite& write) {
+  using Kind = rt::DiskOperation::Kind;
+  if (write.kind == Kind::kDirectWrite) {
+    ASSERT(segment->synced == segment->written);
+    segment->direct_refused = !write.went_directly;
+  }
+  segment->written = write.end_position;
+  log.written_end = write.end_offset;
+  if (write.went_directly) {
+    note_filled_block(*segment);
+    log.store->page_window.skip(*segment, segment->written);
+    log.store->loop->mark("written past the page cache");
+  }
+  if (write.kind != Kind::kWrite) {
+    note_synced(log, segment, segment->written);
+  } else if (segment->file == nullptr) {
+    // It was closed while this write was under way, which no sync has covered.
+    log.store->sync_and_close(file, log.outage());
+  }
+}
+
 void note_synced(LogState& log, const SegmentRef& segment, std::uint64_t upto) {
   const std::uint64_t before = std::exchange(segment->synced, std::max(segment->synced, upto));
   if (log.is_metadata) return;
@@ -307,6 +339,12 @@ rt::Task<Result<void>> sync_files(LogState& log, std::vector<rt::FileRef> files)
 }
 
 rt::Task<Result<void>> sync_log(LogState& log, std::vector<rt::FileRef> also) {
+  if (log.has_deferred()) CO_TRY(co_await write_deferred(&log));
+  co_return co_await sync_written(&log, std::move(also));
+}
+
+rt::Task<Result<void>> sync_written(LogState* of, std::vector<rt::FileRef> also) {
+  LogState& log = *of;
   const PendingSyncs::Sync sync(log.store->syncs);
   // Beside its segments a log has something new now and then; when thousands do at one time, their
   // files are not all open at once.
@@ -314,7 +352,7 @@ rt::Task<Result<void>> sync_log(LogState& log, std::vector<rt::FileRef> also) {
   if (more) co_await log.store->settling.acquire(1);
   auto complete = co_await sync_everything(log, std::move(also));
   if (more) log.store->settling.release(1);
-  if (!CO_TRY(std::move(complete))) co_return co_await sync_log(log);
+  if (!CO_TRY(std::move(complete))) co_return co_await sync_written(&log);
   co_return Result<void>();
 }
 

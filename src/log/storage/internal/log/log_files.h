@@ -23,11 +23,26 @@ namespace moldau::storage::internal {
 [[nodiscard]] rt::Task<Result<void>> open_for_append(LogState& log);
 [[nodiscard]] rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment);
 
+// Whether the segment's next bytes can go past the page cache. They then need no page of it, but
+// whoever reads them later finds them on the disk only.
+[[nodiscard]] bool can_write_directly(const LogState& log, const Segment& segment);
+
+struct FinishedWrite {
+  rt::DiskOperation::Kind kind = rt::DiskOperation::Kind::kWrite;
+  bool went_directly = false;
+  std::uint64_t end_position = 0;
+  base::Offset end_offset{0};
+};
+// Batches were written to the end of the segment, through `file`.
+void note_write(LogState& log, const SegmentRef& segment, const rt::FileRef& file,
+                const FinishedWrite& write);
 // The segment's file was synced after all below `upto` had been written to it.
 void note_synced(LogState& log, const SegmentRef& segment, std::uint64_t upto);
-// Makes everything durable that is written at the time of the call: segments, new names, epochs of
+// Makes everything durable that is written or deferred at the call: segments, new names, epochs of
 // what they hold, and the files in `also`. Moves the recovery point there.
 [[nodiscard]] rt::Task<Result<void>> sync_log(LogState& log, std::vector<rt::FileRef> also = {});
+// The same without what is deferred, for a caller that has just passed the barrier.
+[[nodiscard]] rt::Task<Result<void>> sync_written(LogState* of, std::vector<rt::FileRef> also = {});
 // The names in the log's directory.
 [[nodiscard]] rt::Task<Result<void>> sync_directory_of(LogState& log);
 // Files of the log, all at once.

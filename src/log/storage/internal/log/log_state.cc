@@ -112,13 +112,18 @@ TailCache& LogState::tail_cache() const {
 void LogState::set_durable_end(base::Offset offset) {
   if (offset <= durable_end) return;
   durable_end = offset;
-  evictable_below_ = offset;
-  tail_cache().reconsider(*this);
+  update_evictable();
   changed.notify_all();
   if (listener != nullptr) listener->durable_end_moved(*log, offset);
 }
 
+void LogState::update_evictable() {
+  evictable_below_ = has_deferred() ? written_end : durable_end;
+  tail_cache().reconsider(*this);
+}
+
 void LogState::lower_end(base::Offset offset) {
+  ASSERT(!has_deferred());
   end = offset;
   written_end = offset;
   durable_end = std::min(durable_end, offset);
@@ -211,6 +216,7 @@ void LogState::drop_failed_tail() {
 }
 
 void LogState::drop_segments() {
+  ASSERT(!has_deferred());
   for (const SegmentRef& segment : segments) {
     store->open_files.close(*segment);
     segment->deleted = true;

@@ -1,7 +1,7 @@
 // Everything a log is, as plain data with the few operations that keep it consistent; the work on
 // it is spread over files by subject: append, commit rounds (committer), reading, lookup, recovery,
-// maintenance. Owned by its LogStore's loop. Order of the offsets: log_start <= durable_end <=
-// written_end <= end; recovery_point <= written_end.
+// maintenance. Owned by its LogStore's loop. Order of the offsets: log_start <= durable_end <= end;
+// recovery_point <= written_end <= end. Only deferred batches put written_end below durable_end.
 #pragma once
 
 #include <cstdint>
@@ -55,6 +55,18 @@ enum class CommitPhase : std::uint8_t {
   kBusy,     // in a round
 };
 
+// The batches from written_end to durable_end, all of one segment: see deferred_writes.h.
+struct DeferredBatches {
+  SegmentRef segment;
+  std::uint64_t first_number = 0;  // in the tail
+  std::uint64_t end_number = 0;
+  std::size_t bytes = 0;
+  std::size_t listed_at = 0;  // in DeferredWrites
+  base::Instant since;
+  bool queued = false;   // a task in the background will write them
+  bool writing = false;  // nobody else may write to the segment
+};
+
 struct LogState : TailOwner {
   static constexpr std::size_t kCursorsMax = 4;
 
@@ -96,6 +108,11 @@ struct LogState : TailOwner {
   [[nodiscard]] logstate::ProducerState& producer_state();
   [[nodiscard]] std::uint64_t size_bytes() const;
   [[nodiscard]] bool has_unwritten() const { return next_to_write < tail().end_number(); }
+  [[nodiscard]] bool has_deferred() const { return deferred.bytes > 0; }
+  // How much the segment's file will have once the deferred batches are written.
+  [[nodiscard]] std::uint64_t written_or_deferred(const SegmentRef& segment) const {
+    return segment->written + (segment == deferred.segment ? deferred.bytes : 0);
+  }
   // Whether somebody was behind the tail cache lately: what is written now stays in the page cache
   // for him.
   [[nodiscard]] bool readers_behind() const;
@@ -104,6 +121,8 @@ struct LogState : TailOwner {
   void prefetch() const;
 
   void set_durable_end(base::Offset offset);
+  // Lets the tail cache drop what is durable and in the files.
+  void update_evictable();
   // The log ends at `offset` now, which is below its end.
   void lower_end(base::Offset offset);
   // The log is empty and goes on at `offset`.
@@ -225,6 +244,7 @@ struct LogState : TailOwner {
   std::uint64_t listed_region = 0;   // 1 + the newest journal region whose list has this log
   std::size_t listed_at = 0;         // where in that list
   bool syncing_for_journal = false;  // so that regions become free
+  DeferredBatches deferred;
 
   SegmentRef damaged;                                // where somebody has met damage last
   std::vector<base::Offset> losses;                  // see log_loss.h

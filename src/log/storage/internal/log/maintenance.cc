@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "storage/encode_producers.h"
 #include "storage/internal/file_names.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/space_ahead.h"
 #include "storage/internal/store_state.h"
@@ -21,7 +22,7 @@ constexpr std::uint64_t kPutOffTimesMax = 8;
 
 bool rolled_is_written(const LogState& log) {
   return !log.rolled.empty() &&
-         log.rolled.front().segment->written == log.rolled.front().segment->size;
+         log.written_or_deferred(log.rolled.front().segment) == log.rolled.front().segment->size;
 }
 
 bool checkpoint_is_due(const LogState& log) {
@@ -47,6 +48,7 @@ rt::Task<Result<void>> finish_one(LogState& log) {
     CO_TRY(
         co_await write_producer_snapshot(log, rolled.next_base, rolled.producer_snapshot, to_sync));
     CO_TRY(co_await sync_log(log, std::move(to_sync)));
+    ASSERT(segment->written == segment->size);
     segment->unload_index();
   }
   co_await remove_checkpoint_snapshots(log, rolled.next_base);
@@ -61,6 +63,7 @@ rt::Task<Result<void>> write_checkpoint(LogState& log) {
   const std::uint64_t truncations = log.truncations;
   while (log.durable_end < offset && !log.failed()) co_await log.changed.wait();
   if (log.failed() || truncations != log.truncations) co_return Result<void>();
+  CO_TRY(co_await write_deferred(&log));
   CO_TRY(co_await write_epochs(log));
   // A snapshot that nobody notes must not be whole: a truncation would leave it there.
   CO_TRY(co_await save_index(log, log.segments.back(),

@@ -6,6 +6,7 @@
 #include <cstddef>
 
 #include "base/result.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/store_state.h"
 
@@ -33,6 +34,10 @@ std::uint64_t end_between_folios(std::uint64_t written, std::uint64_t ahead) {
 
 bool is_filled(const Segment& segment) { return segment.filled > segment.written; }
 
+std::uint64_t deferring_from(const LogState& log) {
+  return std::min(log.store->options.deferred_from, space_ahead_from(log));
+}
+
 rt::Task<> reserve(LogState& log, SegmentRef segment, rt::FileRef file, std::uint64_t from,
                    std::uint64_t upto) {
   const Gate::Pass pass(log.gate);
@@ -58,17 +63,20 @@ std::uint64_t space_ahead_from(const LogState& log) {
 
 void reserve_ahead(LogState& log, const SegmentRef& segment) {
   const bool whole = log.options->preallocate;
-  const std::uint64_t least = whole ? 0 : space_ahead_from(log);
-  if (segment->written < least || segment->reserving || segment->reserve_refused) return;
+  const std::uint64_t end = log.written_or_deferred(segment);
+  const bool defers = log.store->defers() && log.synced_writes();
+  if (!whole && end < (defers ? deferring_from(log) : space_ahead_from(log))) return;
+  const std::uint64_t least = std::min(space_ahead_from(log), 2 * end);
+  if (segment->reserving || segment->reserve_refused) return;
   if (log.is_metadata || segment->file == nullptr) return;
   const auto segment_bytes = static_cast<std::uint64_t>(log.options->segment_bytes);
   const std::uint64_t ahead =
       whole ? segment_bytes
-            : std::clamp(segment->written / kFraction, least, std::max(least, kSpaceAheadBytesMax));
+            : std::clamp(end / kFraction, least, std::max(least, kSpaceAheadBytesMax));
   const std::uint64_t upto =
-      whole ? segment_bytes : std::min(end_between_folios(segment->written, ahead), segment_bytes);
+      whole ? segment_bytes : std::min(end_between_folios(end, ahead), segment_bytes);
   const std::uint64_t from = std::max(segment->reserved, segment->written);
-  if (upto <= from || (!whole && segment->written + ahead / 2 <= from)) return;
+  if (upto <= from || (!whole && end + ahead / 2 <= from)) return;
   SpaceBudget& space = log.committer->space();
   if (!space.take(upto - from, SpaceUse::kOptional)) return;
   if (!log.gate.try_enter()) return space.settle(upto - from);
@@ -77,7 +85,7 @@ void reserve_ahead(LogState& log, const SegmentRef& segment) {
 }
 
 void expect_space_ahead(const LogState& log, Segment& segment) {
-  if (log.options->preallocate || segment.written >= space_ahead_from(log)) {
+  if (log.options->preallocate || segment.written >= deferring_from(log)) {
     segment.reserved = segment.written + 1;
   }
 }
@@ -85,6 +93,7 @@ void expect_space_ahead(const LogState& log, Segment& segment) {
 base::Bytes fill_behind(const LogState& log, const Segment& segment, std::uint64_t end) {
   const std::uint64_t unit = std::min(log.store->options.fill_bytes, kFillBytesMax);
   if (unit == 0) return {};
+  if (!log.options->preallocate && segment.written < space_ahead_from(log)) return {};
   const std::uint64_t upto = round_up(end, unit);
   if (end <= segment.filled || upto > segment.reserved) return {};
   if (&segment != log.segments.back().get()) return {};
@@ -111,9 +120,11 @@ rt::Task<Result<void>> cut_filled_rolled(LogState& log) {
 }
 
 rt::Task<Result<void>> give_space_back(LogState& log, SegmentRef segment) {
+  if (log.deferred.segment == segment) CO_TRY(co_await write_deferred(&log));
   while (segment->reserving) co_await log.changed.wait();
   if (segment->reserved <= segment->written && !is_filled(*segment)) co_return Result<void>();
   const auto file = CO_TRY(co_await open_segment(log, segment));
+  ASSERT(log.deferred.segment != segment);
   // To the size that it has: that frees the blocks behind it.
   const auto cut = co_await disk_of(log).truncate(file, segment->written);
   if (!cut) co_return io_error("truncate", file->path(), cut.error());

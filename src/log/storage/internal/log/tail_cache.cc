@@ -35,7 +35,8 @@ void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t p
     const std::size_t pinned = entry.body.pinned();
     // Without readers large batches go soon, with the rest of their frame: a copy frees nothing.
     const bool passes = !has_readers() && entry.size() >= kPassingBytesMin;
-    const std::size_t held = std::max(bytes_ + cost(entry), passes ? pending_bytes_max_ : 0);
+    const std::size_t held =
+        std::max(bytes_ - held_bytes_ + cost(entry), passes ? pending_bytes_max_ : 0);
     if (pinned_bytes_ + pinned > kPinnedFactor * held + kPinnedSlackBytes) {
       entry.body = entry.body.compacted();
     }
@@ -48,6 +49,24 @@ void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t p
   pinned_bytes_ += entry.pinned;
   owner.tail_.push_back(std::move(entry));
   note_arrival(owner);
+}
+
+std::size_t TailCache::hold(TailBatch& batch) {
+  if (batch.body.block() == last_block_) last_block_ = nullptr;
+  pinned_bytes_ -= std::exchange(batch.pinned, 0);
+  base::ByteBuffer buffer(batch.size());
+  buffer.append(batch.header.span());
+  buffer.append(batch.body.span());
+  const base::SharedBytes copy = buffer.freeze();
+  batch.body = copy.slice(batch.header.size());
+  batch.header = copy.slice(0, batch.header.size());
+  held_bytes_ += cost(batch);
+  return cost(batch);
+}
+
+std::size_t TailCache::release(const TailBatch& batch) {
+  held_bytes_ -= cost(batch);
+  return cost(batch);
 }
 
 void TailCache::note_arrival(TailOwner& owner) {
@@ -143,7 +162,7 @@ void TailCache::reader_left(base::Instant now) {
 // page cache. acks=all keeps these bytes in the budget of requests anyway.
 bool TailCache::keeps_for_followers(const TailOwner& owner) const {
   return owner.awaited_from && owner.tail_.front().last_offset >= *owner.awaited_from &&
-         bytes_ <= pending_bytes_max_ && arrivals_.size() <= kArrivalsMax;
+         bytes_ <= pending_bytes_max_ + held_bytes_ && arrivals_.size() <= kArrivalsMax;
 }
 
 // Two of three replicas follow, and their batches would push out those that followers wait for.
@@ -170,7 +189,9 @@ void TailCache::trim(base::Instant now) {
     if (now - last->value_or(now) > kUnreadAfter) last->reset();
   }
   const std::size_t budget = !has_readers() && added_since_read_ > bytes_max_ ? 0 : bytes_max_;
-  const auto full = [&] { return bytes_ > budget || arrivals_.size() > kArrivalsMax; };
+  const auto full = [&] {
+    return bytes_ > budget + held_bytes_ || arrivals_.size() > kArrivalsMax;
+  };
   while (full() && !arrivals_.empty()) {
     Arrival& oldest = arrivals_.front();
     Place& at = places_[oldest.place];

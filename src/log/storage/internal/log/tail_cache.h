@@ -74,6 +74,14 @@ class TailCache {
       : bytes_max_(bytes_max), pending_bytes_max_(pending_bytes_max) {}
 
   void add(TailOwner& owner, record::StoredBatch batch, std::uint32_t position);
+  // A deferred batch stays for seconds, beside the budget. It gets a block of its own, so that it
+  // keeps no frame alive. Both yield the memory that it takes.
+  [[nodiscard]] std::size_t hold(TailBatch& batch);
+  [[nodiscard]] std::size_t release(const TailBatch& batch);
+  [[nodiscard]] static base::Bytes bytes_of_held(const TailBatch& batch) {
+    ASSERT(batch.header.block() == batch.body.block());
+    return {batch.header.data(), batch.size()};
+  }
   // Drops from the newest end: batches at and above `offset`.
   void drop_from(TailOwner& owner, base::Offset offset);
   // Drops from the oldest end: durable batches that end below `offset`.
@@ -118,6 +126,7 @@ class TailCache {
   std::size_t bytes_max_;
   std::size_t pending_bytes_max_;
   std::size_t bytes_ = 0;
+  std::size_t held_bytes_ = 0;  // of those
   std::size_t pinned_bytes_ = 0;
   std::size_t readers_ = 0;
   std::uint64_t added_since_read_ = 0;

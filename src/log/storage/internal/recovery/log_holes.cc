@@ -12,6 +12,7 @@
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/segment_scan.h"
@@ -46,6 +47,7 @@ class CollectHoles final : public BatchVisitor {
 
 rt::Task<Result<std::vector<Hole>>> holes_of(LogState* log, SegmentRef segment) {
   if (!segment->exists) co_return std::vector<Hole>();
+  CO_TRY(co_await write_deferred(log));
   const rt::FileRef file = CO_TRY(co_await open_segment(*log, segment));
   CollectHoles collect;
   const ScanEnd end = CO_TRY(co_await scan_segment(
