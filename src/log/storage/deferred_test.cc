@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sim_runtime/file_system.h"
 #include "storage/fork.h"
 #include "storage/internal/world_test.h"
 #include "storage/journaled_batches.h"
@@ -180,7 +181,7 @@ TEST_F(Deferred, AStopWithoutSpaceKeepsTheJournal) {
 TEST_F(Deferred, AnOfflineDirectoryKeepsTheJournal) {
   begin();
   world_.node->disk_faults().error_path = kSegment;
-  world_.node->disk_faults().write_errors = 1;
+  world_.node->disk_faults().write_errors = 1'000'000;
   world_.simulation.run_for(2min);
   ASSERT_NE(log_->failure(), nullptr);
   EXPECT_TRUE(log_->failure()->offline);
