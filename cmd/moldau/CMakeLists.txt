@@ -11,7 +11,7 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  serde schema_client server survey web node http metrics logformat intake registry_rest edge sql link_verify io sim)
+  balance serde schema_client server survey web node http metrics logformat intake registry_rest edge sql link_verify io sim)
 target_link_libraries(moldau PRIVATE dep::re2)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)
@@ -36,7 +36,7 @@ add_test_binary(moldau_test TIER unit
     records/record_text_test.cc records/record_filter.cc records/record_format.cc
     records/record_json.cc common/text_escape.cc common/output_test.cc common/output.cc
     group/group_changes_test.cc group/group_changes.cc
-    moves/move_plan_test.cc moves/move_plan.cc common/time_text_test.cc common/time_text.cc
+    common/time_text_test.cc common/time_text.cc
     sql/result_text_test.cc sql/result_text.cc
     logs/grep_screen_test.cc logs/grep_screen.cc
     group/offsets_file_test.cc group/offsets_file.cc

@@ -148,9 +148,10 @@ rt::Task<int> alter_replicas(client::Cluster* cluster, const TopicOptions* optio
                       .throttle = options->throttle,
                       .json = options->client.json,
                       .how_to_execute = "Leave out --dry-run to do it."};
-  request.plan = [&](const Placement& placement) {
-    return plan_replication_factor(placement, names,
-                                   static_cast<std::size_t>(options->replication_factor));
+  request.plan = [&](const PlanInput& input) {
+    return as_plan(balance::plan_replication_factor(
+        input.placement, names, static_cast<std::size_t>(options->replication_factor),
+        input.settings));
   };
   co_return co_await run_moves(cluster, std::move(request), interrupted);
 }

@@ -4,9 +4,6 @@
 
 #include "base/result.h"
 #include "client/admin.h"
-#include "client/link_admin.h"
-#include "cmd/moldau/moves/move_output.h"
-#include "config/residency.h"
 #include "rt/call_all.h"
 #include "survey/cluster_facts.h"
 #include "survey/finding.h"
@@ -18,11 +15,14 @@ BrokerDisks disks_of(const std::vector<client::Admin::LogDir>& directories) {
   BrokerDisks disks;
   for (const client::Admin::LogDir& directory : directories) {
     if (directory.error_code != wire::ErrorCode::kNone) continue;
-    disks.writable = disks.writable || !directory.is_cordoned;
+    const auto index = static_cast<int>(disks.disks.size());
+    disks.disks.push_back({.total_bytes = std::max<std::int64_t>(directory.total_bytes, 0),
+                           .free_bytes = directory.usable_bytes,
+                           .cordoned = directory.is_cordoned});
     for (const auto& topic : directory.topics) {
       for (const auto& partition : topic.partitions) {
         if (partition.is_future_key) continue;
-        disks.replica_bytes[{topic.name, partition.partition_index}] = partition.partition_size;
+        disks.replicas[{topic.name, partition.partition_index}] = {partition.partition_size, index};
       }
     }
   }
@@ -46,63 +46,21 @@ rt::Task<ClusterDisks> read_disks(client::Cluster* cluster) {
   co_return disks;
 }
 
-std::int64_t replica_bytes(const ClusterDisks& disks, base::BrokerId broker,
-                           const base::TopicPartition& partition) {
+StoredReplica stored_replica(const ClusterDisks& disks, base::BrokerId broker,
+                             const base::TopicPartition& partition) {
   const auto on_broker = disks.find(broker);
-  if (on_broker == disks.end()) return 0;
-  const auto replica = on_broker->second.replica_bytes.find(partition);
-  return replica == on_broker->second.replica_bytes.end() ? 0 : replica->second;
+  if (on_broker == disks.end()) return {};
+  const auto replica = on_broker->second.replicas.find(partition);
+  return replica == on_broker->second.replicas.end() ? StoredReplica() : replica->second;
 }
 
 std::int64_t partition_bytes(const ClusterDisks& disks, const BrokerIds& replicas,
                              const base::TopicPartition& partition) {
   std::int64_t bytes = 0;
   for (const base::BrokerId id : replicas) {
-    bytes = std::max(bytes, replica_bytes(disks, id, partition));
+    bytes = std::max(bytes, stored_replica(disks, id, partition).bytes);
   }
   return bytes;
-}
-
-rt::Task<client::ClientResult<Placement>> read_placement(client::Cluster* cluster) {
-  client::Admin admin(*cluster);
-  const auto topics = CO_TRY(co_await admin.list_topics());
-  const auto described = CO_TRY(co_await admin.cluster());
-  const ClusterDisks disks = co_await read_disks(cluster);
-  std::map<base::BrokerId, PlacementBroker> brokers;
-  for (const auto& broker : described.brokers) {
-    const auto found = disks.find(broker.broker_id);
-    brokers[broker.broker_id] = {
-        .id = broker.broker_id,
-        .rack = broker.rack.value_or(""),
-        .available = !broker.is_fenced && found != disks.end() && found->second.writable};
-  }
-  Placement placement;
-  for (const client::TopicInfo& topic : topics) {
-    base::TopicPartition id{.topic = topic.name, .partition = base::PartitionIndex(0)};
-    for (const client::PartitionInfo& partition : topic.partitions) {
-      placement.partitions.push_back({.id = id,
-                                      .replicas = partition.replicas,
-                                      .isr = partition.isr,
-                                      .leader = partition.leader,
-                                      .bytes = partition_bytes(disks, partition.replicas, id)});
-      for (const base::BrokerId replica : partition.replicas) {
-        brokers.try_emplace(replica, PlacementBroker{.id = replica, .available = false});
-      }
-      id.partition = base::PartitionIndex(id.partition.value() + 1);
-    }
-  }
-  for (const auto& [id, broker] : brokers) placement.brokers.push_back(broker);
-  // Without the rules the controller refuses a move that breaks one.
-  const auto ruled = co_await client::describe_residency(cluster);
-  if (!ruled) co_return placement;
-  for (const auto& topic : ruled->topics) {
-    const config::Residency rule(topic.regions);
-    for (const auto& [id, broker] : brokers) {
-      const std::optional<std::string> rack = broker.rack;
-      if (!rule.allows(config::region_of_rack(rack))) placement.barred[topic.name].insert(id);
-    }
-  }
-  co_return placement;
 }
 
 HiddenWork hidden_replicas_on(BrokerIds brokers) {

@@ -6,30 +6,41 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "balance/plan.h"
 #include "client/cluster.h"
-#include "cmd/moldau/moves/move_plan.h"
 
 namespace moldau::cmd {
 
+using balance::broker_list;
+using balance::BrokerIds;
+using balance::MovePlan;
+using balance::PartitionMove;
+using balance::PlacedPartition;
+using balance::Placement;
+using balance::PlacementBroker;
+
+struct StoredReplica {
+  std::int64_t bytes = 0;
+  int disk = -1;  // an index into BrokerDisks::disks
+};
+
 struct BrokerDisks {
-  std::map<base::TopicPartition, std::int64_t> replica_bytes;
-  bool writable = false;  // it has a log directory that is neither offline nor cordoned
+  std::map<base::TopicPartition, StoredReplica> replicas;
+  std::vector<balance::Disk> disks;
 };
 using ClusterDisks = std::map<base::BrokerId, BrokerDisks>;
 
 // Asks the brokers of the last metadata. A broker that does not respond is left out.
 [[nodiscard]] rt::Task<ClusterDisks> read_disks(client::Cluster* cluster);
 
-// The size of a partition's replica on a broker; 0 when it is not known.
-[[nodiscard]] std::int64_t replica_bytes(const ClusterDisks& disks, base::BrokerId broker,
-                                         const base::TopicPartition& partition);
+// A partition's replica on a broker; the defaults when it is not known.
+[[nodiscard]] StoredReplica stored_replica(const ClusterDisks& disks, base::BrokerId broker,
+                                           const base::TopicPartition& partition);
 // The size of the largest of these replicas.
 [[nodiscard]] std::int64_t partition_bytes(const ClusterDisks& disks, const BrokerIds& replicas,
                                            const base::TopicPartition& partition);
-
-// Includes internal topics, and brokers that are down but registered or named as a replica.
-[[nodiscard]] rt::Task<client::ClientResult<Placement>> read_placement(client::Cluster* cluster);
 
 // What a command would have to change in the topics that ACLs hide from its user.
 struct HiddenWork {

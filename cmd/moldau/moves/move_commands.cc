@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iostream>
 #include <memory>
+#include <utility>
 
 #include <fmt/core.h>
 
@@ -28,6 +29,7 @@ struct MoveOptions {
   std::int32_t factor = config::kSafeReplicas;
   std::int64_t throttle = 0;
   bool execute = false;
+  bool regions = false;
   bool wait = false;
   bool cancel = false;
 
@@ -49,17 +51,43 @@ std::expected<std::set<base::BrokerId>, std::string> known_brokers(
   return ids;
 }
 
+bool is_near_limit(const PlacementBroker& broker, int percent) {
+  return !broker.available || broker.excluded ||
+         std::ranges::any_of(broker.disks, [percent](const balance::Disk& disk) {
+           return !disk.cordoned && disk.bytes_above(percent - balance::kDiskMarginPercent) > 0;
+         });
+}
+
+PlanResult plan_whole_cluster(PlanInput input, const MoveOptions& options) {
+  const auto excluded = TRY(known_brokers(input.placement, options.brokers));
+  bool all_near_limit = true;
+  for (PlacementBroker& broker : input.placement.brokers) {
+    broker.excluded = excluded.contains(broker.id);
+    all_near_limit = all_near_limit && is_near_limit(broker, input.settings.disk_percent);
+  }
+  input.settings.regions = options.regions;
+  if (input.balancing() && (options.regions || !excluded.empty())) {
+    print_error("balancing is on, and may undo what --regions or --exclude achieves");
+  }
+  const balance::Plan within = balance::plan_rebalance(input.placement, input.settings);
+  if (!all_near_limit || input.balancing() || input.has_disk_limit) return within;
+  // A limit that nobody chose must not disable the command, as it would where brokers share a disk.
+  const int limit = std::exchange(input.settings.disk_percent, 100);
+  balance::Plan beyond = balance::plan_rebalance(input.placement, input.settings);
+  if (std::ranges::equal(within.moves, beyond.moves, {}, &PartitionMove::to, &PartitionMove::to))
+    return within;
+  print_error(
+      fmt::format("every broker has a disk near or over the default limit of {} %, so this plan "
+                  "ignores it; set moldau.balance.disk.percent to keep a limit",
+                  limit));
+  return beyond;
+}
+
 rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* options,
                                 rt::StopToken interrupted) {
   MoveRequest request = options->request();
   request.elect_all_leaders = true;
-  request.plan = [options](Placement placement) -> std::expected<MovePlan, std::string> {
-    const auto excluded = TRY(known_brokers(placement, options->brokers));
-    for (PlacementBroker& broker : placement.brokers) {
-      if (excluded.contains(broker.id)) broker.available = false;
-    }
-    return plan_rebalance(placement);
-  };
+  request.plan = [options](const PlanInput& input) { return plan_whole_cluster(input, *options); };
   // The other topics can be balanced all the same.
   const HiddenWork any{.is_needed = [](const auto&) { return true; }, .state = "of the cluster"};
   if (const auto whole = co_await check_hidden_work(cluster, any); !whole) {
@@ -71,14 +99,20 @@ rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* opt
 rt::Task<int> drain_brokers(client::Cluster* cluster, const MoveOptions* options,
                             rt::StopToken interrupted) {
   MoveRequest request = options->request();
-  request.plan = [options](const Placement& placement) -> std::expected<MovePlan, std::string> {
-    return plan_drain(placement, TRY(known_brokers(placement, options->brokers)));
+  bool balancing = false;
+  request.plan = [options, &balancing](const PlanInput& input) -> PlanResult {
+    balancing = input.balancing();
+    const auto leaving = TRY(known_brokers(input.placement, options->brokers));
+    return as_plan(balance::plan_drain(input.placement, leaving, input.settings));
   };
-  request.hidden = hidden_replicas_on(BrokerIds(options->brokers.begin(), options->brokers.end()));
+  request.emptied = BrokerIds(options->brokers.begin(), options->brokers.end());
+  request.hidden = hidden_replicas_on(request.emptied);
   const int code = co_await run_moves(cluster, std::move(request), interrupted);
   if (code == kExitDone && options->execute && !options->client->json) {
-    std::cout << "A drained broker gets replicas of new topics, also while it is down. To "
-                 "unregister it: moldau cluster remove NODE --execute\n";
+    std::cout << (balancing
+                      ? "A drained broker stays a member."
+                      : "A drained broker gets replicas of new topics, also while it is down.")
+              << " To unregister it: moldau cluster remove NODE --execute\n";
   }
   co_return code;
 }
@@ -108,7 +142,14 @@ rt::Task<client::ClientResult<void>> cancel_moves(client::Cluster* cluster, Move
 rt::Task<client::ClientResult<void>> manage_moves(client::Cluster* cluster,
                                                   const MoveOptions* options,
                                                   rt::StopToken interrupted) {
-  const auto ongoing = CO_TRY(co_await read_ongoing_moves(cluster));
+  auto ongoing = CO_TRY(co_await read_ongoing_moves(cluster));
+  if (!ongoing.empty()) {
+    // The moves can be listed and cancelled without this.
+    if (const auto input = co_await read_plan_input(cluster)) {
+      auto awaited = awaited_by_moves(input->placement);
+      for (OngoingMove& one : ongoing) one.waits_for = awaited[one.move.id];
+    }
+  }
   print_ongoing_moves(ongoing, options->client->json);
   MovePlan moves;
   for (const OngoingMove& one : ongoing) moves.push_back(one.move);
@@ -165,6 +206,8 @@ void add_move_commands(CLI::App& cluster, ClientOptions& client, Action& action)
 
   command =
       add("rebalance", "Spread replicas and leaders evenly over the brokers", &rebalance_cluster);
+  command->add_flag("--regions", options->regions,
+                    "Spread every topic over regions first, then racks");
   command->add_option("--exclude", options->brokers, "Brokers that neither give nor get replicas")
       ->delimiter(',')
       ->check(zero_or_more());

@@ -6,14 +6,14 @@
 
 #include <boost/json.hpp>
 
-#include "cmd/moldau/moves/move_plan.h"
+#include "cmd/moldau/moves/cluster_placement.h"
 #include "cmd/moldau/moves/move_progress.h"
 
 namespace moldau::cmd {
 
 // `elections`: partitions that are not led by their preferred leader now.
-void print_move_plan(const Placement& placement, const MovePlan& plan, std::size_t elections);
-[[nodiscard]] boost::json::object move_plan_document(const MovePlan& plan, bool done);
+void print_move_plan(const Placement& placement, const balance::Plan& plan, std::size_t elections);
+[[nodiscard]] boost::json::object move_plan_document(const balance::Plan& plan, bool done);
 
 void print_ongoing_moves(const std::vector<OngoingMove>& moves, bool as_json);
 // For a command that ends before the moves do.

@@ -95,7 +95,7 @@ rt::Task<client::ClientResult<std::vector<OngoingMove>>> read_ongoing_moves(
                                  .to = without(replicas, removing),
                                  .bytes = partition_bytes(disks, replicas, id)}};
     for (const base::BrokerId broker : adding) {
-      ongoing.bytes_left += ongoing.move.bytes - replica_bytes(disks, broker, id);
+      ongoing.bytes_left += ongoing.move.bytes - stored_replica(disks, broker, id).bytes;
     }
     moves.push_back(std::move(ongoing));
   }
@@ -103,10 +103,15 @@ rt::Task<client::ClientResult<std::vector<OngoingMove>>> read_ongoing_moves(
 }
 
 rt::Task<client::ClientResult<void>> wait_for_moves(client::Cluster* cluster,
-                                                    rt::StopToken interrupted) {
+                                                    rt::StopToken interrupted,
+                                                    const MovePlan* only) {
   MoveProgress progress;
   for (;;) {
-    const auto moves = CO_TRY(co_await read_ongoing_moves(cluster));
+    auto moves = CO_TRY(co_await read_ongoing_moves(cluster));
+    std::erase_if(moves, [only](const OngoingMove& one) {
+      return only != nullptr &&
+             !std::ranges::binary_search(*only, one.move.id, {}, &PartitionMove::id);
+    });
     if (moves.empty()) co_return {};
     progress.show(moves, cluster->loop().now());
     if (!co_await rt::sleep_for(cluster->loop(), kMovePollInterval, interrupted)) {

@@ -42,12 +42,12 @@ rt::Task<bool> any_broker_counts_added_replicas(client::Cluster* cluster) {
 // writes until it has caught up. With such brokers the topic has, during the copy, the minimum that
 // was in effect for it.
 rt::Task<client::ClientResult<void>> move_without_refusals(client::Cluster* cluster,
-                                                           const MovePlan* plan,
+                                                           const PlannedMoves* planned,
                                                            const MoveRequest* request,
                                                            rt::StopToken interrupted) {
   std::set<base::TopicName> topics;
   std::map<base::TopicName, std::size_t> fewest;
-  for (const PartitionMove& move : *plan) {
+  for (const PartitionMove& move : planned->plan.moves) {
     topics.insert(move.id.topic);
     std::size_t& replicas = fewest.try_emplace(move.id.topic, move.from.size()).first->second;
     replicas = std::min(replicas, move.from.size());
@@ -63,14 +63,14 @@ rt::Task<client::ClientResult<void>> move_without_refusals(client::Cluster* clus
   }
   bool lowers = !lower.empty();
   if (lowers) lowers = co_await any_broker_counts_added_replicas(cluster);
-  if (!lowers) co_return co_await execute_plan(cluster, plan, request, interrupted);
+  if (!lowers) co_return co_await execute_plan(cluster, planned, request, interrupted);
   // Beforehand, since a process that is killed says nothing.
   for (const SettingStep& step : restore) {
     print_error("min.insync.replicas is lowered for the copy; if this command is killed, run: " +
                 step.command());
   }
   auto result = co_await apply_steps(cluster, lower);
-  if (result) result = co_await execute_plan(cluster, plan, request, interrupted);
+  if (result) result = co_await execute_plan(cluster, planned, request, interrupted);
   // Also after an interruption: a later run cannot know the values.
   if (const auto restored = co_await apply_steps(cluster, restore); !restored) {
     for (const SettingStep& step : restore) {
@@ -87,59 +87,63 @@ rt::Task<client::ClientResult<void>> move_without_refusals(client::Cluster* clus
   co_return result;
 }
 
+// A partition that has a planned move, or a running one without which the command is not done.
+const base::TopicPartition* first_unfinished(const PlannedMoves& planned,
+                                             const MoveRequest& request) {
+  if (!planned.plan.moves.empty()) return &planned.plan.moves.front().id;
+  for (const PlacedPartition& one : planned.input.placement.partitions) {
+    if (one.adding.size() > one.removing.size() ||
+        std::ranges::find_first_of(one.removing, request.emptied) != one.removing.end()) {
+      return &one.id;
+    }
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 rt::Task<client::ClientResult<PlannedMoves>> plan_at_rest(client::Cluster* cluster,
                                                           const MoveRequest* request,
                                                           rt::StopToken interrupted) {
-  const auto ongoing = CO_TRY(co_await read_ongoing_moves(cluster));
-  if (!ongoing.empty()) {
-    if (!request->execute) {
-      co_return client::fail(
-          wire::ErrorCode::kReassignmentInProgress,
-          "partitions are moving already, so no new plan can be made; --execute waits for them");
-    }
-    print_error(
-        "waiting for the moves that are under way; `moldau cluster moves` shows or cancels them");
-    MovePlan moves;
-    for (const OngoingMove& one : ongoing) moves.push_back(one.move);
-    if (request->throttle > 0)
-      CO_TRY(co_await set_move_throttle(cluster, &moves, request->throttle));
-    CO_TRY(co_await wait_for_moves(cluster, interrupted));
-    CO_TRY(co_await confirm_moves(cluster, &moves));
-  }
-  // An interrupted run has left its throttle, also if its moves have ended since.
-  if (request->execute && (request->throttle > 0 || !ongoing.empty())) {
-    CO_TRY(co_await remove_move_throttle(cluster));
-  }
   if (!request->execute) {
     const auto whole = co_await check_hidden_work(cluster, request->hidden);
     if (!whole) print_error(whole.error().message);
+    co_return co_await make_plan(cluster, request);
   }
-  Placement placement = CO_TRY(co_await read_placement(cluster));
-  auto plan = request->plan(placement);
-  if (!plan) co_return client::fail(wire::ErrorCode::kInvalidReplicaAssignment, plan.error());
-  co_return PlannedMoves{.placement = std::move(placement), .plan = std::move(*plan)};
+  PlannedMoves before;
+  before.input = CO_TRY(co_await read_plan_input(cluster));
+  const MovePlan moves = before.input.balancing() ? MovePlan() : before.with_running();
+  if (!moves.empty()) {
+    print_error(
+        "waiting for the moves that are under way; `moldau cluster moves` shows or cancels them");
+    if (request->throttle > 0)
+      CO_TRY(co_await set_move_throttle(cluster, &moves, request->throttle));
+    CO_TRY(co_await wait_for_moves(cluster, interrupted));
+    CO_TRY(co_await confirm_moves(cluster, &moves, false));
+  }
+  // An interrupted run has left its throttle, also if its moves have ended since.
+  if (request->throttle > 0 || !moves.empty()) CO_TRY(co_await remove_move_throttle(cluster));
+  co_return co_await make_plan(cluster, request);
 }
 
 rt::Task<client::ClientResult<Placement>> move_in_rounds(client::Cluster* cluster,
                                                          const MoveRequest* request,
                                                          PlannedMoves planned,
                                                          rt::StopToken interrupted) {
-  for (int round = 0; !planned.plan.empty(); ++round) {
+  for (int round = 0; const auto* left = first_unfinished(planned, *request); ++round) {
     if (round == kMoveRoundsMax) {
       co_return client::fail(wire::ErrorCode::kReassignmentInProgress,
                              fmt::format("after {} rounds, new partitions such as {} still need to "
                                          "move; pause what creates them, and run the command again",
-                                         round, planned.plan.front().id.to_string()));
+                                         round, left->to_string()));
     }
-    if (round > 0 && !request->json) print_move_plan(planned.placement, planned.plan, 0);
-    CO_TRY(co_await move_without_refusals(cluster, &planned.plan, request, interrupted));
+    if (round > 0 && !request->json) print_move_plan(planned.input.placement, planned.plan, 0);
+    CO_TRY(co_await move_without_refusals(cluster, &planned, request, interrupted));
     planned = CO_TRY(co_await plan_at_rest(cluster, request, interrupted));
   }
   if (interrupted.stop_requested()) co_return std::unexpected(client::Cluster::stopped());
   CO_TRY(co_await check_hidden_work(cluster, request->hidden));
-  co_return std::move(planned.placement);
+  co_return std::move(planned.input.placement);
 }
 
 }  // namespace moldau::cmd

@@ -6,12 +6,8 @@
 
 namespace moldau::cmd {
 
-struct PlannedMoves {
-  Placement placement;
-  MovePlan plan;
-};
-
-// With `execute` it first waits for the moves that are under way. Without it they are an error.
+// With `execute` it first waits for the moves that are under way. A preview counts them as done,
+// and so does any plan while balancing is on, since the controller begins move after move.
 [[nodiscard]] rt::Task<client::ClientResult<PlannedMoves>> plan_at_rest(client::Cluster* cluster,
                                                                         const MoveRequest* request,
                                                                         rt::StopToken interrupted);

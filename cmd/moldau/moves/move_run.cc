@@ -13,7 +13,9 @@
 #include "cmd/moldau/moves/cluster_placement.h"
 #include "cmd/moldau/moves/move_output.h"
 #include "cmd/moldau/moves/move_progress.h"
+#include "cmd/moldau/moves/move_rounds.h"
 #include "cmd/moldau/moves/move_throttle.h"
+#include "cmd/moldau/moves/setting_steps.h"
 #include "cmd/moldau/usage/value_checks.h"
 #include "survey/units.h"
 
@@ -37,7 +39,7 @@ std::vector<base::TopicPartition> wrongly_led(const Placement& placement) {
   std::vector<base::TopicPartition> ids;
   for (const PlacedPartition& partition : placement.partitions) {
     if (partition.replicas.empty() || partition.leader == partition.replicas.front()) continue;
-    if (std::ranges::count(partition.isr, partition.replicas.front()) > 0) {
+    if (!partition.moving() && std::ranges::count(partition.isr, partition.replicas.front()) > 0) {
       ids.push_back(partition.id);
     }
   }
@@ -46,86 +48,172 @@ std::vector<base::TopicPartition> wrongly_led(const Placement& placement) {
 
 rt::Task<ClientResult<void>> elect_leaders(client::Cluster* cluster, const MovePlan* plan,
                                            bool all) {
-  std::vector<base::TopicPartition> ids = wrongly_led(CO_TRY(co_await read_placement(cluster)));
+  const PlanInput input = CO_TRY(co_await read_plan_input(cluster));
+  std::vector<base::TopicPartition> ids = wrongly_led(input.placement);
   std::erase_if(ids, [&](const base::TopicPartition& id) {
     return !all && !std::ranges::binary_search(*plan, id, {}, &PartitionMove::id);
   });
   ReassignmentAdmin admin(cluster);
-  co_return all_accepted(co_await admin.elect_leaders(std::move(ids)), "elections");
+  auto rejected = co_await admin.elect_leaders(std::move(ids));
+  if (rejected && input.balancing()) {
+    // A move of the controller has begun meanwhile, and its first replica is still copying.
+    std::erase_if(*rejected, [](const client::PartitionError& one) {
+      return one.error.code == wire::ErrorCode::kPreferredLeaderNotAvailable;
+    });
+  }
+  co_return all_accepted(rejected, "elections");
+}
+
+// Whether the move is neither undone nor still running, so that another has followed it.
+bool was_moved_on(const PartitionMove& move, const BrokerIds& replicas) {
+  BrokerIds both = move.added();
+  if (both.empty() && move.from.size() == move.to.size()) return replicas != move.from;
+  both.insert(both.end(), move.from.begin(), move.from.end());
+  return !std::ranges::is_permutation(replicas, move.from) &&
+         (both.size() == move.to.size() || !std::ranges::is_permutation(replicas, both));
+}
+
+rt::Task<ClientResult<void>> execute_request(client::Cluster* cluster, const PlannedMoves* planned,
+                                             const MoveRequest* request,
+                                             rt::StopToken interrupted) {
+  CO_TRY(co_await cordon_emptied(cluster, &planned->input, request));
+  if (request->elect_all_leaders || !planned->with_running().empty()) {
+    CO_TRY(co_await execute_plan(cluster, planned, request, interrupted));
+  }
+  if (!planned->input.balancing() || request->emptied.empty()) co_return {};
+  // The controller may have given the brokers a replica before it heard of their cordons.
+  PlannedMoves rest = CO_TRY(co_await make_plan(cluster, request));
+  CO_TRY(co_await move_in_rounds(cluster, request, std::move(rest), interrupted));
+  co_return {};
 }
 
 }  // namespace
 
+PlanResult as_plan(std::expected<MovePlan, std::string> moves) {
+  if (!moves) return std::unexpected(moves.error());
+  return balance::Plan{.moves = std::move(*moves)};
+}
+
+MovePlan PlannedMoves::with_running() const {
+  MovePlan moves = plan.moves;
+  for (const PlacedPartition& one : input.placement.partitions) {
+    if (!one.moving() || std::ranges::binary_search(plan.moves, one.id, {}, &PartitionMove::id) ||
+        std::ranges::count(plan.cancels, one.id, &balance::Cancel::id) > 0) {
+      continue;
+    }
+    moves.push_back({.id = one.id, .from = one.replicas, .to = one.target(), .bytes = one.bytes});
+    for (const base::BrokerId id : one.adding) std::erase(moves.back().from, id);
+  }
+  std::ranges::sort(moves, {}, &PartitionMove::id);
+  return moves;
+}
+
+rt::Task<ClientResult<PlannedMoves>> make_plan(client::Cluster* cluster,
+                                               const MoveRequest* request) {
+  PlanInput input = CO_TRY(co_await read_plan_input(cluster));
+  PlanResult plan = request->plan(input);
+  if (!plan) co_return client::fail(wire::ErrorCode::kInvalidReplicaAssignment, plan.error());
+  co_return PlannedMoves{.input = std::move(input), .plan = std::move(*plan)};
+}
+
+rt::Task<ClientResult<void>> cordon_emptied(client::Cluster* cluster, const PlanInput* input,
+                                            const MoveRequest* request) {
+  if (!input->balancing()) co_return {};
+  for (const PlacementBroker& broker : input->placement.brokers) {
+    if (std::ranges::count(request->emptied, broker.id) == 0) continue;
+    SettingStep step{.name = broker_list({broker.id}), .change = {"cordoned.log.dirs", "*"}};
+    const std::string warning =
+        "broker " + step.name + " is not cordoned, so balancing may fill it again: ";
+    if (broker.down_for) {
+      print_error(warning + "it is down");
+      continue;
+    }
+    const auto set = co_await apply_steps(cluster, SettingSteps(1, step));
+    // Below metadata.version 4.3 there are no cordons, and balancing is blocked.
+    if (!set && set.error().code != wire::ErrorCode::kInvalidConfig) co_return set;
+    step.change.value.reset();
+    if (!set) {
+      print_error(warning + set.error().message);
+    } else if (!request->json) {
+      std::cout << "Broker " << step.name << " is cordoned. To undo that: " << step.command()
+                << "\n"
+                << std::flush;
+    }
+  }
+  co_return {};
+}
+
 // A reassignment also disappears when somebody cancels it, so the replicas are compared.
-rt::Task<ClientResult<void>> confirm_moves(client::Cluster* cluster, const MovePlan* plan) {
-  std::map<base::TopicName, std::map<std::size_t, BrokerIds>> wanted;
+rt::Task<ClientResult<void>> confirm_moves(client::Cluster* cluster, const MovePlan* plan,
+                                           bool balancing) {
+  std::map<base::TopicName, std::map<std::size_t, const PartitionMove*>> wanted;
   for (const PartitionMove& move : *plan) {
-    wanted[move.id.topic][static_cast<std::size_t>(move.id.partition.value())] = move.to;
+    wanted[move.id.topic][static_cast<std::size_t>(move.id.partition.value())] = &move;
   }
   std::vector<base::TopicName> names;
   for (const auto& [name, partitions] : wanted) names.push_back(name);
   client::Admin admin(*cluster);
-  const bool arrived = co_await admin.await_metadata(names, [&wanted](const auto& topic) {
+  const bool arrived = co_await admin.await_metadata(names, [&](const auto& topic) {
     return std::ranges::all_of(topic.partitions, [&](const auto& partition) {
       const auto& moved = wanted[topic.name.value_or(base::TopicName())];
       const auto move = moved.find(static_cast<std::size_t>(partition.partition_index.value()));
-      return move == moved.end() || move->second == partition.replica_nodes;
+      return move == moved.end() || move->second->to == partition.replica_nodes ||
+             (balancing && was_moved_on(*move->second, partition.replica_nodes));
     });
   });
   if (arrived) co_return {};
-  co_return client::fail(wire::ErrorCode::kNoReassignmentInProgress,
-                         "the moves have ended, but not all replicas are where the plan has them: "
-                         "somebody has cancelled or changed a move");
+  co_return client::fail(
+      wire::ErrorCode::kNoReassignmentInProgress,
+      fmt::format("the moves have ended, but not all replicas are where the plan has them: "
+                  "somebody has cancelled or changed a move{}",
+                  balancing ? "; balancing cancels one whose target is dead or full" : ""));
 }
 
-rt::Task<ClientResult<void>> execute_plan(client::Cluster* cluster, const MovePlan* plan,
+rt::Task<ClientResult<void>> execute_plan(client::Cluster* cluster, const PlannedMoves* planned,
                                           const MoveRequest* request, rt::StopToken interrupted) {
+  const MovePlan moves = planned->with_running();
+  const bool balancing = planned->input.balancing();
+  if (moves.empty()) co_return co_await elect_leaders(cluster, &moves, request->elect_all_leaders);
   const bool throttled = request->throttle > 0;
   if (throttled) {
-    if (const auto set = co_await set_move_throttle(cluster, plan, request->throttle); !set) {
+    if (const auto set = co_await set_move_throttle(cluster, &moves, request->throttle); !set) {
       static_cast<void>(co_await remove_move_throttle(cluster));
       co_return set;
     }
   }
   std::vector<client::Reassignment> reassignments;
-  for (const PartitionMove& move : *plan) reassignments.push_back({move.id, move.to});
+  // Stale metadata can show a move of the controller as a further replica.
+  bool keep_factor = balancing;
+  for (const PartitionMove& move : planned->plan.moves) {
+    reassignments.push_back({move.id, move.to});
+    keep_factor = keep_factor && move.from.size() == move.to.size();
+  }
   ReassignmentAdmin admin(cluster);
   // The moves that were accepted are waited for even when others were rejected.
-  const auto accepted = all_accepted(co_await admin.alter(std::move(reassignments)), "moves");
-  if (const auto waited = co_await wait_for_moves(cluster, interrupted); !waited) {
+  const auto accepted =
+      all_accepted(co_await admin.alter(std::move(reassignments), keep_factor), "moves");
+  const auto waited = co_await wait_for_moves(cluster, interrupted, balancing ? &moves : nullptr);
+  if (!waited) {
     print_moves_go_on();
     co_return waited;
   }
   // First, so that every broker has seen the throttle that is removed next.
-  const auto confirmed = accepted ? co_await confirm_moves(cluster, plan) : accepted;
+  const auto confirmed = accepted ? co_await confirm_moves(cluster, &moves, balancing) : accepted;
   if (throttled) CO_TRY(co_await remove_move_throttle(cluster));
   CO_TRY(confirmed);
-  co_return co_await elect_leaders(cluster, plan, request->elect_all_leaders);
+  co_return co_await elect_leaders(cluster, &moves, request->elect_all_leaders);
 }
 
 rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request, rt::StopToken interrupted) {
-  const auto ongoing = co_await read_ongoing_moves(cluster);
-  if (!ongoing) co_return failed(ongoing.error());
-  if (!ongoing->empty()) {
-    print_error("partitions are moving already, so no new plan can be made");
-    print_moves_go_on();
-    co_return kExitFailed;
-  }
-  const auto placement = co_await read_placement(cluster);
-  if (!placement) co_return failed(placement.error());
-  const auto plan = request.plan(*placement);
-  if (!plan) {
-    print_error(plan.error());
-    co_return kExitFailed;
-  }
-  const std::size_t elections = request.elect_all_leaders ? wrongly_led(*placement).size() : 0;
-  const bool needed = !plan->empty() || elections > 0;
-  if (!request.json) print_move_plan(*placement, *plan, elections);
+  const auto planned = co_await make_plan(cluster, &request);
+  if (!planned) co_return failed(planned.error());
+  const Placement& placement = planned->input.placement;
+  const std::size_t elections = request.elect_all_leaders ? wrongly_led(placement).size() : 0;
+  const bool needed = !planned->plan.moves.empty() || elections > 0;
+  if (!request.json) print_move_plan(placement, planned->plan, elections);
   const base::Instant began = cluster->loop().now();
   ClientResult<void> result;
-  if (request.execute && needed) {
-    result = co_await execute_plan(cluster, &*plan, &request, interrupted);
-  }
+  if (request.execute) result = co_await execute_request(cluster, &*planned, &request, interrupted);
   if (const auto whole = co_await check_hidden_work(cluster, request.hidden); !whole) {
     if (request.execute && result) {
       result = whole;
@@ -134,7 +222,7 @@ rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request, rt::StopT
     }
   }
   if (request.json) {
-    print_json(move_plan_document(*plan, request.execute && result));
+    print_json(move_plan_document(planned->plan, request.execute && result));
   } else if (needed && !request.execute) {
     std::cout << "Nothing was changed. " << request.how_to_execute << "\n";
   } else if (needed && result) {

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "client/cluster.h"
-#include "cmd/moldau/moves/move_plan.h"
+#include "cmd/moldau/moves/cluster_placement.h"
 
 namespace moldau::cmd {
 

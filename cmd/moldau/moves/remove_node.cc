@@ -90,7 +90,8 @@ rt::Task<client::ClientResult<void>> send_removal(client::Cluster* cluster, base
   }
 }
 
-rt::Task<client::ClientResult<void>> take_out(client::Cluster* cluster, LeavingNode node) {
+rt::Task<client::ClientResult<void>> take_out(client::Cluster* cluster, LeavingNode node,
+                                              bool uncordon) {
   // The vote goes first: an unregistered broker stops, and with it the controller in its process.
   if (node.voter) {
     wire::RemoveRaftVoterRequest request;
@@ -104,6 +105,7 @@ rt::Task<client::ClientResult<void>> take_out(client::Cluster* cluster, LeavingN
   wire::UnregisterBrokerRequest request;
   request.broker_id = node.id;
   request.unknown_tags.push_back({.tag = wire::kUnregisterIfEmptyTag, .bytes = {}});
+  if (uncordon) request.unknown_tags.push_back({.tag = wire::kUncordonTag, .bytes = {}});
   co_return co_await send_removal<wire::UnregisterBrokerResponse>(
       cluster, node.id, std::move(request), wire::ErrorCode::kBrokerIdNotRegistered);
 }
@@ -157,15 +159,20 @@ rt::Task<client::ClientResult<void>> run_removal(client::Cluster* cluster,
   *document = move_plan_document(planned.plan, false);
   document->insert({{"node", id.value()}, {"broker", node.broker}, {"voter", node.voter}});
   if (!request->json) {
-    print_move_plan(planned.placement, planned.plan, 0);
+    print_move_plan(planned.input.placement, planned.plan, 0);
     if (node.voter) std::cout << "Then: take node " << id.value() << " out of the voters.\n";
     if (node.broker) std::cout << "Then: unregister broker " << id.value() << ".\n";
     if (!request->execute) std::cout << "Nothing was changed. " << request->how_to_execute << "\n";
     std::cout.flush();
   }
   if (!request->execute) co_return {};
+  const bool balancing = planned.input.balancing();
+  if (balancing && node.running) {
+    CO_TRY(co_await cordon_emptied(cluster, &planned.input, request));
+    planned = CO_TRY(co_await make_plan(cluster, request));
+  }
   CO_TRY(co_await move_in_rounds(cluster, request, std::move(planned), interrupted));
-  CO_TRY(co_await take_out(cluster, node));
+  CO_TRY(co_await take_out(cluster, node, balancing));
   const auto after = CO_TRY(co_await confirm_removal(cluster, node, interrupted));
   (*document)["done"] = true;
   const survey::NodeLoss loss = co_await survey::read_node_loss(cluster, &after);
@@ -181,7 +188,10 @@ rt::Task<client::ClientResult<void>> run_removal(client::Cluster* cluster,
 
 rt::Task<int> remove_node(client::Cluster* cluster, MoveRequest request, base::BrokerId node,
                           rt::StopToken interrupted) {
-  request.plan = [node](const Placement& placement) { return plan_drain(placement, {node}); };
+  request.plan = [node](const PlanInput& input) {
+    return as_plan(balance::plan_drain(input.placement, {node}, input.settings));
+  };
+  request.emptied = {node};
   request.hidden = hidden_replicas_on({node});
   boost::json::object document;
   const auto result = co_await run_removal(cluster, &request, node, &document, interrupted);

@@ -108,8 +108,8 @@ void print_safe_settings(const SafeSettings& safe) {
 
 // A topic whose regions have too few brokers cannot be helped by running the command again.
 void warn_of_limits(const Placement& placement, const SafeSettings& safe, std::size_t factor) {
-  for (const auto& [topic, barred] : placement.barred) {
-    const std::size_t allowed = placement.brokers.size() - barred.size();
+  for (const auto& [topic, rules] : placement.topics) {
+    const std::size_t allowed = placement.brokers.size() - rules.barred.size();
     if (allowed >= factor) continue;
     print_error(
         fmt::format("topic {} cannot have {} replicas: its moldau.residency allows {}; add brokers "
@@ -129,19 +129,20 @@ rt::Task<client::ClientResult<void>> run_replicate(client::Cluster* cluster,
                                                    boost::json::object* document,
                                                    rt::StopToken interrupted) {
   PlannedMoves planned = CO_TRY(co_await plan_at_rest(cluster, request, interrupted));
-  SafeSettings safe = CO_TRY(co_await plan_safe_settings(cluster, &planned.placement, factor));
+  SafeSettings safe =
+      CO_TRY(co_await plan_safe_settings(cluster, &planned.input.placement, factor));
   *document = move_plan_document(planned.plan, false);
   boost::json::array settings;
   for (const SettingSteps* steps : {&safe.floor, &safe.min_isr}) {
     for (const SettingStep& step : *steps) settings.emplace_back(step.command());
   }
-  const bool needed = !planned.plan.empty() || !settings.empty();
+  const bool needed = !planned.plan.moves.empty() || !settings.empty();
   (*document)["settings"] = std::move(settings);
   if (!request->json) {
-    print_move_plan(planned.placement, planned.plan, 0);
+    print_move_plan(planned.input.placement, planned.plan, 0);
     print_safe_settings(safe);
   }
-  warn_of_limits(planned.placement, safe, factor);
+  warn_of_limits(planned.input.placement, safe, factor);
   if (!request->execute) {
     if (needed && !request->json)
       std::cout << "Nothing was changed. " << request->how_to_execute << "\n";
@@ -181,7 +182,9 @@ rt::Task<client::ClientResult<void>> run_replicate(client::Cluster* cluster,
 
 rt::Task<int> replicate_cluster(client::Cluster* cluster, MoveRequest request, std::size_t factor,
                                 rt::StopToken interrupted) {
-  request.plan = [factor](const Placement& placement) { return plan_at_least(placement, factor); };
+  request.plan = [factor](const PlanInput& input) {
+    return as_plan(balance::plan_at_least(input.placement, factor, input.settings));
+  };
   request.hidden = {.is_needed = [factor](const auto& one) { return one.replicas.size() < factor; },
                     .state = fmt::format("with fewer than {} replicas", factor)};
   boost::json::object document;

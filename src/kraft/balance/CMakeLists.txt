@@ -1,1 +1,1 @@
-add_module(balance DEPS base config)
+add_module(balance DEPS base metadata)

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "config/residency.h"
-
 namespace moldau::balance {
 
 BrokerIds PlacedPartition::target() const {
@@ -12,20 +10,12 @@ BrokerIds PlacedPartition::target() const {
   return ids;
 }
 
-std::size_t leader_rank(const std::vector<std::string>& leader_racks,
-                        const std::optional<std::string>& rack) {
-  if (!rack || rack->empty()) return leader_racks.size();
-  const std::string_view region = config::region_of_rack(rack);
-  const auto listed = std::ranges::find_if(
-      leader_racks, [&](const std::string& name) { return name == rack || name == region; });
-  return static_cast<std::size_t>(listed - leader_racks.begin());
-}
-
-bool is_excluded(const std::vector<std::string>& patterns, std::string_view topic) {
-  return std::ranges::any_of(patterns, [topic](std::string_view pattern) {
-    return pattern.ends_with('*') ? topic.starts_with(pattern.substr(0, pattern.size() - 1))
-                                  : topic == pattern;
-  });
+std::int64_t Disk::bytes_above(int percent) const {
+  if (total_bytes <= 0) return 0;
+  percent = std::clamp(percent, 0, 100);
+  // In two parts, since some network file systems report a size near the largest number.
+  const std::int64_t limit = total_bytes / 100 * percent + total_bytes % 100 * percent / 100;
+  return total_bytes - std::clamp<std::int64_t>(free_bytes, 0, total_bytes) - limit;
 }
 
 std::string broker_list(const BrokerIds& ids) {

@@ -2,13 +2,11 @@
 // These are plain values, so a plan can be made on any thread.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -23,6 +21,9 @@ struct Disk {
   std::int64_t total_bytes = 0;  // 0: unknown, and so without a limit
   std::int64_t free_bytes = 0;   // includes the files that await deletion
   bool cordoned = false;
+
+  // Negative while the disk is less full than that.
+  [[nodiscard]] std::int64_t bytes_above(int percent) const;
 };
 
 struct PlacementBroker {
@@ -70,13 +71,6 @@ struct Placement {
   std::vector<PlacedPartition> partitions;
   std::map<base::TopicName, TopicRules> topics{};  // A topic without an entry has the defaults.
 };
-
-// The place of a rack, or of its region, in moldau.leader.racks. An unlisted rack comes last.
-[[nodiscard]] std::size_t leader_rank(const std::vector<std::string>& leader_racks,
-                                      const std::optional<std::string>& rack);
-
-// Whether moldau.balance.exclude.topics, a list of names and of prefixes with '*', has the topic.
-[[nodiscard]] bool is_excluded(const std::vector<std::string>& patterns, std::string_view topic);
 
 // "1,2,3".
 [[nodiscard]] std::string broker_list(const BrokerIds& ids);

@@ -20,6 +20,8 @@ namespace moldau::balance {
 inline constexpr int kIncomingMax = 20;
 // Replica lists that one round only reorders.
 inline constexpr int kReordersMax = 1000;
+// Relief and evenness stay so many points below the limit, so that the next write undoes neither.
+inline constexpr int kDiskMarginPercent = 5;
 
 // The five goals in their order, and then what only an operator asks for.
 enum class Reason : std::uint8_t { kDead, kRack, kDisk, kReplicas, kLeaders, kDrain, kFactor };

@@ -46,11 +46,12 @@ PartitionError partition_error(const base::TopicPartition& partition, const Resu
 }  // namespace
 
 rt::Task<ReassignmentAdmin::Rejected> ReassignmentAdmin::alter(
-    std::vector<Reassignment> reassignments) {
+    std::vector<Reassignment> reassignments, bool keep_factor) {
   std::ranges::sort(reassignments, {}, &Reassignment::partition);
   std::vector<PartitionError> rejected;
   for (std::size_t at = 0; at < reassignments.size();) {
     wire::AlterPartitionReassignmentsRequest request;
+    request.allow_replication_factor_change = !keep_factor;
     const std::size_t end = std::min(reassignments.size(), at + kPartitionsPerRequest);
     for (; at < end; ++at) {
       const auto& [id, replicas] = reassignments[at];

@@ -37,8 +37,9 @@ class ReassignmentAdmin {
 
   explicit ReassignmentAdmin(Cluster* cluster) : cluster_(cluster) {}
 
-  // Cancelling a reassignment that has just finished is no error.
-  rt::Task<Rejected> alter(std::vector<Reassignment> reassignments);
+  // Cancelling a reassignment that has just finished is no error. With `keep_factor`, which needs
+  // version 1, the controller rejects a change of the replication factor.
+  rt::Task<Rejected> alter(std::vector<Reassignment> reassignments, bool keep_factor = false);
   // Ordered by partition.
   rt::Task<ClientResult<std::vector<OngoingReassignment>>> list();
   // Elects the preferred replicas; a partition that has that leader already is no error. Or elects

@@ -12,6 +12,9 @@ namespace moldau::wire {
 
 // Frozen. The field has no content.
 inline constexpr std::uint32_t kUnregisterIfEmptyTag = 19'825;
+// Frozen, and without content: the controller also deletes the broker's cordoned.log.dirs. A client
+// can change that only through the running broker, which balancing could then fill again.
+inline constexpr std::uint32_t kUncordonTag = 20'160;
 
 [[nodiscard]] inline bool unregisters_if_empty(const UnknownTags& tags) {
   return std::ranges::find(tags, kUnregisterIfEmptyTag, &UnknownTag::tag) != tags.end();

@@ -5,20 +5,9 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "config/residency.h"
+#include "metadata/rack_rules.h"
 
 namespace moldau::balance {
-namespace {
-
-std::int64_t bytes_above(const Disk& disk, int percent) {
-  if (disk.total_bytes <= 0) return 0;
-  // In two parts, since some network file systems report a size near the largest number.
-  const std::int64_t limit =
-      disk.total_bytes / 100 * percent + disk.total_bytes % 100 * percent / 100;
-  return disk.total_bytes - std::clamp<std::int64_t>(disk.free_bytes, 0, disk.total_bytes) - limit;
-}
-
-}  // namespace
 
 Share TopicDraft::share(Seat seat) const {
   const auto found = std::ranges::lower_bound(shares, seat, {}, &Share::seat);
@@ -26,7 +15,6 @@ Share TopicDraft::share(Seat seat) const {
 }
 
 Draft::Draft(const Placement& placement, const Settings& settings) : settings_(settings) {
-  settings_.disk_percent = std::clamp(settings.disk_percent, 0, 100);
   add_nodes(placement);
   parts_.reserve(placement.partitions.size());
   topics_.reserve(placement.partitions.size());
@@ -50,19 +38,18 @@ void Draft::add_nodes(const Placement& placement) {
   const auto number = [&numbers](std::string_view name) {
     return numbers.try_emplace(std::string(name), numbers.size()).first->second;
   };
-  const int margin = std::max(settings_.disk_percent - kDiskMarginPercent, 0);
+  const int margin = settings_.disk_percent - kDiskMarginPercent;
   for (const PlacementBroker& broker : placement.brokers) {
-    const std::optional<std::string> rack = broker.rack;
     Node node{.given = &broker,
               .rack = number(broker.rack),
-              .region = number(config::region_of_rack(rack)),
+              .region = number(metadata::region_of(broker.rack)),
               .dead = broker.down_for >= settings_.dead_after,
               .takes = broker.available && !broker.excluded && !broker.down_for};
     for (const Disk& disk : broker.disks) {
-      node.excess.push_back(bytes_above(disk, settings_.disk_percent));
+      node.excess.push_back(disk.bytes_above(settings_.disk_percent));
       if (disk.cordoned || disk.total_bytes <= 0) continue;
       node.room = std::min(node.room, -node.excess.back());
-      node.spare = std::min(node.spare, -bytes_above(disk, margin));
+      node.spare = std::min(node.spare, -disk.bytes_above(margin));
     }
     nodes_.push_back(std::move(node));
   }
@@ -81,7 +68,8 @@ TopicDraft* Draft::add_topic(const Placement& placement, const base::TopicName& 
     if (previous.rules->leader_racks == topic.rules->leader_racks) topic.ranks = previous.ranks;
   }
   for (Seat seat = topic.ranks.size(); seat < nodes_.size(); ++seat) {
-    topic.ranks.push_back(leader_rank(topic.rules->leader_racks, nodes_[seat].given->rack));
+    topic.ranks.push_back(
+        metadata::leader_rank(topic.rules->leader_racks, nodes_[seat].given->rack));
   }
   return &topic;
 }
@@ -122,7 +110,7 @@ bool Draft::is_on_full_disk(const Part& part, Seat seat) const {
   const int disk = disk_of(part, seat);
   if (disk < 0) return false;
   const std::vector<Disk>& disks = nodes_[seat].given->disks;
-  return bytes_above(disks[static_cast<std::size_t>(disk)], settings_.disk_percent) > 0;
+  return disks[static_cast<std::size_t>(disk)].bytes_above(settings_.disk_percent) > 0;
 }
 
 Crowd Draft::crowd(const Part& part, const Seats& seats, Seat seat, Seat leaving) const {

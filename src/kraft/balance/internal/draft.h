@@ -16,8 +16,6 @@ namespace moldau::balance {
 using Seat = std::size_t;  // an index into Draft::nodes()
 using Seats = std::vector<Seat>;
 inline constexpr Seat kNoSeat = std::numeric_limits<Seat>::max();
-// Relief and evenness stay so many points below the limit, so that the next write undoes neither.
-inline constexpr int kDiskMarginPercent = 5;
 
 template <class T>
 [[nodiscard]] bool holds(const std::vector<T>& values, T value) {

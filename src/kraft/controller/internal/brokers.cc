@@ -382,6 +382,14 @@ Decision<wire::UnregisterBrokerResponse> unregister_broker(
   record.broker_id = broker->id;
   record.broker_epoch = broker->epoch;
   decision.records.push_back(view.record(std::move(record)));
+  if (std::ranges::count(request.unknown_tags, wire::kUncordonTag, &wire::UnknownTag::tag) > 0) {
+    wire::ConfigRecord cordon;
+    cordon.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kBroker);
+    cordon.resource_name = std::to_string(broker->id.value());
+    cordon.name = "cordoned.log.dirs";
+    cordon.value = std::nullopt;
+    decision.records.push_back(view.record(std::move(cordon)));
+  }
   return decision;
 }
 

@@ -5,9 +5,9 @@
 #include <tuple>
 #include <utility>
 
-#include "balance/placement.h"
 #include "base/assert.h"
 #include "config/residency.h"
+#include "metadata/rack_rules.h"
 
 namespace moldau::controller {
 namespace {
@@ -192,8 +192,9 @@ void sort_by_leader_racks(const std::vector<UsableBroker>& brokers, const RackLa
   };
   std::map<base::BrokerId, Claim> claims;
   for (const UsableBroker& broker : brokers) {
-    claims[broker.id] = {.rank = balance::leader_rank(layout.leader_racks, broker.rack),
-                         .fenced = broker.fenced};
+    claims[broker.id] = {
+        .rank = metadata::leader_rank(layout.leader_racks, broker.rack.value_or("")),
+        .fenced = broker.fenced};
   }
   for (auto& replicas : placed) {
     std::ranges::sort(replicas, {}, [&](base::BrokerId id) { return std::pair(claims[id], id); });

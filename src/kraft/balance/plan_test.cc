@@ -1,4 +1,4 @@
-#include "cmd/moldau/moves/move_plan.h"
+#include "balance/plan.h"
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 
 #include "base/rng.h"
 
-namespace moldau::cmd {
+namespace moldau::balance {
 namespace {
 
 using base::BrokerId;
@@ -71,7 +71,7 @@ TEST(MovePlan, AtLeastAddsReplicasInOtherRacksAndWithinRegions) {
   place(&placement, "one", {1});
   place(&placement, "four", {1, 2, 3, 4});
   place(&placement, "resident", {1});
-  placement.barred[base::TopicName("resident")] = {BrokerId(3), BrokerId(4)};
+  placement.topics[base::TopicName("resident")].barred = {BrokerId(3), BrokerId(4)};
   const Placement grown = after(placement, plan_at_least(placement, 3).value());
   EXPECT_EQ(grown.partitions[0].replicas, broker_ids({1, 3, 4}));
   EXPECT_EQ(grown.partitions[1].replicas, broker_ids({1, 2, 3, 4}));
@@ -87,7 +87,7 @@ TEST(MovePlan, ANewBrokerGetsTheSmallestPartitionsOfEachTopic) {
   Placement placement = with_brokers({"", ""});
   for (const int bytes : {4000, 1000, 3000, 2000}) place(&placement, "busy", {1}, bytes);
   for (const int bytes : {1, 4, 3, 2}) place(&placement, "idle", {1}, bytes);
-  const MovePlan plan = plan_rebalance(placement);
+  const MovePlan plan = plan_rebalance(placement).moves;
   EXPECT_EQ(copied(plan), 1000 + 2000 + 1 + 2);
   EXPECT_EQ(replica_counts(after(placement, plan), "busy"), (std::vector{2, 2}));
 }
@@ -95,7 +95,7 @@ TEST(MovePlan, ANewBrokerGetsTheSmallestPartitionsOfEachTopic) {
 TEST(MovePlan, TopicsOfOnePartitionAreSpreadToo) {
   Placement placement = with_brokers({"", "", ""});
   for (int i = 1; i <= 6; ++i) place(&placement, "t" + std::to_string(i), {1}, i);
-  const MovePlan plan = plan_rebalance(placement);
+  const MovePlan plan = plan_rebalance(placement).moves;
   EXPECT_EQ(replica_counts(after(placement, plan)), (std::vector{2, 2, 2}));
   EXPECT_EQ(copied(plan), 1 + 2 + 3 + 4);
 }
@@ -103,7 +103,7 @@ TEST(MovePlan, TopicsOfOnePartitionAreSpreadToo) {
 TEST(MovePlan, LeadersAreEvenedOutWithoutCopying) {
   Placement placement = with_brokers({"", "", ""});
   for (int i = 0; i < 6; ++i) place(&placement, "t", {1, 2, 3}, 100);
-  const MovePlan plan = plan_rebalance(placement);
+  const MovePlan plan = plan_rebalance(placement).moves;
   EXPECT_EQ(copied(plan), 0);
   EXPECT_EQ(plan.size(), 4U);
   EXPECT_EQ(leader_counts(after(placement, plan)), (std::vector{2, 2, 2}));
@@ -112,7 +112,8 @@ TEST(MovePlan, LeadersAreEvenedOutWithoutCopying) {
 TEST(MovePlan, RacksComeBeforeEvenCounts) {
   Placement placement = with_brokers({"a", "a", "a", "b"});
   for (int i = 0; i < 6; ++i) place(&placement, "t", {1, 2}, 10);
-  EXPECT_EQ(replica_counts(after(placement, plan_rebalance(placement))), (std::vector{2, 2, 2, 6}));
+  EXPECT_EQ(replica_counts(after(placement, plan_rebalance(placement).moves)),
+            (std::vector{2, 2, 2, 6}));
 }
 
 TEST(MovePlan, ARebalanceLeavesAloneWhatIsDown) {
@@ -120,7 +121,7 @@ TEST(MovePlan, ARebalanceLeavesAloneWhatIsDown) {
   placement.brokers[2].available = false;
   for (int i = 0; i < 4; ++i) place(&placement, "t", {1}, i);
   placement.partitions[0].leader = base::kNoBroker;
-  const MovePlan plan = plan_rebalance(placement);
+  const MovePlan plan = plan_rebalance(placement).moves;
   EXPECT_EQ(replica_counts(after(placement, plan)), (std::vector{2, 2, 0}));
   EXPECT_EQ(copied(plan), 1 + 2);
 }
@@ -214,13 +215,13 @@ TEST(MovePlan, AnyRebalanceIsValidEvenAndFinal) {
     base::Rng rng(seed);
     const std::uint64_t rack_count = seed % 4;
     const Placement before = random_placement(&rng, rack_count);
-    const MovePlan plan = plan_rebalance(before);
+    const MovePlan plan = plan_rebalance(before).moves;
     for (const PartitionMove& move : plan) {
       EXPECT_EQ(std::set(move.to.begin(), move.to.end()).size(), move.from.size());
     }
     const Placement placement = after(before, plan);
     expect_distinct_racks(placement);
-    EXPECT_TRUE(plan_rebalance(placement).empty());
+    EXPECT_TRUE(plan_rebalance(placement).moves.empty());
     if (rack_count > 0) continue;
     for (const char* topic : {"", "t1"}) {
       const std::vector<int> counts = replica_counts(placement, topic);
@@ -232,8 +233,9 @@ TEST(MovePlan, AnyRebalanceIsValidEvenAndFinal) {
 TEST(MovePlan, NoReplicaGoesWhereItsResidencyForbids) {
   Placement placement = with_brokers({"eu/a", "eu/b", "us/a"});
   for (int i = 0; i < 6; ++i) place(&placement, "patients", {1});
-  placement.barred[base::TopicName("patients")] = {BrokerId(3)};
-  EXPECT_EQ(replica_counts(after(placement, plan_rebalance(placement))), std::vector({3, 3, 0}));
+  placement.topics[base::TopicName("patients")].barred = {BrokerId(3)};
+  EXPECT_EQ(replica_counts(after(placement, plan_rebalance(placement).moves)),
+            std::vector({3, 3, 0}));
   EXPECT_EQ(replica_counts(after(placement, *plan_drain(placement, {BrokerId(1)}))),
             std::vector({0, 6, 0}));
   EXPECT_FALSE(plan_drain(placement, {BrokerId(1), BrokerId(2)}));
@@ -241,4 +243,4 @@ TEST(MovePlan, NoReplicaGoesWhereItsResidencyForbids) {
 }
 
 }  // namespace
-}  // namespace moldau::cmd
+}  // namespace moldau::balance

@@ -1,0 +1,29 @@
+// Reads from a running cluster what the planner needs.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "cmd/moldau/moves/cluster_placement.h"
+
+namespace moldau::cmd {
+
+struct PlanInput {
+  // Includes internal topics, and brokers that are down but registered or named as a replica.
+  Placement placement;
+  balance::Settings settings;
+  bool has_disk_limit = false;  // somebody has set moldau.balance.disk.percent
+
+  // Whether moldau.balance.enable is set, so that the controller begins moves of its own.
+  [[nodiscard]] bool balancing() const { return settings.automatic; }
+};
+
+// A setting that the user may not read counts as its default. The controller still refuses a move
+// that breaks a rule.
+[[nodiscard]] rt::Task<client::ClientResult<PlanInput>> read_plan_input(client::Cluster* cluster);
+
+// What each running move waits for, such as "broker 4 to catch up".
+[[nodiscard]] std::map<base::TopicPartition, std::string> awaited_by_moves(
+    const Placement& placement);
+
+}  // namespace moldau::cmd
