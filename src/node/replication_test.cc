@@ -2,6 +2,7 @@
 // equal again.
 #include "apis/records/follower_fetch.h"
 #include "node/cluster_test.h"
+#include "replication/aligned_records.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
 #include "wire/delete_records_request.h"
@@ -205,6 +206,50 @@ TEST(Replication, AnIdlePartitionCostsAFetchNothing) {
   EXPECT_EQ(ask(), 0U);
   ASSERT_EQ(cluster.produce(1, "t", {}, 1), ErrorCode::kNone);
   EXPECT_EQ(ask(), 1U);
+}
+
+TEST(Replication, LeaderAndFollowerLookOnlyAtPartitionsThatHaveChanged) {
+  constexpr std::uint64_t kRecords = 20;
+  TestCluster cluster;
+  cluster.create("t", {1, 2}, {}, 100);
+  cluster.world.run_for(5s);
+  const auto looks = [&] {
+    std::pair<std::uint64_t, std::uint64_t> sums;
+    for (const std::size_t loop : {0U, 1U}) {
+      sums.first += cluster.broker(1).shard(loop).replicas().follower_reads().looks();
+      ReplicaFetchers& fetchers = cluster.broker(2).shard(loop).replicas().fetchers();
+      sums.second += fetchers.of_leader(base::BrokerId(1)).looks();
+    }
+    return sums;
+  };
+  const auto before = looks();
+  cluster.world.run_for(3s);
+  EXPECT_EQ(looks(), before);
+  fill(cluster, 1, kRecords);
+  for (const auto count : {looks().first - before.first, looks().second - before.second}) {
+    EXPECT_GE(count, kRecords);
+    EXPECT_LE(count, 3 * kRecords);
+  }
+}
+
+TEST(Replication, LargeBatchesLieInAFollowersMemoryAsInItsFile) {
+  TestCluster cluster;
+  cluster.create("t", {1, 2, 3});
+  fill(cluster, 1, 1, {.value_bytes = 100'000});
+  const storage::Log& log = *cluster.partition(2, "t")->log();
+  std::set<std::uint64_t> shifts;
+  for (const std::size_t bytes : {100'001U, 123'456U, 200'000U}) {
+    const base::Offset from = log.end_offset();
+    const std::uint64_t position = log.end_position();
+    fill(cluster, 1, 1, {.value_bytes = bytes});
+    const auto read = log.read_cached({.from = from, .upto = log.end_offset()}).value().value();
+    const base::SharedBytes& body = read.batches.parts().back();
+    const auto in_frame = body.data() - static_cast<const std::byte*>(body.block());
+    shifts.insert((static_cast<std::uint64_t>(in_frame) - position) % kPlacedBlockBytes);
+    EXPECT_GT(body.pinned(), read.batches.size()) << "it is still in its frame";
+  }
+  EXPECT_EQ(shifts.size(), 1U);
+  expect_equal_replicas(cluster, 1);
 }
 
 TEST(Replication, ALeaderWithAFullDiskHandsOverAndCatchesUpLater) {

@@ -12,11 +12,13 @@ class CheckAhead : public ::testing::Test {
  protected:
   static constexpr std::size_t kLarge = 200'000;
   static constexpr std::size_t kFetchBytes = 3 * kLarge + kLarge / 2;
+  static constexpr std::size_t kAheadBytes = std::size_t{4} << 20;
 
   void write(int batches, std::size_t value_bytes, std::uint64_t seed = 1) {
     world.emplace(seed, StorageOptions(), 1);
     world->options().store.tail_cache_bytes_max = 0;
     world->options().store.page_cache_bytes_max = 0;
+    world->options().store.read_ahead_bytes_max = kAheadBytes;
     world->node->disk_options().maps_cached = true;
     world->start();
     log = world->open("t");
@@ -156,20 +158,19 @@ TEST_F(BesideWriters, TheOnlyReaderLeavesThePageCacheAloneAndSoDoTheWriters) {
   ASSERT_TRUE(world->append(*log, {.value_bytes = kLarge}).has_value());
   ASSERT_TRUE(world->durable(*log).has_value());
   EXPECT_EQ(stats().direct_bytes, before + batch_bytes);
-  world->simulation.run_for(1s);
-  EXPECT_TRUE(is_mapped(read(Offset(9)))) << "the writers have stopped";
 }
 
 TEST_F(BesideWriters, AReaderThatGoesOnNeedsNoReadForTheSizeOfItsBatch) {
   read_beside(Offset(0));
-  const std::uint64_t one_read = stats().bytes_read;
+  world->simulation.run_for(100ms);
+  const std::uint64_t before = stats().bytes_read;
   ReadRequest rest = request(Offset(3));
   rest.at_least_one_batch = false;
   rest.bytes_max = batch_bytes - 1;
   EXPECT_TRUE(world->run(0, log->read(rest)).value().batches.empty());
   rest.bytes_max = kFetchBytes;
   EXPECT_EQ(world->run(0, log->read(rest)).value().next_offset, Offset(6));
-  EXPECT_EQ(stats().bytes_read, 2 * one_read);
+  EXPECT_EQ(stats().bytes_read, before);
 }
 
 TEST_F(BesideWriters, ASecondReaderBringsBothIntoThePageCache) {
@@ -188,15 +189,125 @@ TEST_F(BesideWriters, ADiskThatDeclinesIsReadAhead) {
 }
 
 TEST_F(BesideWriters, ADirectReadFindsDamageAndVouchesForNoLaterRead) {
+  turn_bits(*world, "t-0/00000000000000000000.log", 4 * batch_bytes + 1'000);
   read_beside(Offset(0));
   turn_bits(*world, "t-0/00000000000000000000.log", batch_bytes + 1'000);
-  turn_bits(*world, "t-0/00000000000000000000.log", 4 * batch_bytes + 1'000);
   const ReadResult direct = read_beside(Offset(3));
   EXPECT_FALSE(is_mapped(direct));
   EXPECT_EQ(direct.next_offset, Offset(4));
   EXPECT_EQ(read_beside(Offset(0)).next_offset, Offset(1));
   EXPECT_EQ(read_on(Offset(0)).size(), 20U);
   EXPECT_EQ(stats().lost_offsets, 2U);
+}
+
+class DirectAhead : public CheckAhead {
+ protected:
+  void write_for_direct(int batches, std::size_t value_bytes = kLarge, std::uint64_t seed = 1) {
+    write(batches, value_bytes, seed);
+    world->node->disk_options().direct_reads_percent = 100;
+  }
+  Log* filled(const std::string& topic, int batches) {
+    Log* another = world->open(topic);
+    for (int i = 0; i < batches; ++i) EXPECT_TRUE(world->append(*another, {.value_bytes = kLarge}));
+    EXPECT_TRUE(world->durable(*another).has_value());
+    world->simulation.run_for(300ms);
+    return another;
+  }
+  [[nodiscard]] std::uint64_t taken() const {
+    auto marks = world->simulation.marks();
+    return marks["read ahead directly"];
+  }
+};
+
+TEST_F(DirectAhead, EachFetchButTheFirstFindsItsBatchesAndChecksThem) {
+  for (const std::size_t value_bytes : {kLarge, std::size_t{5'000}}) {
+    const std::size_t batches = 30 * kLarge / value_bytes;
+    write_for_direct(static_cast<int>(batches), value_bytes);
+    EXPECT_EQ(read_on(Offset(0)).size(), batches);
+    EXPECT_EQ(taken(), stats().reads_disk - 1);
+    EXPECT_EQ(stats().bytes_checked, batches * batch_bytes);
+    EXPECT_LT(stats().bytes_read, batches * batch_bytes * 103 / 100);
+  }
+}
+
+TEST_F(DirectAhead, ReadersThatStopHoldNoMoreThanTheLimitAndNotForLong) {
+  write_for_direct(9);
+  Log* const first = log;
+  constexpr std::size_t kLogs = 9;
+  for (std::size_t i = 0; i < kLogs; ++i) {
+    log = filled("t" + std::to_string(i), 7);
+    read(Offset(0));
+  }
+  world->simulation.run_for(15s);
+  const std::uint64_t ahead = stats().bytes_read - kLogs * (kFetchBytes + 16'384);
+  EXPECT_LE(ahead, kAheadBytes);
+  EXPECT_GT(ahead, kAheadBytes - kFetchBytes);
+  log = first;
+  EXPECT_EQ(read_on(Offset(0)).size(), 9U);
+  EXPECT_EQ(taken(), 2U);
+}
+
+TEST_F(DirectAhead, SecondReadersMakeFirstOnesFillThePageCacheForAWhile) {
+  write_for_direct(6);
+  read_on(Offset(0));
+  read_on(Offset(0));
+  log = filled("next", 24);
+  for (int from = 0; from < 12; from += 3) {
+    const ReadResult result = read(Offset(from));
+    EXPECT_NE(result.batches.parts().front().mapping(), nullptr);
+  }
+  const std::uint64_t before = taken();
+  read_on(Offset(12));
+  EXPECT_GT(taken(), before);
+}
+
+TEST_F(DirectAhead, NothingFromBeforeATruncationIsServed) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    write_for_direct(9, kLarge, seed);
+    read(Offset(0));
+    if (seed % 2 == 0) world->simulation.run_for(1s);
+    ASSERT_TRUE(world->run(0, log->truncate_to(Offset(4))).has_value());
+    for (int i = 0; i < 8; ++i) ASSERT_TRUE(world->append(*log, {.value_bytes = 90'000}));
+    ASSERT_TRUE(world->durable(*log).has_value());
+    ReadRequest one = request(Offset(3));
+    one.upto = Offset(4);
+    ASSERT_EQ(world->run(0, log->read(one)).value().next_offset, Offset(4));
+    const auto values = read_on(Offset(4));
+    ASSERT_EQ(values.size(), 8U);
+    for (const auto& [offset, value] : values) EXPECT_EQ(value.size(), 90'000U);
+  }
+}
+
+TEST_F(DirectAhead, DamageThatWasReadAheadIsRepaired) {
+  write_for_direct(12);
+  turn_bits(*world, "t-0/00000000000000000000.log", 4 * batch_bytes + 1'000);
+  const auto values = read_on(Offset(0));
+  EXPECT_GT(taken(), 0U);
+  EXPECT_EQ(values.size(), 12U);
+  for (const auto& [offset, value] : values) {
+    EXPECT_EQ(value == std::string(kLarge, 'v'), offset != Offset(4)) << offset.value();
+  }
+  EXPECT_EQ(stats().lost_offsets, 1U);
+}
+
+TEST_F(DirectAhead, DeletionAStopAndACrashMayComeMeanwhile) {
+  write_for_direct(9);
+  read(Offset(0));
+  log->set_high_watermark(log->end_offset());
+  ASSERT_TRUE(world->run(0, log->delete_records_to(Offset(5))).has_value());
+  EXPECT_FALSE(world->run(0, log->read(request(Offset(3)))).has_value());
+  EXPECT_EQ(values_of(read(Offset(5)).batches).begin()->first, Offset(5));
+  EXPECT_TRUE(world->run(0, world->storage->store(0).remove(*log)).has_value());
+  world->simulation.run_for(15s);
+  write_for_direct(9);
+  read(Offset(0));
+  EXPECT_TRUE(world->stop().has_value());
+  write_for_direct(9);
+  read(Offset(0));
+  world->crash(sim::CrashKind::kProcess);
+  world->start();
+  log = world->open("t");
+  EXPECT_EQ(read_on(Offset(0)).size(), 9U);
 }
 
 }  // namespace

@@ -215,6 +215,12 @@ rt::Task<> write_from_direct_memory(Runtime& runtime, std::string folder) {
       {copied(5), direct(kLarge)},
       {copied(1)}};
   for (int i = 0; i < 140; ++i) writes[3].insert(writes[3].end(), {direct(kLarge), copied(kBlock)});
+  // Within blocks, as a follower's batches lie; then with a first part that fills the buffer.
+  const auto within = [&](std::size_t place) { return direct(place + kLarge).subspan(place); };
+  writes.push_back({within(6), copied(61), within(67), copied(kBlock - 68), within(kBlock - 1)});
+  writes.emplace_back(31, copied(kLarge));
+  writes.back().insert(writes.back().end(), {copied(kLarge - kBlock), within(kBlock - 1)});
+  writes.push_back({copied(2)});
   std::string expected;
   for (const auto& slices : writes) {
     const std::size_t position = expected.size();
@@ -229,7 +235,7 @@ rt::Task<> write_from_direct_memory(Runtime& runtime, std::string folder) {
   // writes go past it, zeros fill the last block.
   const rt::FileRef plain = co_await open(loop, folder + "/plain");
   CO_ASSERT(plain != nullptr);
-  EXPECT_TRUE((co_await loop.disk().write_directly(plain, 0, writes.back())).has_value());
+  EXPECT_TRUE((co_await loop.disk().write_directly(plain, 0, writes[5])).has_value());
   const bool goes_past = (co_await loop.disk().size(plain)).value_or(0) > 1;
   EXPECT_EQ((co_await loop.disk().size(file)).value_or(0) > expected.size(), goes_past);
 }

@@ -15,6 +15,10 @@ bool follows_another_reader(const SegmentReaders& readers, base::Offset from, ba
 
 }  // namespace
 
+DirectReads::DirectReads(const LogStoreOptions& options)
+    : busy_bytes_(direct_read_bytes_min(options)),
+      reads_far_ahead_(options.read_ahead_bytes_max >= 8 * direct_read_bytes_min(options)) {}
+
 void DirectReads::note_append(std::size_t bytes, base::Instant now) {
   if (now - counted_from_ > kBusyFor) {
     counted_from_ = now;
@@ -39,8 +43,9 @@ void DirectReads::note_served(SegmentReaders& readers, base::Offset from, const 
 }
 
 bool DirectReads::suits(const SegmentReaders& readers, base::Offset from, base::Instant now) const {
-  return (now < busy_until_ || credit_bytes_ == 0) && running_ < kMax &&
-         now >= readers.cached_until && !follows_another_reader(readers, from, now);
+  const bool pays = now < busy_until_ || (reads_far_ahead_ && credit_bytes_ == 0);
+  return pays && running_ < kMax && now >= readers.cached_until &&
+         !follows_another_reader(readers, from, now);
 }
 
 void DirectReads::end(SegmentReaders& readers, bool read, base::Instant now) {

@@ -47,8 +47,7 @@ class DirectReads {
   // After so many bytes that were read only once, all second readers are forgotten.
   static constexpr std::uint64_t kCreditBytesMax = std::uint64_t{4} << 30;
 
-  // The loop is busy while its logs get `busy_bytes` in each kBusyFor.
-  explicit DirectReads(std::size_t busy_bytes) : busy_bytes_(busy_bytes) {}
+  explicit DirectReads(const LogStoreOptions& options);
 
   void note_append(std::size_t bytes, base::Instant now);
   void note_served(SegmentReaders& readers, base::Offset from, const ServedRead& served,
@@ -61,7 +60,8 @@ class DirectReads {
   void end(SegmentReaders& readers, bool read, base::Instant now);
 
  private:
-  std::size_t busy_bytes_;
+  std::size_t busy_bytes_;  // the loop is busy while its logs get so many in each kBusyFor
+  bool reads_far_ahead_;    // enough to do as well as the kernel
   std::size_t appended_bytes_ = 0;
   base::Instant counted_from_;
   base::Instant busy_until_;
