@@ -5,45 +5,13 @@
 
 #include <gtest/gtest.h>
 
+#include "balance/clusters_test.h"
 #include "base/rng.h"
 
 namespace moldau::balance {
 namespace {
 
 using base::BrokerId;
-
-BrokerIds broker_ids(const std::vector<int>& numbers) { return {numbers.begin(), numbers.end()}; }
-
-// Broker i + 1 is in racks[i].
-Placement with_brokers(const std::vector<std::string>& racks) {
-  Placement placement;
-  for (const std::string& rack : racks) {
-    const BrokerId id(static_cast<int>(placement.brokers.size()) + 1);
-    placement.brokers.push_back({.id = id, .rack = rack});
-  }
-  return placement;
-}
-
-void place(Placement* placement, const std::string& topic, const std::vector<int>& replicas,
-           std::int64_t bytes = 0) {
-  const base::PartitionIndex index(static_cast<int>(placement->partitions.size()));
-  placement->partitions.push_back({.id = {.topic = base::TopicName(topic), .partition = index},
-                                   .replicas = broker_ids(replicas),
-                                   .isr = broker_ids(replicas),
-                                   .leader = BrokerId(replicas.front()),
-                                   .bytes = bytes});
-}
-
-Placement after(Placement placement, const MovePlan& plan) {
-  for (const PartitionMove& move : plan) {
-    PlacedPartition& partition =
-        placement.partitions.at(static_cast<std::size_t>(move.id.partition.value()));
-    EXPECT_EQ(partition.replicas, move.from);
-    partition.replicas = partition.isr = move.to;
-    partition.leader = move.to.front();
-  }
-  return placement;
-}
 
 // By broker, in the order of their ids.
 std::vector<int> replica_counts(const Placement& placement, const std::string& topic = "") {
@@ -240,6 +208,49 @@ TEST(MovePlan, NoReplicaGoesWhereItsResidencyForbids) {
             std::vector({0, 6, 0}));
   EXPECT_FALSE(plan_drain(placement, {BrokerId(1), BrokerId(2)}));
   EXPECT_FALSE(plan_replication_factor(placement, {base::TopicName("patients")}, 3));
+}
+
+TEST(MovePlan, RegionsComeFirstOnlyWhereAskedFor) {
+  Placement placement = with_brokers({"eu/a", "eu/b", "eu/c", "us/a", "ap/a"});
+  place(&placement, "t", {1, 2, 3});
+  EXPECT_TRUE(plan_rebalance(placement).moves.empty());
+  const PartitionMove move = plan_rebalance(placement, {.regions = true}).moves.at(0);
+  EXPECT_TRUE(std::ranges::is_permutation(move.to, broker_ids({1, 4, 5})));
+  EXPECT_EQ(move.reason, Reason::kRack);
+}
+
+TEST(MovePlan, LeadersAreEvenWithinTheBestRank) {
+  Placement placement = with_brokers({"ap/a", "us/a", "eu/a", "eu/b"});
+  for (int i = 0; i < 6; ++i) place(&placement, "t", {1, 2, 3, 4});
+  placement.topics[base::TopicName("t")].leader_racks = {"eu", "us/a"};
+  placement = after(placement, plan_rebalance(placement).moves);
+  EXPECT_EQ(leader_counts(placement), (std::vector{0, 0, 3, 3}));
+  for (const auto& one : placement.partitions) EXPECT_EQ(one.replicas.back(), BrokerId(1));
+}
+
+TEST(MovePlan, ADrainAndFewerReplicasKeepTheRuleOrFail) {
+  const base::TopicName topic("t");
+  for (const auto rule : {&TopicRules::min_racks, &TopicRules::min_regions}) {
+    Placement placement = with_brokers({"a", "a", "b", "", "a", "b"});
+    place(&placement, "t", {1, 2, 3});
+    placement.partitions[0].isr = broker_ids({1, 2});
+    EXPECT_TRUE(plan_drain(placement, {BrokerId(3), BrokerId(6)}));
+    placement.topics[topic].*rule = 2;
+    EXPECT_EQ(plan_drain(placement, {BrokerId(3)})->at(0).to, broker_ids({1, 2, 6}));
+    const auto refused = plan_drain(placement, {BrokerId(3), BrokerId(6)});
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(refused.error().contains(rule == &TopicRules::min_racks ? "2 racks" : "2 regions"));
+    EXPECT_EQ(plan_replication_factor(placement, {topic}, 2)->at(0).to, broker_ids({1, 3}));
+    EXPECT_FALSE(plan_replication_factor(placement, {topic}, 1));
+  }
+}
+
+TEST(MovePlan, ADrainPrefersADiskWithRoomAndNeedsNone) {
+  Placement placement = with_brokers({"", "", ""});
+  place(&placement, "t", {1}, 10);
+  placement.brokers[1].disks = {{100, 25}};
+  EXPECT_EQ(plan_drain(placement, {BrokerId(1)})->at(0).to, broker_ids({3}));
+  EXPECT_EQ(plan_drain(placement, {BrokerId(1), BrokerId(3)})->at(0).to, broker_ids({2}));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "controller/internal/placement.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -33,6 +34,43 @@ TEST(Placement, NoReplicaTwiceAndEachRackOnce) {
       EXPECT_EQ(racks.size(), 3u);
     }
   }
+}
+
+TEST(Placement, RegionsComeBeforeRacksAndABrokerWithoutARackIsNone) {
+  auto all = brokers({"eu/a", "eu/b", "eu/c", "us/a", "ap/a", {}});
+  all[4].fenced = true;
+  base::Rng rng(1);
+  std::map<int, int> held;
+  const auto placed = place_replicas(all, 30, 3, rng, {.min_regions = 2});
+  for (const auto& replicas : placed.value()) {
+    EXPECT_NE(replicas[0], BrokerId(4));
+    for (const BrokerId id : replicas) ++held[id.value()];
+  }
+  EXPECT_EQ(held, (std::map<int, int>{{0, 10}, {1, 10}, {2, 10}, {3, 30}, {4, 30}}));
+}
+
+TEST(Placement, RequiredRacksComeBeforeEvenRegions) {
+  base::Rng rng(1);
+  const auto placed = place_replicas(brokers({"eu/a", "eu/b", "eu/c", "us/a", "us/a"}), 20, 4, rng,
+                                     {.min_racks = 4, .min_regions = 2});
+  for (const auto& replicas : placed.value()) {
+    EXPECT_EQ(std::ranges::count_if(replicas, [](BrokerId id) { return id.value() < 3; }), 3);
+  }
+}
+
+TEST(Placement, LeaderRacksChangeOnlyTheOrder) {
+  const auto all = brokers({"ap/a", "us/a", "eu/a", "eu/b", "ap/a"});
+  base::Rng rng(1);
+  base::Rng same(1);
+  const auto plain = place_replicas(all, 20, 4, rng).value();
+  const auto sorted = place_replicas(all, 20, 4, same, {.leader_racks = {"eu", "us/a"}}).value();
+  std::map<int, int> led;
+  for (std::size_t i = 0; i < sorted.size(); ++i) {
+    EXPECT_TRUE(std::ranges::is_permutation(sorted[i], plain[i]));
+    EXPECT_EQ(sorted[i][2], BrokerId(1));
+    ++led[sorted[i][0].value()];
+  }
+  EXPECT_EQ(led, (std::map<int, int>{{2, 10}, {3, 10}}));
 }
 
 TEST(Placement, LeadersAreSpread) {
