@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A node on a small file system that its clients fill, and then somebody else.
 
-usage: unshare --mount [--map-root-user] tests/disks/full_disk.py LOG_FOLDER
+usage: unshare --mount [--map-root-user] tests/disks/full_disk.py LOG_FOLDER [--defer]
 
 It mounts a tmpfs, which goes with the name space. Closes with `N passed, N failed, N skipped`.
 """
@@ -18,7 +18,7 @@ TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS / "clients"), str(TESTS / "commands")]
 
 from client import Client, end_on_sigterm, expect, run_checks
-from load import kcat, Producer
+from load import DEFER, kcat, metric_sum, Producer, SMALL
 from node import Node
 from nodes import get
 
@@ -39,8 +39,9 @@ REFUSED = "records are refused until"
 class Machine(Client):
     """A node on a disk of its own, and the commands of its clients."""
 
-    def __init__(self, folder):
-        self.node = Node(folder, "server", OVERRIDES)
+    def __init__(self, folder, defers):
+        self.defers = defers
+        self.node = Node(folder, "server", [*OVERRIDES, DEFER] if defers else OVERRIDES)
         super().__init__(folder, self.node.bootstrap)
         self.node.data.mkdir(exist_ok=True)
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs", self.node.data],
@@ -122,13 +123,7 @@ def a_deleted_topic_makes_room(machine):
     machine.node.start()
 
 
-def another_program_takes_the_rest(machine):
-    """To the last byte: the node goes on with what it has held back."""
-    held = machine.node.data / "moldau.reserve"
-    machine.wait("space is held back", held.exists)
-    machine.run("topic", "create", "late")
-    late = Producer(machine.node, "late", 0, **FAST, count_max=LATE_RECORDS_MAX)
-    time.sleep(0.5)
+def take_the_rest(machine):
     greedy = machine.node.data / "greedy"
     with open(greedy, "wb", buffering=0) as file:
         try:
@@ -136,6 +131,17 @@ def another_program_takes_the_rest(machine):
                 file.write(bytes(1 << 20))
         except OSError:
             pass
+    return greedy
+
+
+def another_program_takes_the_rest(machine):
+    """To the last byte: the node goes on with what it has held back."""
+    held = machine.node.data / "moldau.reserve"
+    machine.wait("space is held back", held.exists)
+    machine.run("topic", "create", "late")
+    late = Producer(machine.node, "late", 0, **FAST, count_max=LATE_RECORDS_MAX)
+    time.sleep(0.5)
+    greedy = take_the_rest(machine)
     machine.wait("it is given back", lambda: not held.exists())
     late.finishing = True
     machine.run("topic", "create", "more")
@@ -149,17 +155,40 @@ def another_program_takes_the_rest(machine):
     machine.node.stop()
 
 
+def small_appends_outlast_a_kill_without_space(machine):
+    node = machine.node
+    node.start()
+    machine.run("topic", "delete", "orders")
+    node.stop()  # That removes its files at once.
+    node.start()
+    machine.run("topic", "create", "small")
+    small = Producer(node, "small", 0, **SMALL)
+    waiting = "moldau_deferred_bytes" if machine.defers else "moldau_journaled_bytes_total"
+    machine.wait("the journal has records", lambda: metric_sum(node, waiting) > 20_000)
+    machine.wait("space is held back", (node.data / "moldau.reserve").exists)
+    small.finish()
+    node.kill()
+    take_the_rest(machine)
+    node.start()
+    found = small.difference(node)
+    expect(found is None, found)
+    node.stop()
+
+
 CHECKS = (producers_fill_it, operators_are_told, a_producer_may_try_again, everything_else_goes_on,
-          a_deleted_topic_makes_room, another_program_takes_the_rest)
+          a_deleted_topic_makes_room, another_program_takes_the_rest,
+          small_appends_outlast_a_kill_without_space)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("logs", type=pathlib.Path)
+    parser.add_argument("--defer", action="store_true")
     options = parser.parse_args()
     end_on_sigterm()
-    return run_checks(CHECKS, Machine(options.logs.resolve() / "full_disk"), [])
+    folder = options.logs.resolve() / ("full_disk_deferred" if options.defer else "full_disk")
+    return run_checks(CHECKS, Machine(folder, options.defer), [])
 
 
 if __name__ == "__main__":

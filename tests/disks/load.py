@@ -4,11 +4,13 @@ beforehand, and a group whose offsets must not go back."""
 import atexit
 import contextlib
 import math
+import re
 import subprocess
 import threading
 import time
 
 from client import expect
+from nodes import get
 
 STEP_SECONDS = 0.02  # of a producer, which writes `step` records each time
 # Small batches are synced in the journal, large ones in their segments.
@@ -16,6 +18,7 @@ SMALL = {"size": 50, "step": 60}
 LARGE = {"size": 20_000, "step": 5}
 FLUSH_SECONDS_MAX = 60
 READ_SECONDS_MAX = 60
+DEFER = "moldau.log.defer=always"
 PATIENT = ["-E", "-X", "reconnect.backoff.max.ms=200"]  # -E: a node that is away is no end
 
 
@@ -25,6 +28,10 @@ def kcat(node, *arguments, **pipes):
                                start_new_session=True, **pipes)
     atexit.register(process.kill)
     return process
+
+
+def metric_sum(node, name):
+    return sum(map(float, re.findall(rf"^{name}\S* (\S+)", get(node, "/metrics")[1], re.M)))
 
 
 def record(number, size):

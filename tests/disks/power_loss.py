@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A node on a disk that forgets what was not synced, with clients that must not notice.
 
-usage: tests/disks/power_loss.py LOG_FOLDER [--seed N]
+usage: tests/disks/power_loss.py LOG_FOLDER [--seed N] [--defer]
 
 The power goes again and again while idempotent producers write and a group reads, now and then also
 while the node starts; the node is killed and starts on what the disk has left. The seed, which is
@@ -23,9 +23,8 @@ sys.path[:0] = [str(TESTS / "clients"), str(TESTS / "commands")]
 
 from client import Client, end_on_sigterm, expect, run_checks
 from forgetful import Disk
-from load import Group, LARGE, Producer, READ_SECONDS_MAX, SMALL, kcat
+from load import DEFER, Group, LARGE, Producer, READ_SECONDS_MAX, SMALL, kcat, metric_sum
 from node import Node, NodeError
-from nodes import get
 from polling import wait_for
 
 LOSSES = 10
@@ -51,8 +50,9 @@ LOST_METADATA = re.compile(r"cannot start: .*__cluster_metadata.* was on (the )?
 class Machine(Client):
     """A node, its disk, and the commands of its clients."""
 
-    def __init__(self, folder, seed, overrides):
-        self.node = Node(folder, "server", overrides)
+    def __init__(self, folder, seed, overrides, defers):
+        self.defers = defers
+        self.node = Node(folder, "server", [*overrides, DEFER] if defers else overrides)
         super().__init__(folder, self.node.bootstrap)
         self.disk = Disk(self.node.data, seed)
         self.chance = random.Random(seed)
@@ -100,6 +100,8 @@ def nothing_acknowledged_is_lost(machine):
         until = time.monotonic() + chance.uniform(*LOAD_SECONDS)
         while time.monotonic() < until:
             group.look(machine)
+        if machine.defers:
+            wait_for("a write is deferred", lambda: metric_sum(node, "moldau_deferred_bytes") > 0)
         unsynced.append(machine.lose_power())
         if chance.random() < LOSSES_WHILE_STARTING:
             node.launch()
@@ -121,21 +123,17 @@ def nothing_acknowledged_is_lost(machine):
           f"{min(starts) * 1000:.0f} to {max(starts) * 1000:.0f} ms")
 
 
-def staged_bytes(node):
-    counts = re.findall(r"^moldau_staged_bytes_total\S* (\S+)", get(node, "/metrics")[1], re.M)
-    return sum(map(float, counts))
-
-
 def a_heavy_load_on_many_partitions_is_kept(other):
     """Its batches are copied for the journal as they come, and written from there."""
-    machine = Machine(other.node.data.parent / "heavy", other.chance.randrange(1 << 32), [])
+    machine = Machine(other.node.data.parent / "heavy", other.chance.randrange(1 << 32), [],
+                      other.defers)
     node = machine.node
     with machine.disk:
         try:
             node.start()
             machine.run("topic", "create", "heavy", "-p", str(HEAVY_PARTITIONS))
             records = 0
-            while staged_bytes(node) < HEAVY_RECORDS * 1024:
+            while metric_sum(node, "moldau_staged_bytes_total") < HEAVY_RECORDS * 1024:
                 expect(records < HEAVY_TRIES * HEAVY_RECORDS, "nothing is staged")
                 machine.run("bench", "produce", "-t", "heavy", "-n", str(HEAVY_RECORDS), *HEAVY)
                 records += HEAVY_RECORDS
@@ -175,8 +173,8 @@ def a_disk_that_lies_is_found_out(machine):
     expect(producer.difference(machine.node) is not None, "nobody notices")
 
 
-CHECKS = (the_disk_forgets, nothing_acknowledged_is_lost, a_heavy_load_on_many_partitions_is_kept,
-          a_disk_that_lies_is_found_out)
+NODE_CHECKS = (nothing_acknowledged_is_lost, a_heavy_load_on_many_partitions_is_kept)
+CHECKS = (the_disk_forgets, *NODE_CHECKS, a_disk_that_lies_is_found_out)
 
 
 def main():
@@ -184,13 +182,15 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("logs", type=pathlib.Path)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--defer", action="store_true")
     options = parser.parse_args()
     end_on_sigterm()
     print(f"     seed {options.seed}", flush=True)
-    machine = Machine(options.logs.resolve() / "power_loss", options.seed, OVERRIDES)
+    folder = options.logs.resolve() / ("power_loss_deferred" if options.defer else "power_loss")
+    machine = Machine(folder, options.seed, OVERRIDES, options.defer)
     with machine.disk:
         try:
-            return run_checks(CHECKS, machine, [])
+            return run_checks(NODE_CHECKS if options.defer else CHECKS, machine, [])
         finally:
             machine.node.destroy()
 

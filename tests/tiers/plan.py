@@ -288,10 +288,12 @@ def disks():
     fuse = probe("disks", "fuse", "[[ -r /dev/fuse && -w /dev/fuse ]]",
                  "there is no /dev/fuse that this user may open")
     disk = helper("forgetful_disk", "disks")
-    yield program("disks", "power_loss", *apart, "tests/disks/power_loss.py", logs,
-                  needs=[disk, mounts, fuse, tool("kcat")], guards=["crash"], shows=True)
-    yield program("disks", "full_disk", *apart, "tests/disks/full_disk.py", logs,
-                  needs=[mounts, tool("kcat")], guards=["full-disk"])
+    for suffix, options in ("", []), ("_deferred", ["--defer"]):
+        yield program("disks", f"power_loss{suffix}", *apart, "tests/disks/power_loss.py", logs,
+                      *options, needs=[disk, mounts, fuse, tool("kcat")], guards=["crash"],
+                      shows=True)
+        yield program("disks", f"full_disk{suffix}", *apart, "tests/disks/full_disk.py", logs,
+                      *options, needs=[mounts, tool("kcat")], guards=["full-disk"])
 
 
 @tier

@@ -103,6 +103,7 @@ std::size_t DeferredWrites::memory_max() const {
 bool DeferredWrites::accepts(const LogState& log) const {
   if (!store_->defers() || memory_ >= memory_max() || !log.rolled.empty()) return false;
   const Segment& active = *log.segments.back();
+  if (active.written < store_->options.deferred_from) return false;
   // A reader looks in the file for an offset in a gap, and expects the batch behind it there.
   const bool follows = log.tail().at(log.next_to_write).base_offset == log.durable_end;
   return follows && active.size <= active.reserved;

@@ -1,0 +1,19 @@
+"""A release starts on the directory of this build, which was killed with deferred writes."""
+
+from harness import Cluster, guards
+from releases import RELEASED, since
+from test_deferred import ONE_CORE, expect_served, kill_with_deferred, write
+
+
+@since(0, 11)
+@guards("upgrade")
+def test_a_release_serves_what_only_the_journal_has(folder):
+    with Cluster(folder, 1, ONE_CORE | {"moldau.log.defer": "always"}) as cluster:
+        cluster.create_topic("t", 1)
+        values = []
+        kill_with_deferred(cluster, values)
+        del cluster[1].settings["moldau.log.defer"]
+        cluster[1].command[0] = RELEASED
+        cluster.start()
+        write(cluster, values)
+        expect_served(cluster, values)
