@@ -93,8 +93,9 @@ inline Placement striped(const std::vector<std::string>& racks, int used, int pa
                          int in_topic) {
   Placement placement = with_brokers(racks);
   for (int i = 0; i < partitions; ++i) {
+    const int first = 3 * i + 3 * i / used;
     place(&placement, "topic-" + std::to_string(i / in_topic),
-          {1 + i % used, 1 + (i + 1) % used, 1 + (i + 2) % used}, i * 7919 % 1009);
+          {1 + first % used, 1 + (first + 1) % used, 1 + (first + 2) % used}, i * 7919 % 1009);
   }
   return placement;
 }

@@ -39,6 +39,8 @@ class Evener {
     std::vector<Part*> parts;
     // For each target, how many of them were looked at. Without it a pass takes quadratic time.
     std::vector<std::size_t> cursors;
+    // The same for each rack, so that its brokers do not each find out that it is taken.
+    std::vector<std::size_t> rack_cursors;
   };
 
   [[nodiscard]] int total(Seat seat) const { return draft_.node(seat).total.*counted_; }
@@ -98,6 +100,7 @@ class Evener {
       if (source.parts.empty()) {
         givers.push_back(seat);
         source.cursors.assign(sources_.size(), 0);
+        source.rack_cursors.clear();
       }
       source.parts.push_back(part);
     };
@@ -151,7 +154,9 @@ class Evener {
     Source& source = sources_[from];
     Cause nearest = Cause::kNoBroker;
     const Part* example = nullptr;
-    for (std::size_t& at = source.cursors[to]; at < source.parts.size(); ++at) {
+    std::size_t& at = source.cursors[to];
+    if (goal_ == Reason::kReplicas) at = std::max(at, seek_rack(from, to));
+    for (; at < source.parts.size(); ++at) {
       const Cause cause = check(*source.parts[at], from, to);
       if (cause >= Cause::kBusy) return cause;
       if (cause <= nearest) continue;
@@ -160,6 +165,19 @@ class Evener {
     }
     if (nearest == Cause::kFull) obstacles_.note(goal_, {nearest, to}, example, from);
     return nearest;
+  }
+
+  std::size_t seek_rack(Seat from, Seat to) {
+    Source& source = sources_[from];
+    const std::size_t rack = draft_.node(to).rack;
+    if (source.rack_cursors.size() <= rack) source.rack_cursors.resize(rack + 1);
+    std::size_t& at = source.rack_cursors[rack];
+    for (; at < source.parts.size(); ++at) {
+      const Part& part = *source.parts[at];
+      if (draft_.crowd(part, part.seats, to, from) <= draft_.crowd(part, part.seats, from, from))
+        break;
+    }
+    return at;
   }
 
   [[nodiscard]] Cause check(const Part& part, Seat from, Seat to) const {
