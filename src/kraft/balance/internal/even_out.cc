@@ -50,14 +50,21 @@ class Evener {
   // that no broker gives away what it must get back. True after a step.
   bool pass(const TopicDraft* topic, const std::vector<Part*>& parts) {
     if (!count(topic)) return false;
-    Seats givers = list_sources(parts);
+    const Seats givers = list_sources(parts);
+    bool moved = false;
+    // Where a surplus can only pass from neighbour to neighbour, it takes many sweeps.
+    while (sweep(givers)) moved = true;
+    for (const Seat seat : givers) sources_[seat].parts.clear();
+    return moved;
+  }
+
+  bool sweep(Seats givers) {
     bool moved = false;
     while (!givers.empty()) {
       const auto from = std::ranges::max_element(givers, {}, [&](Seat seat) { return load(seat); });
       if (give(*from)) {
         moved = true;
       } else {
-        sources_[*from].parts.clear();
         givers.erase(from);
       }
     }
@@ -74,17 +81,17 @@ class Evener {
     int sum = 0;
     int takers = 0;
     int most = 0;
-    fewest_ = std::numeric_limits<int>::max();
+    int fewest = std::numeric_limits<int>::max();
     for (Seat seat = 0; seat < counts_.size(); ++seat) {
       if (!draft_.node(seat).takes) continue;
       if (topic == nullptr) counts_[seat] = total(seat);
       sum += counts_[seat];
       ++takers;
       most = std::max(most, counts_[seat]);
-      fewest_ = std::min(fewest_, counts_[seat]);
+      fewest = std::min(fewest, counts_[seat]);
     }
     mean_ = sum / std::max(takers, 1);
-    return is_uneven(most, fewest_);
+    return is_uneven(most, fewest);
   }
 
   [[nodiscard]] bool is_uneven(int more, int fewer) const {
@@ -95,7 +102,7 @@ class Evener {
   Seats list_sources(const std::vector<Part*>& parts) {
     Seats givers;
     const auto add = [&](Part* part, Seat seat) {
-      if (!draft_.node(seat).takes || !is_uneven(counts_[seat], fewest_)) return;
+      if (!draft_.node(seat).takes || counts_[seat] < 2) return;
       Source& source = sources_[seat];
       if (source.parts.empty()) {
         givers.push_back(seat);
@@ -203,7 +210,6 @@ class Evener {
   // Of the current pass.
   std::vector<Source> sources_;
   std::vector<int> counts_;
-  int fewest_ = 0;
   int mean_ = 0;
   bool tolerant_ = false;
 };
