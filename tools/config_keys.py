@@ -44,7 +44,7 @@ READ_OTHERWISE = {
     "moldau.balance.disk.percent": r"\.disk_percent",
     "moldau.balance.down.ms": r"\.down_time",
     "moldau.balance.enable": r"is_balance_enabled",
-    "moldau.balance.exclude.topics": r"\.excludes\(",
+    "moldau.balance.exclude.topics": r"settings\.excludes\(",
     "moldau.balance.interval.ms": r"resolve_balance",
     "moldau.balance.rate": r"resolve_balance\(layers\)\.rate",
     "moldau.http.listener": r"network\.http",

@@ -4,6 +4,7 @@
 
 #include "audit/audit.h"
 #include "backup/tier_jobs.h"
+#include "balancer/balancer.h"
 #include "cuts/cuts.h"
 #include "fork/forks.h"
 #include "key_lookup/key_lookup.h"
@@ -43,6 +44,7 @@ void Broker::add_built_in_features() {
   add_feature(std::move(cuts));
   add_feature(make_audit(*this));
   add_feature(make_share_leader(*this));
+  add_feature(balancer::make_balancer(*this));
 }
 
 void Broker::add_feature(std::unique_ptr<Feature> feature) {

@@ -85,6 +85,13 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
     plan.leader_id = shard->node_id();
     plan.replicas.assign(registration->replicas.begin(), registration->replicas.end());
     plan.isr = partition->replica()->isr();
+    if (!registration->removing_replicas.empty()) {
+      // A move has the old and the new replicas, and the fork must not keep both for good.
+      std::ranges::stable_sort(plan.replicas, {}, [&](base::BrokerId id) {
+        return std::pair(id != plan.leader_id, std::ranges::count(plan.isr, id) == 0);
+      });
+      plan.replicas.resize(plan.replicas.size() - registration->removing_replicas.size());
+    }
   }
   co_return plan;
 }

@@ -627,6 +627,10 @@ rt::Task<std::vector<LogSize>> LogStore::sizes() {
   co_return sizes;
 }
 
+std::vector<std::string> LogStore::paths_awaiting_deletion() const {
+  return {state_->awaiting_deletion.begin(), state_->awaiting_deletion.end()};
+}
+
 rt::Task<std::uint64_t> Log::bytes_on_disk() { co_return co_await bytes_of(*state_); }
 
 // --- For Storage --------------------------------------------------------------------------------

@@ -210,6 +210,8 @@ class LogStore {
   // Of all logs but the metadata log, and of copies of them that are being made. Those that were
   // not used since the start are looked at on disk, once.
   [[nodiscard]] rt::Task<std::vector<LogSize>> sizes();
+  // The files and directories that only wait for file.delete.delay.ms.
+  [[nodiscard]] std::vector<std::string> paths_awaiting_deletion() const;
 
  private:
   friend class Storage;

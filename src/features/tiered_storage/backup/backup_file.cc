@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "base/number_text.h"
+#include "config/balance_settings.h"
 #include "config/link_settings.h"
 #include "config/table.h"
 #include "config/topic_config.h"
@@ -55,6 +56,8 @@ void add_resources(const metadata::Image& image, wire::TierBackup& backup) {
            name == wire::link_setting::kEncrypted)) {
         continue;
       }
+      // A restore must not begin to move replicas while it creates them.
+      if (name == config::kBalanceEnableKey) continue;
       if (may_be_secret(kept.type, name)) {
         kept.left_out.push_back(name);
       } else {

@@ -176,6 +176,7 @@ struct StoreState {
   rt::Signal file_closed;
   // Ends the wait of all deleted files. Anew after each use.
   std::shared_ptr<rt::StopSource> deletions_due = std::make_shared<rt::StopSource>();
+  std::set<std::string> awaiting_deletion;  // paths of files and directories
   PendingSyncs syncs;
   std::vector<std::shared_ptr<const LogOptions>> shared_options;  // the newest few
   // In order of directory and name, so that whatever walks them does so in the same order each

@@ -286,16 +286,20 @@ rt::Task<> wait_to_delete(StoreState* store, base::Duration delay) {
 }
 
 rt::Task<> delete_later(StoreState& store, std::vector<std::string> paths, base::Duration delay) {
+  store.awaiting_deletion.insert(paths.begin(), paths.end());
   co_await wait_to_delete(&store, delay);
   for (const std::string& path : paths) {
     const auto removed = co_await store.loop->disk().remove(path);
+    store.awaiting_deletion.erase(path);
     tell_if_left(*store.loop, path, removed);
   }
 }
 
 rt::Task<> delete_tree(StoreState& store, std::string path, base::Duration delay) {
+  store.awaiting_deletion.insert(path);
   co_await wait_to_delete(&store, delay);
   const auto removed = co_await store.loop->disk().remove_tree(path);
+  store.awaiting_deletion.erase(path);
   tell_if_left(*store.loop, path, removed);
 }
 

@@ -1,0 +1,35 @@
+// Downtimes remembers since when each broker has been down or active, and each directory offline.
+// It is soft state of one controller's leadership, so nothing counts from before that. Pure.
+#pragma once
+
+#include <map>
+#include <utility>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "metadata/image.h"
+
+namespace moldau::balancer {
+
+class Downtimes {
+ public:
+  struct Broker {
+    bool active = false;
+    base::BrokerEpoch epoch{-1};
+    base::Instant since;
+  };
+  using Directory = std::pair<base::BrokerId, base::DirectoryId>;
+
+  void observe_brokers(const metadata::Image& image, base::Instant now);
+  // Also reads every partition, since only they name lost directories and unregistered brokers.
+  void observe_all(const metadata::Image& image, base::Instant now);
+
+  [[nodiscard]] const std::map<base::BrokerId, Broker>& brokers() const { return brokers_; }
+  [[nodiscard]] const std::map<Directory, base::Instant>& offline_since() const { return offline_; }
+
+ private:
+  std::map<base::BrokerId, Broker> brokers_;
+  std::map<Directory, base::Instant> offline_;
+};
+
+}  // namespace moldau::balancer

@@ -1,0 +1,15 @@
+// Measures a broker's disks and replicas for the active controller. Loop 0.
+#pragma once
+
+#include <optional>
+
+#include "apis/broker_services.h"
+#include "balancer/usage.h"
+#include "rt/task.h"
+
+namespace moldau::balancer {
+
+// Returns nothing if the broker lags behind the metadata, or a disk does not tell its space.
+rt::Task<std::optional<Usage>> measure_usage(broker::BrokerServices* node, UsageRequest request);
+
+}  // namespace moldau::balancer

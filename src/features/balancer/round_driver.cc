@@ -1,0 +1,205 @@
+#include "balancer/round_driver.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/assert.h"
+#include "config/balance_settings.h"
+#include "rt/sleep.h"
+#include "rt/work.h"
+
+namespace moldau::balancer {
+namespace {
+
+using State = wire::BalanceStatus::State;
+
+constexpr base::Duration kTick = std::chrono::milliseconds(200);
+// A report takes two heartbeats and the measuring. A broker that is slower sits this round out.
+constexpr base::Duration kReportPatience = std::chrono::seconds(10);
+constexpr base::Milliseconds32 kCommitPatience{10'000};
+// A move that ends while the brokers measure outdates their reports, and they are asked again.
+constexpr int kGatheringsMax = 3;
+
+}  // namespace
+
+RoundDriver::RoundDriver(broker::BrokerServices& node, MoveCounts& begun, rt::StopToken token)
+    : node_(&node),
+      loop_(&node.loop0()),
+      begun_(&begun),
+      token_(token),
+      epoch_(node.raft().leader_and_epoch().epoch) {}
+
+bool RoundDriver::in_charge() const {
+  const auto quorum = node_->raft().leader_and_epoch();
+  return !token_.stop_requested() && node_->controller().active() && quorum.epoch == epoch_ &&
+         quorum.leader == node_->node_id() &&
+         config::is_balance_enabled(node_->publisher().layers());
+}
+
+void RoundDriver::respond_to_heartbeat(base::BrokerId broker, const wire::UnknownTags& request,
+                                       wire::UnknownTags& response) {
+  if (auto usage = usage_in(request)) {
+    reports_[broker] = std::make_shared<const Usage>(std::move(*usage));
+  }
+  response.push_back(balancing_tag(has_reported(broker) ? std::nullopt : request_));
+  if (status_.state != State::kOff) response.push_back(wire::balance_status_tag(status_));
+}
+
+bool RoundDriver::has_reported(base::BrokerId broker) const {
+  const auto report = reports_.find(broker);
+  return request_ && report != reports_.end() && report->second->request_id == request_->id;
+}
+
+bool RoundDriver::awaits_reports() const {
+  for (const auto& [id, broker] : image().brokers()) {
+    if (broker.active() && reports_usage(broker) && !has_reported(id)) return true;
+  }
+  return false;
+}
+
+rt::Task<bool> RoundDriver::tick() {
+  co_await rt::sleep_for(*loop_, kTick, token_);
+  downtimes_.observe_brokers(image(), loop_->now());
+  co_return in_charge();
+}
+
+rt::Task<> RoundDriver::run() {
+  base::Instant began;
+  bool again = true;
+  config::BalanceSettings settings;
+  while (co_await tick()) {
+    const auto before =
+        std::exchange(settings, config::resolve_balance(node_->publisher().layers()));
+    const bool due = again || settings != before || loop_->now() >= began + settings.interval ||
+                     !brokers_of_ended(running_, image()).empty();
+    if (!due) continue;
+    began = loop_->now();
+    again = co_await run_round();
+  }
+}
+
+rt::Task<> RoundDriver::gather_reports() {
+  // The id is drawn, because a broker may still hold a report for an earlier driver.
+  request_ = {.id = static_cast<std::int64_t>(loop_->rng().next()),
+              .metadata_end = node_->raft().next_offset()};
+  const metadata::Image asked = image();
+  running_ = co_await rt::run_work(*loop_, [&] { return running_moves(asked); });
+  const base::Instant deadline = loop_->now() + kReportPatience;
+  while (awaits_reports() && loop_->now() < deadline) {
+    if (!co_await tick()) break;
+  }
+}
+
+rt::Task<bool> RoundDriver::run_round() {
+  std::set<base::BrokerId> outdated;
+  for (int gathering = 0; gathering < kGatheringsMax; ++gathering) {
+    co_await gather_reports();
+    if (!in_charge()) co_return false;
+    outdated = brokers_of_ended(running_, image());
+    if (outdated.empty()) break;
+  }
+  // The sizes of a broker that is down say nothing about what would be copied.
+  std::erase_if(reports_, [&](const auto& entry) {
+    const metadata::BrokerRegistration* broker = image().broker(entry.first);
+    return broker == nullptr || broker->fenced;
+  });
+  Facts facts{.image = image(),
+              .layers = node_->config().layers,
+              .reports = reports_,
+              .downtimes = downtimes_,
+              .now = loop_->now()};
+  facts.layers.set_dynamic({}, facts.image.configs(metadata::ResourceType::kBroker, ""));
+  for (const auto& [id, report] : reports_) {
+    if (has_reported(id) && !outdated.contains(id)) facts.current.insert(id);
+  }
+  Round round = co_await rt::run_work(*loop_, [&] {
+    facts.downtimes.observe_all(facts.image, facts.now);
+    return plan_round(facts);
+  });
+  if (!in_charge()) co_return false;
+  downtimes_ = std::move(facts.downtimes);
+  running_ = std::move(round.running);
+  const std::size_t planned = round.steps.size();
+  if (planned > 0) co_await take_steps(&facts.image, &round);
+  const bool again = !outdated.empty() || round.steps.size() < planned;
+  round.status.state = again || !running_.empty() ? State::kMoving : State::kIdle;
+  if (!round.status.obstacles.empty()) round.status.state = State::kBlocked;
+  publish(std::move(round.status));
+  co_return again;
+}
+
+// Removes the steps that are stale or unconfirmed from the round.
+rt::Task<> RoundDriver::take_steps(const metadata::Image* planned, Round* round) {
+  using Request = wire::AlterPartitionReassignmentsRequest;
+  std::vector<Step>& steps = round->steps;
+  // The request may wait for other decisions, so it is filled just before its own.
+  broker::LastCheck<Request> fill = [&](const metadata::Image& now, Request& request) {
+    if (!in_charge()) return wire::ErrorCode::kNotController;
+    std::erase_if(steps, [&](const Step& step) { return is_stale(step, *planned, now); });
+    for (const Step& step : steps) {
+      request.topics.push_back(
+          {.name = step.id.topic,
+           .partitions = {{.partition_index = step.id.partition, .replicas = step.replicas}}});
+    }
+    return wire::ErrorCode::kNone;
+  };
+  if (steps.size() > controller::kRecordsInDecisionMax)
+    steps.resize(controller::kRecordsInDecisionMax);
+  Request request{.timeout_ms = kCommitPatience, .allow_replication_factor_change = false};
+  const auto response =
+      co_await node_->controller().serve(std::move(request), nullptr, nullptr, {}, std::move(fill));
+  if (response.error_code != wire::ErrorCode::kNone) {
+    LOG_INFO(loop_->log(), "balance", "the quorum has not confirmed {steps} steps: {error}",
+             steps.size(), wire::to_string(response.error_code));
+    steps.clear();
+    co_return;
+  }
+  ASSERT(response.responses.size() == steps.size());
+  bool refused = false;
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    const auto& result = response.responses[i].partitions.front();
+    if (result.error_code == wire::ErrorCode::kNone) {
+      note_taken(steps[i]);
+    } else if (!std::exchange(refused, true)) {
+      round->status.obstacles.push_back(
+          {.what = "the controller refuses to " + steps[i].text + ": " +
+                   result.error_message.value_or(wire::to_string(result.error_code)),
+           .fix = "remove that cause, or add the topic to moldau.balance.exclude.topics"});
+    }
+  }
+}
+
+void RoundDriver::note_taken(const Step& step) {
+  LOG_INFO(loop_->log(), "balance", "decided to {step}; reason: {reason}", step.text,
+           balance::to_string(step.reason));
+  loop_->mark(step.replicas ? "balancing began a move" : "balancing cancelled a move");
+  if (step.replicas) ++(*begun_)[step.reason];
+  const metadata::Topic* topic = image().topic(step.id.topic.view());
+  if (topic == nullptr) return;
+  // A step that copies nothing has ended already, and so starts the next round.
+  const base::TopicIdPartition id{topic->id, step.id.partition};
+  if (const auto* partition = image().partition(id)) running_[id] = partition->replicas;
+}
+
+void RoundDriver::publish(wire::BalanceStatus status) {
+  for (const base::BrokerId broker : status.dead_brokers) {
+    if (std::ranges::count(status_.dead_brokers, broker) > 0) continue;
+    LOG_WARN(loop_->log(), "balance",
+             "broker {broker_id} counts as dead: it has been down for moldau.balance.down.ms",
+             broker);
+  }
+  for (const auto& obstacle : status.obstacles) {
+    // The counts in `what` may differ in each round.
+    const auto& told = status_.obstacles;
+    if (std::ranges::count(told, obstacle.fix, &wire::BalanceStatus::Obstacle::fix) > 0) continue;
+    LOG_WARN(loop_->log(), "balance", "balancing is blocked: {what}; {fix}", obstacle.what,
+             obstacle.fix);
+  }
+  if (status.state != status_.state && status.state != State::kBlocked) {
+    LOG_INFO(loop_->log(), "balance", "balancing is {state}", wire::to_string(status.state));
+  }
+  status_ = std::move(status);
+}
+
+}  // namespace moldau::balancer

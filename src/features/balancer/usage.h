@@ -1,0 +1,58 @@
+// The tagged fields of BrokerHeartbeat by which the active controller learns what fills the disks.
+// Kafka neither sends nor reads them. Pure; any loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "wire/unknown_tag.h"
+
+namespace moldau::balancer {
+
+// Both are frozen, as is their content. Each response has the first while balancing is on.
+inline constexpr std::uint32_t kBalancingTag = 20'120;
+inline constexpr std::uint32_t kUsageTag = 20'121;
+
+inline constexpr std::size_t kReportedReplicasMax = 1'000;
+inline constexpr std::size_t kReportedDirectoriesMax = 1'000;
+// Larger sizes count as this one, so that the planner's sums and percentages fit.
+inline constexpr std::int64_t kReportedBytesMax = std::int64_t{1} << 52;
+
+struct UsageRequest {
+  std::int64_t id = 0;
+  base::Offset metadata_end{0};  // The broker measures after it has applied the records below.
+
+  friend bool operator==(const UsageRequest&, const UsageRequest&) = default;
+};
+
+struct Usage {
+  struct Directory {
+    std::int64_t total_bytes = 0;
+    std::int64_t free_bytes = 0;  // includes the files that await deletion
+
+    friend bool operator==(const Directory&, const Directory&) = default;
+  };
+  using Sizes = std::vector<std::pair<base::TopicIdPartition, std::int64_t>>;
+
+  std::int64_t request_id = 0;
+  std::map<base::DirectoryId, Directory> directories = {};
+  std::map<base::TopicIdPartition, std::int64_t> largest = {};  // local bytes
+  std::int64_t other_bytes = 0;                                 // what each other replica counts as
+
+  void set_replicas(Sizes sizes);
+
+  friend bool operator==(const Usage&, const Usage&) = default;
+};
+
+[[nodiscard]] wire::UnknownTag balancing_tag(const std::optional<UsageRequest>& request);
+[[nodiscard]] std::optional<UsageRequest> usage_request_in(const wire::UnknownTags& tags);
+
+[[nodiscard]] wire::UnknownTag usage_tag(const Usage& usage);
+[[nodiscard]] std::optional<Usage> usage_in(const wire::UnknownTags& tags);
+
+}  // namespace moldau::balancer
