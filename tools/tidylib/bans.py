@@ -8,6 +8,9 @@ from tidylib.source import Finding
 
 TESTS = "tests"
 BENCH = "_bench.cc"
+MEMBERS = r"(?:isr_?(?:\(\))?\.size\(\)|ssize\([\w.>-]*isr|\bin_sync\b|\bmembers\.replicas)"
+MINIMUM = r"(?:min_isr\b(?!\()|min_insync_replicas|in_sync_min|minimum_?(?:\.|->)replicas)"
+NO_COMPARISON = r"^(?!.*(?: (?:[<>]=?|[=!]=) |\bcmp_))"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,6 +47,9 @@ CALLS = [
     Ban(r"\bRecordReader::open\(batch\b",
         "it unpacks a client's batch whole: use record::PiecewiseReader",
         ("record", "client", "raft", "cmd", "sim", TESTS, "_test.cc")),
+    Ban(rf"{MEMBERS}.*{MINIMUM}|{MINIMUM}.*{MEMBERS}",
+        "ask metadata::can_commit, which also counts racks and regions",
+        ("metadata/can_commit.h", "sim", TESTS, "_test.cc"), unless=NO_COMPARISON),
     Ban(r"\bstd::endl\b", r"write '\n'"),
     Ban(r"\b(?:sprintf|strcpy|strcat|gets)\(", "use fmt::format_to_n or std::string"),
     Ban(r"\bspdlog\b", "use LOG (base/trace.h)"),

@@ -1,2 +1,2 @@
-add_module(replica DEPS base wire record logstate)
+add_module(replica DEPS base wire record logstate metadata)
 plant_for_sim(replica log_claim.cc replica.cc)

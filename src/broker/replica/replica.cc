@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "metadata/rack_rules.h"
 
 namespace moldau::replica {
 namespace {
@@ -22,6 +23,7 @@ bool contains(const std::vector<base::BrokerId>& ids, base::BrokerId id) {
 
 Replica::Replica(const ReplicaOptions& options, const LogOffsets& log)
     : options_(options),
+      minimum_{.replicas = options.min_insync_replicas},
       log_start_(log.log_start),
       log_end_(log.log_end),
       durable_end_(log.durable_end),
@@ -36,6 +38,8 @@ Output Replica::step(const Registration& registration, base::Instant now) {
   Output out;
   // Metadata may lag behind what an AlterPartition answer has already told.
   if (registration.partition_epoch < partition_epoch_) return out;
+  minimum_ = registration.minimum.value_or(minimum_);
+  racks_ = registration.racks;
   if (registration.leader == options_.self) {
     become_leader(registration, now, out);
   } else {
@@ -111,6 +115,7 @@ void Replica::set_isr(const std::vector<base::BrokerId>& isr, Output& out) {
   }
   out.isr_changed = isr != isr_;
   isr_ = isr;
+  isr_spread_ = metadata::spread_of(isr_, rack_of());
 }
 
 void Replica::become_follower(const Registration& registration, Output& out) {
@@ -283,7 +288,7 @@ Output Replica::step(const FollowersSilent& input, base::Instant now) {
   advance_high_watermark(now, out);
   std::vector<base::BrokerId> isr = isr_;
   const auto removed = std::erase_if(isr, [&](auto id) { return contains(input.ids, id); });
-  const bool too_few = input.keep_min_isr && std::cmp_less(isr.size(), effective_min_isr());
+  const bool too_few = input.keep_min_isr && !can_commit(isr);
   if (removed > 0 && !too_few && !pending_) propose_isr(isr, isr_, out);
   return out;
 }
@@ -353,7 +358,7 @@ Output Replica::step(const LogStartAdvanced& input, base::Instant) {
 
 Output Replica::step(const MinIsrChanged& input, base::Instant now) {
   Output out;
-  options_.min_insync_replicas = input.min_insync_replicas;
+  minimum_.replicas = input.min_insync_replicas;
   advance_high_watermark(now, out);
   return out;
 }
@@ -427,13 +432,30 @@ const Replica::Peer* Replica::find_peer(base::BrokerId id) const {
   return found == peers_.end() ? nullptr : &*found;
 }
 
-std::int32_t Replica::effective_min_isr() const {
-  const std::int32_t replicas = static_cast<std::int32_t>(peers_.size()) + 1;
-  return std::min(options_.min_insync_replicas, replicas - uncounted_replicas_);
+metadata::Minimum Replica::effective_minimum() const {
+  return minimum_.capped_at(peers_.size() + 1 - static_cast<std::size_t>(uncounted_replicas_));
+}
+
+metadata::RackOf Replica::rack_of() const {
+  return [this](base::BrokerId id) {
+    const auto found = std::ranges::find(racks_, id, &BrokerRack::id);
+    return found == racks_.end() ? std::string_view() : std::string_view(found->rack);
+  };
+}
+
+bool Replica::can_commit(const std::vector<base::BrokerId>& members) const {
+  return metadata::can_commit(metadata::spread_of(members, rack_of()), effective_minimum());
 }
 
 bool Replica::under_min_isr() const {
-  return is_leader() && static_cast<std::int32_t>(isr_.size()) < effective_min_isr();
+  return is_leader() && !metadata::can_commit(isr_spread_, effective_minimum());
+}
+
+std::string Replica::rack_shortage() const {
+  const std::string shortage = metadata::rack_shortage(isr_, rack_of(), minimum_);
+  if (shortage.empty()) return {};
+  return "The in-sync replicas are " + shortage +
+         ". Bring the other replicas back, or lower that setting.";
 }
 
 const std::vector<base::BrokerId>& Replica::maximal_isr() const {
@@ -513,7 +535,7 @@ void Replica::release_reached(Output& out) {
     queue.erase(queue.begin(), end);
   };
   if (!may_yield()) release_upto(parked_leader_, durable_end_, ErrorCode::kNone);
-  const bool enough = static_cast<std::int32_t>(maximal_isr().size()) >= effective_min_isr();
+  const bool enough = pending_ ? can_commit(pending_->maximal) : !under_min_isr();
   release_upto(parked_all_, high_watermark_,
                enough ? ErrorCode::kNone : ErrorCode::kNotEnoughReplicasAfterAppend);
   if (parked_all_.empty() && parked_leader_.empty()) parked_deadline_ = base::kNever;

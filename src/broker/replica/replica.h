@@ -6,7 +6,7 @@
 //
 // Invariants: log_start <= high_watermark <= log_end; durable_end <= log_end; the leader counts
 // itself only up to durable_end. The high watermark never falls while leading, and stands still
-// while the ISR is smaller than min.insync.replicas (KIP-966). At most one ISR change is in flight:
+// while metadata::can_commit() is false of the ISR (KIP-966). At most one ISR change is in flight:
 // an added member counts at once, a removed one until the controller has confirmed. Limits:
 // kParkedProducesMax; ISR and replicas as large as the assignment. The driver must follow each
 // step's Output: assign the epoch and save its checkpoint before it appends, send the
@@ -17,11 +17,13 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
 #include "logstate/leader_epoch_cache.h"
+#include "metadata/can_commit.h"
 #include "wire/error_code.h"
 
 namespace moldau::replica {
@@ -51,6 +53,11 @@ struct LogOffsets {
   base::Offset high_watermark{0};
 };
 
+struct BrokerRack {
+  base::BrokerId id;
+  std::string rack;
+};
+
 // The partition's registration in the metadata.
 struct Registration {
   base::BrokerId leader{-1};
@@ -63,6 +70,9 @@ struct Registration {
   // This replica leads by an unclean election that an operator or the topic's setting asked for.
   bool elected_on_request = false;
   bool eligible = false;  // this replica is in the ELR
+  // It replaces the minimum in the same step, because neither is safe with the other's old value.
+  std::optional<metadata::Minimum> minimum{};
+  std::vector<BrokerRack> racks{};  // of the replicas, if the minimum has a rack rule
 };
 
 struct IsrMember {
@@ -293,7 +303,10 @@ class Replica {
   // No other broker has a replica.
   [[nodiscard]] bool is_sole() const { return role_ != Role::kFollower && peers_.empty(); }
   [[nodiscard]] std::size_t parked() const { return parked_all_.size() + parked_leader_.size(); }
+  // This leader's ISR has too few replicas, racks or regions to commit.
   [[nodiscard]] bool under_min_isr() const;
+  // Which racks or regions the ISR has, for a producer. It is empty if they are enough.
+  [[nodiscard]] std::string rack_shortage() const;
   // While leading: where the leader's epoch starts, and the brokers of the other replicas.
   [[nodiscard]] base::Offset epoch_start() const { return epoch_start_; }
   [[nodiscard]] std::vector<base::BrokerId> followers() const;
@@ -356,7 +369,9 @@ class Replica {
   void follow_high_watermark(Output& out);
   [[nodiscard]] Peer* find_peer(base::BrokerId id);
   [[nodiscard]] const Peer* find_peer(base::BrokerId id) const;
-  [[nodiscard]] std::int32_t effective_min_isr() const;
+  [[nodiscard]] metadata::Minimum effective_minimum() const;
+  [[nodiscard]] metadata::RackOf rack_of() const;
+  [[nodiscard]] bool can_commit(const std::vector<base::BrokerId>& members) const;
   [[nodiscard]] bool caught_up(const Peer& peer, base::Instant now) const;
   [[nodiscard]] static bool eligible(const Peer& peer);
   void go_on(base::Instant now, Output& out);
@@ -381,6 +396,9 @@ class Replica {
   base::LeaderEpoch leader_epoch_{-1};
   base::PartitionEpoch partition_epoch_{-1};
   std::int32_t uncounted_replicas_ = 0;
+  metadata::Minimum minimum_;
+  metadata::Spread isr_spread_;  // kept, because each append and each fetch asks for it
+  std::vector<BrokerRack> racks_;
   base::Offset log_start_;
   base::Offset log_end_;
   base::Offset durable_end_;

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "replication/commit_terms.h"
 #include "replication/inherited_batch.h"
 #include "replication/record_rules.h"
 #include "replication/replica_manager.h"
-#include "replication/uncounted_replicas.h"
 #include "rt/work.h"
 
 namespace moldau::broker {
@@ -42,11 +42,6 @@ std::optional<record::Compression> compression_of(const config::TopicConfig& con
       return record::Compression{record::Codec::kZstd, config.zstd_level};
   }
   UNREACHABLE();
-}
-
-template <class List>
-std::vector<base::BrokerId> ids_of(const List& list) {
-  return {list.begin(), list.end()};
 }
 
 wire::ErrorCode to_wire(storage::ErrorCode code) {
@@ -182,7 +177,11 @@ void Partition::set_registration(const metadata::Partition& registration) {
   replicated_ = registration.replicas.size() > 1;
   being_added_ = registration.adding_replicas.contains(replicas_->node_id());
   follows_in_sync_ = registration.isr.contains(replicas_->node_id());
-  isr_has_spare_ = std::cmp_greater(registration.isr.size(), config_->min_insync_replicas);
+  const ImagePtr image = replicas_->image();
+  const metadata::Minimum minimum =
+      metadata::minimum_of(*image, topic_.view(), config_->min_insync_replicas);
+  isr_has_spare_ = metadata::can_commit_without(registration.isr.span(), replicas_->node_id(),
+                                                metadata::racks_in(*image), minimum);
   const bool on_request = is_elected_on_request(registration);
   if (!state_.live() || state_.withdrawn()) return;
   if (withdraws_for_loss(registration)) return;
@@ -192,18 +191,16 @@ void Partition::set_registration(const metadata::Partition& registration) {
     return;
   }
   if (checks_remote_first(registration)) return;
+  // The registration that ends the epoch is on its way to this loop.
+  if (replicated_ && registration.leader == replicas_->node_id() &&
+      epoch_has_ended(*image, id_, registration.leader_epoch)) {
+    return;
+  }
   tell_core_of_unshared();
   const bool led = is_leader();
-  const bool eligible = registration.eligible_leader_replicas.contains(replicas_->node_id());
-  apply(replica_->step(replica::Registration{.leader = registration.leader,
-                                             .leader_epoch = registration.leader_epoch,
-                                             .partition_epoch = registration.partition_epoch,
-                                             .replicas = ids_of(registration.replicas),
-                                             .isr = ids_of(registration.isr),
-                                             .uncounted_replicas = uncounted_replicas(registration),
-                                             .elected_on_request = on_request,
-                                             .eligible = eligible},
-                       now()));
+  auto told = registration_for_core(*image, id_, registration, minimum, replicas_->node_id());
+  told.elected_on_request = on_request;
+  apply(replica_->step(told, now()));
   if (!led && is_leader() &&
       registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering) {
     ++replicas_->traffic().unclean_elections;
@@ -225,7 +222,7 @@ void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
     open_remote_log();
   }
   notify(&PartitionObserver::setup_changed);
-  if (!replica_) return;
+  if (!replica_ || epoch_has_ended(*replicas_->image(), id_, replica_->leader_epoch())) return;
   apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
 }
 
@@ -504,6 +501,9 @@ bool Partition::may_append(const ProduceTerms& terms, ProduceOutcome& outcome) c
   outcome.leader = replica_->leader();
   outcome.leader_epoch = replica_->leader_epoch();
   outcome.error = replica_->check_append(terms.acks);
+  if (outcome.error == wire::ErrorCode::kNotEnoughReplicas) {
+    outcome.message = replica_->rack_shortage();
+  }
   if (outcome.error != wire::ErrorCode::kNone) return false;
   if (const storage::Error* failure = log_->failure(); failure != nullptr) {
     outcome.error = wire::ErrorCode::kKafkaStorageError;

@@ -8,6 +8,7 @@
 
 #include "apis/on_partition.h"
 #include "config/link_filling.h"
+#include "metadata/rack_rules.h"
 #include "metadata/schemas_topic.h"
 #include "registry_host/registry_host.h"
 #include "registry_host/registry_leader.h"
@@ -76,17 +77,24 @@ std::string RegistryLeader::lack_of_replicas() const {
   const metadata::Topic* topic = image->topic(partition_->id().topic_id);
   const auto* now = topic == nullptr ? nullptr : topic->partitions.find(partition_->id().partition);
   if (now == nullptr) return {};
-  const auto wanted = static_cast<std::size_t>(partition_->config().min_insync_replicas);
-  if (now->isr.size() >= std::min<std::size_t>(wanted, now->replicas.size())) return {};
+  const metadata::Minimum wanted =
+      metadata::minimum_of(*image, topic->name.view(), partition_->config().min_insync_replicas);
+  const metadata::RackOf racks = metadata::racks_in(*image);
+  const metadata::Spread in_sync = metadata::spread_of(now->isr.span(), racks);
+  if (metadata::can_commit(in_sync, wanted.capped_at(now->replicas.size()))) return {};
   std::string absent;
   for (const base::BrokerId replica : now->replicas) {
     if (std::ranges::find(now->isr, replica) != now->isr.end()) continue;
     absent += (absent.empty() ? "" : ", ") + std::to_string(replica.value());
   }
+  const std::string shortage = metadata::rack_shortage(now->isr.span(), racks, wanted);
   return fmt::format(
-      "The topic _schemas has fewer in-sync replicas than min.insync.replicas, which is {}. Start "
-      "the brokers that are not in sync ({}), or run moldau check.",
-      wanted, absent);
+      "The topic _schemas has {}. Start the brokers that are not in sync ({}), or run moldau "
+      "check.",
+      shortage.empty() ? fmt::format("fewer in-sync replicas than min.insync.replicas, which is {}",
+                                     wanted.replicas)
+                       : "in-sync replicas " + shortage,
+      absent);
 }
 
 RegistryReply RegistryLeader::not_ready(const Visit& visit) const {

@@ -52,7 +52,7 @@ struct Assignment {
 std::vector<metadata::Record> partition_records(const View& view, const base::TopicId& topic,
                                                 std::int32_t first,
                                                 const std::vector<Assignment>& assignments,
-                                                std::int32_t min_isr);
+                                                const metadata::Minimum& minimum);
 // An error when the cluster would have more partitions than it may.
 ApiError check_partition_count(const View& view, std::size_t more);
 // Places replicas; the error is one of Kafka's for this case.

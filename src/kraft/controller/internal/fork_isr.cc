@@ -28,22 +28,24 @@ std::map<base::BrokerId, std::string_view> void_receipts(const View& view, const
 }  // namespace
 
 ApiError narrow_fork_isr(const View& view, const Context& context, const ForkEvidence& evidence,
-                         std::int32_t min_isr, std::vector<Assignment>& assignments) {
+                         const metadata::Minimum& minimum, std::vector<Assignment>& assignments) {
   for (const auto& [partition, broker] : evidence.ticket.lacking) {
     const auto index = static_cast<std::size_t>(partition.value());
     if (index < assignments.size()) std::erase(assignments[index].isr, broker);
   }
   const auto reasons = void_receipts(view, context, evidence);
+  const metadata::RackOf racks = metadata::racks_in(view.image());
   for (std::size_t index = 0; index < assignments.size(); ++index) {
     Assignment& assignment = assignments[index];
     std::erase_if(assignment.isr, [&](base::BrokerId id) { return reasons.contains(id); });
-    const std::size_t needed =
-        std::min(static_cast<std::size_t>(std::max(min_isr, 1)), assignment.replicas.size());
-    if (assignment.isr.size() >= needed) continue;
+    const metadata::Minimum needed = minimum.capped_at(assignment.replicas.size());
+    if (metadata::can_commit(metadata::spread_of(assignment.isr, racks), needed)) continue;
+    const std::string shortage = metadata::rack_shortage(assignment.isr, racks, needed);
     std::string message = "Partition " + std::to_string(index) + " of the fork would have " +
-                          std::to_string(assignment.isr.size()) +
-                          " in-sync replica(s), and needs " + std::to_string(needed) +
-                          " by its min.insync.replicas.";
+                          std::to_string(assignment.isr.size()) + " in-sync replica(s)";
+    message += shortage.empty() ? ", and needs " + std::to_string(needed.replicas) +
+                                      " by its min.insync.replicas."
+                                : " " + shortage + ".";
     for (const base::BrokerId id : assignment.replicas) {
       if (std::ranges::count(assignment.isr, id) > 0) continue;
       message += " Broker " + std::to_string(id.value()) + " ";

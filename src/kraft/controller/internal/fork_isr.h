@@ -18,7 +18,8 @@ struct ForkEvidence {
 
 // Removes the replicas that may lack the staged files from each ISR. Fails when too few are left.
 [[nodiscard]] ApiError narrow_fork_isr(const View& view, const Context& context,
-                                       const ForkEvidence& evidence, std::int32_t min_isr,
+                                       const ForkEvidence& evidence,
+                                       const metadata::Minimum& minimum,
                                        std::vector<Assignment>& assignments);
 
 }  // namespace moldau::controller

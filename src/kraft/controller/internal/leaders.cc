@@ -298,7 +298,6 @@ wire::ElectLeadersResponse refuse_election(const wire::ElectLeadersRequest& requ
 PartitionChange change_of(const View& view, const metadata::Topic& topic,
                           base::PartitionIndex index, const Partition& partition,
                           std::function<bool(BrokerId)> is_active) {
-  const auto min_isr = static_cast<std::size_t>(view.min_isr(topic));
   PartitionChange::Rules rules{
       .whereabouts =
           [&view, is_active = std::move(is_active)](BrokerId broker,
@@ -309,7 +308,8 @@ PartitionChange change_of(const View& view, const metadata::Topic& topic,
           },
       .default_directory = [&view](BrokerId broker) { return view.default_directory(broker); },
       .version = view.version(),
-      .min_isr = static_cast<std::int32_t>(std::min(min_isr, partition.replicas.size())),
+      .minimum = view.minimum(topic).capped_at(partition.replicas.size()),
+      .rack_of = metadata::racks_in(view.image()),
       // An empty ISR is left from a time with ELR, and only its rules find a leader again.
       .elr_enabled = view.image().elr_enabled() || (partition.isr.empty() && view.version().elr())};
   return {partition, {.topic_id = topic.id, .partition = index}, std::move(rules)};

@@ -104,12 +104,15 @@ void PartitionChange::complete_reassignment() {
   removing_.clear();
 }
 
-bool PartitionChange::has_min_isr() const {
-  return isr_.size() >= std::min(static_cast<std::size_t>(rules_.min_isr), replicas_.size());
+bool PartitionChange::isr_can_commit() const {
+  metadata::Minimum minimum = rules_.minimum.capped_at(replicas_.size());
+  if (base::planted(base::PlantedBug::kEligibleByCountAlone)) minimum = {minimum.replicas};
+  return metadata::can_commit(metadata::spread_of(isr_, rules_.rack_of), minimum);
 }
 
 void PartitionChange::populate_elr() {
-  if (!rules_.elr_enabled || has_min_isr() || base::planted(base::PlantedBug::kNoEligibleLeaders)) {
+  if (!rules_.elr_enabled || isr_can_commit() ||
+      base::planted(base::PlantedBug::kNoEligibleLeaders)) {
     elr_.clear();
     return;
   }
@@ -133,7 +136,7 @@ void PartitionChange::try_election() {
   if (contains(elr_, elected.leader)) {
     isr_ = {elected.leader};
     // Where one replica is enough, the high watermark moves on without the others.
-    elr_ = has_min_isr() ? Replicas() : without(elr_, {elected.leader});
+    elr_ = isr_can_commit() ? Replicas() : without(elr_, {elected.leader});
   }
   record_.leader = elected.leader;
   if (!elected.unclean) return;

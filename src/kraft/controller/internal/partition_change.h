@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "metadata/can_commit.h"
 #include "metadata/image.h"
 #include "metadata/metadata_version.h"
 #include "metadata/replica_status.h"
@@ -28,7 +29,8 @@ class PartitionChange {
     std::function<metadata::Whereabouts(base::BrokerId, const base::DirectoryId&)> whereabouts;
     std::function<base::DirectoryId(base::BrokerId)> default_directory;
     metadata::MetadataVersion version;
-    std::int32_t min_isr = 1;
+    metadata::Minimum minimum{};
+    metadata::RackOf rack_of = [](base::BrokerId) { return std::string_view(); };
     bool elr_enabled = false;
   };
 
@@ -86,7 +88,7 @@ class PartitionChange {
   [[nodiscard]] bool is_lost(base::BrokerId replica) const;
   [[nodiscard]] Elected elect() const;
   void complete_reassignment();
-  [[nodiscard]] bool has_min_isr() const;
+  [[nodiscard]] bool isr_can_commit() const;
   void populate_elr();
   void try_election();
   void bump_epoch_for_reassignment();

@@ -47,7 +47,7 @@ struct World {
                  },
              .default_directory = [](BrokerId) { return base::kDirectoryUnassigned; },
              .version = *metadata::MetadataVersion::from_level(level),
-             .min_isr = min_isr,
+             .minimum = {.replicas = min_isr},
              .elr_enabled = elr}};
   }
 };

@@ -110,8 +110,10 @@ wire::CreatePartitionsResponse::CreatePartitionsTopicResult result_of(const base
 // Nothing is committed below the minimum ISR, so replicas on fenced brokers lack nothing. Without
 // them, the loss of one disk would leave the partition to an unclean election. A partition that
 // begins with records, in a fork, never begins below the minimum (fork_isr.h).
-metadata::Replicas first_eligible(const Assignment& assignment, std::int32_t min_isr) {
-  if (std::cmp_greater_equal(assignment.isr.size(), min_isr)) return {};
+metadata::Replicas first_eligible(const View& view, const Assignment& assignment,
+                                  const metadata::Minimum& minimum) {
+  const metadata::RackOf racks = metadata::racks_in(view.image());
+  if (metadata::can_commit(metadata::spread_of(assignment.isr, racks), minimum)) return {};
   std::vector<BrokerId> eligible = assignment.replicas;
   for (const BrokerId broker : assignment.isr) std::erase(eligible, broker);
   std::ranges::sort(eligible);
@@ -123,7 +125,7 @@ metadata::Replicas first_eligible(const Assignment& assignment, std::int32_t min
 std::vector<metadata::Record> partition_records(const View& view, const base::TopicId& topic,
                                                 std::int32_t first,
                                                 const std::vector<Assignment>& assignments,
-                                                std::int32_t min_isr) {
+                                                const metadata::Minimum& minimum) {
   std::vector<metadata::Record> records;
   records.reserve(assignments.size());
   for (const auto& assignment : assignments) {
@@ -131,7 +133,7 @@ std::vector<metadata::Record> partition_records(const View& view, const base::To
     partition.replicas = metadata::Replicas(assignment.replicas);
     partition.isr = metadata::Replicas(assignment.isr);
     if (view.image().elr_enabled()) {
-      partition.eligible_leader_replicas = first_eligible(assignment, min_isr);
+      partition.eligible_leader_replicas = first_eligible(view, assignment, minimum);
     }
     partition.leader = assignment.isr.front();
     partition.leader_epoch = assignment.leader_epoch;
@@ -272,7 +274,7 @@ Decision<wire::CreatePartitionsResponse> create_partitions(
       for (Assignment& assignment : *assignments) assignment.leader_epoch = epoch;
       const std::size_t first_record = decision.records.size();
       for (auto& record :
-           partition_records(view, topic->id, first, *assignments, view.min_isr(*topic))) {
+           partition_records(view, topic->id, first, *assignments, view.minimum(*topic))) {
         decision.records.push_back(std::move(record));
       }
       error = view.admit(decision.records, first_record, Claim::kBulk);

@@ -220,6 +220,12 @@ Result success(const config::Layers& layers, const Creatable& topic, const base:
   return result;
 }
 
+metadata::Minimum minimum_of_plan(const View& view, const config::Layers& layers,
+                                  const Plan& plan) {
+  return metadata::minimum_with(view.image(), plan.configs,
+                                config::resolve_topic(layers, plan.configs).min_insync_replicas);
+}
+
 // TopicRecord, its configs, its partitions: in this order, so that a reader of a cut log is
 // consistent.
 void add_records(const View& view, const config::Layers& layers, const base::TopicName& name,
@@ -237,8 +243,8 @@ void add_records(const View& view, const config::Layers& layers, const base::Top
     config.value = value;
     records.push_back(view.record(std::move(config)));
   }
-  const std::int32_t min_isr = config::resolve_topic(layers, plan.configs).min_insync_replicas;
-  for (auto& record : partition_records(view, id, 0, plan.assignments, min_isr)) {
+  const metadata::Minimum minimum = minimum_of_plan(view, layers, plan);
+  for (auto& record : partition_records(view, id, 0, plan.assignments, minimum)) {
     records.push_back(std::move(record));
   }
 }
@@ -263,7 +269,7 @@ ApiError plan_fork(const View& view, const Context& context, const config::Layer
                                  plan.configs);
   return narrow_fork_isr(
       view, context, {.ticket = *ticket, .receipts = wire::fork_receipts_in(topic.unknown_tags)},
-      config::resolve_topic(layers, plan.configs).min_insync_replicas, plan.assignments);
+      minimum_of_plan(view, layers, plan), plan.assignments);
 }
 
 std::expected<Plan, ApiError> plan_topic(const View& view, const Context& context,

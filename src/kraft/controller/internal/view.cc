@@ -56,9 +56,10 @@ const View::LeaderRules& View::leader_rules(const metadata::Topic& topic) const 
   const config::Value unclean = topic_value(topic, "unclean.leader.election.enable");
   const auto* number = std::get_if<std::int64_t>(&min_isr);
   const auto* flag = std::get_if<bool>(&unclean);
+  const std::int32_t replicas = number == nullptr ? 1 : static_cast<std::int32_t>(*number);
   return last_rules_.emplace(
       LeaderRules{.topic = topic.id,
-                  .min_isr = number == nullptr ? 1 : static_cast<std::int32_t>(*number),
+                  .minimum = metadata::minimum_of(image(), topic.name.view(), replicas),
                   .unclean_election = flag != nullptr && *flag});
 }
 

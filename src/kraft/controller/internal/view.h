@@ -13,6 +13,7 @@
 #include "config/value.h"
 #include "controller/controller.h"
 #include "controller/internal/state.h"
+#include "metadata/rack_rules.h"
 #include "wire/error_code.h"
 
 namespace moldau::controller {
@@ -59,8 +60,8 @@ class View {
   [[nodiscard]] config::Layers layers() const;
   // Single values of a topic, without resolving all of them: these are asked for each partition,
   // mostly of one topic after the other.
-  [[nodiscard]] std::int32_t min_isr(const metadata::Topic& topic) const {
-    return leader_rules(topic).min_isr;
+  [[nodiscard]] metadata::Minimum minimum(const metadata::Topic& topic) const {
+    return leader_rules(topic).minimum;
   }
   [[nodiscard]] bool unclean_election(const metadata::Topic& topic) const {
     return leader_rules(topic).unclean_election;
@@ -96,7 +97,7 @@ class View {
  private:
   struct LeaderRules {
     base::TopicId topic;
-    std::int32_t min_isr = 1;
+    metadata::Minimum minimum;
     bool unclean_election = false;
   };
   [[nodiscard]] const LeaderRules& leader_rules(const metadata::Topic& topic) const;

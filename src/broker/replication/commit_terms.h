@@ -1,0 +1,52 @@
+// What a partition takes from the newest image for its commits. That image may be ahead of the
+// registration that the partition is given. Pure; any loop.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "metadata/rack_rules.h"
+#include "replica/replica.h"
+#include "replication/uncounted_replicas.h"
+
+namespace moldau::broker {
+
+// A leader whose epoch has ended must not take a minimum from the image. If it was lowered for the
+// successor, the old ISR would commit records that the successor lacks.
+[[nodiscard]] inline bool epoch_has_ended(const metadata::Image& image,
+                                          const base::TopicIdPartition& id,
+                                          base::LeaderEpoch epoch) {
+  const metadata::Partition* newest = image.partition(id);
+  return newest != nullptr && newest->leader_epoch > epoch;
+}
+
+// A member that has since left the ISR adds no rack, because it may have returned in another one.
+[[nodiscard]] inline std::vector<replica::BrokerRack> racks_for_commits(
+    const metadata::Image& image, const base::TopicIdPartition& id,
+    const metadata::Partition& registration, const metadata::Minimum& minimum) {
+  std::vector<replica::BrokerRack> racks;
+  const metadata::Partition* newest = minimum.has_rack_rule() ? image.partition(id) : nullptr;
+  if (newest == nullptr) return racks;
+  for (const base::BrokerId broker : registration.replicas) {
+    if (registration.isr.contains(broker) && !newest->isr.contains(broker)) continue;
+    racks.push_back({.id = broker, .rack = std::string(metadata::racks_in(image)(broker))});
+  }
+  return racks;
+}
+
+[[nodiscard]] inline replica::Registration registration_for_core(
+    const metadata::Image& image, const base::TopicIdPartition& id,
+    const metadata::Partition& registration, const metadata::Minimum& minimum,
+    base::BrokerId self) {
+  return {.leader = registration.leader,
+          .leader_epoch = registration.leader_epoch,
+          .partition_epoch = registration.partition_epoch,
+          .replicas = registration.replicas.to_vector(),
+          .isr = registration.isr.to_vector(),
+          .uncounted_replicas = uncounted_replicas(registration),
+          .eligible = registration.eligible_leader_replicas.contains(self),
+          .minimum = minimum,
+          .racks = racks_for_commits(image, id, registration, minimum)};
+}
+
+}  // namespace moldau::broker
