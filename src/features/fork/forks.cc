@@ -87,8 +87,8 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
     plan.isr = partition->replica()->isr();
     if (!registration->removing_replicas.empty()) {
       // A move has the old and the new replicas, and the fork must not keep both for good.
-      std::ranges::stable_sort(plan.replicas, {}, [&](base::BrokerId id) {
-        return std::pair(id != plan.leader_id, std::ranges::count(plan.isr, id) == 0);
+      std::ranges::sort(plan.replicas, {}, [&](base::BrokerId id) {
+        return std::tuple(id != plan.leader_id, std::ranges::count(plan.isr, id) == 0, id);
       });
       plan.replicas.resize(plan.replicas.size() - registration->removing_replicas.size());
     }
