@@ -221,8 +221,10 @@ def a_slow_move_is_interrupted_and_cancelled(cluster):
         move, = cluster.document("cluster", "moves")
         expect(move["topic"] == "slow" and move["bytes_left"] > 0, f"{move}")
         expect(cluster.throttles() > 0, "no throttle")
-        busy = cluster.run("cluster", "rebalance", status=1)
-        expect(b"moving already" in busy.stderr, f"{busy}")
+        expect(move["waits_for"] == f"broker {move['to'][1]} to catch up", f"{move}")
+        expect(b"moving already" in cluster.output("cluster", "rebalance"), "no word of the move")
+        again = cluster.document("topic", "alter", "slow", "-r", "2", "--dry-run")
+        expect(again["moves"] == [], f"{again}")
         cluster.run("cluster", "moves", *ending)
         wanted = before if ending == ["--cancel"] else [move["to"]]
         wait_for(f"replicas {wanted}", lambda wanted=wanted: cluster.replicas("slow") == wanted)
