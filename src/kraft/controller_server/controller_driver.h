@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/pool_reserve.h"
+#include "config/rack_settings.h"
 #include "controller/clock_judge.h"
 #include "controller/controller.h"
 #include "controller_server/admin_changes.h"
@@ -180,12 +181,35 @@ class ControllerDriver final : public RaftListener {
   rt::Scope scope_;  // last: its frames use the members above
 };
 
+template <class Request>
+inline constexpr bool kAltersConfigs =
+    std::is_same_v<Request, wire::AlterConfigsRequest> ||
+    std::is_same_v<Request, wire::IncrementalAlterConfigsRequest>;
+
 // Whether it may change more partitions than it names. These use neither chance nor a quota.
 template <class Request>
-inline constexpr bool kMayBeLarge = std::is_same_v<Request, wire::BrokerHeartbeatRequest> ||
-                                    std::is_same_v<Request, wire::BrokerRegistrationRequest> ||
-                                    std::is_same_v<Request, wire::UnregisterBrokerRequest> ||
-                                    std::is_same_v<Request, wire::ElectLeadersRequest>;
+inline constexpr bool kMayBeLarge =
+    std::is_same_v<Request, wire::BrokerHeartbeatRequest> ||
+    std::is_same_v<Request, wire::BrokerRegistrationRequest> ||
+    std::is_same_v<Request, wire::UnregisterBrokerRequest> ||
+    std::is_same_v<Request, wire::ElectLeadersRequest> || kAltersConfigs<Request>;
+
+// Of all settings, only a minimum for all brokers changes every partition.
+template <class Request>
+[[nodiscard]] bool may_be_large(const Request& request) {
+  if constexpr (kAltersConfigs<Request>) {
+    for (const auto& resource : request.resources) {
+      if (static_cast<metadata::ResourceType>(resource.resource_type) !=
+          metadata::ResourceType::kBroker)
+        continue;
+      for (const auto& setting : resource.configs) {
+        if (config::is_minimum_key(setting.name)) return true;
+      }
+    }
+    return false;
+  }
+  return kMayBeLarge<Request>;
+}
 
 template <class Response, class Request, class Decide>
 controller::Decision<Response> ControllerDriver::decide_once(const Request& request,
@@ -216,7 +240,8 @@ rt::Task<ControllerDriver::Appended> ControllerDriver::append_large(
   if constexpr (requires { request->broker_id; }) large_for_ = request->broker_id;
   const base::LeaderEpoch epoch = epoch_;
   const auto core = core_.frozen();
-  const controller::Context asked = context();
+  controller::Context asked = context();
+  asked.forwarded = route.forwarded;
   auto decided = co_await rt::run_work(*loop_, [&] { return core->decide(asked, *request); });
   if (leads_in(epoch)) {
     *decision = decide_once<Response>(*request, route, [&] { return std::move(decided); });
@@ -249,7 +274,7 @@ rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQu
     decision = decide_once<Response>(request, route, [&] {
       return controller::Decision<Response>{.response = refuse_all(request, refusal)};
     });
-  } else if (!kMayBeLarge<Request> || !is_large()) {
+  } else if (!is_large() || !may_be_large(request)) {
     const OwnersShare share(*this, rt::owner_of(co_await rt::CurrentBill()));
     controller::Context asked = context(quota);
     asked.forwarded = route.forwarded;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/rack_settings.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
 
@@ -61,7 +62,7 @@ Entry set_entry(const Layers& broker, const std::string& name, const std::string
   const bool stored = broker.dynamic_broker.contains(name) || broker.dynamic_default.contains(name);
   const auto reason = no_stored_effect(name);
   if (stored && reason && (key == nullptr || key->honoured())) {
-    entry.documentation += std::string(kWithoutEffect) + std::string(*reason) + ".";
+    add_reason_without_effect(entry, *reason);
   }
   return entry;
 }
@@ -87,11 +88,19 @@ std::vector<Entry> describe_topic(const Layers& broker, const Values& overrides)
   std::vector<Entry> entries;
   for (const Key& key : keys(Scope::kTopic)) {
     const auto own = text_of(overrides, key.name);
-    if (key.internal && !own) continue;
+    auto for_all = is_rack_key(key.name) ? text_of(broker.dynamic_default, key.name) : std::nullopt;
+    if (for_all && !is_readable(key.name, *for_all)) for_all.reset();
+    if (key.internal && !own && !for_all) continue;
     Entry entry;
     const auto synonyms = broker_synonyms(key.name);
     if (!synonyms.empty()) entry.synonyms = broker.synonyms(synonyms.front().broker_key);
     entry.value = shown(key, own ? own : topic_fallback(broker, key));
+    if (for_all) {
+      entry.synonyms.push_back({.name = std::string(key.name),
+                                .value = shown(key, for_all),
+                                .source = Source::kDynamicDefaultBroker});
+      if (!own) entry.value = shown(key, for_all);
+    }
     // Tools that keep topics as they are declared delete every other override.
     entry.read_only = key.update == Update::kReadOnly;
     fill(entry, key, own, entry.read_only ? Source::kDefault : Source::kTopic);
@@ -112,6 +121,9 @@ std::vector<Entry> describe_broker(const Layers& broker) {
     entry.value = shown(key, text ? std::optional(std::string(*text)) : std::nullopt);
     entry.read_only = key.update == Update::kReadOnly;
     fill(entry, key, std::nullopt, Source::kUnknown);
+    if (is_rack_key(key.name) && entry.source != Source::kDynamicDefaultBroker) {
+      add_reason_without_effect(entry, kOnlyForAllBrokers);
+    }
     entries.push_back(std::move(entry));
   }
   for (const Values* layer : {&broker.dynamic_broker, &broker.dynamic_default, &broker.file}) {
@@ -172,6 +184,10 @@ std::vector<Entry> describe_client_metrics(const Values& values) {
     entries.push_back(std::move(entry));
   }
   return entries;
+}
+
+void add_reason_without_effect(Entry& entry, std::string_view reason) {
+  entry.documentation += std::string(kWithoutEffect) + std::string(reason) + ".";
 }
 
 std::string_view reason_without_effect(std::string_view documentation) {

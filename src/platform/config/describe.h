@@ -38,4 +38,7 @@ struct Entry {
 [[nodiscard]] std::string_view reason_without_effect(std::string_view documentation
                                                      [[clang::lifetimebound]]);
 
+// Makes the entry's documentation say why its value has no effect.
+void add_reason_without_effect(Entry& entry, std::string_view reason);
+
 }  // namespace moldau::config

@@ -213,6 +213,8 @@ std::expected<void, std::string> check_dynamic_broker(const Values& values, bool
 
 std::optional<std::string_view> no_stored_effect(std::string_view name) {
   const Key* key = find_broker_key(name);
+  // KIP-1290 proposes this name.
+  if (name == "min.insync.racks") return "the setting for racks is moldau.min.insync.racks";
   if (key == nullptr) return "it is not a known configuration";
   if (!key->honoured()) return key->no_effect;
   const auto of_listener = split_listener_key(name);

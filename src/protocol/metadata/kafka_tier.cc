@@ -1,5 +1,7 @@
 #include "metadata/kafka_tier.h"
 
+#include "config/tier_settings.h"
+#include "metadata/era_of.h"
 #include "metadata/moldau_version.h"
 
 namespace moldau::metadata {
@@ -37,6 +39,12 @@ std::string tiered_topic_error(std::string_view topic) {
 
 bool has_own_tier(const Image& image) {
   return image.feature_level(kMoldauVersionFeature) >= kTiersLevel;
+}
+
+bool may_have_store(const Image& image) {
+  if (image.feature_level(kMoldauVersionFeature) < kRackRulesLevel) return has_own_tier(image);
+  return !config::text_at(image.configs(ResourceType::kBroker, ""), config::kTierIdKey).empty() ||
+         !image.configs(kEraResource, "").empty();
 }
 
 std::optional<std::string> any_tiered_topic(const Image& image) {

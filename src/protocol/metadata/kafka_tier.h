@@ -20,6 +20,8 @@ inline constexpr std::string_view kRemoteStorageKey = "remote.storage.enable";
 [[nodiscard]] std::string tiered_topic_error(std::string_view topic);
 
 [[nodiscard]] bool has_own_tier(const Image& image);
+// Whether the cluster may have written to a store. A rule for racks raises the level without one.
+[[nodiscard]] bool may_have_store(const Image& image);
 // Of either tier: some tiered topic, and one of which the broker has a replica.
 [[nodiscard]] std::optional<std::string> any_tiered_topic(const Image& image);
 [[nodiscard]] std::optional<std::string> tiered_replica(const Image& image, base::BrokerId broker);

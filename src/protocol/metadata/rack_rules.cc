@@ -38,6 +38,11 @@ Minimum stored_minimum(const ConfigValues& of_topic, const ConfigValues& of_clus
   return {.racks = read(config::kMinRacksKey), .regions = read(config::kMinRegionsKey)};
 }
 
+bool is_rack_rule(std::string_view key, std::string_view value) {
+  return config::is_rack_minimum_key(key) &&
+         stored_minimum({{std::string(key), std::string(value)}}, {}).has_rack_rule();
+}
+
 Minimum minimum_of(const Image& image, std::string_view topic, std::int32_t replicas) {
   if (!rack_rules_count(image)) return {.replicas = replicas};
   return minimum_with(image, image.configs(ResourceType::kTopic, topic), replicas);

@@ -20,6 +20,9 @@ namespace moldau::metadata {
 // Whether the cluster's moldau.version lets stored minimums of racks and regions count.
 [[nodiscard]] bool rack_rules_count(const Image& image);
 
+// Whether this setting asks for more than one rack or region.
+[[nodiscard]] bool is_rack_rule(std::string_view key, std::string_view value);
+
 // The racks and regions that these settings ask for, whatever the level. The topic's value wins,
 // and one that does not parse is passed over.
 [[nodiscard]] Minimum stored_minimum(const ConfigValues& of_topic, const ConfigValues& of_cluster);
