@@ -87,13 +87,23 @@ rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* opt
                                 rt::StopToken interrupted) {
   MoveRequest request = options->request();
   request.elect_all_leaders = true;
-  request.plan = [options](const PlanInput& input) { return plan_whole_cluster(input, *options); };
+  bool moving_by_hand = false;
+  request.plan = [options, &moving_by_hand](const PlanInput& input) {
+    moving_by_hand = !input.balancing() &&
+                     std::ranges::any_of(input.placement.partitions, &PlacedPartition::moving);
+    return plan_whole_cluster(input, *options);
+  };
   // The other topics can be balanced all the same.
   const HiddenWork any{.is_needed = [](const auto&) { return true; }, .state = "of the cluster"};
   if (const auto whole = co_await check_hidden_work(cluster, any); !whole) {
     print_error(whole.error().message);
   }
-  co_return co_await run_moves(cluster, std::move(request), interrupted);
+  const int code = co_await run_moves(cluster, std::move(request), interrupted);
+  if (code != kExitDone || options->execute || !moving_by_hand) co_return code;
+  // Scripts tell by this exit code that the moves of an earlier command have not ended.
+  print_error("partitions are moving already, so this plan holds only if those moves end");
+  print_moves_go_on();
+  co_return kExitFailed;
 }
 
 rt::Task<int> drain_brokers(client::Cluster* cluster, const MoveOptions* options,
