@@ -37,7 +37,8 @@ CALLS = [
     Ban(r"\bthrow\b", "return std::expected", ("cmd",)),
     Ban(r"\btry\s*\{|\bcatch\s*\(", "return std::expected; only CLI11 throws", ("cmd",)),
     Ban(r"(?<!operator )\bnew\s+[\w:(<]|\bnew\s*\(", "use a value or std::make_unique",
-        ("base/bytes.cc",), unless=r"\bunique_ptr<[^;()]*\(\s*new\b"),  # a private constructor
+        ("base/bytes.cc", "base/block_pool.cc", "base/reused_memory.h"),
+        unless=r"\bunique_ptr<[^;()]*\(\s*new\b"),  # a private constructor
     Ban(r"(?<!=)(?<!operator)\s\bdelete\b(?:\s*\[\])?\s+[\w(*]",
         "let a destructor or unique_ptr do it"),
     Ban(r"\b(?:secure_)?getenv\b", "read the environment in cmd and pass a value down", ("cmd",)),
