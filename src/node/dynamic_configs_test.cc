@@ -335,6 +335,10 @@ constexpr Shown kShown[] = {
 // of a node in storage/compaction_test.cc, that it hears of a change and slow requests below, the
 // rate of moves and cordoned directories in handlers/log_dirs_test.cc.
 constexpr std::string_view kShownElsewhere[] = {
+    // tests/cluster/test_rack_commits.py
+    "moldau.leader.racks",
+    "moldau.min.insync.racks",
+    "moldau.min.insync.regions",
     // tests/tier/test_tiered_topics.py
     "local.retention.bytes",
     "local.retention.ms",

@@ -11,6 +11,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "config/describe.h"
+#include "config/rack_settings.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
 #include "config/tls_settings.h"
@@ -94,6 +95,19 @@ std::string reason_without_effect(ConfigResource kind, const Settings& explained
   return kind == ConfigResource::kBroker ? reason_of_unlisted_key(explained, change.name) : "";
 }
 
+// Whether such a setting counts shows only afterwards, since it may raise moldau.version.
+rt::Task<std::string> reason_of_rack_key(client::Cluster* cluster, std::string broker,
+                                         client::SettingChange change) {
+  if (!broker.empty()) co_return std::string(config::kOnlyForAllBrokers);
+  const auto after =
+      co_await client::SettingsAdmin(*cluster).describe_one(ConfigResource::kBroker, broker);
+  const Setting* setting = after ? find_setting(*after, change.name) : nullptr;
+  if (setting == nullptr) co_return "";
+  // A broker hides the value of a key that it does not know.
+  if (setting->is_sensitive) co_return "it is not a known configuration";
+  co_return std::string(config::reason_without_effect(setting->documentation.value_or("")));
+}
+
 bool is_secret(ConfigResource kind, std::string_view key) {
   return broker::may_be_secret(static_cast<broker::ConfigType>(kind), key);
 }
@@ -132,7 +146,10 @@ rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& opt
   for (const client::SettingChange& change : changes) {
     const Setting* setting = find_setting(*before, change.name);
     const auto old = setting == nullptr ? std::nullopt : setting->value;
-    const std::string no_effect = reason_without_effect(kind, explained, change);
+    std::string no_effect = reason_without_effect(kind, explained, change);
+    if (kind == ConfigResource::kBroker && change.value && config::is_rack_key(change.name)) {
+      no_effect = co_await reason_of_rack_key(&cluster, name, change);
+    }
     // Of other kinds the cluster may know more keys than this release, and none is a secret.
     const bool hidden =
         change.value && kind == ConfigResource::kBroker && is_secret(kind, change.name);

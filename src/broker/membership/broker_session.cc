@@ -7,7 +7,9 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "wire/quorum_silence.h"
+#include "wire/refusal_reason.h"
 #include "wire/session_timeout.h"
+#include "wire/tag_content.h"
 
 namespace moldau::broker {
 namespace {
@@ -17,10 +19,15 @@ constexpr base::Duration kShutdownHeartbeatInterval = std::chrono::milliseconds(
 // A session then outlasts a lost heartbeat, its timeout, and the retry.
 constexpr int kHeartbeatsInSessionMin = 4;
 
-std::string explain_refusal(const BrokerSession::Options& options, wire::ErrorCode error) {
+std::string explain_refusal(const BrokerSession::Options& options,
+                            const wire::BrokerRegistrationResponse& response) {
+  const wire::ErrorCode error = response.error_code;
   const std::string id = std::to_string(options.id.value());
   const std::string refused =
       "the controller refused the registration of node " + id + ": " + std::string(name(error));
+  const base::SharedBytes reason =
+      wire::tag_content(response.unknown_tags, wire::kRefusalReasonTag);
+  if (!reason.empty()) return refused + ": " + std::string(reason.text());
   switch (error) {
     case wire::ErrorCode::kDuplicateBrokerRegistration:
       return refused + ": another process has a session with node.id=" + id +
@@ -55,7 +62,7 @@ std::string explain_end(const BrokerSession::Options& options, BrokerSession::En
   const std::string id = std::to_string(options.id.value());
   switch (why) {
     case BrokerSession::End::kWrongCluster:
-      return explain_refusal(options, wire::ErrorCode::kInconsistentClusterId);
+      return explain_refusal(options, {.error_code = wire::ErrorCode::kInconsistentClusterId});
     case BrokerSession::End::kReplaced:
       return "another process has registered with node.id=" + id +
              "; if it replaces this node, do not start this node again; otherwise give each node a "
@@ -165,7 +172,7 @@ void BrokerSession::received(const wire::BrokerRegistrationResponse& response, b
   if (const wire::ErrorCode error = response.error_code; error != wire::ErrorCode::kNone) {
     if (registered_) return failed(std::string(name(error)), now);
     if (error == wire::ErrorCode::kInconsistentClusterId) return end(End::kWrongCluster);
-    return retry(explain_refusal(options_, error), now);
+    return retry(explain_refusal(options_, response), now);
   }
   if (registered_ && response.broker_epoch != epoch_) return end(End::kRejected);
   registered_ = true;

@@ -6,9 +6,11 @@
 
 #include "config/guards.h"
 #include "config/providers.h"
+#include "config/rack_settings.h"
 #include "config/stored_checks.h"
 #include "coordinator/group_host.h"
 #include "metadata/kafka_tier.h"
+#include "metadata/rack_rules.h"
 #include "metadata/reserved_topics.h"
 #include "metadata/snapshot.h"
 #include "replication/replica_manager.h"
@@ -368,9 +370,19 @@ void MetadataPublisher::warn_of_broker_configs(const metadata::Image& image) {
                "{key} is set in the cluster and has no effect here: {reason}", name, *reason);
     }
   }
+  const auto& for_all = image.configs(metadata::ResourceType::kBroker, "");
+  for (const std::string_view name : config::kRackKeys) {
+    const bool awaits_level = metadata::is_rack_rule(name, config::text_at(for_all, name)) &&
+                              !metadata::rack_rules_count(image);
+    // A controller goes live before the first broker has made it store the value.
+    const bool only_here =
+        layers_.is_set(name) && !for_all.contains(name) && !image.brokers().empty();
+    if ((!awaits_level && !only_here) || !warned_of_.emplace(name).second) continue;
+    LOG_WARN(loop_->log(), "metadata", "{key} has no effect: {reason}", name,
+             awaits_level ? config::kNeedsRackRulesLevel : config::kOnlyForAllBrokers);
+  }
   // Nobody has set this one for the cluster: eligible leader replicas did, once, from a file.
   const std::string key = "min.insync.replicas";
-  const auto& for_all = image.configs(metadata::ResourceType::kBroker, "");
   const auto own = layers_.file.find(key);
   const auto stored = for_all.find(key);
   if (!image.elr_enabled() || own == layers_.file.end() || stored == for_all.end()) return;

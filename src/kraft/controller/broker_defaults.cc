@@ -6,6 +6,10 @@
 #include <string_view>
 #include <utility>
 
+#include "config/rack_settings.h"
+#include "metadata/moldau_version.h"
+#include "metadata/rack_rules.h"
+
 namespace moldau::controller {
 namespace {
 
@@ -33,6 +37,20 @@ std::int32_t announced_default(const Settings& settings, const metadata::Image& 
   return largest;
 }
 
+// A voter that has not registered yet is taken to run this release, as the cluster is new.
+bool new_cluster_serves_rack_rules(const metadata::Image& image,
+                                   const wire::BrokerRegistrationRequest& request) {
+  for (const auto& [id, controller] : image.controllers()) {
+    const auto range = controller.features.find(metadata::kMoldauVersionFeature);
+    if (range == controller.features.end() || range->second.max < metadata::kRackRulesLevel)
+      return false;
+  }
+  return image.elr_enabled() && std::ranges::any_of(request.features, [](const auto& feature) {
+           return feature.name == metadata::kMoldauVersionFeature &&
+                  feature.max_supported_version >= metadata::kRackRulesLevel;
+         });
+}
+
 }  // namespace
 
 void announce_topic_defaults(const config::BrokerConfig& config,
@@ -46,6 +64,13 @@ void announce_topic_defaults(const config::BrokerConfig& config,
     feature.name = feature_of_key(key);
     feature.max_supported_version = static_cast<std::int16_t>(
         std::min<std::int32_t>(value, std::numeric_limits<std::int16_t>::max()));
+  }
+  for (const std::string_view key : config::kRackKeys) {
+    const auto value = config.layers.file.find(key);
+    if (value == config.layers.file.end()) continue;
+    auto& feature = request.features.emplace_back();
+    feature.name = value->first + "=" + value->second;
+    feature.max_supported_version = 1;
   }
 }
 
@@ -74,6 +99,29 @@ void adopt_min_isr(const Settings& settings, const metadata::Image& image,
   record.name = kDefaultMinIsrKey;
   record.value = std::to_string(wanted->max_supported_version);
   records.push_back({.record = std::move(record), .version = 0});
+}
+
+void adopt_rack_settings(const Settings& settings, const metadata::Image& image,
+                         const wire::BrokerRegistrationRequest& request,
+                         std::vector<metadata::Record>& records) {
+  if (!image.brokers().empty() || !image.topics().empty()) return;
+  config::Values seeds = settings.layers.file;
+  for (const auto& feature : request.features) {
+    const std::size_t equals = feature.name.find('=');
+    if (equals == std::string::npos) continue;
+    seeds.try_emplace(feature.name.substr(0, equals), feature.name.substr(equals + 1));
+  }
+  const auto& for_all = image.configs(metadata::ResourceType::kBroker, "");
+  for (const auto& [key, value] : seeds) {
+    if (!config::is_rack_key(key) || for_all.contains(key)) continue;
+    if (metadata::is_rack_rule(key, value) && !new_cluster_serves_rack_rules(image, request))
+      continue;
+    wire::ConfigRecord record;
+    record.resource_type = std::to_underlying(metadata::ResourceType::kBroker);
+    record.name = key;
+    record.value = value;
+    records.push_back({.record = std::move(record), .version = 0});
+  }
 }
 
 }  // namespace moldau::controller

@@ -29,4 +29,10 @@ void adopt_min_isr(const Settings& settings, const metadata::Image& image,
                    const wire::BrokerRegistrationRequest& request,
                    std::vector<metadata::Record>& records);
 
+// Stores the settings for racks when the first broker of a new cluster registers. Each comes from
+// this controller's file, or else from that broker's.
+void adopt_rack_settings(const Settings& settings, const metadata::Image& image,
+                         const wire::BrokerRegistrationRequest& request,
+                         std::vector<metadata::Record>& records);
+
 }  // namespace moldau::controller

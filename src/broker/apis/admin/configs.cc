@@ -12,7 +12,9 @@
 #include "apis/handlers.h"
 #include "apis/response_sizes.h"
 #include "config/describe.h"
+#include "config/rack_settings.h"
 #include "controller/topic_name.h"
+#include "metadata/rack_rules.h"
 #include "rt/work.h"
 
 namespace moldau::broker {
@@ -79,9 +81,9 @@ class Describer {
       case ConfigType::kTopic:
         return topic(name);
       case ConfigType::kBroker:
-        if (name.empty()) return config::describe_broker_defaults(layers_);
+        if (name.empty()) return with_level_noted(config::describe_broker_defaults(layers_));
         if (auto why = not_this_node(name, " or empty string,")) return not_described(*why);
-        return config::describe_broker(layers_);
+        return with_level_noted(config::describe_broker(layers_));
       case ConfigType::kBrokerLogger:
         if (name.empty()) return not_described("Broker id must not be empty");
         if (auto why = not_this_node(name, "")) return not_described(*why);
@@ -108,7 +110,22 @@ class Describer {
     if (image_->topic(name) == nullptr) {
       return not_described("", wire::ErrorCode::kUnknownTopicOrPartition);
     }
-    return config::describe_topic(layers_, image_->configs(ConfigType::kTopic, name));
+    auto entries = config::describe_topic(layers_, image_->configs(ConfigType::kTopic, name));
+    std::erase_if(entries, [this](const config::Entry& entry) { return awaits_level(entry); });
+    return entries;
+  }
+
+  // An older controller stores a minimum of racks for all brokers, and raises no level.
+  [[nodiscard]] bool awaits_level(const config::Entry& entry) const {
+    return entry.source == config::Source::kDynamicDefaultBroker && entry.value &&
+           metadata::is_rack_rule(entry.name, *entry.value) && !metadata::rack_rules_count(*image_);
+  }
+  [[nodiscard]] FoundConfigs with_level_noted(std::vector<config::Entry> entries) const {
+    for (config::Entry& entry : entries) {
+      if (awaits_level(entry))
+        config::add_reason_without_effect(entry, config::kNeedsRackRulesLevel);
+    }
+    return entries;
   }
 
   [[nodiscard]] std::optional<std::string> not_this_node(const std::string& name,

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "config/rack_settings.h"
 #include "links/epoch_plan.h"
 #include "links/former_table.h"
 #include "links/merge_history.h"
@@ -13,6 +14,7 @@
 #include "links/succession.h"
 #include "links/trim_plan.h"
 #include "links/unreadable.h"
+#include "metadata/rack_rules.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -158,6 +160,9 @@ std::vector<Change> seal_at_cut(const Situation& situation, const LocalTopic& to
   // Its replicas may be placed on brokers that are down, and a failover must not wait for those.
   Change side = create_side_topic(topic, {});
   set(side, "min.insync.replicas", "1");
+  const metadata::Minimum inherited = metadata::minimum_with(*situation.image, {}, 1);
+  if (inherited.racks > 1) set(side, config::kMinRacksKey, "1");
+  if (inherited.regions > 1) set(side, config::kMinRegionsKey, "1");
   if (auto steps = await_side_topic(situation, topic, side, with_tail)) return std::move(*steps);
   return {order_truncation(situation, topic, std::move(next))};
 }

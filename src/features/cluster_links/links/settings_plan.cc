@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "config/rack_settings.h"
 #include "config/table.h"
 #include "links/residency_plan.h"
 #include "wire/link_commands.h"
@@ -53,6 +54,8 @@ bool is_mirrored_key(std::string_view key) {
   const config::Key* known = config::find_key(config::Scope::kTopic, key);
   return known != nullptr && known->honoured() && !lists_setting(kNeverMirrored, key) &&
          !config::is_link_key(key) && !key.starts_with("moldau.fork.") &&
+         // Each cluster has its own racks.
+         !config::is_rack_key(key) &&
          // Each cluster has its own store, or none.
          !key.starts_with("remote.") && !key.starts_with("local.retention.") &&
          // They ask the cluster's own registry. One without the schemas would refuse every record

@@ -10,11 +10,13 @@
 #include "base/result.h"
 #include "config/link_history.h"
 #include "config/link_settings.h"
+#include "config/rack_settings.h"
 #include "config/residency.h"
 #include "config/restored_merge.h"
 #include "config/term_epochs.h"
 #include "link_state/linked_topic.h"
 #include "metadata/kafka_tier.h"
+#include "metadata/rack_rules.h"
 #include "metadata/schemas_topic.h"
 
 namespace moldau::backup {
@@ -26,15 +28,27 @@ constexpr std::int64_t kClocksApartMaxMs = 900'000;
 // In each list of config/restored_merge.h.
 constexpr std::size_t kRestoredIdsMax = 100;
 
-std::int16_t brokers_in(const metadata::Image& image, const config::Residency& rule) {
-  std::int16_t count = 0;
+metadata::Spread serving_brokers_in(const metadata::Image& image, const config::Residency& rule) {
+  std::vector<base::BrokerId> ids;
   for (const auto& [id, broker] : image.brokers()) {
-    if (broker.active() && broker.has_uncordoned_dirs() && count < INT16_MAX &&
+    if (broker.active() && broker.has_uncordoned_dirs() && ids.size() < INT16_MAX &&
         rule.allows(config::region_of_rack(broker.rack))) {
-      ++count;
+      ids.push_back(id);
     }
   }
-  return count;
+  return metadata::spread_of(ids, metadata::racks_in(image));
+}
+
+std::int16_t brokers_in(const metadata::Image& image, const config::Residency& rule) {
+  return static_cast<std::int16_t>(serving_brokers_in(image, rule).replicas);
+}
+
+// The highest value of that minimum of racks or regions with which the brokers can commit.
+std::int32_t highest_rack_minimum(std::string_view key, const metadata::Image& image,
+                                  const config::Residency& rule) {
+  if (!image.elr_enabled()) return 1;
+  const metadata::Spread serving = serving_brokers_in(image, rule);
+  return std::max(key == config::kMinRacksKey ? serving.racks : serving.regions, 1);
 }
 
 void drop_link_keys(config::Values& settings) {
@@ -151,6 +165,17 @@ std::expected<void, std::string> plan_replicas(TopicPlan& plan, const OldTopic& 
     plan.settings[std::string(kMinIsrKey)] = std::to_string(brokers);
     plan.changes.push_back(fmt::format("it has {}={}, for lack of brokers", kMinIsrKey, brokers));
   }
+  const metadata::Minimum wanted = metadata::minimum_with(*cluster.image, plan.settings, 1);
+  for (const auto& [key, value] : {std::pair(config::kMinRacksKey, wanted.racks),
+                                   std::pair(config::kMinRegionsKey, wanted.regions)}) {
+    const std::int32_t possible =
+        std::min<std::int32_t>(highest_rack_minimum(key, *cluster.image, rule), plan.replicas);
+    if (value <= std::max(possible, 1)) continue;
+    plan.settings[std::string(key)] = std::to_string(possible);
+    plan.changes.push_back(
+        fmt::format("it has {}={} instead of {}, which is the most that it can have here", key,
+                    possible, value));
+  }
   return {};
 }
 
@@ -224,6 +249,14 @@ void plan_term(TopicPlan& plan, const OldTopic& old, links::Restore restore) {
   if (old.tiered && !config::is_copying(config::topic_link_of(plan.settings).state)) {
     plan_term_epochs(plan, old, restore.ends);
   }
+}
+
+std::string value_for_all_brokers(const std::string& key, const std::string& value,
+                                  const metadata::Image& image) {
+  if (!config::is_rack_minimum_key(key)) return value;
+  const metadata::Minimum wanted = metadata::stored_minimum({{key, value}}, {});
+  const std::int32_t possible = highest_rack_minimum(key, image, {});
+  return std::max(wanted.racks, wanted.regions) > possible ? std::to_string(possible) : value;
 }
 
 std::string why_not_for_all_brokers(std::string_view key, std::string_view value,

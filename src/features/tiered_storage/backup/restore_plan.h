@@ -66,6 +66,11 @@ void end_mirroring(TopicPlan& plan);
 // The last part of a plan, once the topic's ends are known: its lineage, and its term's epochs.
 void plan_term(TopicPlan& plan, const OldTopic& old, links::Restore restore);
 
+// The value with which a setting for all brokers is restored: a minimum of racks or regions is
+// lowered to what this cluster has.
+[[nodiscard]] std::string value_for_all_brokers(const std::string& key, const std::string& value,
+                                                const metadata::Image& image);
+
 // Why a setting for all brokers is not restored; empty when it is. `has_topics`: the cluster has
 // topics that are not from the restore.
 [[nodiscard]] std::string why_not_for_all_brokers(std::string_view key, std::string_view value,

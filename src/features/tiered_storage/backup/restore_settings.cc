@@ -77,9 +77,13 @@ rt::Task<> restore_resource(Job* job, const Resource* resource, bool has_topics,
   for (const std::string& name : resource->left_out) {
     job->remark(word::kNotRestored, name + of, "a backup holds no passwords; set it again");
   }
-  for (const auto& setting : resource->settings) {
+  for (const auto& saved : resource->settings) {
+    auto setting = saved;
     if (setting.name == config::kTierIdKey || job->stopped()) continue;
     const broker::ImagePtr image = job->node()->image();
+    if (type == ResourceType::kBroker && resource->name.empty()) {
+      setting.value = value_for_all_brokers(saved.name, saved.value, *image);
+    }
     const config::Values& here = image->configs(type, resource->name);
     const auto present = here.find(setting.name);
     if (present != here.end() && present->second == setting.value) {
@@ -98,6 +102,9 @@ rt::Task<> restore_resource(Job* job, const Resource* resource, bool has_topics,
     } else if (auto set = co_await set_setting(job, resource, setting, authors[setting.name]);
                set) {
       job->count("settings");
+      if (setting.value == saved.value) continue;
+      job->remark(word::kChanged, subject,
+                  "it was " + saved.value + ", which is more than this cluster can meet");
     } else {
       job->alarm(word::kNotRestored, subject, set.error());
     }

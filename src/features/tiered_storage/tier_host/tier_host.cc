@@ -84,7 +84,7 @@ class TierHost final : public Feature {
   }
 
   void caught_up() override {
-    if (runs_ || metadata::has_own_tier(*broker_->image())) {
+    if (runs_ || metadata::may_have_store(*broker_->image())) {
       watch_deletions();
       // The broker may have stopped before it had saved these.
       for (const auto& [name, ids] : broker_->publisher().deleted_topics()) {
@@ -99,7 +99,7 @@ class TierHost final : public Feature {
 
   void image_applied() override {
     const ImagePtr image = broker_->image();
-    if (pending_ == nullptr && metadata::has_own_tier(*image)) watch_deletions();
+    if (pending_ == nullptr && metadata::may_have_store(*image)) watch_deletions();
     if (pending_ != nullptr && !seen_->topic_names().same_as(image->topic_names())) {
       topics_changed_.notify_all();
     }

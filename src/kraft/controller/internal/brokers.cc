@@ -7,6 +7,8 @@
 #include "controller/internal/eras.h"
 #include "controller/internal/holds_a_replica.h"
 #include "controller/internal/own_state.h"
+#include "controller/internal/rack_checks.h"
+#include "wire/refusal_reason.h"
 #include "wire/unregister_if_empty.h"
 
 namespace moldau::controller {
@@ -286,6 +288,13 @@ Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, con
   Decision<wire::BrokerRegistrationResponse> decision;
   decision.response.error_code = check_registration(view, context, request);
   if (decision.response.error_code != ErrorCode::kNone) return decision;
+  const std::string why = why_not_in_rack(view, request.broker_id, request.rack.value_or(""));
+  if (!why.empty()) {
+    decision.response.error_code = ErrorCode::kPolicyViolation;
+    decision.response.unknown_tags.push_back(
+        {.tag = wire::kRefusalReasonTag, .bytes = base::SharedBytes::copy_of(why)});
+    return decision;
+  }
   const BrokerRegistration* existing = view.image().broker(request.broker_id);
   wire::RegisterBrokerRecord record = registration_record(view, request);
   const bool same = existing != nullptr && existing->incarnation_id == request.incarnation_id;
@@ -298,6 +307,7 @@ Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, con
     clean_up_incarnation(view, disks, request, existing, decision.records);
     doubt_new_addresses(view, record, decision.records);
     adopt_min_isr(view.settings, view.image(), request, decision.records);
+    adopt_rack_settings(view.settings, view.image(), request, decision.records);
     const bool second = existing == nullptr && view.image().brokers().size() == 1;
     if (second && view.image().elr_enabled()) unify_min_isr(view, decision.records);
     record.broker_epoch = base::BrokerEpoch(context.next_offset.value());

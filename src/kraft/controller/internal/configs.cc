@@ -7,12 +7,14 @@
 #include "config/letter_keys.h"
 #include "config/link_settings.h"
 #include "config/providers.h"
+#include "config/rack_settings.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
 #include "config/tier_settings.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
+#include "controller/internal/rack_checks.h"
 #include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
 #include "metadata/letter_authors.h"
@@ -262,7 +264,6 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
 void add_records(const View& view, const ConfigResource& resource, const Changed& changed,
                  std::vector<metadata::Record>& records) {
   const ConfigValues& before = view.image().configs(resource.type, resource.name);
-  bool min_isr_changed = false;
   for (const auto& [key, value] : changed) {
     const auto now = before.find(key);
     const bool same = value ? now != before.end() && now->second == *value : now == before.end();
@@ -277,11 +278,7 @@ void add_records(const View& view, const ConfigResource& resource, const Changed
     if (resource.type == ResourceType::kTopic && key == "cleanup.policy") {
       view.add_link_notes(records, records.size() - 1);
     }
-    min_isr_changed = min_isr_changed || key == kMinIsr;
   }
-  if (!min_isr_changed || !view.image().elr_enabled()) return;
-  // Who is eligible was decided with the old minimum.
-  clear_elr(view, resource.type == ResourceType::kTopic ? resource.name : "", records);
 }
 
 // The value after APPEND or SUBTRACT.
@@ -344,12 +341,14 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
 }
 
 // The older request replaces everything: what it does not name is removed. But a tool that sets the
-// retention must not lift a residency rule, the default one, or the regions of principals.
+// retention must not lift a residency rule, the default one, the regions of principals, or a
+// minimum of racks.
 std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResource& resource,
                                             const Legacy& request) {
   Changed changed;
   for (const auto& [key, value] : view.image().configs(resource.type, resource.name)) {
     if (config::is_link_key(key) || key.starts_with(config::kResidencyKey)) continue;
+    if (config::is_rack_minimum_key(key)) continue;
     changed[key] = std::nullopt;
   }
   // The cluster has this one of its own accord, and cannot be without it.
@@ -407,6 +406,7 @@ Decision<Response> alter(const View& view, const Context& context, const Request
     if (!seen.insert(key).second) twice.insert(key);
   }
   std::set<std::pair<std::int8_t, std::string>> answered;
+  metadata::Image accepted = view.image();
   for (const auto& wanted : request.resources) {
     const std::pair key(wanted.resource_type, wanted.resource_name);
     if (twice.contains(key)) {
@@ -432,6 +432,11 @@ Decision<Response> alter(const View& view, const Context& context, const Request
         add_records(view, resource, *changed, decision.records);
         error = view.admit(decision.records, first, Claim::kAdministration);
       }
+      if (!error.failed()) {
+        error = check_changed_minimums(view, resource, std::span(decision.records).subspan(first),
+                                       accepted);
+      }
+      if (error.failed()) decision.records.resize(first);
     }
     decision.response.responses.push_back(answer_of<Response>(wanted, std::move(error)));
   }

@@ -59,7 +59,7 @@ ApiError check_partition_count(const View& view, std::size_t more);
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
                                                        base::Rng& chance,
-                                                       const config::Residency& rule);
+                                                       const config::Values& settings);
 // Checks brokers that a client named. Those that hold the replica already may be cordoned.
 ApiError check_replicas(const View& view, const std::vector<base::BrokerId>& brokers,
                         const metadata::Replicas& holders = {});
@@ -202,8 +202,9 @@ Decision<wire::UpdateFeaturesResponse> update_features(const View& view,
 // Gives the cluster one min.insync.replicas, for all brokers must agree on when the high watermark
 // stands still.
 void unify_min_isr(const View& view, std::vector<metadata::Record>& records);
-// After a change of min.insync.replicas; of all topics when `topic` is empty.
-void clear_elr(const View& view, std::string_view topic, std::vector<metadata::Record>& records);
+// Appends what the records of a decision mean for the partitions whose minimum or racks they
+// change: the end of the ELR, and a new partition epoch. They take effect together (batches.h).
+void follow_minimums(const View& view, std::vector<metadata::Record>& records);
 
 // --- producer_ids.cc ---
 // The block begins no lower than one block for each millisecond before now.

@@ -1,8 +1,82 @@
+#include <set>
 #include <utility>
+#include <variant>
 
+#include "base/planted.h"
+#include "config/rack_settings.h"
 #include "controller/internal/decisions.h"
+#include "metadata/moldau_version.h"
 
 namespace moldau::controller {
+namespace {
+
+// What a decision changes of the things on which can_commit() depends.
+struct TouchedMinimums {
+  bool of_all = false;
+  std::set<base::TopicId> topics;
+  base::BrokerId in_new_rack = base::kNoBroker;
+};
+
+TouchedMinimums minimums_touched_by(const metadata::Image& image,
+                                    const std::vector<metadata::Record>& records) {
+  TouchedMinimums touched;
+  const bool counts = metadata::rack_rules_count(image);
+  for (const metadata::Record& record : records) {
+    if (const auto* set = std::get_if<wire::ConfigRecord>(&record.record)) {
+      if (!config::is_minimum_key(set->name)) continue;
+      touched.of_all |= set->resource_type == std::to_underlying(metadata::ResourceType::kBroker);
+      if (const auto* topic = image.topic(set->resource_name)) touched.topics.insert(topic->id);
+    } else if (const auto* level = std::get_if<wire::FeatureLevelRecord>(&record.record)) {
+      touched.of_all |= level->name == metadata::kMoldauVersionFeature &&
+                        (level->feature_level >= metadata::kRackRulesLevel) != counts;
+    } else if (const auto* broker = std::get_if<wire::RegisterBrokerRecord>(&record.record)) {
+      if (!counts || metadata::racks_in(image)(broker->broker_id) == broker->rack.value_or(""))
+        continue;
+      touched.of_all = true;
+      touched.in_new_rack = broker->broker_id;
+    }
+  }
+  return touched;
+}
+
+void follow_minimum_of(const View& after, const metadata::Topic& topic,
+                       const metadata::Minimum& former, base::BrokerId in_new_rack,
+                       std::vector<metadata::Record>& records) {
+  const metadata::Minimum minimum = after.minimum(topic);
+  if (minimum == former && in_new_rack == base::kNoBroker) return;
+  for (const auto& [index, partition] : topic.partitions) {
+    // Nobody commits without an ISR, so who was eligible still is. Kafka forgets them too, and the
+    // partition then needs an unclean election.
+    if (partition.isr.empty()) continue;
+    const metadata::Minimum old = former.capped_at(partition.replicas.size());
+    const metadata::Minimum now = minimum.capped_at(partition.replicas.size());
+    const bool rises = !metadata::can_commit({old.replicas, old.racks, old.regions}, now);
+    // A leader reads the racks and their minimum with each new partition epoch.
+    const bool other_racks = now.racks_only() != old.racks_only() ||
+                             (now.has_rack_rule() && partition.replicas.contains(in_new_rack));
+    // A leader that has not read a higher minimum would shrink its ISR, and then commit without
+    // the replicas that this makes eligible. With a new epoch its request fails.
+    const bool new_epoch =
+        rises ? !base::planted(base::PlantedBug::kMinimumKeepsEpochs) : other_racks;
+    const bool ends_elr = now != old && !partition.eligible_leader_replicas.empty() &&
+                          !base::planted(base::PlantedBug::kEligibleKept);
+    if (!new_epoch && !ends_elr) continue;
+    wire::PartitionChangeRecord change;
+    change.topic_id = topic.id;
+    change.partition_id = index;
+    if (ends_elr) change.eligible_leader_replicas.emplace();
+    records.push_back(after.record(std::move(change)));
+    if (!partition.reassigning() || now.racks_only() == old.racks_only()) continue;
+    // The move may have waited for a rack that it needs no more.
+    metadata::Partition changed = partition;
+    if (ends_elr) changed.eligible_leader_replicas = {};
+    if (auto end = change_of(after, topic, index, changed).build()) {
+      records.push_back(after.record(std::move(*end)));
+    }
+  }
+}
+
+}  // namespace
 
 void unify_min_isr(const View& view, std::vector<metadata::Record>& records) {
   const std::string key = "min.insync.replicas";
@@ -24,22 +98,19 @@ void unify_min_isr(const View& view, std::vector<metadata::Record>& records) {
   }
 }
 
-void clear_elr(const View& view, std::string_view topic, std::vector<metadata::Record>& records) {
-  wire::ClearElrRecord clear;
-  clear.topic_name = base::TopicName(topic);
-  records.push_back(view.record(std::move(clear)));
-  // Without a leader nothing was committed under the new minimum, so who was eligible still is.
-  // Kafka forgets them too, and the partition then needs an unclean election.
-  for (const auto& [id, present] : view.state.without_leader) {
-    if (!topic.empty() && view.image().topic(id.topic_id)->name.view() != topic) continue;
-    const metadata::Partition& partition = *view.image().partition(id);
-    if (!partition.isr.empty()) continue;
-    wire::PartitionChangeRecord kept;
-    kept.topic_id = id.topic_id;
-    kept.partition_id = id.partition;
-    kept.eligible_leader_replicas = partition.eligible_leader_replicas.to_vector();
-    kept.last_known_elr = partition.last_known_elr.to_vector();
-    records.push_back(view.record(std::move(kept)));
+void follow_minimums(const View& view, std::vector<metadata::Record>& records) {
+  TouchedMinimums touched = minimums_touched_by(view.image(), records);
+  if (!touched.of_all && touched.topics.empty()) return;
+  const State next{.image = image_after(view.image(), records)};
+  if (!view.image().elr_enabled() && !next.image.elr_enabled()) return;
+  if (touched.of_all) {
+    for (const auto& [id, topic] : view.image().topics()) touched.topics.insert(id);
+  }
+  const View after(next, view.settings, view.sessions);
+  for (const base::TopicId& id : touched.topics) {
+    if (const metadata::Topic* topic = next.image.topic(id)) {
+      follow_minimum_of(after, *topic, view.minimum(*topic), touched.in_new_rack, records);
+    }
   }
 }
 

@@ -103,7 +103,7 @@ void doubt_new_addresses(const View& view, const wire::RegisterBrokerRecord& nex
                          std::vector<metadata::Record>& records) {
   const metadata::Image& image = view.image();
   const metadata::BrokerRegistration* last = image.broker(next.broker_id);
-  if (last == nullptr || !metadata::has_own_tier(image) || metadata::era_of(image)) return;
+  if (last == nullptr || !metadata::may_have_store(image) || metadata::era_of(image)) return;
   const auto same = [](const auto& a, const auto& b) {
     return a.host == b.host && a.port == b.port;
   };

@@ -5,6 +5,7 @@
 #include "controller/internal/decisions.h"
 #include "controller/internal/eras.h"
 #include "controller/internal/own_state.h"
+#include "controller/internal/rack_checks.h"
 #include "metadata/moldau_version.h"
 
 namespace moldau::controller {
@@ -201,6 +202,7 @@ Decision<wire::UpdateFeaturesResponse> update_features(const View& view,
     ApiError error = update_one(view, update, decision.records);
     const bool last = &update == &request.feature_updates.back();
     if (!error.failed() && last) error = check_dependencies(view, request);
+    if (!error.failed() && last) error = check_levels_for_racks(view, decision.records);
     if (!error.failed()) continue;
     decision.records.clear();
     decision.response.error_code = error.code;
@@ -217,6 +219,7 @@ Decision<wire::UpdateFeaturesResponse> update_features(const View& view,
     decision.response.results.push_back(std::move(result));
   }
   if (request.validate_only) decision.records.clear();
+  follow_minimums(view, decision.records);
   return decision;
 }
 

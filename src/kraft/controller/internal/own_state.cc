@@ -8,8 +8,10 @@
 #include <variant>
 
 #include "config/lineage_settings.h"
+#include "config/rack_settings.h"
 #include "config/tier_settings.h"
-#include "metadata/delta.h"
+#include "controller/internal/rack_checks.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/moldau_version.h"
 #include "metadata/node_kind.h"
@@ -142,6 +144,14 @@ bool begins_lineage(const View& view, const metadata::Image& after) {
          !reason_not_supported(view, kMoldauVersionFeature, metadata::kLineageLevel);
 }
 
+// The directory of a node that is alone still opens in Kafka.
+std::int16_t level_for_plain_state(const View& view, const metadata::Image& after) {
+  const NodeCensus census = census_of(view.settings, after);
+  const bool stays_open =
+      census.nodes.size() < 2 || census.kafka || census.may_roll_back || census.voter_unknown;
+  return stays_open ? 0 : 1;
+}
+
 // `decrypts`: the decision that leads to `after` takes away the encrypted credentials of a link.
 std::int16_t level_for(const View& view, const metadata::Image& after, bool decrypts) {
   const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
@@ -157,11 +167,56 @@ std::int16_t level_for(const View& view, const metadata::Image& after, bool decr
   if (begins_lineage(view, after)) return metadata::kLineageLevel;
   if (!encrypted_links(after).empty()) return metadata::kEncryptedLinksLevel;
   if (now > 0 && !decrypts && !ends_lineage) return now;
-  // The directory of a node that is alone still opens in Kafka.
-  const NodeCensus census = census_of(view.settings, after);
-  const bool stays_open =
-      census.nodes.size() < 2 || census.kafka || census.may_roll_back || census.voter_unknown;
-  return stays_open ? 0 : 1;
+  return level_for_plain_state(view, after);
+}
+
+// The level that the other state needs, once the last minimum of racks is gone. The cluster may
+// have written whatever the levels up to 7 allow for its tier and its links.
+std::int16_t level_without_rack_rules(const View& view, const metadata::Image& after) {
+  bool has_tier = metadata::may_have_store(after) || metadata::any_tiered_topic(after);
+  for (const auto& [resource, values] : after.configs()) {
+    has_tier |= std::to_underlying(resource.type) == metadata::kTierSwitchesResourceType;
+  }
+  if (has_tier) return metadata::kInlineIndexesLevel;
+  if (!has_own_state(after)) return 0;
+  if (!topics_with_schema_keys(after).empty()) return metadata::kSchemaChecksLevel;
+  return has_link_state(after) ? metadata::kLineageLevel : level_for_plain_state(view, after);
+}
+
+bool sets_rack_rule(const metadata::Record& record) {
+  const auto* set = std::get_if<wire::ConfigRecord>(&record.record);
+  if (set == nullptr || !set->value || !metadata::is_rack_rule(set->name, *set->value))
+    return false;
+  const auto type = static_cast<metadata::ResourceType>(set->resource_type);
+  return type == metadata::ResourceType::kTopic ||
+         (type == metadata::ResourceType::kBroker && set->resource_name.empty());
+}
+
+bool ends_rack_rule(const metadata::Image& image, const metadata::Record& record) {
+  const auto has_rule = [&image](metadata::ResourceType type, std::string_view name) {
+    return metadata::stored_minimum(image.configs(type, name), {}).has_rack_rule();
+  };
+  if (const auto* set = std::get_if<wire::ConfigRecord>(&record.record)) {
+    return config::is_rack_minimum_key(set->name) &&
+           has_rule(static_cast<metadata::ResourceType>(set->resource_type), set->resource_name);
+  }
+  const auto* removal = std::get_if<wire::RemoveTopicRecord>(&record.record);
+  const metadata::Topic* topic = removal == nullptr ? nullptr : image.topic(removal->topic_id);
+  return topic != nullptr && has_rule(metadata::ResourceType::kTopic, topic->name.view());
+}
+
+// The level that these records call for, if they store the first minimum of racks or end the last.
+std::optional<std::int16_t> level_for_rack_rules(const View& view,
+                                                 const std::vector<metadata::Record>& records) {
+  if (!metadata::rack_rules_count(view.image())) {
+    if (std::ranges::any_of(records, sets_rack_rule)) return metadata::kRackRulesLevel;
+    return std::nullopt;
+  }
+  const auto ends = [&](const auto& record) { return ends_rack_rule(view.image(), record); };
+  if (std::ranges::none_of(records, ends)) return std::nullopt;
+  const metadata::Image after = image_after(view.image(), records);
+  if (!holders_of_rack_rules(after).empty()) return std::nullopt;
+  return level_without_rack_rules(view, after);
 }
 
 bool may_raise_level(const metadata::Record& record) {
@@ -344,15 +399,19 @@ void mark_if_upgraded(const View& view, wire::RegisterControllerRecord& record) 
 
 void add_own_level(const View& view, std::vector<metadata::Record>& records) {
   const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
+  const auto go_to = [&](std::int16_t wanted) {
+    if (wanted == now) return;
+    records.insert(wanted > now ? records.begin() : records.end(),
+                   view.record(wire::FeatureLevelRecord{.name = std::string(kMoldauVersionFeature),
+                                                        .feature_level = wanted}));
+  };
+  if (const auto level = level_for_rack_rules(view, records)) return go_to(*level);
   // Only a command lowers this level.
   if (now >= metadata::kTiersLevel) return;
   if (std::ranges::any_of(records, begins_tier) && !why_no_tier(view)) {
-    wire::FeatureLevelRecord level;
-    level.name = kMoldauVersionFeature;
-    level.feature_level = metadata::kInlineIndexesLevel;
-    while (reason_not_supported(view, level.name, level.feature_level)) --level.feature_level;
-    records.insert(records.begin(), view.record(std::move(level)));
-    return;
+    std::int16_t level = metadata::kInlineIndexesLevel;
+    while (reason_not_supported(view, kMoldauVersionFeature, level)) --level;
+    return go_to(level);
   }
   const auto matters = [&](const metadata::Record& record) {
     return is_encryption_mark(record, true) ||
@@ -361,18 +420,9 @@ void add_own_level(const View& view, std::vector<metadata::Record>& records) {
            (now > 0 ? removes_own_state(view.image(), record) : may_raise_level(record));
   };
   if (std::ranges::none_of(records, matters)) return;
-  metadata::Delta delta(view.image());
-  for (const metadata::Record& record : records) {
-    if (!delta.apply(record)) return;  // The replay of the decision reports it.
-  }
   const bool decrypts = std::ranges::any_of(
       records, [](const metadata::Record& record) { return is_encryption_mark(record, false); });
-  const std::int16_t wanted = level_for(view, delta.take_image(), decrypts);
-  if (wanted == now) return;
-  wire::FeatureLevelRecord level;
-  level.name = kMoldauVersionFeature;
-  level.feature_level = wanted;
-  records.insert(wanted > now ? records.begin() : records.end(), view.record(std::move(level)));
+  go_to(level_for(view, image_after(view.image(), records), decrypts));
 }
 
 void clear_upgrade_marks(const View& view, std::vector<metadata::Record>& records) {

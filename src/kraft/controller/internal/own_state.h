@@ -43,6 +43,8 @@ void add_own_level(const View& view, std::vector<metadata::Record>& records);
 template <class Response>
 [[nodiscard]] Decision<Response> with_own_level(const View& view, Decision<Response> decision) {
   add_own_level(view, decision.records);
+  // After the level, which decides whether a minimum of racks counts.
+  follow_minimums(view, decision.records);
   return decision;
 }
 

@@ -98,6 +98,12 @@ void PartitionChange::complete_reassignment() {
   if (!contains_all(isr, adding_)) return;
   // When replicas become fewer, dropping those in sync too early would shrink the ISR.
   if (adding_.size() < removing_.size() && !contains_all(isr, replicas)) return;
+  // Otherwise the committed records would be left in too few racks.
+  if (!metadata::can_commit(metadata::spread_of(isr, rules_.rack_of),
+                            rules_.minimum.racks_only()) &&
+      !base::planted(base::PlantedBug::kMoveEndsInOneRack)) {
+    return;
+  }
   isr_ = isr;
   replicas_ = replicas;
   adding_.clear();

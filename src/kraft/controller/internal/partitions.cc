@@ -5,6 +5,7 @@
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
+#include "controller/internal/rack_checks.h"
 #include "controller/internal/topic_rules.h"
 #include "metadata/snapshot.h"
 
@@ -82,7 +83,7 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
   const config::Residency rule = residency_of(view, *topic);
   if (!wanted.assignments) {
     return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance,
-                 rule);
+                 view.image().configs(metadata::ResourceType::kTopic, wanted.name.view()));
   }
   std::vector<Assignment> assignments;
   std::int32_t index = now;
@@ -162,7 +163,8 @@ ApiError check_partition_count(const View& view, std::size_t more) {
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
                                                        base::Rng& chance,
-                                                       const config::Residency& rule) {
+                                                       const config::Values& settings) {
+  const config::Residency rule = config::Residency::of_topic(settings);
   std::vector<UsableBroker> brokers;
   for (const auto& [id, broker] : view.image().brokers()) {
     const bool leaving = broker.in_controlled_shutdown && !broker.fenced;
@@ -176,7 +178,11 @@ std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::in
                       std::string(config::kResidencyKey) + "=" + rule.list() +
                       "; a broker's region stands before the slash in its broker.rack.");
   }
-  auto placed = place_replicas(brokers, partitions, replication_factor, chance);
+  const metadata::Minimum minimum = metadata::minimum_with(view.image(), settings, 1);
+  const RackLayout layout{.min_racks = minimum.racks,
+                          .min_regions = minimum.regions,
+                          .leader_racks = metadata::leader_racks_with(view.image(), settings)};
+  auto placed = place_replicas(brokers, partitions, replication_factor, chance, layout);
   if (!placed) return refuse(ErrorCode::kInvalidReplicationFactor, placed.error());
   std::vector<Assignment> assignments;
   assignments.reserve(placed->size());
@@ -263,12 +269,14 @@ Decision<wire::CreatePartitionsResponse> create_partitions(
     } else if (assignments) {
       error = check_partition_count(view, decision.records.size() + assignments->size());
     }
+    const auto& configs = view.image().configs(metadata::ResourceType::kTopic, wanted.name.view());
+    if (!error.failed()) {
+      error = check_new_racks(view, wanted.name.view(), configs, *assignments, !wanted.assignments);
+    }
     if (!error.failed()) {
       const metadata::Topic* topic = view.image().topic(wanted.name.view());
       const auto first = static_cast<std::int32_t>(topic->partitions.size());
       // Batches of earlier epochs would count as those of a fork's source, or of an earlier term.
-      const auto& configs =
-          view.image().configs(metadata::ResourceType::kTopic, wanted.name.view());
       const base::LeaderEpoch forked(config::resolve_topic(view.layers(), configs).fork_epoch);
       const base::LeaderEpoch epoch = std::max(forked, view.settings.links->first_epoch(configs));
       for (Assignment& assignment : *assignments) assignment.leader_epoch = epoch;

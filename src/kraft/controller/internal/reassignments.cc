@@ -4,7 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "base/planted.h"
 #include "controller/internal/decisions.h"
+#include "controller/internal/rack_checks.h"
 
 namespace moldau::controller {
 namespace {
@@ -64,10 +66,32 @@ Reassigned begin_reassignment(PartitionChange change, const metadata::Partition&
       .build();
 }
 
+// A cancel must leave neither the replicas nor the committed records in too few racks.
+ApiError check_racks_after_cancel(const View& view, const metadata::Topic& topic,
+                                  const metadata::Partition& partition) {
+  const metadata::Minimum minimum = view.minimum(topic);
+  ApiError error =
+      check_racks(view, topic.name.view(), minimum, originals_among(partition.replicas, partition));
+  const bool removes_copy = std::ranges::any_of(
+      partition.adding_replicas, [&](auto broker) { return is_known_complete(partition, broker); });
+  if (error.failed() || !removes_copy || base::planted(base::PlantedBug::kCancelLeavesOneRack))
+    return error;
+  const std::string shortage = metadata::rack_shortage(originals_among(partition.isr, partition),
+                                                       metadata::racks_in(view.image()), minimum);
+  if (shortage.empty()) return {};
+  return {.code = wire::ErrorCode::kInvalidReplicaAssignment,
+          .message = "The cancel would leave the in-sync replicas of a partition of topic " +
+                     topic.name.value() + " " + shortage +
+                     ". Wait until the former replicas are in sync, or lower that setting."};
+}
+
 Reassigned cancel_reassignment(const View& view, const metadata::Topic& topic,
                                base::PartitionIndex index, const metadata::Partition& partition) {
   if (!partition.reassigning()) {
     return std::unexpected(ApiError{.code = wire::ErrorCode::kNoReassignmentInProgress});
+  }
+  if (auto error = check_racks_after_cancel(view, topic, partition); error.failed()) {
+    return std::unexpected(std::move(error));
   }
   Brokers replicas = originals_among(partition.replicas, partition);
   Brokers isr = originals_among(partition.isr, partition);
@@ -116,6 +140,10 @@ Reassigned reassign(const View& view, const base::TopicName& name,
     return std::unexpected(std::move(error));
   }
   if (auto error = check_residency(view, name.view(), residency_of(view, *topic), *wanted.replicas);
+      error.failed()) {
+    return std::unexpected(std::move(error));
+  }
+  if (auto error = check_racks(view, name.view(), view.minimum(*topic), *wanted.replicas);
       error.failed()) {
     return std::unexpected(std::move(error));
   }

@@ -1,5 +1,6 @@
 #include "controller/internal/state.h"
 
+#include <tuple>
 #include <utility>
 #include <variant>
 
@@ -195,6 +196,13 @@ std::expected<State, ReplayError> apply(const State& state, std::span<const Reco
   }
   next.last_offset = end;
   return next;
+}
+
+metadata::Image image_after(const metadata::Image& image,
+                            std::span<const metadata::Record> records) {
+  metadata::Delta delta(image);
+  for (const metadata::Record& record : records) std::ignore = delta.apply(record);
+  return delta.take_image();
 }
 
 State state_of(const metadata::Image& image, base::Offset last_offset) {

@@ -59,6 +59,10 @@ struct State {
 [[nodiscard]] std::expected<State, ReplayError> apply(const State& state,
                                                       std::span<const metadata::Record> records,
                                                       base::Offset base_offset);
+// The image once the records of a decision are applied. It passes over a record that does not fit,
+// which the replay of the decision reports.
+[[nodiscard]] metadata::Image image_after(const metadata::Image& image,
+                                          std::span<const metadata::Record> records);
 // The state that a snapshot gives.
 [[nodiscard]] State state_of(const metadata::Image& image, base::Offset last_offset);
 

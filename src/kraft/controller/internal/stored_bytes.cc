@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "config/rack_settings.h"
 #include "config/replication_floor.h"
 
 namespace moldau::controller {
@@ -32,13 +33,15 @@ constexpr std::size_t kShortTextBytes = 15;
 constexpr std::size_t kFreeMoveSettingBytesMax = 64;
 // That of a topic. A broker's id may be written with any number of leading zeros.
 constexpr std::size_t kMovedNameBytesMax = 249;
-constexpr std::array<std::string_view, 7> kMoveSettingKeys = {
+constexpr std::array<std::string_view, 9> kMoveSettingKeys = {
     "leader.replication.throttled.replicas",
     "follower.replication.throttled.replicas",
     "leader.replication.throttled.rate",
     "follower.replication.throttled.rate",
     "replica.alter.log.dirs.io.max.bytes.per.second",
     "min.insync.replicas",
+    config::kMinRacksKey,
+    config::kMinRegionsKey,
     config::kReplicationFloorKey};
 
 std::int64_t text_cost(std::string_view text, std::int64_t copies = kCopiesOfText) {

@@ -11,6 +11,7 @@
 #include "controller/broker_defaults.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/fork_isr.h"
+#include "controller/internal/rack_checks.h"
 #include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
 #include "metadata/reserved_topics.h"
@@ -168,7 +169,7 @@ std::expected<std::vector<Assignment>, ApiError> assignments_of(const View& view
                                                                 const Context& context,
                                                                 const config::Layers& layers,
                                                                 const Creatable& topic,
-                                                                const config::Residency& rule) {
+                                                                const config::Values& settings) {
   if (!topic.assignments.empty()) return manual_assignments(view, topic);
   if (topic.replication_factor < -1 || topic.replication_factor == 0) {
     return refuse(ErrorCode::kInvalidReplicationFactor,
@@ -181,8 +182,9 @@ std::expected<std::vector<Assignment>, ApiError> assignments_of(const View& view
   const std::int32_t partitions = topic.num_partitions == -1
                                       ? default_partitions(view.settings, view.image())
                                       : topic.num_partitions;
-  const std::int32_t replication_factor = replicas_of_new_topic(view, context, layers, topic, rule);
-  auto placed = place(view, partitions, replication_factor, context.chance, rule);
+  const std::int32_t replication_factor =
+      replicas_of_new_topic(view, context, layers, topic, config::Residency::of_topic(settings));
+  auto placed = place(view, partitions, replication_factor, context.chance, settings);
   if (placed) return placed;
   return refuse(placed.error().code, "Unable to replicate the partition " +
                                          std::to_string(replication_factor) +
@@ -299,13 +301,19 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
     config::add_needed_settings(*own->records, *configs);
   }
   const config::Residency rule = config::Residency::of_topic(*configs);
-  auto assignments = assignments_of(view, context, layers, topic, rule);
+  auto assignments = assignments_of(view, context, layers, topic, *configs);
   if (!assignments) return std::unexpected(assignments.error());
   for (const auto& manual : topic.assignments) {
     if (auto error = check_residency(view, topic.name.view(), rule, manual.broker_ids);
         error.failed()) {
       return std::unexpected(std::move(error));
     }
+  }
+  cap_inherited_minimum(view, assignments->front().replicas.size(), *configs);
+  if (auto error =
+          check_new_racks(view, change.name, *configs, *assignments, topic.assignments.empty());
+      error.failed()) {
+    return std::unexpected(std::move(error));
   }
   if (!context.may_change(assignments->size())) return std::unexpected(over_quota());
   Plan plan{.assignments = std::move(*assignments), .configs = std::move(*configs)};
