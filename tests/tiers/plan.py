@@ -294,6 +294,8 @@ def disks():
                       shows=True)
         yield program("disks", f"full_disk{suffix}", *apart, "tests/disks/full_disk.py", logs,
                       *options, needs=[mounts, tool("kcat")], guards=["full-disk"])
+    yield program("disks", "balanced_disk", *apart, "tests/disks/balanced_disk.py", logs,
+                  needs=[mounts, tool("kcat")], guards=["moves"])
 
 
 @tier

@@ -58,6 +58,14 @@ class BackupTest : public testing::Test {
   config::Layers layers_;
 };
 
+TEST_F(BackupTest, HoldsTheSettingsOfBalancingButDoesNotTurnItOn) {
+  set(4, "", "moldau.balance.enable", "true");
+  set(4, "", "moldau.balance.rate", "1000");
+  const base::SharedBytes object = to_object(backup_of(image_, layers_, nullptr)).value();
+  EXPECT_FALSE(object.text().contains("moldau.balance.enable"));
+  EXPECT_TRUE(object.text().contains("moldau.balance.rate"));
+}
+
 // Guards: restore
 TEST_F(BackupTest, HoldsNoPasswordOfABrokerOrALink) {
   set(4, "1", "listener.name.users.ssl.key.password", "secret");

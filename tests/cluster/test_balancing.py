@@ -1,0 +1,103 @@
+"""A cluster balances itself while a client counts its records."""
+
+import time
+
+from balanced import (SETTINGS, TOPIC, Counted, add_broker, replicas, set_balance, shares,
+                      wait_for_shares, wait_for_state)
+from harness import PATIENT_QUERY_SECONDS, Cluster, expect, guards
+
+# Where nothing is to happen there is no state to wait for. A stall only weakens the check.
+SOME_ROUNDS_SECONDS = 3
+
+
+class Balanced(Cluster):
+    query_seconds = PATIENT_QUERY_SECONDS
+
+    def __init__(self, folder, roles, settings=None):
+        super().__init__(folder, roles, {**SETTINGS, **(settings or {})})
+
+
+def wait_for_reason(cluster, reason):
+    """Node 1 is the only controller."""
+    series = f'moldau_balance_moves_total{{reason="{reason}"}}'
+    cluster.wait(f"{series} has grown", lambda: cluster[1].metric(series) > 0)
+    cluster.wait_for_line(cluster[1], rf"move {TOPIC}-\d+ from .* reason: {reason}")
+
+
+@guards("moves")
+def test_a_new_broker_gets_its_share_and_a_dead_one_is_rebuilt(folder):
+    with Balanced(folder, ["broker,controller", "broker", "broker"]) as cluster:
+        cluster.create_topic(TOPIC, 8)
+        with Counted(cluster):
+            add_broker(cluster)
+            wait_for_shares(cluster, {1: 6, 2: 6, 3: 6, 4: 6})
+            wait_for_reason(cluster, "replicas")
+            cluster.wait_for_full_isr(TOPIC)
+            cluster[2].kill()
+            cluster[2].erase()
+            set_balance(cluster, "down.ms", 1000)
+            wait_for_shares(cluster, {1: 8, 3: 8, 4: 8})
+            wait_for_reason(cluster, "dead")
+
+
+@guards("moves")
+def test_racks_are_repaired(folder):
+    with Balanced(folder, ["broker,controller", "broker"], {"broker.rack": "a"}) as cluster:
+        cluster.create_topic(TOPIC, 4)
+        with Counted(cluster):
+            add_broker(cluster, {"broker.rack": "b"})
+            wait_for_shares(cluster, {1: 2, 2: 2, 3: 4})
+            wait_for_reason(cluster, "rack")
+
+
+@guards("moves")
+def test_a_restart_and_a_large_outage_move_nothing(folder):
+    roles = ["broker,controller", "broker", "broker", "broker"]
+    with Balanced(folder, roles, {"min.insync.replicas": 1}) as cluster:
+        cluster.create_topic(TOPIC, 12, "--replication-factor", 2)
+        wait_for_shares(cluster, {1: 6, 2: 6, 3: 6, 4: 6})
+        before = replicas(cluster)
+
+        def expect_no_move():
+            time.sleep(SOME_ROUNDS_SECONDS)
+            expect(replicas(cluster) == before, f"{before} became {replicas(cluster)}")
+
+        with Counted(cluster):
+            cluster[4].stop()
+            expect_no_move()
+            cluster[3].stop()
+            cluster.wait("two brokers are down", lambda: cluster.brokers() == {1, 2})
+            set_balance(cluster, "down.ms", 0)
+            wait_for_state(cluster, "blocked")
+            told = cluster.run("check", status=None).stdout
+            expect("half or more" in " ".join(told.split()), told)
+            expect(cluster[1].metric("moldau_balance_blocked") == 1, "the metric is silent")
+            expect_no_move()
+            set_balance(cluster, "down.ms", 900_000)
+            cluster.start()
+            wait_for_state(cluster, "idle")
+            expect(cluster[1].metric("moldau_balance_blocked") == 0, "the metric stays")
+            expect_no_move()
+
+
+@guards("moves")
+def test_controller_source_and_target_are_killed_amid_a_move(folder):
+    with Balanced(folder, 3, {"moldau.balance.rate": 1, "replica.fetch.max.bytes": 1}) as cluster:
+        cluster.create_topic(TOPIC, 4)
+        with Counted(cluster) as counted:
+            # At this rate, each start of the target copies one batch of each partition.
+            cluster.wait("there are many batches", lambda: len(counted.read()) > 150)
+            target = add_broker(cluster)
+            moves = cluster.wait("moves run", lambda: cluster.query("cluster", "moves"))
+            moving = moves[0]["partition"]
+            for choose in (cluster.active_controller, lambda: cluster.leader(TOPIC, moving),
+                           lambda: target):
+                victim = choose()
+                victim.kill()
+                cluster.wait_until_out_of_isr(victim, TOPIC)
+                cluster.start(victim)
+                cluster.wait("all but the target are in sync", lambda: all(
+                    len(each["isr"]) >= 3 for each in cluster.partitions(TOPIC)))
+            expect(shares(cluster).total() > 12, "the moves have ended before the kills")
+            set_balance(cluster, "rate", 50_000_000)
+            wait_for_shares(cluster, {1: 3, 2: 3, 3: 3, 4: 3})

@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+"""One of three brokers has a small disk, which another program fills. Balancing relieves it.
+
+usage: unshare --mount [--map-root-user] tests/disks/balanced_disk.py LOG_FOLDER
+
+It mounts a tmpfs for each node, and they go with the name space.
+"""
+
+import pathlib
+import shutil
+import subprocess
+import sys
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+
+from balanced import SETTINGS, TOPIC, Counted, wait_for_shares, wait_for_state
+from harness import PATIENT_QUERY_SECONDS, Cluster, expect
+
+MB = 1 << 20
+REPLICA_MB = 16
+
+
+def relieve(cluster):
+    def bulk_on_third():
+        return sum(3 in each["replicas"] for each in cluster.partitions("bulk"))
+
+    cluster.create_topic("bulk", 3)
+    cluster.create_topic(TOPIC, 3)
+    wait_for_shares(cluster, {1: 2, 2: 2, 3: 2})
+    cluster.wait("bulk is spread evenly", lambda: bulk_on_third() == 2)
+    for partition in range(3):
+        cluster.run("produce", "bulk", "--partition", partition,
+                    text=("v" * (MB // 4) + "\n") * 4 * REPLICA_MB)
+    cluster.wait_for_equal_replicas("bulk")
+    with Counted(cluster):
+        disk = shutil.disk_usage(cluster[3].data)
+        excess = REPLICA_MB * MB // 2
+        (cluster[3].data / "other").write_bytes(bytes(disk.total * 80 // 100 - disk.used + excess))
+        cluster.wait("a replica has left the disk", lambda: bulk_on_third() < 2)
+        wait_for_state(cluster, "idle")
+        # The replica's files stay for a minute, and must not drive the other one away.
+        expect(bulk_on_third() == 1, "more was moved than the disk needed")
+        expect(cluster[1].metric('moldau_balance_moves_total{reason="disk"}') > 0, "another reason")
+    cluster.wait_for_equal_replicas("bulk")
+
+
+def main():
+    folder = pathlib.Path(sys.argv[1]).resolve() / "balanced_disk"
+    shutil.rmtree(folder, ignore_errors=True)
+    settings = {**SETTINGS, "moldau.balance.disk.percent": 80, "default.replication.factor": 2}
+    with Cluster(folder, ["broker,controller", "broker", "broker"], settings,
+                 start=False) as cluster:
+        cluster.query_seconds = PATIENT_QUERY_SECONDS
+        for node, size in zip(cluster, ("256m", "256m", "96m"), strict=True):
+            node.data.mkdir(exist_ok=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", node.data],
+                           check=True)
+        cluster.format()
+        cluster.start()
+        relieve(cluster)
+    print("1 passed, 0 failed, 0 skipped")
+
+
+if __name__ == "__main__":
+    main()
