@@ -40,7 +40,10 @@ class Deferred : public ::testing::Test {
     ASSERT_TRUE(world_.durable(log));
   }
   std::size_t in_file(const std::string& name = kSegment) {
-    return values_of(base::ByteChain(base::SharedBytes::copy_of(world_.file(name)))).size();
+    record::BatchIterator batches(base::SharedBytes::copy_of(world_.file(name)));
+    std::size_t count = 0;
+    while (batches.next().value_or(std::nullopt)) ++count;
+    return count;
   }
   std::string name_ending(const std::string& folder, std::string_view end) {
     for (const std::string& name : world_.list(folder)) {
@@ -127,6 +130,17 @@ TEST_F(Deferred, ATruncationSetsThemAside) {
   EXPECT_EQ(in_file(name_ending("", kDroppedSuffix)), 7U);
   EXPECT_TRUE(journaled().empty());
   expect_after(sim::CrashKind::kProcess, 4);
+}
+
+TEST_F(Deferred, UnderLoadTheBatchThatFillsAWriteSkipsTheJournal) {
+  begin();
+  for (int i = 0; i < 25; ++i) grow(*log_, 10'000);
+  ASSERT_EQ(in_file(), 1U);
+  const std::uint64_t journaled_bytes = stats().journaled_bytes;
+  ASSERT_TRUE(world_.append(*world_.open("t", 2), {.value_bytes = 1 << 20}));
+  grow(*log_, 20'000);
+  EXPECT_EQ(in_file(), 37U);
+  EXPECT_EQ(stats().journaled_bytes, journaled_bytes);
 }
 
 TEST_F(Deferred, AStrayHasThem) {

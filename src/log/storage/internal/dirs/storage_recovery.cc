@@ -64,7 +64,8 @@ rt::Task<Result<void>> StorageState::open_directory(std::string path, bool for_p
                                        .bytes_max = options.journal_bytes_max,
                                        .space = space.get(),
                                        .outage = &directory->outage(),
-                                       .logs_at_once_max = options.store.logs_at_once_max};
+                                       .logs_at_once_max = options.store.logs_at_once_max,
+                                       .deferring = &deferring};
   auto state = std::make_unique<DirectoryState>(loop(), journal_loop, journal_options, space);
   state->for_partitions = for_partitions;
   CO_TRY(co_await rt::call(loop(), journal_loop, state->journal.open()));

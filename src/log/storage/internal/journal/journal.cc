@@ -542,8 +542,11 @@ rt::Task<> Journal::recycle() {
       update_ready();
       space_changed_.notify_all();
     } else if (closed_regions() > 0 && (is_scarce || draining_ || adopted)) {
+      // Deferred batches of the newer regions are still gathering for a large write.
+      const bool oldest_only =
+          options_.deferring != nullptr && *options_.deferring && !draining_ && !adopted;
       draining_ = false;
-      if (!co_await free_closed_regions()) {
+      if (!co_await free_closed_regions(oldest_only ? (slot_count_ + 7) / 8 : SIZE_MAX)) {
         co_await rt::sleep_for(*loop_, kRetryDelay, scope_.token());
       }
     } else {
@@ -552,11 +555,11 @@ rt::Task<> Journal::recycle() {
   }
 }
 
-// All at one time: a sync of a log does for all its regions, and each change of the header is two
+// Many at one time: a sync of a log does for all its regions, and each change of the header is two
 // syncs that rounds wait behind.
-rt::Task<bool> Journal::free_closed_regions() {
+rt::Task<bool> Journal::free_closed_regions(std::size_t count_max) {
   auto guard = co_await free_mutex_.lock();
-  const std::size_t count = closed_regions();
+  const std::size_t count = std::min(closed_regions(), count_max);
   if (count == 0) co_return true;
   const std::uint64_t region = live_[count - 1].number;
   if (live_.front().number < adopted_upto_ && !co_await flush_touched()) co_return false;

@@ -82,6 +82,7 @@ struct JournalOptions {
   SpaceBudget* space = nullptr;        // for growing
   Outage* outage = nullptr;            // of the directory
   std::size_t logs_at_once_max = 256;  // see LogStoreOptions
+  const std::atomic<bool>* deferring = nullptr;
 };
 
 // A file that a replay wrote or found to hold entries; it must be synced before they are free.
@@ -207,7 +208,7 @@ class Journal {
   [[nodiscard]] rt::Task<JournalReceipt> submit(JournalSubmission submission);
 
   [[nodiscard]] rt::Task<> recycle();
-  [[nodiscard]] rt::Task<bool> free_closed_regions();
+  [[nodiscard]] rt::Task<bool> free_closed_regions(std::size_t count_max = SIZE_MAX);
   [[nodiscard]] rt::Task<bool> flush_participants(std::uint64_t region);
   [[nodiscard]] rt::Task<> flush_participant(JournalParticipant& participant, std::uint64_t region,
                                              std::size_t& left, bool& ok, rt::Signal& changed);

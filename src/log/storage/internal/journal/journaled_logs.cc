@@ -88,7 +88,7 @@ bool JournaledLogs::keeps(std::uint64_t region) const {
 rt::Task<bool> JournaledLogs::flush(std::uint64_t region) {
   while (!keeps(region)) {
     if (is_due(region)) {
-      if (!co_await sync_all()) co_return false;
+      if (!co_await sync_all(store_->defers() ? region : UINT64_MAX)) co_return false;
       continue;
     }
     // An error that these did not get may have gone to a sync whose task has not run yet.
@@ -101,13 +101,14 @@ rt::Task<bool> JournaledLogs::flush(std::uint64_t region) {
 }
 
 // All that can be: a log whose gate is closed is waited for when there is no other.
-rt::Task<bool> JournaledLogs::sync_all() {
+rt::Task<bool> JournaledLogs::sync_all(std::uint64_t last_region) {
   Syncing syncing;
   rt::Scope syncs(*store_->loop);
   const std::size_t at_once = store_->options.logs_at_once_max;
   const std::size_t running_max = count() < kManyLogs ? std::min(kSyncsMax, at_once) : at_once;
   // The lists may grow meanwhile.
   for (std::size_t region = 0; region < regions_.size(); ++region) {
+    if (regions_[region].number > last_region) break;
     for (std::size_t i = 0; i < regions_[region].logs.size(); ++i) {
       const Listed listed = regions_[region].logs[i];
       if (!is_due(listed) || listed.log->syncing_for_journal) continue;

@@ -2,7 +2,8 @@
 // is free once each of them has synced its own files. One sync of a log does for all its regions,
 // so as soon as one log of the regions that are to be free needs it, all logs are synced, at one
 // time: the file system takes many files at once
-// (docs/internals/decisions/0014-many-syncs-at-once.md). One loop.
+// (docs/internals/decisions/0014-many-syncs-at-once.md). While writes are deferred, only the logs
+// of those regions are. One loop.
 #pragma once
 
 #include <cstddef>
@@ -63,7 +64,7 @@ class JournaledLogs {
   // Whether the region stays until the next start, with all that came after it. Once a sync has
   // failed no later one would say so again.
   [[nodiscard]] bool keeps(std::uint64_t region) const;
-  [[nodiscard]] rt::Task<bool> sync_all();
+  [[nodiscard]] rt::Task<bool> sync_all(std::uint64_t last_region);
   [[nodiscard]] rt::Task<> sync(LogState& log, Syncing& syncing);
   void drop(std::uint64_t region);
 

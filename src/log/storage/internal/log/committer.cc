@@ -25,6 +25,8 @@ namespace {
 constexpr std::size_t kJournaledBytesMax = std::size_t{4} << 20;
 // From this size on a log rather syncs in place than wait for the next round.
 constexpr std::size_t kRatherInPlaceBytes = std::size_t{32} << 10;
+// Deferred and new batches of a log that are worth a write in place.
+constexpr std::size_t kJoinedBytes = std::size_t{256} << 10;
 // One log's part of one round.
 constexpr std::size_t kLogRoundBytesMax = std::size_t{16} << 20;
 // A piece counts with no more in its log's average, so that one burst is soon forgotten.
@@ -271,16 +273,24 @@ bool Committer::goes_in_place(const LogState& log, const Round& journaled) const
   const std::size_t cost = journal_cost(log);
   const std::size_t room = std::min(kJournaledBytesMax, journal_->submission_bytes_max());
   if (cost > room) return true;
+  const std::size_t crossover = store_->options.in_place_bytes;
+  const std::uint32_t used = journal_->used_percent();
+  if (log.has_deferred() && used < 85) return log.pending_bytes >= crossover || joins_deferred(log);
   if (journaled.journal_bytes + cost > room && log.pending_bytes >= kRatherInPlaceBytes)
     return true;
-  const std::size_t crossover = store_->options.in_place_bytes;
   // A journaled piece between large ones would send the next of them through the page cache too.
   if (log.usual_bytes >= crossover / 3 * 2 && writes_directly(log)) return true;
   // The fuller the journal, the more its bytes cost: they are written twice.
-  const std::uint32_t used = journal_->used_percent();
   if (used >= 85) return log.pending_bytes >= crossover / 16;
   if (used >= 60) return log.pending_bytes >= crossover / 4;
   return log.pending_bytes >= crossover;
+}
+
+// Batches that go to the segment with the deferred ones are written only once. They wait for that
+// write, which is no longer than the journal's while so much is pending.
+bool Committer::joins_deferred(const LogState& log) const {
+  return !log.deferred.writing && store_->pending_bytes >= 4 * kJoinedBytes &&
+         log.deferred.bytes + log.pending_bytes >= kJoinedBytes;
 }
 
 // Takes over the log's unwritten batches, one write for each segment they belong to.

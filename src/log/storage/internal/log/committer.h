@@ -128,6 +128,7 @@ class Committer final : public JournalParticipant {
   [[nodiscard]] static std::size_t journal_cost(const LogState& log);
   [[nodiscard]] bool admit(LogState& log);
   [[nodiscard]] bool goes_in_place(const LogState& log, const Round& journaled) const;
+  [[nodiscard]] bool joins_deferred(const LogState& log) const;
   static void add(Round& round, LogState& log);
   static void add_small(Round& round, LogState& log);
   static void add_deferring(Round& round, LogState& log);

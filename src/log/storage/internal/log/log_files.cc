@@ -283,11 +283,11 @@ rt::Task<Result<rt::FileRef>> open_segment(LogState& log, SegmentRef segment) {
 }
 
 // A direct write makes nothing durable but itself, so what is before it must be. Small logs stay as
-// long as what was appended to them.
+// long as what was appended to them, unless they defer.
 bool can_write_directly(const LogState& log, const Segment& segment) {
   if (log.is_metadata || log.readers_behind()) return false;
   if (segment.direct_refused || segment.synced < segment.written) return false;
-  return segment.written >= space_ahead_from(log);
+  return log.has_deferred() || segment.written >= space_ahead_from(log);
 }
 
 void note_write(LogState& log, const SegmentRef& segment, const rt::FileRef& file,

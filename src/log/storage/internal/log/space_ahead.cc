@@ -34,10 +34,6 @@ std::uint64_t end_between_folios(std::uint64_t written, std::uint64_t ahead) {
 
 bool is_filled(const Segment& segment) { return segment.filled > segment.written; }
 
-std::uint64_t deferring_from(const LogState& log) {
-  return std::min(log.store->options.deferred_from, space_ahead_from(log));
-}
-
 rt::Task<> reserve(LogState& log, SegmentRef segment, rt::FileRef file, std::uint64_t from,
                    std::uint64_t upto) {
   const Gate::Pass pass(log.gate);
@@ -61,12 +57,18 @@ std::uint64_t space_ahead_from(const LogState& log) {
   return std::min(log.store->options.space_ahead_from, segment_bytes / kFraction);
 }
 
+std::uint64_t deferring_from(const LogState& log) {
+  return std::min(log.store->options.deferred_from, space_ahead_from(log));
+}
+
 void reserve_ahead(LogState& log, const SegmentRef& segment) {
   const bool whole = log.options->preallocate;
   const std::uint64_t end = log.written_or_deferred(segment);
   const bool defers = log.store->defers() && log.synced_writes();
   if (!whole && end < (defers ? deferring_from(log) : space_ahead_from(log))) return;
-  const std::uint64_t least = std::min(space_ahead_from(log), 2 * end);
+  // Many small steps would leave a log that grows fast in many pieces.
+  const std::uint64_t of_small = std::max<std::uint64_t>(2 * end, 16 * log.deferred.bytes);
+  const std::uint64_t least = std::min(space_ahead_from(log), of_small);
   if (segment->reserving || segment->reserve_refused) return;
   if (log.is_metadata || segment->file == nullptr) return;
   const auto segment_bytes = static_cast<std::uint64_t>(log.options->segment_bytes);

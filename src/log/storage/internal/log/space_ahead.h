@@ -4,7 +4,7 @@
 // kSpaceAheadBytesMax and never beyond segment.bytes; from a segment of space_ahead_from, or of a
 // quarter of segment.bytes, on. So what is taken for nothing stays in proportion, and small logs
 // take nothing. A large one ends early, at a border between large folios of the page cache.
-// While writes are deferred, a segment of deferred_from already gets twice what it has.
+// While writes are deferred, a segment of deferred_from already gets twice what it has or more.
 // With the topic's preallocate it is all of segment.bytes, from the first write on.
 // The file's size does not show it. What is left is given back when the segment is
 // rolled or its log closed; after a crash, when the segment that was the last one is. A refusal
@@ -32,6 +32,8 @@ inline constexpr std::uint64_t kFillBytesMax = std::uint64_t{32} << 10;
 
 // The size of a segment from which on it is done.
 [[nodiscard]] std::uint64_t space_ahead_from(const LogState& log);
+// The same while writes are deferred.
+[[nodiscard]] std::uint64_t deferring_from(const LogState& log);
 
 // After a write to the segment: reserves in the background when little is left ahead.
 void reserve_ahead(LogState& log, const SegmentRef& segment);

@@ -561,7 +561,7 @@ bool LogLoader::visit(const ScannedBatch& batch) {
 
 // Whether the segment ends with nothing but zeros that an append wrote behind itself.
 rt::Task<Result<bool>> LogLoader::is_fill(SegmentRef segment, std::uint64_t from) {
-  const bool none = !log_->options->preallocate && from < space_ahead_from(*log_);
+  const bool none = !log_->options->preallocate && from < deferring_from(*log_);
   if (log_->is_metadata || none) co_return false;
   if (segment->size - from > kFillBytesMax) co_return false;
   const auto file = CO_TRY(co_await open_segment(*log_, segment));
