@@ -169,7 +169,6 @@ rt::Task<bool> ReplicaFetcher::connect() {
     co_return false;
   }
   channel_ = std::move(*opened);
-  channel_->receive_for_disk(kPlacedBlockBytes);
   if (followed_.empty() || !channel_->common_version(wire::ApiKey::kFetch, kReplicaStateVersion,
                                                      wire::FetchRequest::kStableVersion)) {
     report_connection("it serves no Fetch of version 15 or newer, as Kafka does since 3.5");
@@ -229,6 +228,7 @@ wire::FetchRequest ReplicaFetcher::next_request() {
       asked.unknown_tags.push_back({.tag = replica::kNoSpaceTag, .bytes = {}});
     }
     if (followed.gets_large_batches) {
+      channel_->receive_for_disk(kPlacedBlockBytes);
       asked.unknown_tags.push_back(block_place_tag(log.end_position()));
     }
     // A start that is not durable yet must not complete a DeleteRecords.
