@@ -1,6 +1,7 @@
 if(NOT MOLDAU_SANITIZE)
   add_subdirectory(planted)
   add_subdirectory(search)
+  add_subdirectory(commits)
 endif()
 
 add_module(sim

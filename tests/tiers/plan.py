@@ -361,16 +361,18 @@ def kafka_():
     yield Job("kafka", "judge", ["tests/kafka/tools/judge_test.py"])
 
 
-def link_search(tier, *options, **more):
-    return Job(tier, "link_search_test", ["build/release/link_search_test", *options],
-               needs=[build("release", "link_search_test")], load=Load.IDLE, shows=True, **more)
+def search_job(tier, name, *options, **more):
+    return Job(tier, name, [f"build/release/{name}", *options],
+               needs=[build("release", name)], load=Load.IDLE, shows=True, **more)
 
 
 @tier
 def search():
-    """every order of commands and faults on three linked clusters, as deep as ten minutes allow"""
-    yield link_search("search", "--gtest_also_run_disabled_tests", "--gtest_filter=DISABLED_*",
-                      level=Level.ALL, is_long=True, seconds_max=1800)
+    """every order of commands and faults on three linked clusters, and around one partition"""
+    for name in "link_search_test", "commit_search_test":
+        yield search_job("search", name, "--gtest_also_run_disabled_tests",
+                         "--gtest_filter=DISABLED_*", level=Level.ALL, is_long=True,
+                         seconds_max=1800)
 
 
 @tier
@@ -393,7 +395,9 @@ def sim():
                 for name in ("produce-consume", "groups", "consumer-protocol", "topics",
                              "compaction", "full-disk")]
     yield from (optimised, sanitized, *batches)
-    yield link_search("sim", tests=[test for test in read("sim/search/*_test.cc") if test.promises])
+    for name, folder in ("link_search_test", "search"), ("commit_search_test", "commits"):
+        yield search_job("sim", name,
+                         tests=[test for test in read(f"sim/{folder}/*_test.cc") if test.promises])
     check = "tests/tiers/sim_checks.sh"
     yield program("sim", "pinned-world", check, "pinned_world", level=Level.QUICK)
     yield program("sim", "every-scenario", check, "every_scenario", *scenarios(), level=Level.QUICK)
