@@ -256,6 +256,17 @@ TEST_F(TightDisk, AFullLeaderStaysOutsideAndReturnsWithoutAWrite) {
   await_isr(2, {1, 2, 3});
 }
 
+TEST_F(TightDisk, AFullLeaderIsNotSpareIfCommitsNeedItsRack) {
+  cluster_.world.run_for(5s);  // until the controllers have registered
+  cluster_.create("t", {1, 2, 3}, {{"moldau.min.insync.racks", "3"}});
+  put("key", 1);
+  leave_free(1, kReserve / 2);
+  cluster_.world.run_for(6s);
+  ASSERT_NE(cluster_.produce(1, "t"), kOk);
+  cluster_.world.run_for(40s);
+  EXPECT_EQ(cluster_.isr(1, "t"), (Ids{1, 2, 3}));
+}
+
 TEST_F(TightDisk, AFullFollowerHoldsUpNoWriteAndNoDeletion) {
   cluster_.create("t", {1, 2, 3}, {{"segment.bytes", "1048576"}});
   for (int i = 0; i < 30; ++i) put("key", kValueBytes);

@@ -753,5 +753,26 @@ TEST(Replica, KeepsItsInvariants) {
   }
 }
 
+TEST(ReplicaRacks, NothingIsCommittedInOneRack) {
+  Fixture f(three({1, 2}, 2));
+  Registration registration = registration_of(three({1, 2}));
+  registration.minimum = {.replicas = 2, .racks = 2};
+  registration.racks = {{BrokerId(1), "a"}, {BrokerId(2), "a"}, {BrokerId(3), "b"}};
+  f.replica.step(registration, at(0));
+  f.append(5);
+  f.sync(5);
+  f.fetched(2, 5);
+  f.fetched(3, 5);
+  EXPECT_EQ(f.replica.high_watermark(), Offset(0)) << "the controller has not admitted 3 yet";
+  EXPECT_EQ(f.replica.check_append(-1), ErrorCode::kNotEnoughReplicas);
+  EXPECT_EQ(f.replica.check_append(1), ErrorCode::kNone);
+  EXPECT_TRUE(f.replica.rack_shortage().contains("in 1 rack (a)"));
+  registration.isr = ids({1, 2, 3});
+  registration.partition_epoch += 1;
+  f.replica.step(registration, at(1));
+  EXPECT_EQ(f.replica.high_watermark(), Offset(5));
+  EXPECT_EQ(f.replica.rack_shortage(), "");
+}
+
 }  // namespace
 }  // namespace moldau::replica

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "config/audit_topic.h"
+
 namespace moldau::config {
 namespace {
 
@@ -24,6 +26,23 @@ TEST(DescribeConfigs, DocumentationTellsClientsWhatHasNoEffect) {
   EXPECT_EQ(reason_of(topic, "local.retention.ms"), "");
   EXPECT_EQ(reason_of(topic, "retention.ms"), "");
   EXPECT_EQ(reason_without_effect("What Apache Kafka says of a key."), "");
+}
+
+TEST(DescribeConfigs, AMinimumOfRacksCountsOnlyWhereItIsStored) {
+  const std::string key = "moldau.min.insync.racks";
+  Layers layers{.file = {{key, "3"}}};
+  const auto of_topic = [&](const Values& own) {
+    const std::vector<Entry> entries = describe_topic(layers, own);
+    const auto found = std::ranges::find(entries, key, &Entry::name);
+    return found == entries.end() ? std::nullopt : found->value;
+  };
+  EXPECT_EQ(of_topic({}), std::nullopt);
+  EXPECT_NE(reason_of(describe_broker(layers), key), "");
+  layers.dynamic_default[key] = "2";
+  EXPECT_EQ(of_topic({}), "2");
+  EXPECT_EQ(of_topic({{key, "1"}}), "1");
+  EXPECT_EQ(reason_of(describe_broker(layers), key), "");
+  EXPECT_TRUE(check_audit_topic({{key, "2"}}, {}).has_value());
 }
 
 }  // namespace

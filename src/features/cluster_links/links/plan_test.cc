@@ -345,6 +345,16 @@ TEST_F(LinkPlan, ALowerMinInSyncReplicasIsNamedAndNotTaken) {
   EXPECT_TRUE(setting_remarks(situation(), link_, local(), source_).empty());
 }
 
+TEST_F(LinkPlan, TheSettingsForRacksStayInEachCluster) {
+  make_mirror(LinkState::kMirror);
+  for (const char* key :
+       {"moldau.min.insync.racks", "moldau.min.insync.regions", "moldau.leader.racks"}) {
+    EXPECT_FALSE(is_mirrored_setting(key, "2", false)) << key;
+    put(key, "2");
+  }
+  EXPECT_TRUE(mirror().changes.empty());
+}
+
 TEST_F(LinkPlan, ReadersAreLimitedAndCanBeForgotten) {
   for (std::size_t i = 0; i < kReadersMax; ++i) EXPECT_EQ(visit(std::to_string(i), 0), "");
   EXPECT_TRUE(visit("more", 0).contains("no more may"));

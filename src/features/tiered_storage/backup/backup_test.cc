@@ -267,5 +267,18 @@ TEST_F(BackupTest, LeavesTheDefaultsOfAClusterWithTopicsAlone) {
   EXPECT_NE(why_not_for_all_brokers("min.insync.replicas", "2", image_, false), "");
 }
 
+TEST_F(BackupTest, ARestoreIntoFewerRacksLowersTheMinimumAndSaysSo) {
+  const std::string racks = "moldau.min.insync.racks";
+  const std::string regions = "moldau.min.insync.regions";
+  apply(wire::FeatureLevelRecord{.name = std::string(metadata::kElrFeature), .feature_level = 1});
+  for (const int id : {1, 2, 3}) add_broker(id, id == 1 ? "eu/a" : "eu/b");
+  const TopicPlan made = plan(old_topic({{racks, "3"}, {regions, "2"}})).value();
+  EXPECT_EQ(made.settings.at(racks) + made.settings.at(regions), "21");
+  EXPECT_EQ(made.changes.size(), 2U);
+  EXPECT_TRUE(plan(old_topic({{racks, "2"}}))->changes.empty());
+  EXPECT_EQ(value_for_all_brokers(racks, "2", image_), "2");
+  EXPECT_EQ(value_for_all_brokers(regions, "2", image_), "1");
+}
+
 }  // namespace
 }  // namespace moldau::backup

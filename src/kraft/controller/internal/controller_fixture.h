@@ -99,6 +99,7 @@ class ControllerTest : public testing::Test {
                                   .unknown_tags = {}});
     }
     request.log_dirs = {directory(id)};
+    if (racks_.contains(id)) request.rack = racks_.at(id);
     return request;
   }
 
@@ -166,6 +167,7 @@ class ControllerTest : public testing::Test {
   std::vector<Record> log_;
   std::map<int, BrokerEpoch> epochs_;
   std::map<int, std::vector<base::DirectoryId>> cordoned_;  // what heartbeats say, once they do
+  std::map<int, std::string> racks_;
   bool forwarded_ = false;
   std::size_t records_ = 0;
 };

@@ -70,5 +70,16 @@ TEST_F(ForkIsrTest, AnOlderClientNeedsNoReceipts) {
   EXPECT_EQ(make_fork(), "leader 1 isr 123 elr ");
 }
 
+TEST_F(ForkIsrTest, TheReplicasWithTheRecordsMustBeInEnoughRacks) {
+  racks_ = {{1, "a"}, {2, "a"}, {3, "b"}};
+  for (const int id : {1, 2, 3}) restart(id, {});
+  receipts_.clear();
+  set_config("moldau.min.insync.racks", "2", metadata::ResourceType::kBroker, "");
+  ticket_.lacking = {{PartitionIndex(0), BrokerId(3)}};
+  EXPECT_TRUE(make_fork().contains("in 1 rack (a), but moldau.min.insync.racks is 2. Broker 3"));
+  ticket_.lacking = {{PartitionIndex(0), BrokerId(2)}};
+  EXPECT_EQ(make_fork(), "leader 1 isr 13 elr ");
+}
+
 }  // namespace
 }  // namespace moldau::controller
