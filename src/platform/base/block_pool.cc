@@ -43,8 +43,6 @@ void BlockPool::use(BlockPool* pool) { pool_of_thread() = pool; }
   if (pool == nullptr || pool->first_[list] == nullptr) return ::operator new(bytes_in_list(list));
   void* const block = pool->first_[list];
   pool->first_[list] = next_kept(block);
-  // Requests come in bursts, and the blocks of the last burst have left the processor's cache.
-  __builtin_prefetch(pool->first_[list]);
   pool->kept_bytes_ -= bytes_in_list(list);
   return block;
 }
