@@ -53,7 +53,7 @@ class Counted:
             self.kcat = subprocess.Popen(
                 ["kcat", "-P", "-E", "-b", cluster.bootstrap, "-t", TOPIC, "-K:", "-X",
                  "enable.idempotence=true", "-X", "message.timeout.ms=0", "-X",
-                 "reconnect.backoff.max.ms=500"],
+                 "reconnect.backoff.max.ms=500", "-X", "batch.num.messages=1"],
                 stdin=subprocess.PIPE, stderr=log, text=True)
 
     def write(self):

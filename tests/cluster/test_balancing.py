@@ -69,8 +69,8 @@ def test_a_restart_and_a_large_outage_move_nothing(folder):
             cluster.wait("two brokers are down", lambda: cluster.brokers() == {1, 2})
             set_balance(cluster, "down.ms", 0)
             wait_for_state(cluster, "blocked")
-            told = cluster.run("check", status=None).stdout
-            expect("half or more" in " ".join(told.split()), told)
+            cluster.wait("check names the outage", lambda: "half or more" in " ".join(
+                cluster.run("check", status=None).stdout.split()))
             expect(cluster[1].metric("moldau_balance_blocked") == 1, "the metric is silent")
             expect_no_move()
             set_balance(cluster, "down.ms", 900_000)
@@ -84,9 +84,10 @@ def test_a_restart_and_a_large_outage_move_nothing(folder):
 def test_controller_source_and_target_are_killed_amid_a_move(folder):
     with Balanced(folder, 3, {"moldau.balance.rate": 1, "replica.fetch.max.bytes": 1}) as cluster:
         cluster.create_topic(TOPIC, 4)
-        with Counted(cluster) as counted:
+        with Counted(cluster):
             # At this rate, each start of the target copies one batch of each partition.
-            cluster.wait("there are many batches", lambda: len(counted.read()) > 150)
+            cluster.wait("each partition has many batches", lambda: all(
+                cluster[1].digest(TOPIC, partition)[0] > 25_000 for partition in range(4)))
             target = add_broker(cluster)
             moves = cluster.wait("moves run", lambda: cluster.query("cluster", "moves"))
             moving = moves[0]["partition"]

@@ -39,9 +39,9 @@ def relieve(cluster):
         (cluster[3].data / "other").write_bytes(bytes(disk.total * 80 // 100 - disk.used + excess))
         cluster.wait("a replica has left the disk", lambda: bulk_on_third() < 2)
         wait_for_state(cluster, "idle")
-        # The replica's files stay for a minute, and must not drive the other one away.
-        expect(bulk_on_third() == 1, "more was moved than the disk needed")
-        expect(cluster[1].metric('moldau_balance_moves_total{reason="disk"}') > 0, "another reason")
+    # The replica's files stay for a minute, and must not drive the other one away.
+    expect(bulk_on_third() == 1, "more was moved than the disk needed")
+    expect(cluster[1].metric('moldau_balance_moves_total{reason="disk"}') > 0, "another reason")
     cluster.wait_for_equal_replicas("bulk")
 
 
