@@ -244,6 +244,12 @@ TEST_F(Deferred, TheyKeepNoRequestAlive) {
   const base::ByteChain held = log_->deferred_batches();
   EXPECT_EQ(values_of(held).size(), 11U);
   for (const auto& part : held.parts()) EXPECT_LT(part.pinned(), 1'000U);
+
+  Log* small = world_.open("t", 2);
+  ASSERT_TRUE(small->append_as_leader(batch, LeaderEpoch(0), logstate::AppendOrigin::kClient));
+  ASSERT_TRUE(world_.durable(*small));
+  const auto read = small->read_cached({.from = Offset(0), .upto = Offset(1), .bytes_max = 1'000});
+  EXPECT_LT(read.value().value().batches.parts().back().pinned(), 1'000U);
 }
 
 // Guards: crash

@@ -667,7 +667,11 @@ void Committer::complete(const LogCommit& commit) {
   if (log.failed()) {
     log.drop_failed_tail();
   } else {
-    if (commit.defers) deferred_.add(log, commit.end_number);
+    if (commit.defers) {
+      deferred_.add(log, commit.end_number);
+    } else if (commit.bytes < kJoinedBytes) {
+      log.tail_cache().detach_beside_held(log, log.durable_end, commit.end_number);
+    }
     log.settle_pending(commit.bytes);
     log.set_durable_end(commit.end_offset);
     if (!log.synced_writes()) store_->await_flush(log);

@@ -51,7 +51,7 @@ void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t p
   note_arrival(owner);
 }
 
-std::size_t TailCache::hold(TailBatch& batch) {
+void TailCache::detach(TailBatch& batch) {
   if (batch.body.block() == last_block_) last_block_ = nullptr;
   pinned_bytes_ -= std::exchange(batch.pinned, 0);
   base::ByteBuffer buffer(batch.size());
@@ -60,6 +60,20 @@ std::size_t TailCache::hold(TailBatch& batch) {
   const base::SharedBytes copy = buffer.freeze();
   batch.body = copy.slice(batch.header.size());
   batch.header = copy.slice(0, batch.header.size());
+}
+
+void TailCache::detach_beside_held(TailOwner& owner, base::Offset offset,
+                                   std::uint64_t end_number) {
+  if (held_bytes_ == 0) return;
+  for (std::uint64_t number = end_number; number > owner.tail_.begin_number(); --number) {
+    TailBatch& batch = owner.tail_.at(number - 1);
+    if (batch.last_offset < offset) return;
+    detach(batch);
+  }
+}
+
+std::size_t TailCache::hold(TailBatch& batch) {
+  detach(batch);
   held_bytes_ += cost(batch);
   return cost(batch);
 }

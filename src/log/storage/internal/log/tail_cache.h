@@ -82,6 +82,9 @@ class TailCache {
     ASSERT(batch.header.block() == batch.body.block());
     return {batch.header.data(), batch.size()};
   }
+  // A frame is counted with its first batch, which may be held. So while any is, other small
+  // batches get blocks of their own too: those from `offset` on, below that number.
+  void detach_beside_held(TailOwner& owner, base::Offset offset, std::uint64_t end_number);
   // Drops from the newest end: batches at and above `offset`.
   void drop_from(TailOwner& owner, base::Offset offset);
   // Drops from the oldest end: durable batches that end below `offset`.
@@ -118,6 +121,7 @@ class TailCache {
   [[nodiscard]] bool keeps_for_followers(const TailOwner& owner) const;
   [[nodiscard]] bool gives_way(const TailOwner& owner) const;
   void note_reader(base::Instant now);
+  void detach(TailBatch& batch);
   void forget(const TailBatch& batch);
   void note_arrival(TailOwner& owner);
   void end_arrival();
