@@ -48,7 +48,7 @@ def test_two_sites_and_a_witness(folder):
         wait_for_verdict(cluster, True, None)
         cluster.create_topic("orders", 2, "--replication-factor", 4)
         wait_for_verdict(cluster, False, None)
-        findings = json.loads(cluster.run("check", "--json", status=None).stdout)["findings"]
+        findings = json.loads(cluster.run("check", "--json", status=None).stdout)
         expect({each["gravity"] for each in findings if each["rule"] == "rack-loss"} == {"note"},
                findings)
         cluster.wait("the risk leaves the cluster healthy, and balancing is off",
@@ -85,7 +85,7 @@ def test_the_fixes_spread_a_cluster_over_regions(folder):
         wait_for_verdict(cluster, True, True)
 
 
-@guards("moves")
+@guards("lost-rack", "moves")
 def test_the_example_of_zones(folder):
     done = subprocess.run([ROOT / "examples/zones/run", "--once", "--folder", folder, "--port",
                            str(free_ports(12)[0])], capture_output=True, text=True,

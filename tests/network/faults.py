@@ -71,7 +71,7 @@ def hung_machine(trial, _cluster, victim):
     victim.resume()
 
 
-@guards("lost-machine")
+@guards("lost-machine", "lost-rack")
 @fault(deployment=Sites)
 def lost_site(trial, cluster, victim):
     """Of three sites 80 ms apart, with TLS and 1 % loss, the leading one is lost with its disk."""
