@@ -51,6 +51,7 @@ READ_OTHERWISE = {
     "moldau.internal.topics.wait.ms": r"internal_topics_wait",
     "moldau.link.name": r"kLinkNameKey",
     "moldau.link.state": r"kLinkStateKey",
+    "moldau.log.defer": r"log\.defers",
     "moldau.memory.bytes": r"apply_memory_budget",
     "moldau.memory.limit.bytes": r"apply_memory_budget",
     "moldau.min.insync.racks": r"kMinRacksKey",

@@ -68,6 +68,12 @@ class Balancing : public ::testing::Test {
     sim::Node& node = cluster.machine(id);
     node.disk_options().capacity_bytes = 2 * (node.file_system().used_bytes() - bytes);
   }
+  // Bypasses the controller's checks. Returns false unless the node leads the quorum.
+  static rt::Task<bool> store_unchecked(RaftDriver* raft, std::string key, std::string value) {
+    const wire::ConfigRecord record{.resource_type = 4, .name = key, .value = value};
+    const std::vector values{metadata::encode_record({.record = record}).value()};
+    co_return raft->append(raft->leader_and_epoch().epoch, values).has_value();
+  }
   static rt::Task<bool> fork(rt::Loop* loop) {
     client::Cluster client(*loop, {.bootstrap = {{.host = "node1", .port = 9092}}});
     const client::ForkOptions options{.source = base::TopicName("t"), .name = base::TopicName("f")};
@@ -93,6 +99,21 @@ TEST_F(Balancing, ItIsOffUntilSetAndAnEndedMoveStartsARound) {
   EXPECT_EQ(cluster.world.marks().at("balancing began a move"), 60U);
   set("moldau.balance.enable", "false");
   EXPECT_EQ(state_after(2s), "off");
+}
+
+TEST_F(Balancing, AnInvalidValueOfAnOlderReleaseBlocksNoStartAndNoOtherSetting) {
+  cluster.world.run_for(1300ms);
+  const int leader = cluster.broker(1).raft().leader_and_epoch().leader.value().value();
+  ASSERT_TRUE(sim::run_task(
+      cluster.world, cluster.machine(leader).loop(0),
+      store_unchecked(&cluster.broker(leader).raft(), "moldau.balance.rate", "fast")));
+  cluster.world.run_for(1s);
+  cluster.stop(1);
+  cluster.restart(1);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.serves(1); }));
+  ASSERT_TRUE(cluster.broker(1).publisher().layers().is_unreadable("moldau.balance.rate"));
+  turn_on();
+  EXPECT_EQ(state_after(2s), "idle");
 }
 
 TEST_F(Balancing, ADeadBrokerIsNamedAndItsReplicaRebuilt) {

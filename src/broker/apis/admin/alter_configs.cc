@@ -115,11 +115,12 @@ std::optional<ConfigRefusal> check_broker_change(const ApiContext& shard,
   config::Values& stored = name.empty() ? layers.dynamic_default : layers.dynamic_broker;
   auto altered = altered_values(stored, resource);
   if (!altered) return altered.error();
-  if (auto valid = config::check_dynamic_broker(*altered, name.empty()); !valid) {
-    return bad_change(valid.error());
-  }
   config::Values news;
   std::ranges::set_difference(*altered, stored, std::inserter(news, news.end()));
+  // A release that did not know a key has stored any value, which must not block other changes.
+  if (auto valid = config::check_dynamic_broker(news, name.empty()); !valid) {
+    return bad_change(valid.error());
+  }
   if (auto valid = config::check_stored_references(news); !valid) return bad_change(valid.error());
   stored = std::move(*altered);
   if (auto valid = config::check_running_node(layers, news); !valid) {
