@@ -53,7 +53,7 @@ def test_two_sites_and_a_witness(folder):
                findings)
         cluster.wait("the risk leaves the cluster healthy, and balancing is off",
                      lambda: "balancing: off\nhealthy" in cluster.run("cluster").stdout)
-        follow_fix(cluster, "records could be lost", "^moldau .*")
+        follow_fix(cluster, "records could be lost", "moldau config set .*")
         cluster.wait("no record is at risk",
                      lambda: "could be lost" not in cluster.run("cluster").stdout)
         cluster[3].stop()

@@ -255,6 +255,7 @@ class LastingTransactor(Transactor):
 
     def abandon_producer(self):
         """It lets an EndTxn that timed out arrive before the next transaction begins."""
+        self.succeed()  # The wait is the test's own, and no part of the cluster's pause.
         time.sleep(REQUEST_SECONDS)
 
     def finish(self, number):

@@ -126,8 +126,14 @@ RackFix RackFixes::for_lost_records(const client::TopicInfo& topic, std::size_t 
   }
   const std::string rule =
       fmt::format(" {}=2", of_regions() ? config::kMinRegionsKey : config::kMinRacksKey);
-  if (has_own_rule(settings) || !rule_fits_all_) return {precondition_, rule};
-  return {precondition_ + "moldau config set broker all" + rule};
+  metadata::Minimum raised = settings.minimum();
+  (of_regions() ? raised.regions : raised.racks) = 2;
+  std::string text = precondition_;
+  if (!at_best(settings, factor, raised).none()) {
+    text += fmt::format("let writes wait instead while a {} is away: ", site_word(kind_));
+  }
+  if (has_own_rule(settings) || !rule_fits_all_) return {text, rule};
+  return {text + "moldau config set broker all" + rule};
 }
 
 RackFix RackFixes::for_stopped_writes(const client::TopicInfo& topic, std::size_t factor) const {

@@ -5,7 +5,8 @@ import { CreateTopic } from "./changes.js";
 import * as format from "./format.js";
 import { Badge, Card, Command, Heading, Icon, Meter, Name, NotSeen, Prose, Stats, Table, View, html } from "./ui.js";
 
-const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+// The name of a partition keeps its case.
+const capital = (text) => (/^\S+-\d+ /.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1));
 
 const Finding = ({ finding: { gravity, where, what, why, fix } }) => html`
   <li class="finding ${gravity}">
