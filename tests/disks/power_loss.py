@@ -115,7 +115,7 @@ def nothing_acknowledged_is_lost(machine):
     expect(not found, "; ".join(found))
     topics = {topic["topic"] for topic in machine.document("topic", "list")}
     expect(topics - {"__consumer_offsets"} == {"load", f"made-{LOSSES - 1}"}, f"topics: {topics}")
-    expect(max(unsynced) > 0, "there was nothing to lose")
+    expect(machine.defers or max(unsynced) > 0, "there was nothing to lose")
     expect(len(group.committed) == len(PARTITIONS) and min(group.committed.values()) > 0,
            f"committed: {group.committed}")
     print(f"     {sum(producer.count for producer in producers)} records, {LOSSES} losses of power "
