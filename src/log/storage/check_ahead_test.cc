@@ -33,7 +33,12 @@ class CheckAhead : public ::testing::Test {
     const Offset end = log->end_offset();
     return {.from = from, .upto = end, .bytes_max = kFetchBytes, .mapped_upto = end};
   }
-  ReadResult read(Offset from) { return world->run(0, log->read(request(from))).value(); }
+  ReadResult read(Offset from) {
+    if (written_beside != nullptr) {
+      EXPECT_TRUE(world->append(*written_beside, {.value_bytes = 3 * kLarge}).has_value());
+    }
+    return world->run(0, log->read(request(from))).value();
+  }
   std::map<Offset, std::string> read_on(Offset from) {
     std::map<Offset, std::string> values;
     while (from < log->end_offset()) {
@@ -47,6 +52,7 @@ class CheckAhead : public ::testing::Test {
 
   std::optional<World> world;
   Log* log = nullptr;
+  Log* written_beside = nullptr;  // before each read
   std::size_t batch_bytes = 0;
 };
 
@@ -158,6 +164,8 @@ TEST_F(BesideWriters, TheOnlyReaderLeavesThePageCacheAloneAndSoDoTheWriters) {
   ASSERT_TRUE(world->append(*log, {.value_bytes = kLarge}).has_value());
   ASSERT_TRUE(world->durable(*log).has_value());
   EXPECT_EQ(stats().direct_bytes, before + batch_bytes);
+  world->simulation.run_for(1s);
+  EXPECT_TRUE(is_mapped(read(Offset(9)))) << "the writers have stopped";
 }
 
 TEST_F(BesideWriters, AReaderThatGoesOnNeedsNoReadForTheSizeOfItsBatch) {
@@ -204,6 +212,7 @@ class DirectAhead : public CheckAhead {
  protected:
   void write_for_direct(int batches, std::size_t value_bytes = kLarge, std::uint64_t seed = 1) {
     write(batches, value_bytes, seed);
+    written_beside = world->open("other");
     world->node->disk_options().direct_reads_percent = 100;
   }
   Log* filled(const std::string& topic, int batches) {
@@ -245,20 +254,6 @@ TEST_F(DirectAhead, ReadersThatStopHoldNoMoreThanTheLimitAndNotForLong) {
   log = first;
   EXPECT_EQ(read_on(Offset(0)).size(), 9U);
   EXPECT_EQ(taken(), 2U);
-}
-
-TEST_F(DirectAhead, SecondReadersMakeFirstOnesFillThePageCacheForAWhile) {
-  write_for_direct(6);
-  read_on(Offset(0));
-  read_on(Offset(0));
-  log = filled("next", 24);
-  for (int from = 0; from < 12; from += 3) {
-    const ReadResult result = read(Offset(from));
-    EXPECT_NE(result.batches.parts().front().mapping(), nullptr);
-  }
-  const std::uint64_t before = taken();
-  read_on(Offset(12));
-  EXPECT_GT(taken(), before);
 }
 
 TEST_F(DirectAhead, NothingFromBeforeATruncationIsServed) {
@@ -307,6 +302,7 @@ TEST_F(DirectAhead, DeletionAStopAndACrashMayComeMeanwhile) {
   world->crash(sim::CrashKind::kProcess);
   world->start();
   log = world->open("t");
+  written_beside = nullptr;
   EXPECT_EQ(read_on(Offset(0)).size(), 9U);
 }
 

@@ -133,7 +133,7 @@ struct StoreState {
   PageWindow page_window;
   CheckedSpans checked_spans;
   ChecksAhead checks_ahead;
-  DirectReads direct_reads{options};
+  DirectReads direct_reads{direct_read_bytes_min(options)};
   ReadsAhead reads_ahead{*this, *loop};
   bool forgetting = false;  // a task gives pages back
   // With the bytes that were counted for each, which a segment that is gone cannot tell.

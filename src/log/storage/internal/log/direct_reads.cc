@@ -15,10 +15,6 @@ bool follows_another_reader(const SegmentReaders& readers, base::Offset from, ba
 
 }  // namespace
 
-DirectReads::DirectReads(const LogStoreOptions& options)
-    : busy_bytes_(direct_read_bytes_min(options)),
-      reads_far_ahead_(options.read_ahead_bytes_max >= 8 * direct_read_bytes_min(options)) {}
-
 void DirectReads::note_append(std::size_t bytes, base::Instant now) {
   if (now - counted_from_ > kBusyFor) {
     counted_from_ = now;
@@ -28,23 +24,15 @@ void DirectReads::note_append(std::size_t bytes, base::Instant now) {
   if (appended_bytes_ >= busy_bytes_) busy_until_ = now + kBusyFor;
 }
 
-void DirectReads::note_served(SegmentReaders& readers, base::Offset from, const ServedRead& served,
+void DirectReads::note_served(SegmentReaders& readers, base::Offset from, base::Offset upto,
                               base::Instant now) {
   if (follows_another_reader(readers, from, now)) readers.cached_until = now + kSharedFor;
-  if (now - readers.served_at >= kSharedFor) readers.furthest = from;
-  if (from < readers.furthest) {
-    credit_bytes_ = std::min<std::uint64_t>(credit_bytes_ + 2 * served.bytes, kCreditBytesMax);
-  } else {
-    credit_bytes_ -= std::min<std::uint64_t>(credit_bytes_, served.bytes);
-  }
-  readers.furthest = std::max(readers.furthest, served.upto);
-  readers.served_upto = served.upto;
+  readers.served_upto = upto;
   readers.served_at = now;
 }
 
 bool DirectReads::suits(const SegmentReaders& readers, base::Offset from, base::Instant now) const {
-  const bool pays = now < busy_until_ || (reads_far_ahead_ && credit_bytes_ == 0);
-  return pays && running_ < kMax && now >= readers.cached_until &&
+  return now < busy_until_ && running_ < kMax && now >= readers.cached_until &&
          !follows_another_reader(readers, from, now);
 }
 
@@ -81,15 +69,15 @@ rt::Task<base::SharedBytes> try_direct_read(LogState* log, SegmentRef segment, r
 }
 
 void note_disk_read(LogState& log, Segment& segment, const ReadRequest& request,
-                    const ServedRead& served) {
+                    base::Offset upto) {
   const base::Instant now = log.store->loop->now();
   ++log.store->stats.reads_disk;
   // A reader that does without the page cache does not make the writers fill it.
   if (!segment.readers.direct || !avoids_page_cache(log, segment, request.from, request)) {
     log.last_disk_read = now;
   }
-  if (request.from < std::min(served.upto, request.mapped_upto)) {
-    log.store->direct_reads.note_served(segment.readers, request.from, served, now);
+  if (request.from < std::min(upto, request.mapped_upto)) {
+    DirectReads::note_served(segment.readers, request.from, upto, now);
   }
 }
 

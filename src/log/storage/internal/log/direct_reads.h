@@ -1,12 +1,11 @@
 // DirectReads decides which fetches read past the page cache: those of a segment's only reader,
-// while producers write or most records are read only once. Fresh pages cost more than the read,
-// and only a second reader gains by them (docs/internals/decisions/0025-checked-once.md). A wrong
-// guess changes only the speed. One loop.
+// while producers write. Filling fresh pages would take the cores and the disk from the producers,
+// for bytes that nobody reads again (docs/internals/decisions/0025-checked-once.md). It keeps no
+// bytes, so a wrong guess changes only the speed. One loop.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 
 #include "base/ids.h"
@@ -26,15 +25,9 @@ struct Segment;
 // What fetches have done with one segment.
 struct SegmentReaders {
   base::Offset served_upto{0};
-  base::Offset furthest{0};  // of all readers since a pause of kSharedFor
   base::Instant served_at;
   base::Instant cached_until;  // reads go through the page cache
   bool direct = false;         // the last large read did not
-};
-
-struct ServedRead {
-  base::Offset upto{0};
-  std::size_t bytes = 0;
 };
 
 class DirectReads {
@@ -44,14 +37,13 @@ class DirectReads {
   static constexpr base::Duration kBusyFor = std::chrono::milliseconds(200);
   static constexpr base::Duration kSharedFor = std::chrono::minutes(5);
   static constexpr base::Duration kDeclinedFor = std::chrono::seconds(10);
-  // After so many bytes that were read only once, all second readers are forgotten.
-  static constexpr std::uint64_t kCreditBytesMax = std::uint64_t{4} << 30;
 
-  explicit DirectReads(const LogStoreOptions& options);
+  // The loop is busy while its logs get `busy_bytes` in each kBusyFor.
+  explicit DirectReads(std::size_t busy_bytes) : busy_bytes_(busy_bytes) {}
 
   void note_append(std::size_t bytes, base::Instant now);
-  void note_served(SegmentReaders& readers, base::Offset from, const ServedRead& served,
-                   base::Instant now);
+  static void note_served(SegmentReaders& readers, base::Offset from, base::Offset upto,
+                          base::Instant now);
   [[nodiscard]] bool suits(const SegmentReaders& readers, base::Offset from,
                            base::Instant now) const;
 
@@ -60,14 +52,11 @@ class DirectReads {
   void end(SegmentReaders& readers, bool read, base::Instant now);
 
  private:
-  std::size_t busy_bytes_;  // the loop is busy while its logs get so many in each kBusyFor
-  bool reads_far_ahead_;    // enough to do as well as the kernel
+  std::size_t busy_bytes_;
   std::size_t appended_bytes_ = 0;
   base::Instant counted_from_;
   base::Instant busy_until_;
   std::size_t running_ = 0;
-  // What first readers may still bring into the page cache. A byte that is read again earns two.
-  std::uint64_t credit_bytes_ = 0;
 };
 
 // Only a fetch does, and not when the operator leaves the page cache to the kernel.
@@ -79,8 +68,7 @@ class DirectReads {
 [[nodiscard]] rt::Task<base::SharedBytes> try_direct_read(LogState* log,
                                                           std::shared_ptr<Segment> segment,
                                                           rt::FileRange range, ReadRequest request);
-// The request has got records of the segment, in either way.
-void note_disk_read(LogState& log, Segment& segment, const ReadRequest& request,
-                    const ServedRead& served);
+// The request has got the segment's records below `upto`, in either way.
+void note_disk_read(LogState& log, Segment& segment, const ReadRequest& request, base::Offset upto);
 
 }  // namespace moldau::storage::internal

@@ -629,7 +629,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
     if (segment == nullptr) segment = log.segments.front();
     ReadRequest part = request;
     if (auto checked = try_checked(log, segment, part)) {
-      note_disk_read(log, *segment, request, {checked->next_offset, checked->batches.size()});
+      note_disk_read(log, *segment, request, checked->next_offset);
       co_return std::move(*checked);
     }
     if (!part.at_least_one_batch && known_batch_bytes(log, *segment, part.from) > part.bytes_max) {
@@ -642,7 +642,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
       if (co_await mending.helps(slice.error().code)) continue;
       co_return std::unexpected(as_retriable(log, slice.error()));
     }
-    note_disk_read(log, *segment, request, {slice->next_offset, slice->batches.size()});
+    note_disk_read(log, *segment, request, slice->next_offset);
     if (slice->reached_end) {
       const Segment* above = log.segment_after(segment);
       // The offset lies in a gap, and the batch behind it is not written yet.
