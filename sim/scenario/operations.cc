@@ -144,7 +144,7 @@ bool is_cancel_refused(ClusterWorld& world, const base::TopicPartition& partitio
   return false;
 }
 
-// A round that was planned before the setting may still begin its moves.
+// The pause lets the brokers hear of a move that began just before the setting.
 bool place_by_hand(ClusterWorld& world, const base::TopicName& topic,
                    const std::function<bool()>& script) {
   const std::string key = "moldau.balance.exclude.topics";

@@ -30,8 +30,6 @@ constexpr base::Duration kQuietPatience = 1min;
 constexpr base::Duration kQuietLookEvery = 50ms;
 // The clocks leap over a longer interval of retention, once in this time.
 constexpr base::Duration kQuietWaitMax = 15s;
-// A broker becomes a target after two intervals, and reports its disks with a heartbeat.
-constexpr base::Duration kBalancingRests = 6 * kBalanceInterval;
 
 // What refuses the clients of other topics than ours, or stops their retention.
 constexpr std::array kUnquietFindings = {
@@ -114,8 +112,14 @@ class QuietVisit {
   // The cluster is also whole between two moves that undo each other.
   client::ClientResult<void> await_last_move() {
     const base::Instant end = world_->now() + kQuietPatience;
+    // A broker becomes a target after two intervals, and a round waits for two heartbeats of each.
+    base::Duration rest(0);
+    for (const BrokerProcess* node : nodes_) {
+      const auto heartbeat = node->broker().config().controller.broker_heartbeat_interval;
+      rest = std::max<base::Duration>(rest, 3 * (kBalanceInterval + heartbeat));
+    }
     std::vector<metadata::Replicas> last = placement();
-    for (base::Instant since = world_->now(); world_->now() < since + kBalancingRests;) {
+    for (base::Instant since = world_->now(); world_->now() < since + rest;) {
       if (since >= end) return client::fail(client::ClientErrorKind::kTimeout, "moves do not end");
       world_->run_for(kQuietLookEvery);
       if (placement() == last) continue;

@@ -246,7 +246,7 @@ constexpr std::array<Scenario, 47> kScenarios = {{
     of_cluster("moving-replicas", run_moving_replicas, kReassignmentMarks),
     // Guards: moves
     of_cluster("moved-leader", run_moved_leader, kReassignmentMarks),
-    // Guards: moves, empty-disk
+    // Guards: moves, lost-rack
     of_cluster("zones", run_zones, kZonesMarks, 12),
     // Guards: crash
     of_cluster("power-loss", run_power_loss, kLeaderMarks),
