@@ -197,7 +197,11 @@ void sort_by_leader_racks(const std::vector<UsableBroker>& brokers, const RackLa
         .fenced = broker.fenced};
   }
   for (auto& replicas : placed) {
-    std::ranges::sort(replicas, {}, [&](base::BrokerId id) { return std::pair(claims[id], id); });
+    // Equals keep their drawn order. By id, one broker would lead every topic of one partition.
+    const std::vector<base::BrokerId> drawn = replicas;
+    std::ranges::sort(replicas, {}, [&](base::BrokerId id) {
+      return std::pair(claims[id], std::ranges::find(drawn, id));
+    });
     ++claims[replicas.front()].leads;
   }
 }

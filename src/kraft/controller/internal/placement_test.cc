@@ -108,6 +108,20 @@ TEST(Placement, OneBrokerServesAnyNumberOfPartitions) {
   EXPECT_EQ(placed->size(), 10'000u);
 }
 
+TEST(Placement, TopicsOfOnePartitionHaveTheirLeadersOnAllOfTheBestRank) {
+  const auto all = brokers({"eu/a", "eu/b", "us/a"});
+  const auto leaders = [&](const RackLayout& layout) {
+    base::Rng rng(1);
+    std::set<int> found;
+    for (int topic = 0; topic < 50; ++topic) {
+      found.insert(place_replicas(all, 1, 3, rng, layout).value()[0][0].value());
+    }
+    return found;
+  };
+  EXPECT_EQ(leaders({.min_racks = 2}), (std::set{0, 1, 2}));
+  EXPECT_EQ(leaders({.leader_racks = {"eu"}}), (std::set{0, 1}));
+}
+
 TEST(Placement, SaysWhyItCannot) {
   base::Rng rng(1);
   EXPECT_EQ(place_replicas(brokers({{}}), 1, 2, rng).error(),
