@@ -10,7 +10,9 @@ from ports import free_ports
 
 def cluster_in(folder, *nodes):
     """Each node is a pair of its roles and its rack."""
-    cluster = Cluster(folder, [roles for roles, _ in nodes], {"moldau.cores": 1}, dynamic=True)
+    # A plan must not depend on how full the host's disk is.
+    settings = {"moldau.cores": 1, "moldau.balance.disk.percent": 100}
+    cluster = Cluster(folder, [roles for roles, _ in nodes], settings, dynamic=True)
     for node, (_, rack) in zip(cluster, nodes, strict=True):
         node.settings["broker.rack"] = rack
     return cluster
@@ -46,7 +48,7 @@ def test_two_sites_and_a_witness(folder):
     with cluster_in(folder, (COMBINED, "a"), ("broker", "a"), (COMBINED, "b"), ("broker", "b"),
                     ("controller", "witness")) as cluster:
         wait_for_verdict(cluster, True, None)
-        cluster.create_topic("orders", 2, "--replication-factor", 4)
+        cluster.create_topic("orders", 2)
         wait_for_verdict(cluster, False, None)
         findings = json.loads(cluster.run("check", "--json", status=None).stdout)
         expect({each["gravity"] for each in findings if each["rule"] == "rack-loss"} == {"note"},
@@ -56,12 +58,16 @@ def test_two_sites_and_a_witness(folder):
         follow_fix(cluster, "records could be lost", "moldau config set .*")
         cluster.wait("no record is at risk",
                      lambda: "could be lost" not in cluster.run("cluster").stdout)
+        follow_fix(cluster, "writes would stop", "^moldau cluster replicate .*")
         cluster[3].stop()
         cluster[4].stop()
         cluster.wait("the leaders count the racks", lambda: sum(
             cluster[n].metric("moldau_partitions_under_min_isr") for n in (1, 2)) == 2)
         follow_fix(cluster, "writes would stop", "moldau config set .*")
         cluster.run("produce", "orders", text="one\n")
+        read = cluster.run("consume", "orders", "--group", "readers", "--from", "beginning",
+                           "--exit", "--timeout", 100).stdout
+        expect("one" in read, f"a group does not work in one site: {read}")
         cluster.wait("the verdict warns again",
                      lambda: "could be lost" in cluster.run("cluster").stdout)
 

@@ -17,6 +17,8 @@ namespace {
 
 // The next verdict names the topics that are left.
 constexpr std::size_t kTopicsInFixMax = 5;
+// With these, each of two sites has min.insync.replicas by itself.
+constexpr std::size_t kReplicasInTwoSites = std::size_t{2} * config::kSafeMinIsr;
 
 // These two are what `cluster replicate` leaves.
 std::size_t replicated_factor(std::size_t factor) {
@@ -149,6 +151,13 @@ RackFix RackFixes::for_stopped_writes(const client::TopicInfo& topic, std::size_
   if (at_best(settings, replicated_factor(factor), minimum).none()) return {"", changes};
   minimum = settings.minimum();
   changes = lower_minimum(minimum, {.replicas = minimum.replicas});
+  // Without a rule, a site that has one of two replicas must not become able to commit alone.
+  const bool may_grow =
+      factor < kReplicasInTwoSites && (!changes.empty() || factor == replicated_factor(factor));
+  if (may_grow && helps(kReplicasInTwoSites, replicated_minimum(minimum))) {
+    return {fmt::format("{}{} --replication-factor {}", precondition_, kReplicateCommand,
+                        kReplicasInTwoSites)};
+  }
   if (!helps(factor, minimum)) return {more_sites(settings)};
   const std::string text = more_sites(settings) + ". Until then, resume writes after a loss with: ";
   if (settings.own_racks || settings.own_regions) return {text, changes};

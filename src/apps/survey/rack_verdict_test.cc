@@ -85,6 +85,8 @@ TEST(RackVerdict, NamesTheWorstRiskFirstWithItsFix) {
       {{.brokers = pairs, .replicas = 4, .settings = {.value = 2, .racks = 2}},
        "stop",
        "after a loss with: moldau config set broker all moldau.min.insync.racks=1"},
+      {{.brokers = pairs, .settings = {.value = 2, .racks = 2}}, "stop", "--replication-factor 4"},
+      {{.brokers = {"a", "a", "b"}, .settings = {.value = 2, .racks = 2}}, "stop", "three racks"},
       {{.brokers = pairs, .replicas = 4, .settings = {.value = 3}}, "stop", "in three racks"},
       {{.brokers = wide, .voters = regions}, "lost with region eu,", "--regions --execute"},
       {{.brokers = wide, .voters = regions, .settings = {.value = 2, .residency = "eu"}},
