@@ -37,11 +37,14 @@ void ReadsAhead::expect(Segment& segment, const Next& next) {
   piece.length = std::min<std::uint64_t>(std::min(length_for(piece, next.batch_bytes), room),
                                          segment.synced - next.position);
   bytes_ += piece.length;
-  if (!std::exchange(piece.under_way, true)) store_->scope.spawn(read(&piece, segment.file));
+  if (std::exchange(piece.under_way, true)) return;
+  // The next fetch may come before the task starts.
+  piece.begun = turns_.try_acquire(1);
+  store_->scope.spawn(read(&piece, segment.file));
 }
 
 rt::Task<> ReadsAhead::read(Piece* piece, rt::FileRef file) {
-  co_await turns_.acquire(1);
+  if (!piece->begun) co_await turns_.acquire(1);
   if (piece->length > 0) {
     piece->begun = true;
     piece->bytes = co_await store_->loop->disk().read_directly(
