@@ -92,6 +92,23 @@ TEST_F(Deferred, AKillOnAFullDiskLosesNothing) {
   expect_after(sim::CrashKind::kProcess, 11);
 }
 
+TEST_F(Deferred, LogsThatBeganTogetherAreNotWrittenInOneBurst) {
+  world_.options().store.deferred_from = 1;
+  world_.options().journal_bytes_max = 4 << 20;
+  world_.start();
+  world_.simulation.run_for(2s);
+  std::vector<Log*> logs(40);
+  for (std::size_t i = 0; i < logs.size(); ++i) logs[i] = world_.open("t", 2 * static_cast<int>(i));
+  for (Log* log : logs) grow(*log, 5'000);
+  for (int step = 0; step < 30; ++step) {
+    const std::uint64_t before = stats().deferred_writes;
+    for (Log* log : logs) ASSERT_TRUE(world_.append(*log, {.timestamp = now_of(world_)}));
+    world_.simulation.run_for(200ms);
+    EXPECT_LE(stats().deferred_writes - before, 4U);
+  }
+  EXPECT_GE(stats().deferred_writes, logs.size());
+}
+
 TEST_F(Deferred, TurningItOffWritesAtOnce) {
   begin();
   world_.storage->set_deferring(false);

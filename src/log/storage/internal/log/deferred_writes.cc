@@ -22,7 +22,9 @@ constexpr std::size_t kEnoughDeferredBytes = std::size_t{1} << 20;
 // The journal's write needs one of the same threads and buffers.
 constexpr std::size_t kDeferredWritesMax = 6;
 // Within deferred_time.
-constexpr int kLooksAtAge = 5;
+constexpr int kLooksAtAge = 50;
+// In so many looks each log has had its turn.
+constexpr std::size_t kLooksForAllLogs = 40;
 
 // A small write goes to the page cache, where the next ones join it. A large one is made durable,
 // so that the next may be direct, and freeing the journal finds few dirty pages.
@@ -212,15 +214,24 @@ rt::Task<Result<void>> DeferredWrites::write_in_turn(LogState* log) {
   co_return written;
 }
 
+// Logs that began together would be due together, and the journal would wait behind that burst. So
+// each look writes a share of them, the oldest first.
 // It ends when nothing waits, so that an idle node has no timer.
 rt::Task<> DeferredWrites::write_when_old() {
   const base::Duration time = store_->options.deferred_time;
   const base::Duration pause = time / kLooksAtAge;
+  std::size_t owed = 0;  // kLooksForAllLogs for each write
   while (!std::ranges::all_of(logs_, &LogState::failed)) {
     if (!co_await rt::sleep_for(*store_->loop, pause, store_->scope.token())) break;
     const base::Instant next_look = store_->loop->now() + pause;
-    for (LogState* log : logs_) {
-      if (log->deferred.since + time < next_look) begin_write(*log);
+    owed += logs_.size();
+    const std::size_t share = std::min(owed / kLooksForAllLogs, logs_.size());
+    owed %= kLooksForAllLogs;
+    std::vector<LogState*> oldest = logs_;
+    std::ranges::nth_element(oldest, oldest.begin() + static_cast<std::ptrdiff_t>(share), {},
+                             [](const LogState* log) { return log->deferred.since; });
+    for (std::size_t i = 0; i < oldest.size(); ++i) {
+      if (i < share || oldest[i]->deferred.since + time < next_look) begin_write(*oldest[i]);
     }
   }
   watches_age_ = false;
