@@ -9,6 +9,7 @@
 
 #include "config/internal/values_reader.h"
 #include "config/memory_budget.h"
+#include "config/rack_settings.h"
 #include "config/table.h"
 #include "config/tls_settings.h"
 
@@ -85,6 +86,11 @@ std::map<std::string, ListenerLimits> resolve_listeners(const Layers& layers) {
   return limits;
 }
 
+// Releases before 0.15.0 start with any value of these keys, so an invalid one is only a warning.
+bool is_passed_over(std::string_view name, std::string_view text) {
+  return (name.starts_with("moldau.balance.") || is_rack_key(name)) && !is_readable(name, text);
+}
+
 // What is to be said about a line of the file, other than that its value is wrong.
 std::optional<Problem> judge(const std::string& name, const Property& property,
                              const BrokerConfig& config, bool suggest) {
@@ -94,9 +100,10 @@ std::optional<Problem> judge(const std::string& name, const Property& property,
   // A reference that nothing depends on need not resolve.
   const bool unresolved = !key->honoured() && property.value.contains("${");
   if (auto parsed = parse_value(*key, property.value); !parsed && !unresolved) {
-    return Problem{.kind = Problem::Kind::kError,
+    const bool ignored = is_passed_over(name, property.value);
+    return Problem{.kind = ignored ? Problem::Kind::kUnknownKey : Problem::Kind::kError,
                    .key = name,
-                   .message = parsed.error(),
+                   .message = parsed.error() + (ignored ? "; the setting is ignored" : ""),
                    .line = property.line};
   }
   if (!key->honoured()) return no_effect(name, key->no_effect, property.line);
@@ -321,7 +328,9 @@ std::optional<Problem> zookeeper_file(const Properties& properties) {
 
 Layers file_layer(const Properties& properties) {
   Layers layers;
-  for (const auto& [key, property] : properties.entries()) layers.file[key] = property.value;
+  for (const auto& [key, property] : properties.entries()) {
+    if (!is_passed_over(key, property.value)) layers.file[key] = property.value;
+  }
   // node.id and its old name stand for each other.
   const auto copy = [&](const char* from, const char* to) {
     const auto at = layers.file.find(from);

@@ -343,6 +343,19 @@ TEST(BrokerConfig, TakesWhatKafkaTakesAndBlamesTheRightKey) {
   EXPECT_EQ(errors_with("process.roles", "both"), Keys{"process.roles"});
 }
 
+TEST(BrokerConfig, AnInvalidValueForBalancingOrRacksIsAWarningAndCountsAsNotSet) {
+  for (const char* key :
+       {"moldau.balance.enable", "moldau.balance.rate", "moldau.min.insync.racks"}) {
+    Properties properties = default_properties("data");
+    properties.set(key, "fast");
+    const LoadedConfig loaded = load(properties);
+    EXPECT_TRUE(loaded.ok());
+    ASSERT_EQ(loaded.problems.size(), 1U);
+    EXPECT_TRUE(loaded.problems[0].message.contains("Invalid value fast"));
+    EXPECT_FALSE(loaded.config.layers.is_set(key));
+  }
+}
+
 TEST(BrokerConfig, AZooKeeperFileGetsOneErrorThatSaysSo) {
   Properties properties;
   properties.set("broker.id", "0");
