@@ -17,6 +17,7 @@
 #include "cmd/moldau/moves/remove_node.h"
 #include "cmd/moldau/moves/replicate.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "config/balance_settings.h"
 #include "config/replication_floor.h"
 
 namespace moldau::cmd {
@@ -51,36 +52,27 @@ std::expected<std::set<base::BrokerId>, std::string> known_brokers(
   return ids;
 }
 
-bool is_near_limit(const PlacementBroker& broker, int percent) {
-  return !broker.available || broker.excluded ||
-         std::ranges::any_of(broker.disks, [percent](const balance::Disk& disk) {
-           return !disk.cordoned && disk.bytes_above(percent - balance::kDiskMarginPercent) > 0;
-         });
-}
-
 PlanResult plan_whole_cluster(PlanInput input, const MoveOptions& options) {
   const auto excluded = TRY(known_brokers(input.placement, options.brokers));
-  bool all_near_limit = true;
   for (PlacementBroker& broker : input.placement.brokers) {
     broker.excluded = excluded.contains(broker.id);
-    all_near_limit = all_near_limit && is_near_limit(broker, input.settings.disk_percent);
   }
   input.settings.regions = options.regions;
   if (input.balancing() && (options.regions || !excluded.empty())) {
     print_error("balancing is on, and may undo what --regions or --exclude achieves");
   }
-  const balance::Plan within = balance::plan_rebalance(input.placement, input.settings);
-  if (!all_near_limit || input.balancing() || input.has_disk_limit) return within;
-  // A limit that nobody chose must not disable the command, as it would where brokers share a disk.
-  const int limit = std::exchange(input.settings.disk_percent, 100);
-  balance::Plan beyond = balance::plan_rebalance(input.placement, input.settings);
-  if (std::ranges::equal(within.moves, beyond.moves, {}, &PartitionMove::to, &PartitionMove::to))
-    return within;
-  print_error(
-      fmt::format("every broker has a disk near or over the default limit of {} %, so this plan "
-                  "ignores it; set moldau.balance.disk.percent to keep a limit",
-                  limit));
-  return beyond;
+  balance::Plan plan = balance::plan_rebalance(input.placement, input.settings);
+  if (input.has_disk_limit) return plan;
+  // This is also the preview for somebody who is about to turn balancing on.
+  input.settings.disk_percent = config::resolve_balance({}).disk_percent;
+  const balance::Plan limited = balance::plan_rebalance(input.placement, input.settings);
+  if (!std::ranges::equal(plan.moves, limited.moves, {}, &PartitionMove::to, &PartitionMove::to)) {
+    print_error(fmt::format(
+        "a disk is, or would be, near or over {0} % full, so balancing would plan otherwise; to "
+        "keep that limit here too: moldau config set broker all moldau.balance.disk.percent={0}",
+        input.settings.disk_percent));
+  }
+  return plan;
 }
 
 rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* options,

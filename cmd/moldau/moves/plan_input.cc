@@ -184,9 +184,11 @@ rt::Task<client::ClientResult<PlanInput>> read_plan_input(client::Cluster* clust
   const ClusterDisks disks = co_await read_disks(cluster);
   const BalancerFacts balancer = co_await read_balancer(cluster, &disks);
   const config::BalanceSettings settings = config::resolve_balance(balancer.layers);
-  PlanInput input{
-      .settings = {.automatic = settings.enabled, .disk_percent = settings.disk_percent},
-      .has_disk_limit = balancer.layers.is_set("moldau.balance.disk.percent")};
+  // A limit that nobody has chosen must not change what the commands do.
+  const bool limited = settings.enabled || balancer.layers.is_set("moldau.balance.disk.percent");
+  PlanInput input{.settings = {.automatic = settings.enabled,
+                               .disk_percent = limited ? settings.disk_percent : 100},
+                  .has_disk_limit = limited};
   Placement& placement = input.placement;
   std::map<base::BrokerId, PlacementBroker> brokers;
   const auto add_down = [&](base::BrokerId id) -> PlacementBroker& {

@@ -12,7 +12,7 @@ struct PlanInput {
   // Includes internal topics, and brokers that are down but registered or named as a replica.
   Placement placement;
   balance::Settings settings;
-  bool has_disk_limit = false;  // somebody has set moldau.balance.disk.percent
+  bool has_disk_limit = false;  // balancing is on, or moldau.balance.disk.percent is set
 
   // Whether moldau.balance.enable is set, so that the controller begins moves of its own.
   [[nodiscard]] bool balancing() const { return settings.automatic; }
