@@ -28,11 +28,11 @@ class Balancing : public ::testing::Test {
       ASSERT_EQ(cluster.produce(1, topic, {.value_bytes = bytes}), wire::ErrorCode::kNone);
     }
   }
-  // Broker 3 replaces broker 2 in 40 batches, of which the rate allows one a second.
-  void begin_slow_move(const TestCluster::Settings& configs = {}) {
+  // Broker 3 replaces broker 2 in 40 batches, of which the default rate allows one a second.
+  void begin_slow_move(const TestCluster::Settings& configs = {}, const char* rate = "10000") {
     cluster.create("t", {1, 2}, configs);
     fill("t", 40);
-    set("moldau.balance.rate", "10000");
+    set("moldau.balance.rate", rate);
     turn_on();
     wire::AlterPartitionReassignmentsRequest request;
     request.topics.emplace_back().name = base::TopicName("t");
@@ -141,6 +141,13 @@ TEST_F(Balancing, TheRateHoldsAndProducersCannotOutrunIt) {
   fill("t", 100);
   EXPECT_TRUE(ends_on({1, 3}, 40s));
   EXPECT_TRUE(cluster.broker(1).image()->configs(metadata::ResourceType::kTopic, "t").empty());
+}
+
+TEST_F(Balancing, AMoveBeginsWithoutABurst) {
+  begin_slow_move({}, "200000");
+  cluster.world.run_for(200ms);
+  EXPECT_LE(cluster.durable_end(3, "t"), 10);
+  EXPECT_TRUE(ends_on({1, 3}, 4s));
 }
 
 TEST_F(Balancing, AnOperatorsThrottleTakesPrecedence) {

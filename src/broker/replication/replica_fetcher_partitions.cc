@@ -26,6 +26,9 @@ namespace {
 
 // After a change of leader most errors say only that one side has not seen it yet.
 constexpr base::Duration kPartitionBackoffMin = std::chrono::milliseconds(5);
+// A throttle saves up a second of unused time. Balancing forgoes so much of it, because such a
+// burst at the start of each round would delay the producers.
+constexpr base::Duration kForgoneCredit = std::chrono::milliseconds(950);
 constexpr base::Timestamp kLatestOffset{-1};
 constexpr base::Timestamp kEarliestOffset{-2};
 constexpr base::Timestamp kEarliestLocalOffset{-4};
@@ -193,7 +196,8 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
   ReplicationThrottle* throttle = appended ? partition.follower_throttle(fetched_from) : nullptr;
   if (throttle == nullptr) return appended;
   const base::Instant now = replicas_->loop().now();
-  throttle->charge(data.records->size(), now);
+  const bool balances = throttle == &replicas_->node().throttles().new_replicas;
+  throttle->charge(data.records->size(), balances ? now + kForgoneCredit : now);
   if (throttle->free_at() <= now) return true;
   leave_session(followed);
   scope_.spawn(make_ready(ticket, base::Duration(0)));
@@ -253,13 +257,18 @@ void ReplicaFetcher::retry_later(Followed& followed, std::string_view error) {
 rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
   rt::Loop& loop = replicas_->loop();
   if (delay.count() > 0) co_await rt::sleep_for(loop, delay, scope_.token());
+  base::Instant turn = base::kNever;
   // In short steps, since the throttle may be lifted or the replica get in sync.
   while (find(ticket) != nullptr && find(ticket)->partition->log() != nullptr) {
     const Partition& partition = *find(ticket)->partition;
     const auto* throttle = partition.follower_throttle(partition.log()->end_offset());
-    if (throttle == nullptr || throttle->free_at() <= loop.now()) break;
-    co_await rt::sleep_until(
-        loop, std::min(throttle->free_at(), loop.now() + std::chrono::seconds(1)), scope_.token());
+    if (throttle == nullptr) break;
+    // New replicas queue up. If each waited for the later ones' debt too, all would fetch at once.
+    const bool queues = throttle == &replicas_->node().throttles().new_replicas;
+    turn = queues ? std::min(turn, throttle->free_at()) : throttle->free_at();
+    if (turn <= loop.now()) break;
+    co_await rt::sleep_until(loop, std::min(turn, loop.now() + std::chrono::seconds(1)),
+                             scope_.token());
   }
   Followed* followed = find(ticket);
   if (followed == nullptr) co_return;
