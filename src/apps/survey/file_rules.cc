@@ -23,7 +23,7 @@ Finding finding_of(const config::Problem& problem) {
               .why = problem.key.starts_with("zookeeper.")
                          ? "There is no ZooKeeper any more: the controllers keep the metadata."
                          : "The node ignores the line.",
-              .fix = "correct the name, or remove the line"};
+              .fix = "correct or remove the line"};
     case config::Problem::Kind::kNoEffect:
       break;
   }
