@@ -126,7 +126,7 @@ std::expected<MovePlan, std::string> plan_drain(const Placement& placement,
       const Seat to = best_taker(draft, part, staying, takers);
       if (to == kNoSeat) {
         return too_few(part, fmt::format("{} has its replicas on {}, and no other broker is up to "
-                                         "take the one of broker {}; "
+                                         "take the one of broker {}; end a cordon if there is one, "
                                          "add a broker, or keep fewer replicas: moldau topic alter "
                                          "{} --replication-factor {}",
                                          part.given->id.to_string(), broker_list(draft.ids(before)),

@@ -164,6 +164,18 @@ TEST(BalanceRound, OnlyACleanCancelEndsAMoveToADeadOrFullTarget) {
   EXPECT_TRUE(is_blocked(plan_rebalance(placement, kRound)));
 }
 
+TEST(BalanceRound, AMoveWhoseOnlySourceIsDeadIsBlocked) {
+  Placement placement = with_brokers({"", "", ""});
+  place(&placement, "t", {1});
+  place(&placement, "t", {3});
+  const PlacedPartition& one = placement.partitions[0];
+  begin_move(&placement, {.id = one.id, .from = one.replicas, .to = broker_ids({2})});
+  stop_broker(&placement, 1, std::chrono::seconds(1));
+  EXPECT_FALSE(is_blocked(plan_rebalance(placement, kRound)));
+  stop_broker(&placement, 1);
+  EXPECT_TRUE(is_blocked(plan_rebalance(placement, kRound)));
+}
+
 TEST(BalanceRound, ReordersAreLimited) {
   Placement placement = with_brokers({"a", "b"});
   for (int i = 0; i <= kReordersMax; ++i) place(&placement, "t", {1, 2});

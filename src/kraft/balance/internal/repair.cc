@@ -104,6 +104,12 @@ class Repair {
   }
 
   void rebuild(Part& part) {
+    // A running move counts as done, but without a leader it cannot end.
+    for (const base::BrokerId id : part.given->removing) {
+      const Seat seat = draft_.seat(id);
+      if (part.given->leader != base::kNoBroker || !draft_.is_dead(part, seat)) continue;
+      obstacles_.note(Reason::kDead, {Cause::kCannotCommit}, &part, seat);
+    }
     for (std::size_t i = 0; i < part.seats.size(); ++i) {
       const Seat seat = part.seats[i];
       if (!draft_.is_dead(part, seat) || draft_.node(seat).given->excluded) continue;
