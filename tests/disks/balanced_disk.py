@@ -14,7 +14,7 @@ import sys
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 
-from balanced import SETTINGS, TOPIC, Counted, wait_for_shares, wait_for_state
+from balanced import SETTINGS, TOPIC, Counted, set_balance, wait_for_shares, wait_for_state
 from harness import PATIENT_QUERY_SECONDS, Cluster, expect
 
 MB = 1 << 20
@@ -25,6 +25,10 @@ def relieve(cluster):
     def bulk_on_third():
         return sum(3 in each["replicas"] for each in cluster.partitions("bulk"))
 
+    def only_warns():
+        said = cluster.run("cluster", "rebalance", "--json")
+        return "disk.percent=80" in said.stderr and '"disk"' not in said.stdout
+
     cluster.create_topic("bulk", 3)
     cluster.create_topic(TOPIC, 3)
     wait_for_shares(cluster, {1: 2, 2: 2, 3: 2})
@@ -33,10 +37,14 @@ def relieve(cluster):
         cluster.run("produce", "bulk", "--partition", partition,
                     text=("v" * (MB // 4) + "\n") * 4 * REPLICA_MB)
     cluster.wait_for_equal_replicas("bulk")
+    cluster.set_on_all_brokers("broker", "all", "moldau.balance.enable", "false")
+    wait_for_state(cluster, "off")
     with Counted(cluster):
         disk = shutil.disk_usage(cluster[3].data)
         excess = REPLICA_MB * MB // 2
         (cluster[3].data / "other").write_bytes(bytes(disk.total * 80 // 100 - disk.used + excess))
+        cluster.wait("without balancing, the preview only warns of the disk", only_warns)
+        set_balance(cluster, "enable", "true")
         cluster.wait("a replica has left the disk", lambda: bulk_on_third() < 2)
         wait_for_state(cluster, "idle")
     # The replica's files stay for a minute, and must not drive the other one away.
@@ -48,7 +56,8 @@ def relieve(cluster):
 def main():
     folder = pathlib.Path(sys.argv[1]).resolve() / "balanced_disk"
     shutil.rmtree(folder, ignore_errors=True)
-    settings = {**SETTINGS, "moldau.balance.disk.percent": 80, "default.replication.factor": 2}
+    settings = {**SETTINGS, "default.replication.factor": 2}
+    del settings["moldau.balance.disk.percent"]
     with Cluster(folder, ["broker,controller", "broker", "broker"], settings,
                  start=False) as cluster:
         cluster.query_seconds = PATIENT_QUERY_SECONDS
