@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 import cold
+import segments
 from cold import ALL, COUNT
 from harness import ROOT, WAIT_SECONDS_MAX, expect, guards
 from sites import Site
@@ -160,10 +161,9 @@ def test_a_new_leader_does_not_deny_a_time_that_lies_beyond_its_high_watermark(f
         cold.fill(site, "t", "local.retention.bytes=1500000")
         first, second, third = (site[each] for each in site.partitions("t")[0]["replicas"])
         third.pause()
-        size = second.digest("t", 0)[0]
         site.write("t", [json.dumps({"value": "late", "timestamp": cold.time_of(COUNT)})],
                    "--json-lines", "--acks", 1)
-        site.wait("the second has it", lambda: second.digest("t", 0)[0] > size)
+        site.wait("the second has it", lambda: b"late" in segments.log_bytes(second.data / "t-0"))
         first.kill()
         site.wait("the second leads", lambda: site.leader("t") is second)
         expect(cold.list_offset(second, "t", cold.time_of(7))[:2] == (0, 7), "an early time")
