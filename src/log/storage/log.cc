@@ -187,7 +187,16 @@ Result<AppendInfo> Log::append_as_leader(record::StoredBatch batch, base::Leader
   batch.assign(log.end, leader_epoch);
   internal::forget_inherited_producers(log, batch.header);
   const auto known = log.producer_state().check(batch.header, origin, verified, promoted_at());
-  if (!known) return error(static_cast<ErrorCode>(known.error().code), known.error().message);
+  if (!known) {
+    const auto code = static_cast<ErrorCode>(known.error().code);
+    // The batch before it was probably refused for the full disk. At a gap librdkafka raises its
+    // epoch, after which none of its partitions recognises a retry.
+    const internal::SpaceBudget& space = log.committer->space();
+    if (code == ErrorCode::kOutOfOrderSequenceNumber && space.full()) {
+      return space.refusal(log.committer->directory().path());
+    }
+    return error(code, known.error().message);
+  }
   if (known->has_value()) {
     const logstate::BatchMetadata& earlier = **known;
     if (earlier.last_offset < log.recovered_end) {

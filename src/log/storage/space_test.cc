@@ -73,6 +73,32 @@ int fill_disk(World& world, Log& log, bool at_once = false) {
 
 constexpr std::size_t kReserveBytes = 1'000'000;
 
+// Guards: full-disk
+TEST(Space, ABatchBehindARefusedOneGetsTheSameError) {
+  World world(1);
+  world.options().reserve_bytes = kReserveBytes;
+  world.start();
+  Log* log = world.open("t");
+  const auto send = [&](std::int32_t sequence) {
+    return world.append(*log,
+                        {.producer = base::ProducerId(9), .sequence = base::Sequence(sequence)});
+  };
+  const auto expect_error = [&](std::int32_t sequence, ErrorCode code) {
+    const auto sent = send(sequence);
+    ASSERT_FALSE(sent.has_value());
+    EXPECT_EQ(sent.error().code, code);
+  };
+  ASSERT_TRUE(send(0).has_value());
+  ASSERT_TRUE(world.durable(*log).has_value());
+  leave(world, kReserveBytes / 2);
+  expect_error(1, ErrorCode::kKafkaStorageError);
+  expect_error(2, ErrorCode::kKafkaStorageError);
+  EXPECT_TRUE(send(0).value().duplicate);
+  leave(world, 10 * kReserveBytes);
+  expect_error(2, ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_TRUE(send(1).has_value());
+}
+
 TEST(Space, RecordsAreRefusedBeforeTheDiskIsFullHoweverFastTheyCome) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
