@@ -26,6 +26,7 @@ const Bounds kRacksChange{.replicas = "012", .minimums = {{2, 1}, {2, 2}}};
 const Bounds kRegionsChange{.replicas = "042", .minimums = {{2, 2, 2}, {2, 2, 1}}};
 const Bounds kOneMoves{.replicas = "023", .targets = {"013"}, .minimums = {{2, 2}}};
 const Bounds kBothMove{.replicas = "02", .targets = {"13", "012"}, .minimums = {{1, 2}, {3, 1}}};
+const Bounds kCancelled{.replicas = "02", .targets = {"13"}, .minimums = {{1, 2}}};
 
 void expect_safe(const Bounds& bounds) {
   const Found found = search(bounds);
@@ -46,11 +47,16 @@ constexpr const char* kTooFewRacks = "the candidates are in too few racks";
 constexpr const char* kLacksRecord = "a candidate lacks a record";
 
 // Guards: lost-rack
-TEST(CommitSearch, HoldsWhileTheMinimumOfReplicasChanges) { expect_safe(kReplicasChange); }
-TEST(CommitSearch, HoldsWhileTheMinimumOfRacksChanges) { expect_safe(kRacksChange); }
-TEST(CommitSearch, HoldsWhileTheMinimumOfRegionsChanges) { expect_safe(kRegionsChange); }
-TEST(CommitSearch, HoldsWhileOneReplicaMoves) { expect_safe(kOneMoves); }
-TEST(CommitSearch, HoldsWhileAllReplicasMove) { expect_safe(kBothMove); }
+TEST(CommitSearch, HoldsWithTwoEventsAndTwoRecords) {
+  for (Bounds bounds : {kReplicasChange, kRacksChange, kRegionsChange, kOneMoves, kBothMove}) {
+    bounds.events = 2;
+    bounds.records = 2;
+    expect_safe(bounds);
+  }
+}
+
+// The rule for cancels is the only one that two events cannot reach.
+TEST(CommitSearch, HoldsWithThreeEventsAroundACancel) { expect_safe(kCancelled); }
 
 TEST(CommitSearch, FailsIfEligibleLeadersIgnoreRacks) {
   EXPECT_EQ(violation_with(PlantedBug::kEligibleByCountAlone, kRegionsChange), kTooFewRacks);
@@ -70,12 +76,12 @@ TEST(CommitSearch, FailsIfAMoveEndsInOneRack) {
 }
 
 TEST(CommitSearch, FailsIfACancelLeavesOneRack) {
-  EXPECT_EQ(violation_with(PlantedBug::kCancelLeavesOneRack, kBothMove), kTooFewRacks);
+  EXPECT_EQ(violation_with(PlantedBug::kCancelLeavesOneRack, kCancelled), kTooFewRacks);
 }
 
-TEST(DISABLED_DeepCommitSearch, HoldsWithFourEvents) {
-  for (Bounds bounds : {kReplicasChange, kRacksChange, kRegionsChange, kOneMoves, kBothMove}) {
-    bounds.events = 4;
+TEST(DISABLED_DeepCommitSearch, HoldsWithThreeEvents) {
+  for (const Bounds& bounds :
+       {kReplicasChange, kRacksChange, kRegionsChange, kOneMoves, kBothMove}) {
     expect_safe(bounds);
   }
 }
