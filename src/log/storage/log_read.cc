@@ -10,6 +10,7 @@
 #include "storage/internal/log/log_reader.h"
 #include "storage/internal/log/segment_scan.h"
 #include "storage/internal/log/tier_state.h"
+#include "storage/internal/log/txn_index.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 #include "storage/log.h"

@@ -9,6 +9,7 @@
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/log_reader.h"
 #include "storage/internal/log/tier_state.h"
+#include "storage/internal/log/txn_index.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 

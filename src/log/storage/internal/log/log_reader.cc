@@ -14,7 +14,6 @@
 #include "storage/internal/log/direct_reads.h"
 #include "storage/internal/log/epoch_check.h"
 #include "storage/internal/log/log_files.h"
-#include "storage/internal/log/txn_index.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 
@@ -709,34 +708,6 @@ rt::Task<std::optional<BatchPart>> read_batch_part(LogState* log, base::Offset o
   if (count != size || segment->deleted) co_return std::nullopt;
   log->last_disk_read = log->store->loop->now();
   co_return BatchPart{.header = *header, .bytes = buffer.freeze()};
-}
-
-rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_txns(LogState& log, base::Offset from,
-                                                                 base::Offset upto) {
-  for (;;) {
-    const std::uint64_t replacements = log.replacements;
-    std::vector<logstate::AbortedTxn> found;
-    const auto segments = log.segments;
-    bool complete = false;
-    for (std::size_t i = 0; i < segments.size() && !complete; ++i) {
-      const SegmentRef& segment = segments[i];
-      const bool below = i + 1 < segments.size() && segments[i + 1]->base_offset <= from;
-      if (below || (!segment->has_txn_index && segment->unsaved_aborts.empty())) continue;
-      // Compaction is about to give the file its name.
-      while (segment->creating) co_await log.changed.wait();
-      const auto entries = co_await aborts_of(&log, segment);
-      if (replacements != log.replacements) break;
-      if (segment->deleted) continue;  // Retention took it.
-      if (!entries) {
-        if (entries.error().code == ErrorCode::kCorruptMessage) log.damaged = segment;
-        co_return std::unexpected(entries.error());
-      }
-      auto here = logstate::collect_aborted(*entries, from, upto);
-      found.insert(found.end(), here.txns.begin(), here.txns.end());
-      complete = here.complete;
-    }
-    if (replacements == log.replacements) co_return std::move(found);
-  }
 }
 
 // From its time index when it is not in memory.

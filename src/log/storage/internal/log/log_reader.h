@@ -27,10 +27,6 @@ namespace moldau::storage::internal {
                                                                      SegmentRef segment,
                                                                      base::Timestamp timestamp);
 
-// The aborted transactions that overlap [from, upto).
-[[nodiscard]] rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_txns(LogState& log,
-                                                                               base::Offset from,
-                                                                               base::Offset upto);
 // Sees to it that the largest timestamp of a segment that is not active is known. Of one that is
 // deleted meanwhile it may not be.
 [[nodiscard]] rt::Task<Result<void>> learn_largest(LogState& log, SegmentRef segment);

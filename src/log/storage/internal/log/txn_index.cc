@@ -274,4 +274,32 @@ rt::Task<Result<void>> truncate_txn_index(LogState& log, SegmentRef segment, bas
   co_return co_await write_txn_index(log, segment, encode_txn_index(*txns));
 }
 
+rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_txns(LogState& log, base::Offset from,
+                                                                 base::Offset upto) {
+  for (;;) {
+    const std::uint64_t replacements = log.replacements;
+    std::vector<logstate::AbortedTxn> found;
+    const auto segments = log.segments;
+    bool complete = false;
+    for (std::size_t i = 0; i < segments.size() && !complete; ++i) {
+      const SegmentRef& segment = segments[i];
+      const bool below = i + 1 < segments.size() && segments[i + 1]->base_offset <= from;
+      if (below || (!segment->has_txn_index && segment->unsaved_aborts.empty())) continue;
+      // Compaction is about to give the file its name.
+      while (segment->creating) co_await log.changed.wait();
+      const auto entries = co_await aborts_of(&log, segment);
+      if (replacements != log.replacements) break;
+      if (segment->deleted) continue;  // Retention took it.
+      if (!entries) {
+        if (entries.error().code == ErrorCode::kCorruptMessage) log.damaged = segment;
+        co_return std::unexpected(entries.error());
+      }
+      auto here = logstate::collect_aborted(*entries, from, upto);
+      found.insert(found.end(), here.txns.begin(), here.txns.end());
+      complete = here.complete;
+    }
+    if (replacements == log.replacements) co_return std::move(found);
+  }
+}
+
 }  // namespace moldau::storage::internal

@@ -55,4 +55,9 @@ namespace moldau::storage::internal {
 [[nodiscard]] rt::Task<Result<void>> truncate_txn_index(LogState& log, SegmentRef segment,
                                                         base::Offset offset);
 
+// The aborted transactions that overlap [from, upto).
+[[nodiscard]] rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted_txns(LogState& log,
+                                                                               base::Offset from,
+                                                                               base::Offset upto);
+
 }  // namespace moldau::storage::internal
