@@ -77,7 +77,6 @@ def test_a_rollback_keeps_the_producers_of_a_promotion_without_a_marker(folder):
 
 @since(0, 13)
 @before(0, 14)
-@guards("access")
 def test_no_rehearsal_begins_on_a_broker_that_would_expose_its_forks(folder):
     with Region(folder, "eu") as eu, Region(folder, "us", start=False) as us:
         start_released(us)
