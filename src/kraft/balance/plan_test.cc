@@ -245,6 +245,17 @@ TEST(MovePlan, ADrainAndFewerReplicasKeepTheRuleOrFail) {
   }
 }
 
+TEST(MovePlan, WithoutADiskLimitAReplicaOnlyHasToFit) {
+  Placement placement = with_brokers({"", ""});
+  place(&placement, "t", {1}, 10);
+  place(&placement, "t", {1}, 10);
+  placement.brokers[1].disks = {{1000, 30}};
+  EXPECT_EQ(plan_rebalance(placement, {.disk_percent = 100}).moves.size(), 1U);
+  EXPECT_TRUE(plan_rebalance(placement, {.disk_percent = 99}).moves.empty());
+  placement.brokers[1].disks = {{1000, 9}};
+  EXPECT_TRUE(plan_rebalance(placement, {.disk_percent = 100}).moves.empty());
+}
+
 TEST(MovePlan, ADrainPrefersADiskWithRoomAndNeedsNone) {
   Placement placement = with_brokers({"", "", ""});
   place(&placement, "t", {1}, 10);

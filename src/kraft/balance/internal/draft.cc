@@ -38,7 +38,9 @@ void Draft::add_nodes(const Placement& placement) {
   const auto number = [&numbers](std::string_view name) {
     return numbers.try_emplace(std::string(name), numbers.size()).first->second;
   };
-  const int margin = settings_.disk_percent - kDiskMarginPercent;
+  // No disk gets above 100 %, so relief cannot undo a move there.
+  const int limit = settings_.disk_percent;
+  const int margin = limit == 100 ? limit : limit - kDiskMarginPercent;
   for (const PlacementBroker& broker : placement.brokers) {
     Node node{.given = &broker,
               .rack = number(broker.rack),
@@ -46,7 +48,7 @@ void Draft::add_nodes(const Placement& placement) {
               .dead = broker.down_for >= settings_.dead_after,
               .takes = broker.available && !broker.excluded && !broker.down_for};
     for (const Disk& disk : broker.disks) {
-      node.excess.push_back(disk.bytes_above(settings_.disk_percent));
+      node.excess.push_back(disk.bytes_above(limit));
       if (disk.cordoned || disk.total_bytes <= 0) continue;
       node.room = std::min(node.room, -node.excess.back());
       node.spare = std::min(node.spare, -disk.bytes_above(margin));
