@@ -100,6 +100,16 @@ void print_health(const std::string& outage, const survey::Findings& findings) {
   }
 }
 
+// The verdict on racks is about the next loss, and does not say that writes have stopped already.
+void print_refused_writes(const survey::CheckFacts& facts) {
+  const auto has_rule = [](const auto& topic) { return topic.second.minimum().has_rack_rule(); };
+  if (std::ranges::none_of(survey::min_isrs_of(facts), has_rule)) return;
+  for (const survey::Finding& finding : survey::check_cluster(facts)) {
+    if (finding.rule != "below-min-isr") continue;
+    std::cout << coloured(finding.what, Colour::kRed) << ". " << finding.why << "\n";
+  }
+}
+
 void print_unchecked(const survey::CheckFacts& facts) {
   const auto& brokers = facts.cluster.brokers;
   const auto refused = std::ranges::find(brokers, true, &survey::BrokerFacts::refused);
@@ -207,6 +217,7 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
     print_overview(*facts);
     if (!balancing.empty()) std::cout << "balancing: " << balancing << "\n";
     print_health(outage, findings);
+    print_refused_writes(all);
     print_unchecked(all);
     // Nobody expects it of one node or two.
     if (loss.nodes > 2) print_node_loss(loss);

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "client/reassignment_admin.h"
+#include "client/settings_admin.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/elect.h"
 #include "cmd/moldau/moves/move_output.h"
@@ -80,7 +81,15 @@ rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* opt
   MoveRequest request = options->request();
   request.elect_all_leaders = true;
   bool moving_by_hand = false;
-  request.plan = [options, &moving_by_hand](const PlanInput& input) {
+  client::SettingsAdmin admin(*cluster);
+  const auto settings = co_await admin.describe_one(client::ConfigResource::kBroker, "");
+  request.plan = [options, &moving_by_hand, &settings](const PlanInput& input) {
+    if (input.balancing() && !settings) {
+      print_error(
+          "this plan assumes the default disk limit and no excluded topics, because the "
+          "settings of balancing cannot be read: " +
+          settings.error().message);
+    }
     moving_by_hand = !input.balancing() &&
                      std::ranges::any_of(input.placement.partitions, &PlacedPartition::moving);
     return plan_whole_cluster(input, *options);

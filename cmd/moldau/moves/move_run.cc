@@ -129,6 +129,12 @@ rt::Task<ClientResult<void>> cordon_emptied(client::Cluster* cluster, const Plan
       continue;
     }
     const auto set = co_await apply_steps(cluster, SettingSteps(1, step));
+    if (!set && set.error().code == wire::ErrorCode::kClusterAuthorizationFailed) {
+      if (!broker.disks.empty() && !broker.available) continue;  // somebody has cordoned it
+      co_return client::fail(
+          set.error().code,
+          warning + "ask a user with ALTER_CONFIGS on the cluster to run: " + step.command());
+    }
     // Below metadata.version 4.3 there are no cordons, and balancing is blocked.
     if (!set && set.error().code != wire::ErrorCode::kInvalidConfig) co_return set;
     step.change.value.reset();
