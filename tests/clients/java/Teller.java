@@ -44,6 +44,10 @@ public final class Teller {
     try {
       ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(100));
       return mustRewind ? ConsumerRecords.empty() : records;
+    } catch (UnknownMemberIdException error) {
+      // A poll fetches the committed offsets of partitions that have no position yet.
+      mustRewind = true;
+      return ConsumerRecords.empty();
     } catch (IllegalStateException error) {
       if (!error.getMessage().startsWith("No current assignment")) throw error;
       mustRewind = true;
