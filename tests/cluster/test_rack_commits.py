@@ -8,8 +8,9 @@ RACKS, REGIONS = "moldau.min.insync.racks", "moldau.min.insync.regions"
 
 def sites(folder, *racks, settings=None):
     """Brokers from id 1 on, and a controller that is in none of their racks."""
+    # A stall must not fence a broker, which would change where replicas are placed.
     cluster = Cluster(folder, ["broker"] * len(racks) + ["controller"],
-                      {"moldau.cores": 1, **(settings or {})})
+                      {"moldau.cores": 1, "broker.session.timeout.ms": 20_000, **(settings or {})})
     for node, rack in zip(cluster, racks, strict=False):
         node.settings["broker.rack"] = rack
     return cluster
