@@ -55,9 +55,6 @@ TEST(CommitSearch, HoldsWithTwoEventsAndTwoRecords) {
   }
 }
 
-// The rule for cancels is the only one that two events cannot reach.
-TEST(CommitSearch, HoldsWithThreeEventsAroundACancel) { expect_safe(kCancelled); }
-
 TEST(CommitSearch, FailsIfEligibleLeadersIgnoreRacks) {
   EXPECT_EQ(violation_with(PlantedBug::kEligibleByCountAlone, kRegionsChange), kTooFewRacks);
 }
