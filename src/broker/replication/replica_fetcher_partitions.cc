@@ -194,7 +194,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
   if (!followed.ready) return false;
   followed.backoff.reset();
   ReplicationThrottle* throttle = appended ? partition.follower_throttle(fetched_from) : nullptr;
-  if (throttle == nullptr) return appended;
+  if (throttle == nullptr || !data.records) return appended;
   const base::Instant now = replicas_->loop().now();
   const bool balances = throttle == &replicas_->node().throttles().new_replicas;
   throttle->charge(data.records->size(), balances ? now + kForgoneCredit : now);

@@ -145,9 +145,9 @@ class JournalComparison {
     record::BatchIterator batches(base::SharedBytes::copy_of(body.span()));
     for (;;) {
       const std::uint64_t position = header.position + batches.position();
-      const auto batch = batches.next();
-      if (!batch || !batch->has_value()) co_return Result<void>();
-      log->segments[header.segment_base].insert_or_assign(position, **batch);
+      const auto batch = batches.next().value_or(std::nullopt);
+      if (!batch) co_return Result<void>();
+      log->segments[header.segment_base].insert_or_assign(position, *batch);
     }
   }
 
