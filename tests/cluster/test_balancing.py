@@ -53,7 +53,8 @@ def test_racks_are_repaired(folder):
 @guards("moves")
 def test_a_restart_and_a_large_outage_move_nothing(folder):
     roles = ["broker,controller", "broker", "broker", "broker"]
-    with Balanced(folder, roles, {"min.insync.replicas": 1}) as cluster:
+    settings = {"min.insync.replicas": 1, "broker.session.timeout.ms": 20_000}
+    with Balanced(folder, roles, settings) as cluster:
         cluster.create_topic(TOPIC, 12, "--replication-factor", 2)
         wait_for_shares(cluster, {1: 6, 2: 6, 3: 6, 4: 6})
         before = replicas(cluster)
@@ -66,7 +67,8 @@ def test_a_restart_and_a_large_outage_move_nothing(folder):
             cluster[4].stop()
             expect_no_move()
             cluster[3].stop()
-            cluster.wait("two brokers are down", lambda: cluster.brokers() == {1, 2})
+            cluster.wait("two brokers are fenced", lambda: [
+                each["state"] for each in cluster.query("cluster")["brokers"]].count("away") == 2)
             set_balance(cluster, "down.ms", 0)
             wait_for_state(cluster, "blocked")
             cluster.wait("check names the outage", lambda: "half or more" in " ".join(

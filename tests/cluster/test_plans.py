@@ -2,12 +2,15 @@
 
 import subprocess
 
-from harness import COMBINED, MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
+from harness import COMBINED, MOLDAU, PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect
+from test_hidden_topics import HidingCluster
 from test_resizing import SMALL, fill, read, refuses
 
 REGIONS = "moldau.min.insync.regions"
+# A stall must not fence a broker, which would change the plans.
+STEADY = {"broker.session.timeout.ms": 20_000}
 # The nodes share this machine's disk, however full it is.
-ANY_DISK = SMALL | {"moldau.balance.disk.percent": 100}
+ANY_DISK = SMALL | STEADY | {"moldau.balance.disk.percent": 100}
 
 
 def replicas(cluster, topic):
@@ -16,6 +19,7 @@ def replicas(cluster, topic):
 
 def test_plans_and_new_partitions_keep_the_regions(folder):
     cluster = Cluster(folder, [COMBINED, "broker", "broker"], ANY_DISK)
+    cluster.query_seconds = PATIENT_QUERY_SECONDS
     for node, rack in zip(cluster, ("eu/a", "eu/b", "us/a"), strict=True):
         node.settings["broker.rack"] = rack
     with cluster:
@@ -37,7 +41,7 @@ def test_plans_and_new_partitions_keep_the_regions(folder):
         cluster.run("cluster", "rebalance", "--execute")
         cluster.wait("broker 3 leads", lambda: all(
             each["leader"] == 3 for each in cluster.partitions("old")))
-        expect(read(cluster, "old") == written, "records differ")
+        cluster.wait("each record is read once", lambda: read(cluster, "old") == written)
 
         cluster.create_topic("wide", 1, "--config", f"{REGIONS}=2")
         cluster[3].stop()
@@ -56,6 +60,8 @@ def test_plans_and_new_partitions_keep_the_regions(folder):
 def test_a_drained_broker_is_cordoned_until_it_is_removed(folder):
     settings = ANY_DISK | {"moldau.balance.interval.ms": 200}
     with Cluster(folder, [COMBINED, "broker", "broker"], settings) as cluster:
+        cluster.query_seconds = PATIENT_QUERY_SECONDS
+
         def is_used():
             return any(3 in each for each in replicas(cluster, "orders"))
 
@@ -72,11 +78,33 @@ def test_a_drained_broker_is_cordoned_until_it_is_removed(folder):
         refuses(cluster, "no other broker is up", "drain", 2, 3)
         expect(not is_cordoned(), "a preview or a refused drain has set a cordon")
         cluster.run("cluster", "drain", 3, "--execute")
-        expect(is_cordoned() and not is_used(), replicas(cluster, "orders"))
+        cluster.wait("broker 3 is cordoned and empty", lambda: is_cordoned() and not is_used())
 
         cluster.run("cluster", "remove", 3, "--execute")
         expect(cluster[3].process.wait(WAIT_SECONDS_MAX) == 0, cluster[3].tail())
         cluster[3].process = None
         cluster.start(cluster[3])
         cluster.wait("balancing fills the broker that joins again", is_used)
-        expect(read(cluster, "orders") == written, "records differ")
+        cluster.wait("each record is read once", lambda: read(cluster, "orders") == written)
+
+
+def test_only_a_cordon_needs_a_right_on_settings(folder):
+    cluster = HidingCluster(folder)
+    for node in cluster:
+        node.settings.update(STEADY)
+    with cluster:
+        cluster.wait_for_full_isr("__moldau_audit")
+        cluster.run("acl", "allow", "ops", "alter", "cluster", "topic:*")
+        cluster.create_topic("orders", 4)
+        drain = "ops", "cluster", "drain", 4, "--execute"
+        cluster.run_as(*drain)
+        expect("assumes" not in cluster.run_as("ops", "cluster", "rebalance").stderr, "a warning")
+
+        cluster.run("config", "set", "broker", "all", "moldau.balance.enable=true",
+                    "moldau.balance.exclude.topics=orders,__moldau_audit")
+        cluster.wait("the preview says that it lacks the settings",
+                     lambda: "assumes" in cluster.run_as("ops", "cluster", "rebalance").stderr)
+        said = cluster.wait("the drain is refused", lambda: cluster.run_as(*drain, status=1)).stderr
+        expect("ALTER_CONFIGS" in said, said)
+        cluster.run(*said.split("to run: moldau ")[1].split())
+        cluster.wait("a cordoned broker is drained", lambda: cluster.run_as(*drain))

@@ -1,6 +1,6 @@
 """A commit that needs two racks or regions outlives the loss of one with its disks."""
 
-from harness import Cluster, expect, guards
+from harness import PATIENT_QUERY_SECONDS, Cluster, expect, guards
 from share_wire import ask
 
 RACKS, REGIONS = "moldau.min.insync.racks", "moldau.min.insync.regions"
@@ -11,6 +11,7 @@ def sites(folder, *racks, settings=None):
     # A stall must not fence a broker, which would change where replicas are placed.
     cluster = Cluster(folder, ["broker"] * len(racks) + ["controller"],
                       {"moldau.cores": 1, "broker.session.timeout.ms": 20_000, **(settings or {})})
+    cluster.query_seconds = PATIENT_QUERY_SECONDS
     for node, rack in zip(cluster, racks, strict=False):
         node.settings["broker.rack"] = rack
     return cluster
@@ -18,8 +19,8 @@ def sites(folder, *racks, settings=None):
 
 def demand(cluster, key, value):
     """The controller refuses it until it has registered itself."""
-    cluster.wait(f"{key}={value}",
-                 lambda: cluster.run("config", "set", "broker", "all", f"{key}={value}"))
+    return cluster.wait(f"{key}={value}",
+                        lambda: cluster.run("config", "set", "broker", "all", f"{key}={value}"))
 
 
 def write(cluster, *values, partition=0):
@@ -35,8 +36,9 @@ def wait_for_records(cluster, count):
 
 
 def wait_for_isr(cluster, *ids):
-    cluster.wait(f"the ISR is {ids}",
-                 lambda: set(cluster.partitions("orders")[0]["isr"]) == set(ids))
+    cluster.wait(f"the ISR is {ids}", lambda: all(
+        set(cluster.partitions("orders", via=node)[0]["isr"]) == set(ids)
+        for node in cluster if node.is_up and "broker" in node.roles))
 
 
 def destroy(*nodes):
@@ -65,7 +67,7 @@ def test_one_of_three_regions_may_fail(folder):
                             (1, RACKS)):
             said = cluster.run("config", "set", "broker", broker, f"{key}=2").stdout
             expect("without effect" in said, said)
-        said = cluster.run("config", "set", "broker", "all", f"{RACKS}=2").stdout
+        said = demand(cluster, RACKS, 2).stdout
         expect("without effect" not in said, said)
         write(cluster, *range(20))
         destroy(cluster.leader("orders"))
@@ -111,6 +113,7 @@ def test_a_move_keeps_the_only_copy_in_the_second_rack(folder):
         cluster.wait("broker 2 is in sync", lambda: 2 in cluster.partitions("orders")[0]["isr"])
         expect(3 in cluster.partitions("orders")[0]["replicas"], "the move has ended in rack a")
         destroy(cluster[1], cluster[2])
+        wait_for_isr(cluster, 3)  # Until those two are fenced, broker 4 would end the move.
         cluster[4].launch()
         wait_for_isr(cluster, 3, 4)
         demand(cluster, RACKS, 1)

@@ -50,19 +50,23 @@ def test_two_sites_and_a_witness(folder):
         wait_for_verdict(cluster, True, None)
         cluster.create_topic("orders", 2)
         wait_for_verdict(cluster, False, None)
-        findings = json.loads(cluster.run("check", "--json", status=None).stdout)
-        expect({each["gravity"] for each in findings if each["rule"] == "rack-loss"} == {"note"},
-               findings)
+        cluster.wait("check only notes the risk", lambda: {
+            each["gravity"]
+            for each in json.loads(cluster.run("check", "--json", status=None).stdout)
+            if each["rule"] == "rack-loss"} == {"note"})
         cluster.wait("the risk leaves the cluster healthy, and balancing is off",
                      lambda: "balancing: off\nhealthy" in cluster.run("cluster").stdout)
         follow_fix(cluster, "records could be lost", "moldau config set .*")
         cluster.wait("no record is at risk",
                      lambda: "could be lost" not in cluster.run("cluster").stdout)
         follow_fix(cluster, "writes would stop", "^moldau cluster replicate .*")
+        cluster.wait("no write is refused", lambda: "refuse" not in cluster.run("cluster").stdout)
         cluster[3].stop()
         cluster[4].stop()
         cluster.wait("the leaders count the racks", lambda: sum(
             cluster[n].metric("moldau_partitions_under_min_isr") for n in (1, 2)) == 2)
+        cluster.wait("the overview says that writes have stopped",
+                     lambda: "2 partitions refuse records" in cluster.run("cluster").stdout)
         follow_fix(cluster, "writes would stop", "moldau config set .*")
         cluster.run("produce", "orders", text="one\n")
         read = cluster.run("consume", "orders", "--group", "readers", "--from", "beginning",

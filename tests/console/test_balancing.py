@@ -23,7 +23,9 @@ def test_a_lost_rack_blocks_and_a_new_broker_fills(folder):
         tab.shows("balancing: idle")
 
         cluster[3].stop()
-        blocked = cluster.wait("an obstacle", lambda: api.get("/v1/moves")["blocked"])
+        # The request may fail while the quorum elects a leader.
+        blocked = cluster.wait("an obstacle",
+                               lambda: api.call("GET", "/v1/moves", status=None).get("blocked"))
         tab.shows("balancing: blocked", blocked[0]["why"])
         tab.inspect("blocked")
         tab.page.screenshot(path=folder / "blocked.png")

@@ -23,7 +23,8 @@ REPLICA_MB = 16
 
 def relieve(cluster):
     def bulk_on_third():
-        return sum(3 in each["replicas"] for each in cluster.partitions("bulk"))
+        return max(sum(3 in each["replicas"] for each in cluster.partitions("bulk", via=node))
+                   for node in cluster)
 
     def only_warns():
         said = cluster.run("cluster", "rebalance", "--json")
