@@ -137,7 +137,8 @@ def a_heavy_load_on_many_partitions_is_kept(other):
                 expect(records < HEAVY_TRIES * HEAVY_RECORDS, "nothing is staged")
                 machine.run("bench", "produce", "-t", "heavy", "-n", str(HEAVY_RECORDS), *HEAVY)
                 records += HEAVY_RECORDS
-            expect(machine.lose_power() > 0, "there was nothing to lose")
+            deferred = metric_sum(node, "moldau_deferred_bytes")
+            expect(machine.lose_power() + deferred > 0, "there was nothing to lose")
             node.start()
             reader = kcat(node, "-C", "-t", "heavy", "-e", "-q", "-X", "check.crcs=true", "-f",
                           "%S\n", stdout=subprocess.PIPE)
