@@ -3,7 +3,7 @@
 import json
 
 from harness import MOLDAU, expect, guards
-from releases import before, since
+from releases import before, since, version
 from test_rolling import Region, start_released
 
 # isort: split
@@ -61,7 +61,8 @@ def test_a_released_leader_knows_the_producers_that_this_build_has_inherited(fol
         us[2].stop()
         restart_as(us, MOLDAU)
         expect_inherited_by(us[2].command[0], eu, us)
-        same(us.records("orders")[2]["offset"], 3)
+        # Only a broker before 0.14.0 needs a marker, which takes an offset.
+        same(us.records("orders")[2]["offset"], 3 if version() < (0, 14) else 2)
 
 
 @since(0, 13)
