@@ -33,7 +33,7 @@ metadata::Minimum replicated_minimum(metadata::Minimum minimum) {
 std::string lower_minimum(metadata::Minimum& minimum, const metadata::Minimum& limit) {
   std::string changes;
   const auto lower = [&](std::string_view key, std::int32_t& value, std::int32_t most) {
-    if (value > most) changes += fmt::format(" {}={}", key, most);
+    if (value > most) changes += fmt::format("{}{}={}", changes.empty() ? "" : " ", key, most);
     value = std::min(value, most);
   };
   lower(kMinIsrKey, minimum.replicas, limit.replicas);
@@ -98,7 +98,8 @@ metadata::SiteRisks RackFixes::at_best(const MinIsr& settings, std::size_t facto
 }
 
 std::string RackFixes::rebalance() const {
-  return fmt::format("moldau cluster rebalance {}--execute", of_regions() ? "--regions " : "");
+  return of_regions() ? "moldau cluster rebalance --regions --execute"
+                      : "moldau cluster rebalance --execute";
 }
 
 std::string RackFixes::more_sites(const MinIsr& settings) const {
@@ -127,7 +128,7 @@ RackFix RackFixes::for_lost_records(const client::TopicInfo& topic, std::size_t 
     return {more_sites(settings)};
   }
   const std::string rule =
-      fmt::format(" {}=2", of_regions() ? config::kMinRegionsKey : config::kMinRacksKey);
+      fmt::format("{}=2", of_regions() ? config::kMinRegionsKey : config::kMinRacksKey);
   metadata::Minimum raised = settings.minimum();
   (of_regions() ? raised.regions : raised.racks) = 2;
   std::string text = precondition_;
@@ -135,7 +136,7 @@ RackFix RackFixes::for_lost_records(const client::TopicInfo& topic, std::size_t 
     text += fmt::format("let writes wait instead while a {} is away: ", site_word(kind_));
   }
   if (has_own_rule(settings) || !rule_fits_all_) return {text, rule};
-  return {text + "moldau config set broker all" + rule};
+  return {text + "moldau config set broker all " + rule};
 }
 
 RackFix RackFixes::for_stopped_writes(const client::TopicInfo& topic, std::size_t factor) const {
@@ -161,7 +162,7 @@ RackFix RackFixes::for_stopped_writes(const client::TopicInfo& topic, std::size_
   if (!helps(factor, minimum)) return {more_sites(settings)};
   const std::string text = more_sites(settings) + ". Until then, resume writes after a loss with: ";
   if (settings.own_racks || settings.own_regions) return {text, changes};
-  return {text + "moldau config set broker all" + changes};
+  return {text + "moldau config set broker all " + changes};
 }
 
 std::string RackFixes::for_voters_in(std::string_view site) const {
@@ -178,9 +179,9 @@ std::string RackFixes::for_voters_in(std::string_view site) const {
     return fmt::format("moldau quorum add {}{}", id.value(), removal);
   }
   return fmt::format(
-      "spread the voters evenly over three {0}s: start a node with process.roles=controller in "
-      "another {0}, then `moldau quorum add NODE{1}`",
-      site_word(kind_), removal);
+      "spread the voters evenly over three {}s: start a node with process.roles=controller in "
+      "another {}, then `moldau quorum add NODE{}`",
+      site_word(kind_), site_word(kind_), removal);
 }
 
 std::string RackFixes::words(const RackFix& fix, std::span<const std::string> topics) const {
@@ -188,8 +189,8 @@ std::string RackFixes::words(const RackFix& fix, std::span<const std::string> to
   std::string commands;
   for (const std::string& topic : topics.first(std::min(topics.size(), kTopicsInFixMax))) {
     if (facts_->cluster.hidden.contains(base::TopicName(topic))) continue;
-    commands += fmt::format("{}moldau config set topic {}{}", commands.empty() ? "" : " && ", topic,
-                            fix.topic_settings);
+    commands += fmt::format("{}moldau config set topic {} {}", commands.empty() ? "" : " && ",
+                            topic, fix.topic_settings);
   }
   return commands.empty() ? kCheckWithAllTopics : fix.text + commands;
 }
