@@ -152,3 +152,9 @@ def test_a_cluster_of_03e7f693_opens(folder):
 def test_a_cluster_of_6c02170f_opens(folder):
     expect_it_opens(folder, "6c02170f", has_schemas=True, further_checks=(
         expect_the_stored_cut, expect_the_dropped_record, expect_the_compacted_table))
+
+
+@guards("upgrade")
+def test_a_cluster_of_9a5cd0d9_opens(folder):
+    expect_it_opens(folder, "9a5cd0d9", has_schemas=True, further_checks=(
+        expect_the_stored_cut, expect_the_dropped_record, expect_the_compacted_table))
