@@ -1,4 +1,5 @@
-// Makes a cut of what the brokers have reported. No clock, no network; any loop.
+// Builds a cut, a set of end offsets that splits no transaction, from the brokers' StepCut
+// responses. The code uses no clock and no network, and runs on any loop.
 #pragma once
 
 #include <cstdint>
@@ -16,28 +17,37 @@ namespace moldau::cuts {
 using Report = wire::StepCutResponse;
 using TopicList = std::vector<const metadata::Topic*>;
 
-// The topics whose leaders take part in a step, as far as they exist. They point into the image.
+// Returns the transaction state topic, whose leaders hold back commit markers during a cut. The
+// list is empty if that topic does not exist, and points into the image.
 [[nodiscard]] TopicList topics_to_hold(const metadata::Image& image);
+// Returns the existing topics whose leaders report offsets: the requested ones, and the consumer
+// offsets topic if the request asks for groups. The list points into the image.
 [[nodiscard]] TopicList topics_to_read(const metadata::Image& image,
                                        const wire::StepCutRequest& request);
 
-// No hold covers a topic that lacks a leader, and a cut gives it no ends.
+// Reports whether some partition of the topic has no leader. Commits in such a topic are not held
+// back, and a cut has no end offsets for it.
 [[nodiscard]] bool lacks_leader(const metadata::Topic& topic);
-// Speaks for the partitions without a leader, whose end is -1.
+// Adds an entry with the end offset -1 to `read` for each partition that has no leader.
 void add_leaderless(Report& read, const TopicList& topics);
 
-// All as one, or one that has failed.
+// Combines the brokers' responses into one. If any has an error, returns such a response instead,
+// preferring one with kUnsupportedVersion.
 [[nodiscard]] Report joined(std::vector<Report> reports);
 
-// Whether exactly the present leaders of the topics have reported. The error is a clause.
+// Checks that `report` has exactly the topics' partitions, each with its current leader epoch. The
+// error is a clause for use in a longer message.
 [[nodiscard]] std::expected<void, std::string> check_leaders(const TopicList& topics,
                                                              const Report& report);
 
-// Changes with the coordinators' stamp, the partitions that are asked for, and lacks_leader().
+// Returns a hash by which a caller can tell that its last cut is still current. It changes with the
+// transaction coordinators' stamp, the topics, their partition counts, and lacks_leader().
 [[nodiscard]] std::int64_t stamp_of(const TopicList& topics, const Report& coordinators);
 
-// Without stamp and time. `read` has passed check_leaders(). Of the topics in `mirrored`, that cut
-// gives the ends, and each offset that no transaction of this cluster has committed.
+// Builds the cut, except for its stamp and time. `read` must have passed check_leaders(). `ties`
+// lists the topics that transactions have used together. `mirrored` is the stored cut of the topics
+// that are mirrors. For those it supplies the end offsets, and each group offset that no
+// transaction of this cluster has committed.
 [[nodiscard]] wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
                                  const std::vector<Report::Tie>& ties, const wire::Cut& mirrored);
 

@@ -1,4 +1,6 @@
-// What other features use of cuts (docs/internals/cuts.md). Loop 0.
+// The interface through which links and the backup take cuts. A cut is an end offset for each
+// partition, with the groups' offsets, that splits no transaction (docs/internals/cuts.md). Use it
+// on loop 0.
 #pragma once
 
 #include <cstdint>
@@ -21,31 +23,40 @@ class BrokerServices;
 
 namespace moldau::cuts {
 
+// A request for a cut of some topics.
 struct Question {
   std::vector<base::TopicId> topics;
+  // Whether the cut should include the groups' committed offsets.
   bool with_groups = false;
+  // The stamp of the cut that the caller already has, or 0 if it has none.
   std::int64_t known_stamp = 0;
 };
 
 struct Taken {
-  std::optional<wire::Cut> cut;  // nothing: the known one still has every transaction
+  // The new cut, or std::nullopt if the caller's known cut still includes every committed
+  // transaction.
+  std::optional<wire::Cut> cut;
   base::Milliseconds64 age{0};
 };
 
 struct Failure {
-  // kUnsupportedVersion: a broker takes no part in cuts. After any other, ask again.
+  // kUnsupportedVersion means that some broker does not support cuts. Every other error is
+  // retriable.
   wire::ErrorCode error = wire::ErrorCode::kCoordinatorNotAvailable;
-  std::string why;  // a clause
+  // The reason, as a clause for use in a longer message.
+  std::string why;
 };
 
 template <class T>
 using Result = std::expected<T, Failure>;
 
-// The markers of a mirror come from another cluster, so no hold here makes its ends a cut.
+// Supplies the cuts that links have stored for mirror topics. A mirror's commit markers come from
+// another cluster, so holding back commits in this cluster cannot make its end offsets a cut.
 class MirroredCuts {
  public:
-  // Always a cut, of exactly those of the topics that are mirrors, by their ids here. One without a
-  // stored cut has no ends. The stamp changes whenever the rest does.
+  // Returns a cut of exactly those `topics` that are mirrors, under their local ids. On success
+  // Taken::cut is always set. A mirror without a stored cut has no end offsets in it. The cut's
+  // stamp changes whenever its content does.
   virtual rt::Task<Result<Taken>> stored_cut(std::vector<base::TopicId> topics) = 0;
 
  protected:
@@ -54,7 +65,7 @@ class MirroredCuts {
 
 class Cuts : public broker::Feature {
  public:
-  // Asks no ACL.
+  // Takes a cut of the requested topics. It checks no ACLs.
   virtual rt::Task<Result<Taken>> take(Question question) = 0;
   virtual void set_mirrored(MirroredCuts& mirrored) = 0;
 };

@@ -1,4 +1,6 @@
-// What one broker does for the taker of a cut, on all its loops. Called on any loop.
+// One broker's part in taking a cut, a set of end offsets that splits no transaction. The broker
+// that coordinates the cut (the taker) requests each step. take_step() may be called on any loop,
+// and visits all loops.
 #pragma once
 
 #include <cstdint>
@@ -10,16 +12,24 @@
 
 namespace moldau::cuts {
 
-// The numbers are frozen.
+// The steps of a cut, in order. The numbers are sent in StepCut requests, and must not change.
 enum class Step : std::int8_t {
-  kLook = 0,     // the transaction coordinators and their stamp
-  kPrepare = 1,  // fails where a hold would be in vain
-  kHold = 2,     // as kLook, once the markers under way are written
-  kRead = 3,     // the partitions' ends, and the groups
-  kRelease = 4,  // the ties; fails unless the hold has lasted
+  // Lists the broker's transaction coordinators, with a stamp that changes when a transaction
+  // commits.
+  kLook = 0,
+  // Fails if the cut cannot succeed, so that no commit is held back in vain.
+  kPrepare = 1,
+  // Holds back new commit markers. Responds like kLook, once the markers in flight are written.
+  kHold = 2,
+  // Returns the partitions' end offsets and the groups' committed offsets.
+  kRead = 3,
+  // Ends the hold, and returns which topics transactions have used together. Fails if the hold had
+  // already ended.
+  kRelease = 4,
 };
 
-// Two errors tell the taker what to do next.
+// The taker retries after these two errors. kMetOtherHold means that another taker is holding back
+// a commit that this one waits for, and kHoldEnded that the hold ran out before its release.
 inline constexpr wire::ErrorCode kMetOtherHold = wire::ErrorCode::kConcurrentTransactions;
 inline constexpr wire::ErrorCode kHoldEnded = wire::ErrorCode::kRequestTimedOut;
 

@@ -1,5 +1,6 @@
-// Taker takes cuts, one at a time and in the order of asking.
-// Its holds get a tenth of the time at most, whoever asks. Loop 0.
+// Taker coordinates the brokers to take cuts, sets of end offsets that split no transaction. It
+// takes one cut at a time, in the order of the requests. Whoever asks, it holds back commit markers
+// for at most a tenth of the time. It runs on loop 0.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +22,9 @@ class Taker {
  public:
   explicit Taker(broker::BrokerServices& node);
 
-  // The topics are distinct. Nothing when the known cut still has every transaction.
+  // Takes a cut of the requested topics, which must be distinct. `mirrored` is the stored cut of
+  // those that are mirrors. Returns std::nullopt if the caller's known cut still includes every
+  // committed transaction.
   rt::Task<Result<std::optional<wire::Cut>>> take(Question question, wire::Cut mirrored);
   void stop() { stop_.request_stop(); }
 
@@ -29,8 +32,11 @@ class Taker {
   using Brokers = std::set<base::BrokerId>;
   struct Round {
     wire::StepCutRequest request;
-    std::vector<base::TopicId> led;  // those of its topics that have all their leaders
+    // The requested topics in which every partition has a leader.
+    std::vector<base::TopicId> led;
+    // The brokers that are transaction coordinators.
     Brokers holders;
+    // The brokers that lead the partitions which topics_to_read() names.
     Brokers readers;
     base::Timestamp time{0};
     Report held;
@@ -43,8 +49,11 @@ class Taker {
   rt::Task<Result<void>> read_under_hold(Round* round);
 
   broker::BrokerServices* node_;
-  std::shared_ptr<rt::Mutex> turns_;  // in a simulated crash, a request may outlive the feature
-  std::size_t waiting_ = 0;           // for their turn
+  // Lets one cut run at a time. It is shared because, in a simulated crash, a request may outlive
+  // the Taker.
+  std::shared_ptr<rt::Mutex> turns_;
+  // The number of requests that wait for `turns_`.
+  std::size_t waiting_ = 0;
   broker::HoldBudget budget_;
   base::Duration hold_time_;
   rt::StopSource stop_;

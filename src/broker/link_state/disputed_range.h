@@ -1,4 +1,5 @@
-// The offsets of a partition at which a writer has lost records, as a topic's state has them.
+// Disputed offsets are those at which a topic's writer lost records and may have written others, so
+// that two copies can hold different records at one offset. A topic's state stores them.
 #pragma once
 
 #include <cstddef>
@@ -7,11 +8,13 @@
 
 namespace moldau::links {
 
-// All disputes of a partition, and what lies between them.
+// One range of a partition, from `from` up to but excluding `upto`, that covers all its disputed
+// offsets and the offsets between them.
 struct Dispute {
   base::Offset from{0};
   base::Offset upto{0};
-  // Of a source that is a fork. What it began with has lower leader epochs, and is disputed too.
+  // If the source topic is a fork, this is its first own leader epoch. The batches that the fork
+  // started with have lower epochs, and are disputed too.
   std::int64_t fork_epoch = INT64_MIN;
 
   [[nodiscard]] base::Offset end() const { return fork_epoch > 0 ? base::Offset(INT64_MAX) : upto; }
@@ -22,8 +25,10 @@ struct Dispute {
 };
 
 [[nodiscard]] Dispute dispute_of(const TopicState& state, std::size_t partition);
-// Adds those of another state, and the one that its promotion has ended in.
+// Adds to `next` the disputed ranges of `other`. If `other` was promoted while it had records that
+// its source had lost, their range is added too.
 void take_disputes(TopicState& next, const TopicState& other);
+// Widens the partition's disputed range in `next` so that it covers `more`.
 void add_dispute(TopicState& next, std::size_t partition, Dispute more);
 
 }  // namespace moldau::links

@@ -1,5 +1,6 @@
-// The history of a linked topic, and what follows from two of them. A term is the time in which one
-// cluster writes the topic. Values; any loop.
+// The promotion history of a linked topic lists its terms. A term, or writer period, is the time in
+// which one cluster writes the topic. Comparing two clusters' histories decides which of them
+// follows the other. These are plain values, usable on any loop.
 #pragma once
 
 #include <cstddef>
@@ -15,24 +16,33 @@
 
 namespace moldau::links {
 
-// Beyond these a lineage forgets where its oldest terms ended, and then those terms but the first.
-// A former writer of such a term is still found out, and keeps all its records.
+// A history that exceeds the byte limit drops the start offsets of its oldest terms. One that
+// exceeds the limit of terms drops the oldest terms except the first. A former writer of such a
+// term is still recognized, and keeps all its records.
 inline constexpr std::size_t kLineageBytesMax = 32'000;
 inline constexpr std::size_t kLineageTermsMax = 100;
 
 struct TopicState;
 
-// Whether it may be a term's id or writer.
+// Reports whether `word` is valid as Term::id or Term::writer: at most 64 printable ASCII
+// characters, without blanks or the separators of the stored text.
 [[nodiscard]] bool is_term_word(std::string_view word);
 
+// A period in which one cluster writes the topic. A promotion or a restore begins a new one.
 struct Term {
-  std::string id;      // that of the topic that is written; after a promotion with "/STEP"
-  std::string writer;  // a cluster id; empty: unknown
-  // Later than that of every term before it. 0 for the first term, and below moldau.version 3.
-  // A restore has the time of the term before it, and 1 ms more if it has taken that writer over.
+  // The id of the topic that clients write in this term. If a promotion began the term, "/STEP"
+  // follows, where STEP is the TopicState::step of that promotion.
+  std::string id;
+  // The id of the cluster that writes in this term; empty if it is unknown.
+  std::string writer;
+  // The time at which the term began, which is later than that of every earlier term. It is 0 for
+  // the first term, and below moldau.version 3. A term that a restore began has the time of the
+  // previous term, plus 1 ms if the restore took over from that term's writer.
   base::Timestamp began{0};
-  Offsets starts;  // where the term before it ended; empty: unknown
-  // The next term is a copy beside this one, whose writer goes on. It is not part of the text.
+  // The offset in each partition at which the previous term ended; empty if that is unknown.
+  Offsets starts;
+  // True if the next term did not replace this term's writer: that cluster keeps accepting writes,
+  // and the next term is an independent copy. PromotionHistory::text() does not include this flag.
   bool spared = false;
 
   [[nodiscard]] base::TopicId topic_id() const;
@@ -40,48 +50,63 @@ struct Term {
   friend bool operator==(const Term&, const Term&) = default;
 };
 
-// How the terms after a certain one came about. Of two rivals the higher one wins.
+// How the terms after a given term came about. When two clusters have continued from one term
+// independently, the one with the higher value wins.
 enum class Succession : std::uint8_t {
+  // No later term exists.
   kNone,
-  kCopied,     // by a restore or a promotion that has left that term's writer alone
-  kTakenOver,  // by restores
-  kPromoted,   // by at least one promotion
+  // A restore or a promotion made a copy, and did not replace the given term's writer.
+  kCopied,
+  // Only restores followed, and they took over from the given term's writer.
+  kTakenOver,
+  // At least one promotion followed.
+  kPromoted,
 };
 
+// The terms of one topic: which clusters have written it, in which order, and from which offsets.
 class Lineage {
  public:
   explicit Lineage(Term first) : terms_{std::move(first)} {}
 
-  // Of the topic with this id in that cluster. Where the whole lineage is not stored, or a node of
-  // release 0.3.0 has gone on without it, the last two terms come from the older settings.
+  // Builds the history of the topic `id` in the cluster `cluster_id` from the topic's state. If the
+  // full history is not stored, or a node of release 0.3.0 has not kept it up to date, the last two
+  // terms come from the older settings.
   [[nodiscard]] static Lineage of(const base::TopicId& id, const TopicState& state,
                                   std::string_view cluster_id);
+  // Parses the result of text(). Returns std::nullopt if the text is malformed, exceeds the limits
+  // above, or repeats a term.
   [[nodiscard]] static std::optional<Lineage> parse(std::string_view text);
-  // Also when parse() has no use for it: it is too long, or a restored topic has repeated a term.
+  // Reports whether the text has the right syntax. That can be so although parse() rejects it,
+  // because it is too long or a restored topic has repeated a term.
   [[nodiscard]] static bool is_well_formed(std::string_view text);
   [[nodiscard]] std::string text() const;
 
-  // The oldest comes first; never empty.
+  // Returns the terms, oldest first. There is always at least one.
   [[nodiscard]] const std::vector<Term>& terms() const [[clang::lifetimebound]] { return terms_; }
   [[nodiscard]] const Term& last() const [[clang::lifetimebound]] { return terms_.back(); }
+  // Returns the index of the term in terms(), or std::nullopt if the history lacks it.
   [[nodiscard]] std::optional<std::size_t> place_of(std::string_view term_id) const;
-  // Below these offsets the topic has what the writer of that term had; nothing when they are not
-  // known. Not for the last term.
+  // Returns the offsets below which the topic has the same records as the writer of the term at
+  // index `place`, or std::nullopt if they are unknown. `place` must not be the last term.
   [[nodiscard]] std::optional<Offsets> end_of(std::size_t place) const;
   [[nodiscard]] Succession succession_of(std::size_t place) const;
-  // The place of the first term whose writer the last term replaces: the one behind all spared.
+  // Returns the index of the first term whose writer the last term replaces. That is the term after
+  // the last one with Term::spared, or 0 if there is none.
   [[nodiscard]] std::size_t first_replaced() const;
-  // Whether its last term is a restore that has left the writer before it alone.
+  // Reports whether the last term is a restore that did not take over from the previous writer.
   [[nodiscard]] bool ends_as_copy() const;
 
   [[nodiscard]] Lineage followed_by(Term next) const;
   [[nodiscard]] Lineage restored_as(Term next, bool takes_over) const;
-  // With what `known` has of the same history and this one lacks.
+  // Returns this history with the earlier terms, writers, times and offsets that it lacks filled in
+  // from `known`.
   [[nodiscard]] Lineage completed_by(const Lineage& known) const;
-  // What a visit tells: the terms from first_replaced() on, without offsets.
+  // Returns the short form that a link sends to its source in a VisitSource request: the terms from
+  // first_replaced() on, without offsets.
   [[nodiscard]] Lineage as_claim() const;
 
-  // The last two terms as every release reads them, and all of it if `whole`.
+  // Writes the last two terms into `state`, in the fields that every release reads. If `whole` is
+  // true, it also writes the full history.
   void store(TopicState& state, bool whole) const;
 
   friend bool operator==(const Lineage&, const Lineage&) = default;
@@ -93,27 +118,37 @@ class Lineage {
   std::vector<Term> terms_;
 };
 
-// Whether the cluster's moldau.version lets it store whole lineages.
+// Reports whether the cluster's moldau.version is high enough to store full promotion histories.
 [[nodiscard]] bool keeps_lineages(const metadata::Image& image);
 
+// The result of comparing the local topic's promotion history with that of another cluster's topic.
 struct Verdict {
   enum class Action : std::uint8_t {
-    kCopy,      // both are in the same term: the one that does not write it may copy the other
-    kStandBy,   // the own term has replaced the other's
-    kFailBack,  // the other's term has replaced the own one
-    kRefuse,    // they have no term in common, or nothing tells which of two rivals is later
+    // Both topics are in the same term, so the one that is not the writer may mirror the other.
+    kCopy,
+    // The local term has replaced the other topic's term.
+    kStandBy,
+    // The other topic's term has replaced the local one.
+    kFailBack,
+    // The topics have no term in common, or both continued independently and nothing shows which
+    // did so later.
+    kRefuse,
   };
 
   Action action = Action::kRefuse;
-  // Both have gone on from a common term, as after two failovers. The later promotion wins.
+  // True if both topics have continued independently from a common term, as after two failovers.
+  // The later promotion wins.
   bool rivals = false;
-  // Of kFailBack: the offsets below which both have the same records; nothing when not known.
+  // For kFailBack, the offsets below which both topics have the same records; std::nullopt if they
+  // are unknown.
   std::optional<Offsets> boundary;
-  // Of the lineage that wins. No writer gives way to kCopied, which may be a rehearsal.
+  // How the winning history continued from the common term. A writer never steps down for kCopied,
+  // because such a copy may be only a rehearsal.
   Succession by = Succession::kNone;
 };
 
-// With its arguments swapped, kStandBy and kFailBack swap. So two clusters agree without talking.
+// Compares two promotion histories. Swapping the arguments swaps kStandBy and kFailBack, so two
+// clusters reach the same decision without coordinating.
 [[nodiscard]] Verdict verdict_on(const Lineage& own, const Lineage& other);
 
 }  // namespace moldau::links

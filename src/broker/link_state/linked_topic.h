@@ -1,5 +1,6 @@
-// A topic as links see it, here or at a source, and the changes that they ask the controller for.
-// Values; any loop.
+// A view of a topic's link state in the cluster metadata, the changes of that state that links ask
+// the controller for, and the partition leaders' reports. These are plain values, usable on any
+// loop.
 #pragma once
 
 #include <cstdint>
@@ -23,10 +24,12 @@ using PullReport = wire::ReportLinksResponse::Pull;
 using LinkNote = wire::ReportLinksResponse::LinkNote;
 using TopicNote = wire::ReportLinksResponse::TopicNote;
 
-// Only a fork has it.
+// This topic setting exists only in a fork, which is a topic that was created with another topic's
+// records. It holds the fork's first own leader epoch.
 inline constexpr std::string_view kForkEpochKey = "moldau.fork.epoch";
 
-// Valid as long as its image, and for one loop. It is cheap until stored() is called.
+// A topic of this cluster, with its link state. The view is valid as long as its metadata image,
+// and must stay on one loop. It is cheap to create, because only stored() parses the whole state.
 class LocalTopic {
  public:
   LocalTopic(const metadata::Image& image [[clang::lifetimebound]],
@@ -41,28 +44,30 @@ class LocalTopic {
   [[nodiscard]] std::size_t partitions() const { return topic_->partitions.size(); }
   [[nodiscard]] const config::Values& settings() const { return *settings_; }
   [[nodiscard]] std::string_view get(std::string_view key) const;
-  // Those who act on it ask unreadable_problem() first.
+  // Returns the topic's link state, which the first call parses. A caller that acts on the state
+  // must first check unreadable_problem(), since a damaged field has its default value.
   [[nodiscard]] const TopicState& stored() const [[clang::lifetimebound]];
   [[nodiscard]] config::LinkState state() const { return link_.state; }
   [[nodiscard]] std::int64_t step() const { return link_.step; }
   [[nodiscard]] bool merged() const { return link_.merged; }
   [[nodiscard]] std::string_view link() const { return link_of(*settings_); }
-  // Zero when it has none.
+  // Returns the id of the source topic that this topic mirrors, or the zero id if there is none.
   [[nodiscard]] base::TopicId source_id() const {
     return source_of(*settings_).value_or(base::TopicId());
   }
   [[nodiscard]] bool has_source(const base::TopicId& id) const {
     return source_of(*settings_) == id;
   }
-  // The id of the last term of its lineage.
+  // Returns the id of the topic's current term, the last one in its promotion history.
   [[nodiscard]] std::string term() const;
   [[nodiscard]] std::optional<Peer> peer(std::string_view link) const;
 
-  // Changes nothing yet, and holds only while the topic is in this step.
+  // Returns an empty change of this topic. The controller applies it only if the topic's step
+  // (TopicState::step) is still the current one.
   [[nodiscard]] Change change() const;
-  // Its state in the next step.
+  // Returns a copy of the topic's state with the given phase and the next step number.
   [[nodiscard]] TopicState next_step(Phase phase) const;
-  // Adds to a change what `next` has other than stored().
+  // Adds to `change` the settings in which `next` differs from stored().
   void write(Change& change, const TopicState& next) const;
   [[nodiscard]] Change change_to(const TopicState& next) const;
   [[nodiscard]] Change step_to(Phase phase) const;
@@ -75,24 +80,26 @@ class LocalTopic {
   mutable std::shared_ptr<const TopicState> stored_;
 };
 
-// The topics that have something of a link among their settings, by name.
+// Returns the topics that have any moldau.link.* setting, sorted by name.
 [[nodiscard]] std::vector<LocalTopic> linked_topics(const metadata::Image& image
                                                     [[clang::lifetimebound]]);
 
-// A topic takes its source's rule even when its replicas lie outside of it, and then gets no more
-// records. This is the sentence that says so; empty when all replicas are inside.
+// Returns an error message if a replica of the topic is in a region that the topic's residency rule
+// forbids, and otherwise an empty string. That can happen because a topic adopts its source's rule
+// wherever its replicas are; it then gets no more records.
 [[nodiscard]] std::string replica_abroad(const metadata::Image& image, const LocalTopic& topic);
 
-// What the brokers have said of the partitions that they lead.
+// The brokers' ReportLinks responses, which describe the partitions that each broker leads.
 class Reports {
  public:
   void add(wire::ReportLinksResponse response);
 
-  // Null unless it comes from a leader that is no older than the image's, in the topic's step.
+  // Returns the leader's report on the partition. Returns null if there is none, if its leader
+  // epoch is below the one in the metadata, or if it was made in another step of the topic.
   [[nodiscard]] const PartitionReport* of(const LocalTopic& topic, std::size_t partition) const;
-  // By partition; empty unless all are there.
+  // Returns the reports of all partitions, in order, or an empty list if of() is null for any.
   [[nodiscard]] std::vector<const PartitionReport*> all_of(const LocalTopic& topic) const;
-  // Whether some leader has not heard of the topic's step yet.
+  // Reports whether some partition leader has not yet seen the topic's current step.
   [[nodiscard]] bool lag_behind(const LocalTopic& topic) const;
   [[nodiscard]] const LinkNote* note_of(std::string_view link, std::string_view id) const;
 
@@ -101,6 +108,8 @@ class Reports {
   std::vector<LinkNote> notes_;
 };
 
+// Returns the part of the report that describes the link's fetching. Returns null if there is no
+// such part, or if `report` is null.
 [[nodiscard]] const PullReport* pull_of(const PartitionReport* report, std::string_view link);
 
 }  // namespace moldau::links

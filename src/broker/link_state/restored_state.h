@@ -1,5 +1,6 @@
-// The place of a topic that is restored from the store. It has a new id, keeps its lineage, and
-// begins a term at its restored ends. Pure; any loop.
+// The link state of a topic that is restored from tiered storage. The topic gets a new id, keeps
+// its promotion history, and begins a new term (writer period) at its restored end offsets. The
+// code does no I/O and runs on any loop.
 #pragma once
 
 #include <string>
@@ -12,13 +13,19 @@ struct Restore {
   base::TopicId old_id;
   std::string old_cluster_id;
   base::TopicId id;
+  // The log end offset of each restored partition.
   Offsets ends;
+  // True if the restored cluster replaces the original one, and is not a copy beside it.
   bool takes_over = false;
-  std::string committers{};  // at the cut: see wire/committers.h
-  Offsets forked_at{};       // by the manifests
+  // The producers whose transactions had committed group offsets at the backup's cut, in the format
+  // of wire/committers.h.
+  std::string committers{};
+  // For a fork, the offsets at which its own records begin, as the store's manifests record them.
+  Offsets forked_at{};
 };
 
-// Adds the topic's history to `settings`, which have what is left of the state in `old`.
+// Adds the topic's promotion history to `settings`. `old` has the settings from the backup, and
+// `settings` has those of them that the restored topic keeps.
 void note_restore(config::Values& settings, const config::Values& old, const Restore& restore);
 
 }  // namespace moldau::links

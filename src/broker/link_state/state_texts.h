@@ -1,5 +1,6 @@
-// The codec's own: the keys that config/ does not name, and the text of each type of value. All are
-// frozen. Pure; any loop.
+// The internals of the codec for TopicState: the setting keys that config/ does not declare, and
+// the text form of each type of value. All keys and forms are stored, and must not change. The code
+// does no I/O and runs on any loop.
 #pragma once
 
 #include <optional>
@@ -24,11 +25,13 @@ inline constexpr std::string_view kTrimKey = "moldau.link.copy.trim";
 inline constexpr std::string_view kCommittersKey = "moldau.link.copy.committers";
 inline constexpr std::string_view kForkEpochPrefix = "moldau.link.copy.fork.epoch.";
 inline constexpr std::string_view kTailPrefix = "moldau.link.tails.";
-// "ID;STEP". It counts only in that step.
+// This setting holds "ID;STEP" of a switchover. The id is valid only while the topic is in that
+// step.
 inline constexpr std::string_view kSwitchoverKey = "moldau.link.switchover";
 inline constexpr std::string_view kShownKey = "moldau.link.copy.shown";
 inline constexpr std::string_view kNotesFromKey = "moldau.link.copy.since";
-// What moldau.link.ends was before a rejoin borrowed it, behind a "=".
+// A rejoin keeps its boundary in moldau.link.ends. Meanwhile this setting holds "=" and the
+// previous value of moldau.link.ends.
 inline constexpr std::string_view kEndsBeforeKey = "moldau.link.copy.ends";
 inline constexpr std::string_view kBeganKey = "moldau.link.copy.began";
 inline constexpr std::string_view kDisputedFromKey = "moldau.link.disputed.from";
@@ -38,13 +41,15 @@ inline constexpr std::string_view kInheritedPrefix = "moldau.link.copy.inherited
 inline constexpr std::string_view kForkedAtKey = "moldau.link.forked.at";
 inline constexpr std::string_view kKinPrefix = "moldau.link.copy.kin.";
 inline constexpr std::string_view kRejoinFloorPrefix = "moldau.link.copy.floor.";
-// Followed by the partition, and in a merged topic by a dot and the id of the peer's topic.
+// The key of a partition's CopyNote is this prefix and the partition number. In a merged topic, a
+// dot and the id of the peer's topic follow.
 inline constexpr std::string_view kCopyNotePrefix = "moldau.link.copy.note.";
-// Followed by the id of the peer's topic, a dot, and the number of a run of partitions.
+// The key of a merge's checkpoints is this prefix, the id of the peer's topic, a dot, and the index
+// of a block of kCheckpointsInSetting partitions.
 inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
 
-// parse() is false for a damaged text. It passes over fields that a later release has appended.
-// print() is empty for a value that is too long to be stored.
+// Each parse() returns false for a damaged text, and ignores fields that a later release has
+// appended. Each print() returns an empty string for a value that is too long to be stored.
 [[nodiscard]] bool parse(std::string_view text, std::string& value);
 [[nodiscard]] std::string print(const std::string& value);
 [[nodiscard]] bool parse(std::string_view text, std::vector<std::string>& value);

@@ -1,5 +1,7 @@
-// What a partition gives up in a failover at a cut: all from its first commit beyond the cut, and
-// the earlier records of the transactions that are open there. Pure; any loop.
+// A failover ends each partition at a cut, a set of end offsets that splits no transaction. The
+// tail is what the partition loses by that: everything from its first commit marker beyond the cut,
+// and the earlier records of the transactions that are open there. A side topic, TOPIC.diverged-N,
+// keeps those records. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -13,30 +15,37 @@
 
 namespace moldau::links {
 
-// So many fit into a setting. With more, the side topic takes every transaction from `first` on.
+// The number of open transactions that fit into a topic setting. If more are open, the side topic
+// keeps the records of every transaction from Tail::first on.
 inline constexpr std::size_t kTailTransactionsMax = 750;
 
 struct Tail {
-  base::Offset first{0};  // the side topic begins here
-  base::Offset end{0};    // the partition is truncated here
-  // The transactions that are open at `end`, with their first offsets; empty when too many are.
+  // The first offset that the side topic copies.
+  base::Offset first{0};
+  // The offset to which the partition is truncated.
+  base::Offset end{0};
+  // The first offset of each transaction that is open at `end`. The map is empty if more than
+  // kTailTransactionsMax are open.
   std::map<base::ProducerId, base::Offset> open;
 
   [[nodiscard]] static Tail of(base::Offset end, std::map<base::ProducerId, base::Offset> open);
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static std::optional<Tail> parse(std::string_view text);
-  // Without its records if the topic keeps them: they must not be written twice.
+  // Returns the batch as the side topic stores it. A batch that stays valid in the original topic
+  // is emptied, so that nobody writes its records a second time from the side topic.
   [[nodiscard]] record::StoredBatch for_side_topic(record::StoredBatch batch) const;
 
   friend bool operator==(const Tail&, const Tail&) = default;
 };
 
-// Takes a log's batches in order, from its last stable offset on.
+// Finds a partition's tail. The caller passes the log's batches to take() in order, starting at the
+// last stable offset.
 class TailSearch {
  public:
   explicit TailSearch(base::Offset cut_end) : cut_end_(cut_end) {}
 
-  // The tail, if it begins with this batch.
+  // Returns the tail if `batch` is the first commit marker beyond the cut, and otherwise
+  // std::nullopt.
   [[nodiscard]] std::optional<Tail> take(const record::StoredBatch& batch);
 
  private:

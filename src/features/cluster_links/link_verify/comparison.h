@@ -1,4 +1,5 @@
-// Compares one partition of a copy with its source, by digests of their records. Pure; any loop.
+// Compares one partition of a mirror or a merged topic (the copy) with its source, by digests of
+// their records. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstdint>
@@ -20,48 +21,56 @@ enum class Side : std::uint8_t { kSource, kCopy };
 struct Digest {
   base::Offset offset{-1};
   std::optional<base::Hash128> key;
-  std::uint64_t content = 0;  // of key, value, headers and time
+  // A hash of the record's key, value, headers and timestamp.
+  std::uint64_t content = 0;
   bool is_tombstone = false;
   bool is_abort_marker = false;
   links::Version version;
 };
 
-// Of the records from offset `from` on. `holder`: the origin of those that the log's own cluster
-// has written, if the topic is merged. The error is a sentence.
+// Returns the digests of the records from offset `from` on. In a merged topic, `holder` is the
+// origin id (links::origin_id()) of the records that the log's own cluster wrote. The error is a
+// sentence for the operator.
 [[nodiscard]] std::expected<std::vector<Digest>, std::string> digests_of(
     const links::Batches& batches, base::Offset from, base::ProducerId holder,
     record::CodecContexts& contexts);
 
-// An offset is -1 where that side has no such record.
+// A record in which the two sides differ. An offset is -1 if that side has no such record.
 struct Difference {
   base::Offset source_offset{-1};
   base::Offset offset{-1};
-  std::string what;  // a sentence
+  // A sentence that describes the difference.
+  std::string what;
 
   friend bool operator==(const Difference&, const Difference&) = default;
 };
 
 struct Outcome {
-  std::int64_t compared = 0;  // records, or keys
-  // Offsets of a log, or keys of a table, that the link has not copied yet.
+  // The number of records that were compared, or of keys in a compacted topic.
+  std::int64_t compared = 0;
+  // The number of offsets, or of keys in a compacted topic, that the link has not copied yet.
   std::int64_t behind = 0;
-  // Offsets, or keys, that one side has deleted by its retention or a trim.
+  // The number of offsets or keys that one side has deleted through retention or DeleteRecords.
   std::int64_t deleted = 0;
-  // Keys of a merged table whose last write has not reached the source.
+  // In a compacted merged topic, the number of keys whose last write has not reached the source
+  // yet.
   std::int64_t newer_here = 0;
-  std::optional<Difference> difference;  // the first one
+  // The first difference, or std::nullopt if none was found.
+  std::optional<Difference> difference;
 };
 
-// What was read of one side: all records from `start` up to `end`.
+// The offset range in which all records of one side were read, from `start` up to but excluding
+// `end`.
 struct Extent {
   base::Offset start{0};
   base::Offset end{0};
 };
 
-// Two logs without compaction have the same record at each offset that both reach.
+// Checks that two logs without compaction have the same record at each offset that both cover.
 class LogComparison {
  public:
-  // The side's next records. It has no others below `read.end`, and none below `read.start`.
+  // Adds the next records of one side. The caller guarantees that this side has no further records
+  // below `read.end`, and none at all below `read.start`.
   void add(Side side, const std::vector<Digest>& digests, Extent read);
   [[nodiscard]] const Outcome& outcome() const { return outcome_; }
 
@@ -76,12 +85,14 @@ class LogComparison {
   Outcome outcome_;
 };
 
-// Two compacted logs have the same last record for each key. The source is read first.
+// Checks that two compacted logs have the same last record for each key. The caller reads the
+// source before the copy.
 class TableComparison {
  public:
   void add(Side side, const std::vector<Digest>& digests);
   [[nodiscard]] Outcome of_mirror(Extent source, Extent copy) const;
-  // `copied`: how far the link had read the source before the copy was read.
+  // Returns the result for a merged topic. `copied` is the source offset that the link had reached
+  // before the copy was read.
   [[nodiscard]] Outcome of_merge(Extent source, Extent copy, base::Offset copied,
                                  base::ProducerId source_origin) const;
 
@@ -90,7 +101,8 @@ class TableComparison {
     base::Offset offset{-1};
     std::uint64_t content = 0;
     links::Version version;
-    bool is_live = false;  // there is a record, and it is no tombstone
+    // True if the key has a record, and that record is not a tombstone.
+    bool is_live = false;
   };
   struct Key {
     Last source;

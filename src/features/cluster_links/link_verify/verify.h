@@ -1,4 +1,5 @@
-// Compares the topics of a link with their source, one partition after the other. One loop.
+// Implements `moldau link verify`, which compares the topics of a link with their source topics,
+// one partition at a time. It runs on one loop.
 #pragma once
 
 #include <cstdint>
@@ -14,31 +15,44 @@ namespace moldau::link_verify {
 
 struct TopicVerdict {
   enum class Kind : std::uint8_t {
-    kEqual,  // in all that `outcome.compared` counts
+    // The two sides agree in everything that `outcome.compared` counts.
+    kEqual,
     kDifferent,
-    kFailed,   // it should be compared, and could not be
-    kLeftOut,  // the link does not copy it now, or merges it without compaction
+    // An error prevented the comparison.
+    kFailed,
+    // The topic was skipped, because the link does not copy it at present or merges it without
+    // compaction.
+    kLeftOut,
   };
 
   base::TopicName name;
   Kind kind = Kind::kEqual;
-  std::string why;        // it has failed, is left out, or lacks skipped records
-  bool is_table = false;  // the outcome counts keys
-  Outcome outcome;        // of all partitions up to the first difference
-  // Of the difference; the key only in a table, and if its record could be read again.
+  // Says why the comparison failed, why the topic was skipped, or that the link has skipped some
+  // records.
+  std::string why;
+  // True if the topic is compacted. `outcome` then counts keys instead of records.
+  bool is_table = false;
+  // The totals of all partitions, up to the first difference.
+  Outcome outcome;
+  // The partition that has the difference, or -1 if there is no difference.
   base::PartitionIndex partition{-1};
+  // The key that differs. It is set only for a compacted topic, and only if its record could be
+  // read again.
   std::optional<std::string> key;
 };
 
 struct Progress {
   base::TopicName topic;
   std::size_t partitions_done = 0;
-  std::size_t partitions = 0;  // of all topics
-  std::uint64_t records = 0;   // read from both sides
+  // The number of partitions in all topics that are compared.
+  std::size_t partitions = 0;
+  // The number of records that were read from both sides together.
+  std::uint64_t records = 0;
   std::uint64_t bytes = 0;
 };
 
-// Of all the link's topics when none is named. `on_progress` is called after each fetch.
+// Compares the link's `topics` with their source topics, or all its topics if the list is empty.
+// `on_progress` is called after each fetch.
 rt::Task<client::ClientResult<std::vector<TopicVerdict>>> verify_link(
     client::Cluster* cluster, std::string link, std::vector<base::TopicName> topics,
     std::function<void(const Progress&)> on_progress = {});

@@ -1,5 +1,6 @@
-// What a link knows of the ACLs, quotas and users of its source, by their hashes. The ledger lies
-// among the link's settings, and changes together with the items. Pure; any thread.
+// A link's ledger is the bookkeeping that it stores in its own settings, ledger.*. This part
+// records hashes of the source cluster's ACLs, quotas and users (the items), and changes atomically
+// with the local items. The code does no I/O and runs on any thread.
 #pragma once
 
 #include <cstddef>
@@ -15,13 +16,16 @@
 
 namespace moldau::links {
 
-// Of each kind at a source. With it a page of the ledger fits into a setting.
+// The most items of each kind that a source cluster may have. With this limit, each page of the
+// ledger fits into one setting.
 inline constexpr std::size_t kAccessItemsMax = 100'000;
-// The id of the cluster that the ledger is about.
+// This link setting holds the id of the source cluster that the ledger describes.
 inline constexpr std::string_view kLedgerSourceSetting = "ledger.source";
 
-using AccessId = std::uint64_t;     // of an item's identity
-using AccessPrint = std::uint64_t;  // of its bytes
+// A hash of what identifies an item, such as a user's name.
+using AccessId = std::uint64_t;
+// A hash of an item's encoded content. kNoItem means that the item does not exist.
+using AccessPrint = std::uint64_t;
 inline constexpr AccessPrint kNoItem = 0;
 inline constexpr int kLedgerTurns = 128;
 
@@ -30,6 +34,7 @@ inline constexpr int kLedgerTurns = 128;
 // All items of one kind in one cluster.
 struct AccessSet {
   struct Item {
+    // The hash of `bytes`.
     AccessPrint print = kNoItem;
     std::string bytes;
   };
@@ -41,10 +46,12 @@ struct AccessSet {
 };
 
 struct LedgerEntry {
-  AccessPrint print = kNoItem;  // of what the source was last seen to have
-  bool copied = false;          // the link has stored that here
-  // Of a copy: how often the item has changed sides, modulo kLedgerTurns. When each of two clusters
-  // has noted a copy from the other, the later turn counts.
+  // The hash of the item as the link last saw it at the source.
+  AccessPrint print = kNoItem;
+  // True if the link has stored that version of the item in this cluster.
+  bool copied = false;
+  // For a copied item, how often the direction of copying has reversed, modulo kLedgerTurns. If
+  // each of two clusters has recorded the item as a copy from the other, the later count wins.
   std::uint8_t turn = 0;
 
   friend bool operator==(const LedgerEntry&, const LedgerEntry&) = default;
@@ -53,27 +60,32 @@ struct LedgerEntry {
 using Ledger = std::map<AccessId, LedgerEntry>;
 
 [[nodiscard]] std::string encode_ledger(const Ledger& ledger);
-// Empty for bytes of another form.
+// Decodes the result of encode_ledger(). Returns an empty ledger for malformed bytes.
 [[nodiscard]] Ledger decode_ledger(std::string_view bytes);
 
-// The setting that has the entry, and the entries in a setting's value.
+// Returns the key of the link setting (the page) that holds the item's entry.
 [[nodiscard]] std::string ledger_page(metadata::AccessKind kind, AccessId id);
+// These two convert between a page's value and the entries in it.
 [[nodiscard]] Ledger page_entries(std::string_view value);
 [[nodiscard]] std::string page_value(const Ledger& entries);
 
-// The settings of the link that are its ledger.
+// Returns the link's ledger.* settings, except those of its stored cut.
 [[nodiscard]] config::Values ledger_settings(const metadata::Image& image, std::string_view link);
 [[nodiscard]] Ledger ledger_in(const config::Values& settings, metadata::AccessKind kind);
-// The setting that has the source's mark (access_mark.h).
+// Returns the key of the link setting that holds MetadataPast::mark(), the position in the source's
+// metadata log at which the items were read (access_mark.h).
 [[nodiscard]] std::string mark_setting(metadata::AccessKind kind);
-// The same for the mark of a QuorumReach.
+// Returns the key of the link setting that holds QuorumReach::mark().
 [[nodiscard]] std::string reach_setting(metadata::AccessKind kind);
-// What a source had when it was found to have gone back, and the link therefore does not take.
+// Returns the item versions that the source had when the link found that its metadata was rolled
+// back. The link does not copy these versions.
 [[nodiscard]] Ledger outdated_in(const config::Values& settings, metadata::AccessKind kind);
-// The pages that store `outdated` and differ from those in `settings`. An empty one is to go.
+// Returns the settings that must change in order to store `outdated`. An empty value means that the
+// setting has to be removed.
 [[nodiscard]] config::Values outdated_pages(const config::Values& settings,
                                             metadata::AccessKind kind, const Ledger& outdated);
-// What the links of this cluster have copied from that one, and keep following.
+// Returns the entries of the items that this cluster's links have copied from the cluster
+// `cluster_id`, and still keep up to date.
 [[nodiscard]] Ledger taken_from(const metadata::Image& image, std::string_view cluster_id,
                                 metadata::AccessKind kind);
 

@@ -1,6 +1,8 @@
-// Whether a link's source has gone back since the link took its ACLs, quotas or users. With them
-// the source gives a mark: a place in its metadata log. The link stores that, and shows it with
-// each request. Disks that have gone back begin a new epoch below that place. Pure; any thread.
+// Detects whether a source cluster's metadata was rolled back, as by a restore, since a link copied
+// its ACLs, quotas or users. With those the source sends a mark, which is a position in its
+// metadata log. The link stores the mark and includes it in each request. A cluster that restarts
+// on older disks begins a new epoch below that position. The code does no I/O and runs on any
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -13,35 +15,44 @@
 
 namespace moldau::links {
 
-// The numbers are sent (frozen).
+// The result of checking a stored position against the source's metadata log. The numbers are sent
+// between clusters, and must not change.
 enum class SourcePast : std::int8_t {
-  kKept = 0,  // or nothing tells
+  // The log still has the position, or there is no evidence against that.
+  kKept = 0,
+  // The log was rolled back to before the position.
   kGoneBack = 1,
+  // The position belongs to a metadata log that was created at another time.
   kAnotherLog = 2,
-  kUnsure = 3,  // only in a visit: the broker lacks the place, and cannot tell whether it lags
+  // The broker lacks the position, but may merely lag. This occurs only in a VisitSource response.
+  kUnsure = 3,
 };
 
-// What is committed of a metadata log.
+// Describes the committed part of a metadata log: when the log was created, and its leader epochs.
 struct MetadataPast {
   std::optional<base::Timestamp> founded;
   raft::EpochHistory epochs;
 
-  // "FOUNDED:EPOCH:START:END:BEGAN" of the last epoch (frozen); empty when there is none.
+  // Returns the log's current position as "FOUNDED:EPOCH:START:END:BEGAN" of its last epoch, or an
+  // empty string if it has no epoch. The format must not change.
   [[nodiscard]] std::string mark() const;
-  // A replica that lags looks as if it had gone back.
+  // Checks an earlier result of mark() against this log. On a replica that lags, the result can be
+  // kGoneBack although nothing was rolled back.
   [[nodiscard]] SourcePast judge(std::string_view mark) const;
 };
 
-// Apache Kafka and releases before 0.9.0 give no mark. DescribeQuorum tells how far their metadata
-// log reaches, which shows that it has gone back until it has grown as far again.
+// The end of a source's metadata log according to DescribeQuorum. Links use it for Apache Kafka and
+// releases before 0.9.0, which send no position of their own. It reveals a rollback only until the
+// log has grown back to the stored end.
 struct QuorumReach {
   std::string cluster_id;
   base::LeaderEpoch epoch{0};
   base::Offset end{0};
 
-  // "EPOCH:END;CLUSTER-ID" (frozen).
+  // Returns the position as "EPOCH:END;CLUSTER-ID". The format must not change.
   [[nodiscard]] std::string mark() const;
-  // One that the log never reaches, for a link that cannot act on its finding yet.
+  // Returns a position that the log never reaches. A link stores it to remember a rollback on which
+  // it cannot act yet.
   [[nodiscard]] std::string mark_of_loss() const;
   [[nodiscard]] SourcePast judge(std::string_view mark) const;
 };

@@ -1,6 +1,7 @@
-// Which ACLs, quotas and users a link changes. It compares three things for each item: what the
-// source has, what the source had when the ledger was written, and what is here. So a link passes
-// on changes, and never undoes one that was made here. Pure; any thread.
+// Decides which ACLs, quotas and users a link changes in this cluster. For each item it compares
+// three versions: the source's, the one that the link's ledger last recorded for the source, and
+// the local one. So a link passes on the source's changes, and never undoes a local change. The
+// code does no I/O and runs on any thread.
 #pragma once
 
 #include <cstddef>
@@ -19,10 +20,13 @@ namespace moldau::links {
 
 inline constexpr std::size_t kConflictsNamedMax = 50;
 
-// In this order no moment allows what neither the old nor the new rules allow.
+// The order in which changes are applied. It ensures that no intermediate state allows an action
+// that both the old and the new rules forbid.
 enum class AccessStage : std::uint8_t {
-  kLedger,    // no item changes
-  kOldUsers,  // deleted, or with a new password
+  // Updates only the ledger, and changes no item.
+  kLedger,
+  // Deletes users, or changes their passwords.
+  kOldUsers,
   kNewDenials,
   kQuotas,
   kNewPermissions,
@@ -31,15 +35,18 @@ enum class AccessStage : std::uint8_t {
   kNewUsers,
 };
 
-// Whether a step of `stage` has to wait while one of `failed` cannot be taken.
+// Reports whether the steps of `stage` must be postponed after a step of the stage `failed` has
+// failed.
 [[nodiscard]] bool waits_for(AccessStage stage, AccessStage failed);
 
 struct AccessStep {
   AccessStage stage = AccessStage::kLedger;
   metadata::AccessKind kind = metadata::AccessKind::kAcls;
   AccessId id = 0;
-  std::optional<LedgerEntry> entry;  // afterwards
-  std::string before;                // the item's bytes; empty: there is none
+  // The item's ledger entry after the step; std::nullopt removes the entry.
+  std::optional<LedgerEntry> entry;
+  // The encoded local item before and after the step. An empty string means that it does not exist.
+  std::string before;
   std::string after;
 };
 
@@ -48,39 +55,54 @@ struct AccessSituation {
   const AccessSet* source = nullptr;
   const AccessSet* here = nullptr;
   Ledger ledger;
-  Ledger taken;                 // what the source has copied from this cluster
-  std::set<AccessId> reserved;  // users whom this cluster's own settings name
-  bool anew = false;            // `taken` is from an earlier cluster with this one's id
-  bool follows = true;          // else only the ledger changes
-  bool gone_back = false;       // the source has, so its differences are no changes
-  Ledger outdated = {};         // as of the last plan
-  // Only if this cluster was restored from the store of another: what the source had copied from
-  // that one.
+  // The items that the source has copied from this cluster, by a link in the other direction.
+  Ledger taken;
+  // The users that this cluster's own configuration names. The link never changes them.
+  std::set<AccessId> reserved;
+  // True if `taken` describes an earlier cluster that had this cluster's id.
+  bool anew = false;
+  // If false, the plan updates only the ledger, and changes no item.
+  bool follows = true;
+  // True if the source's metadata was rolled back, so that its differences do not count as changes.
+  bool gone_back = false;
+  // AccessPlan::outdated of the previous plan.
+  Ledger outdated = {};
+  // If this cluster was restored from another cluster's tiered storage, the items that the source
+  // had copied from that cluster. Otherwise it is std::nullopt.
   std::optional<Ledger> inherited = std::nullopt;
-  bool adopts = false;  // the items that equal the source's count as copied
+  // If true, local items that equal the source's are recorded as copied by the link.
+  bool adopts = false;
 };
 
 struct AccessPlan {
-  std::vector<AccessStep> steps;  // by id
-  std::size_t copied = 0;         // when the steps are taken
+  // The steps to take, sorted by item id.
+  std::vector<AccessStep> steps;
+  // The number of items that are copies of the source's once the steps are taken.
+  std::size_t copied = 0;
   std::size_t conflict_count = 0;
-  std::vector<std::string> conflicts;  // sentences about the first ones
-  // Left as they are here, until either cluster changes them. To be stored before the steps.
+  // One sentence for each of the first kConflictsNamedMax conflicts.
+  std::vector<std::string> conflicts;
+  // The items that differ because the source was rolled back. Their local versions stay until
+  // either cluster changes them. The caller must store this before it takes the steps.
   Ledger outdated;
 };
 
 [[nodiscard]] AccessPlan plan_access(const AccessSituation& situation);
 
-// Whether this cluster has copies of the source's items that no ledger knows, as after its link was
-// deleted. A user shows that: its salt is random, so only a copy has the same bytes.
+// Reports whether this cluster has copies of the source's items that no ledger records, as after a
+// link was deleted. It looks at users, because a user's salt is random and only a copy has the same
+// bytes.
 [[nodiscard]] bool has_unknown_copies(const AccessSituation& of_users);
 
-// Takes all of the steps or none. It holds only while the link has its source and this ledger.
+// Returns a change that applies all of the steps atomically. The controller accepts it only if the
+// link still has the same source and the same ledger pages.
 [[nodiscard]] Change access_change(const LinkSpec& link, const config::Values& ledger,
                                    std::string_view source_cluster_id,
                                    std::span<const AccessStep> steps);
 
-// Stores marks and outdated items, on the same conditions. An empty value removes its setting.
+// Returns a change that stores `past`, the settings with the source's metadata positions and the
+// outdated items. It has the same conditions as access_change(). An empty value removes its
+// setting.
 [[nodiscard]] Change past_change(const LinkSpec& link, const config::Values& ledger,
                                  std::string_view source_cluster_id, const config::Values& past);
 

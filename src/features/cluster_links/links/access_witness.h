@@ -1,6 +1,7 @@
-// Whether a link's source is still the cluster that its ledger is about. A cluster that was set up
-// anew may have the old address and the old id, and lacks every ACL and user; but it has none of
-// the old topics. So the ledger names some mirrors as its witnesses. Pure; any thread.
+// Checks that a link's source is still the cluster from which the link copied ACLs and users. A
+// cluster that was set up again from scratch may have the old address and id, and lack every ACL
+// and user. But it has none of the old topics either, so the link records some of its mirrors as
+// witnesses of the source's identity. The code does no I/O and runs on any thread.
 #pragma once
 
 #include <map>
@@ -12,27 +13,37 @@
 
 namespace moldau::links {
 
-// The ids that the witnesses have in this cluster, with commas between (frozen).
+// This link setting holds the local topic ids of the witness mirrors, separated by commas. The
+// format must not change.
 inline constexpr std::string_view kLedgerWitnessesSetting = "ledger.topics";
 
 struct Testimony {
-  bool mirrors = false;                  // the link mirrors some topic
-  std::string doubt;                     // why the source may be another cluster all the same
-  std::optional<std::string> witnesses;  // to be stored, if the link follows the source
+  // True if the link currently mirrors at least one topic.
+  bool mirrors = false;
+  // Says why the source may be a different cluster although topics are mirrored; empty if nothing
+  // suggests that.
+  std::string doubt;
+  // The new value of kLedgerWitnessesSetting, to be stored if the link follows this source. It is
+  // std::nullopt if the stored value needs no change.
+  std::optional<std::string> witnesses;
 };
 
-// `plans`: of the link's round. `same_id`: the source has the cluster id that the ledger names.
+// Checks whether the source still has the topics in `witnesses`, the stored value of
+// kLedgerWitnessesSetting. `plans` are the link's current plans for its topics. `same_id` is true
+// if the source has the cluster id that the link has recorded.
 [[nodiscard]] Testimony hear_witnesses(const metadata::Image& image, const std::string& link,
                                        const std::map<base::TopicName, Plan>& plans,
                                        const LeftOut& left_out, std::string_view witnesses,
                                        bool same_id);
 
-// Whether this cluster was set up anew under the id of one that wrote the link's topics. What the
-// source has copied "from here" is then of that predecessor, and nobody has revoked it here.
+// Reports whether this cluster was set up from scratch under the id of a cluster that wrote the
+// link's topics. The items that the source has copied from that id then came from the predecessor,
+// and their absence here is not a revocation.
 [[nodiscard]] bool replaces_a_writer(const metadata::Image& image, std::string_view link,
                                      std::string_view own_id, std::string_view source_id);
 
-// The id of the cluster from whose store the link's topics were restored here; else empty.
+// Returns the id of the cluster from whose tiered storage the link's topics were restored, or an
+// empty string if they were not restored.
 [[nodiscard]] std::string restored_cluster_id(const metadata::Image& image,
                                               const std::map<base::TopicName, Plan>& plans);
 

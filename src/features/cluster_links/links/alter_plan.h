@@ -1,5 +1,6 @@
-// A link's settings after `moldau link alter`, and the change that stores them. Errors are
-// sentences without a secret. Pure; any loop.
+// Computes a link's settings after `moldau link alter`, and the change that stores them. Errors are
+// sentences for the operator, and never contain a secret. The code does no I/O and runs on any
+// loop.
 #pragma once
 
 #include <expected>
@@ -10,21 +11,23 @@
 
 namespace moldau::links {
 
-// Whether these settings replace the source's address, TLS or the login.
+// Reports whether the settings replace the source's address, the TLS settings or the login.
 [[nodiscard]] bool alters_connection(const config::Values& given);
 
-// An empty value removes a setting. The trusted certificates, the link's own certificate and its
-// login are each replaced as a whole when `given` names one of their settings. If
-// alters_connection(), `link` is decrypted, or `locked` says why it cannot be; the result is then
-// not encrypted.
+// Returns `link` with the settings in `given` applied. An empty value removes a setting. The
+// trusted certificates, the link's own certificate and its login are each replaced entirely if
+// `given` has one of their settings. If alters_connection(given), the caller must pass `link`
+// decrypted, or say in `locked` why that is impossible; the result is then not encrypted.
 [[nodiscard]] std::expected<LinkSpec, std::string> altered_link(LinkSpec link,
                                                                 const config::Values& given,
                                                                 const std::string& locked = {});
 
-// It holds only while the link is as `stored`, so of two commands at once neither is lost.
+// Returns the change from `stored` to `wanted`. The controller applies it only if the link still
+// equals `stored`, so one of two concurrent commands cannot overwrite the other.
 [[nodiscard]] Change link_replacement(const LinkSpec& stored, const LinkSpec& wanted);
 
-// Why `what` has to wait for an upgrade; empty when all brokers have this release.
+// Returns an error message that the operation `what` needs an upgrade, if some broker runs a
+// release before 0.4.0. Otherwise it returns an empty string.
 [[nodiscard]] std::string older_broker_refusal(const metadata::Image& image, std::string_view what);
 
 }  // namespace moldau::links

@@ -1,5 +1,5 @@
-// The batches that a link has fetched: checked, compared with those of a mirror, or made fit for a
-// merged topic. Pure; any loop.
+// Validates and filters the record batches that a link has fetched, and rewrites them for a merged
+// topic. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <expected>
@@ -17,13 +17,15 @@ namespace moldau::links {
 
 using Batches = std::vector<record::BatchView>;
 
-// Apache Kafka may end with a part of a batch, which is left out. The error is a sentence.
+// Splits fetched records into batches, and checks their format, order and checksums. A partial
+// batch at the end, which Apache Kafka may send, is dropped. The error is a sentence for the
+// operator.
 [[nodiscard]] std::expected<Batches, std::string> whole_batches(const base::ByteChain& records);
 
-// Whether compaction has removed a record from offset `from` up to the end of the batches.
+// Reports whether compaction has removed a record between offset `from` and the end of the batches.
 [[nodiscard]] bool has_holes(const Batches& batches, base::Offset from);
 
-// It ends what the log knows of producers, and takes one offset.
+// Returns a control batch that makes the log discard all its producer state. It takes one offset.
 [[nodiscard]] record::StoredBatch reset_batch(base::Offset offset, base::Timestamp now);
 
 struct AbortedFrom {
@@ -31,23 +33,27 @@ struct AbortedFrom {
   base::Offset first_offset;
 };
 
-// From the list of a response, or of a log.
+// Converts the list of aborted transactions of a Fetch response or of a local log.
 [[nodiscard]] std::vector<AbortedFrom> aborted_from(const auto& transactions) {
   std::vector<AbortedFrom> aborted;
   for (const auto& one : transactions) aborted.push_back({one.producer_id, one.first_offset});
   return aborted;
 }
 
-// Removes markers, empty batches and those of aborted transactions.
+// Removes control batches, empty batches, and the batches of aborted transactions.
 void keep_committed(Batches& batches, std::vector<AbortedFrom> aborted);
 
-// A topic that is created again is another origin, since its offsets begin anew.
+// Returns the reserved producer id that identifies, in a merged topic, the cluster and topic in
+// which a batch was first written. A topic that is created again gets another id, since its offsets
+// start over.
 [[nodiscard]] base::ProducerId origin_id(std::string_view cluster_id, const base::TopicId& topic);
 
-// For a batch in the log of `holder`.
+// Returns where the batch was first written. `holder` is the origin id of the log that contains the
+// batch, and applies unless the batch was imported from another cluster.
 [[nodiscard]] record::Origin origin_of(const record::BatchHeader& header, base::ProducerId holder);
 
-// The batch as it is appended to a merged topic at `offset`. Its records are not touched.
+// Returns the batch as a merged topic stores it at `offset`, with `origin` in its header. Its
+// records are not changed.
 [[nodiscard]] record::StoredBatch as_import(record::StoredBatch batch, const record::Origin& origin,
                                             base::Offset offset);
 

@@ -1,5 +1,7 @@
-// What proves a merge's checkpoint: the peer's batch at which it stands, and how far the log here
-// reached then. The manager stores that together with the offsets. Pure; any loop.
+// A merge's checkpoint is the offset up to which a link has read a partition of its peer, the topic
+// in the other cluster. With the offset, the link's manager stores evidence to validate it: the
+// peer's batch that ends there, and how far the local log reached then. The code does no I/O and
+// runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -14,16 +16,19 @@
 
 namespace moldau::links {
 
-// Of all partitions. A broker of an older release moves only the peer's offsets, and the checkpoint
-// then has nothing else.
+// Returns the checkpoint of each partition. A broker of an older release advances only
+// Peer::checkpoint, and the result then has just that offset and the count of rejoins.
 [[nodiscard]] std::vector<Checkpoint> checkpoints_of(const LocalTopic& topic, const Peer& peer);
 
-// Where a new leader goes on. `own_end`: where the checkpoint's epoch ends in its log. That is too
-// early after an unclean election here, which has taken imports with it.
+// Returns the checkpoint at which a new leader resumes the merge. `own_end` is the offset at which
+// Checkpoint::own_epoch ends in the leader's log. If that is too low, because an unclean election
+// has lost imported records, or if a rejoin came after `stored`, the merge resumes at the last
+// rejoin point, or else at offset 0.
 [[nodiscard]] Checkpoint resume_from(const Checkpoint& stored, const CopyNote& note,
                                      base::Offset own_end);
 
-// Adds the checkpoints that the leaders have reported to the change, and yields their offsets.
+// Adds the checkpoints that the partition leaders have reported to `change`, and returns their
+// offsets.
 [[nodiscard]] Offsets advance_checkpoints(Change& change, const Reports& reports,
                                           const LocalTopic& topic, const Peer& peer);
 

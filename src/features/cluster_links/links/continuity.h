@@ -1,5 +1,6 @@
-// Whether a source still has what a link last copied from it. A link asks that whenever it resumes,
-// since a source may have lost records and grown again in the meantime. Pure; any loop.
+// Checks whether a source partition still has the batch that a link last copied from it. A link
+// checks that whenever it resumes, since the source may have lost records and grown again in the
+// meantime. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstdint>
@@ -18,65 +19,83 @@
 
 namespace moldau::links {
 
-// So that no sum of two stored numbers overflows.
+// The largest number that is stored, chosen so that the sum of two cannot overflow.
 inline constexpr std::int64_t kStoredNumberMax = std::numeric_limits<std::int64_t>::max() / 2;
 
-// How far a source's partition is copied, and what identifies the batch that ends there. All but
-// `end` may be unknown.
+// The offset up to which a source partition is copied, with the properties that identify the batch
+// that ends there. Every field but `end` may have its default value, which means unknown.
 struct Mark {
   base::Offset end{0};
-  base::LeaderEpoch epoch{-1};  // at the source
-  std::int64_t span = 0;        // the offsets that the batch takes
-  std::int64_t maker = 0;       // a hash of its producer, epoch and sequence
-  // Compaction may change these two.
+  // The batch's partition leader epoch at the source.
+  base::LeaderEpoch epoch{-1};
+  // The number of offsets that the batch covers.
+  std::int64_t span = 0;
+  // A hash of the batch's producer id, producer epoch and base sequence.
+  std::int64_t maker = 0;
+  // The batch's CRC and its maximum timestamp. Compaction may change both.
   std::int64_t checksum = -1;
   base::Timestamp time{-1};
 
-  // Of a batch as the source has it.
+  // Returns the fingerprint of a batch, given its header as the source stores it.
   [[nodiscard]] static Mark of(const record::BatchHeader& header);
-  // Of a batch that the source's clients wrote, by what its import into a merged topic has kept.
+  // Returns the fingerprint of a batch that the source's clients wrote, from the few properties
+  // that survive its import into a merged topic.
   [[nodiscard]] static Mark of_import(base::Offset end, std::int64_t span, base::Timestamp time);
-  // The same from the header of the import.
+  // Returns the fingerprint of the source's original batch, given the header of its imported copy.
   [[nodiscard]] static Mark of_import(const record::BatchHeader& header);
 
-  // Whether the source can be held against it.
+  // Reports whether the fingerprint has more than an offset, so that it can be compared with the
+  // source's log.
   [[nodiscard]] bool identifies() const;
 
-  // The form in which it is stored (frozen). Numbers that are missing count as unknown.
+  // These two convert to and from the stored form, which must not change. from() treats missing
+  // numbers as unknown.
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static Mark from(std::span<const std::int64_t> numbers);
 
   friend bool operator==(const Mark&, const Mark&) = default;
 };
 
-// Whole numbers from -1 on, with colons between. Empty for any other text.
+// Parses colon-separated integers from -1 to kStoredNumberMax. Returns an empty list for any other
+// text.
 [[nodiscard]] std::vector<std::int64_t> numbers_in(std::string_view text);
 [[nodiscard]] std::string numbers_text(std::initializer_list<std::int64_t> numbers);
 
-// What a source has told of one partition; -1 where it has not.
+// What the source's responses have said about one partition. An offset or epoch is -1 if they have
+// not said it.
 struct Shown {
-  // The first batch of a fetch from the mark's last offset.
+  // The first batch that a fetch at the last copied offset has returned.
   std::optional<record::BatchHeader> batch;
   base::Offset start{-1};
   base::Offset end{-1};
   base::LeaderEpoch leader_epoch{-1};
-  base::Offset epoch_end{-1};           // where the mark's epoch ends there
-  SourcePast past = SourcePast::kKept;  // of its metadata, since the mark's epoch was copied
+  // The offset at which the last copied batch's leader epoch ends at the source.
+  base::Offset epoch_end{-1};
+  // Whether the source's metadata was rolled back since the link copied from that leader epoch.
+  SourcePast past = SourcePast::kKept;
 };
 
 enum class Continuity : std::uint8_t {
-  kUnknown,    // the source has to tell more
-  kSameBatch,  // it has that very batch
-  kSameEpoch,  // it has compacted or deleted the batch, and nothing speaks against its log
-  kUntested,   // neither the batch nor its epoch can be compared
-  kGap,        // it has deleted records that follow the mark
-  kLost,       // it has lost records that were copied, or has gone back and cannot show them
+  // More information from the source is needed.
+  kUnknown,
+  // The source has exactly the last copied batch.
+  kSameBatch,
+  // The source has compacted or deleted that batch, but its leader epochs match the copy's.
+  kSameEpoch,
+  // Neither the batch nor its leader epoch can be compared.
+  kUntested,
+  // The source has deleted records that the link has not copied yet.
+  kGap,
+  // The source has lost records that were copied, or its metadata was rolled back and it cannot
+  // show that it still has them.
+  kLost,
 };
 
 [[nodiscard]] Continuity judge_continuity(const Mark& last, const Shown& shown);
 
-// From where the link has to copy again after a loss, if the logs have no batch in common. In doubt
-// that is too early, which repeats records.
+// Returns the offset from which the link has to copy again after the source has lost records, if
+// the two logs have no batch in common. When unsure it chooses too low an offset, which repeats
+// records.
 [[nodiscard]] Mark presumed_divergence(const Mark& last, const Shown& shown);
 
 }  // namespace moldau::links

@@ -1,6 +1,6 @@
-// The links' part in the controller's decisions. It notes the deletion of a linked topic, so that
-// no link brings the topic back, and notes its forks and the end of its compaction. Pure; any
-// thread.
+// The links' hooks in the controller. They record the deletion of a linked topic, so that no link
+// creates the topic again. They also record when such a topic is forked, and when its compaction is
+// turned off. The code does no I/O and runs on any thread.
 #pragma once
 
 #include <cstddef>
@@ -11,16 +11,20 @@
 
 namespace moldau::links {
 
-// Beyond each of these, the oldest entries go.
+// These limit the records of deleted topics: their number in the cluster, their number for one
+// topic name, and the size of a link's list of deleted mirrors. The oldest entries are dropped
+// first.
 inline constexpr std::size_t kDeletionNotesMax = 10'000;
 inline constexpr std::size_t kDeletionNotesOfNameMax = 8;
 inline constexpr std::size_t kDeletedMirrorsBytesMax = 32'000;
-// Each costs every broker a connection to each broker of its source, for each core.
+// The most links that a cluster may have. Each link costs every broker one connection for each core
+// to each broker of the source.
 inline constexpr std::size_t kLinksInClusterMax = 100;
 
 [[nodiscard]] const controller::LinkPolicy& controller_policy();
 
-// The names of the link's mirrors that were deleted, and which it may therefore create again.
+// Returns the names of the link's mirror topics that were deleted, and which the link may therefore
+// create again.
 [[nodiscard]] std::vector<std::string_view> deleted_mirrors(const metadata::Image& image
                                                             [[clang::lifetimebound]],
                                                             std::string_view link);

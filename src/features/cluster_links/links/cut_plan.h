@@ -1,4 +1,6 @@
-// Which of its source's cuts a link stores, and what it tells of the stored one. Pure; any loop.
+// A cut is a set of end offsets that splits no transaction. A link gets cuts from its source, and
+// stores the newest one that its mirrors have reached, for use in a failover. This file chooses
+// that cut and describes it. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -17,30 +19,42 @@ namespace moldau::links {
 
 inline constexpr std::size_t kPendingCutsMax = 16;
 
+// A cut that the link has received from its source.
 struct SourceCut {
-  base::Timestamp time;  // by this cluster's clock
+  // The time of the cut, by this cluster's clock.
+  base::Timestamp time;
+  // When the link sent the request for the cut, and when the response came.
   base::Instant asked;
   base::Instant came;
-  // By the source's ids. Of a topic without partitions the source has no cut.
+  // Each topic's part of the cut, by the source's topic id. An entry without partitions means that
+  // the source has no cut of that topic.
   std::map<base::TopicId, TopicCut> topics;
-  std::set<base::TopicId> staying;  // the source gives them no ends for a while
-  // Of those that stay because a partition has no leader: their ends, and -1 for such a partition.
+  // The topics for which the source gives no end offsets for now, so that they stay at an older
+  // cut.
+  std::set<base::TopicId> staying;
+  // The end offsets of the topics that are in `staying` because a partition has no leader. Such a
+  // partition has -1.
   std::map<base::TopicId, Offsets> leaderless;
 
   [[nodiscard]] static SourceCut of(const wire::Cut& told, base::Timestamp time);
 };
 
-// The oldest first. A mirror that always lags reaches only old ones, so the list is thinned out in
-// its middle.
+// Appends `cut` to the cuts that the mirrors have yet to reach, which are sorted oldest first. A
+// mirror that always lags reaches only old cuts, so a full list drops an entry from its middle.
 void add_pending(std::vector<SourceCut>& pending, SourceCut cut);
 
-// What a round of the link has found at the source.
+// The source topics that one planning round of the link has found, and what the link does with
+// each.
 struct CutScope {
-  // By the source's ids: the topics that are mirrored, or are about to be.
+  // The names of the topics that are mirrored or are about to be, by the source's topic id.
   std::map<base::TopicId, std::string> wanted;
-  std::vector<base::TopicId> skipped;  // the others that the pattern matches
-  TopicCuts beginning;                 // of those that this round makes mirrors
-  std::set<base::TopicId> halted;      // those of `wanted` that are stopped or refused
+  // The source's ids of the topics that match the link's pattern but are not in `wanted`.
+  std::vector<base::TopicId> skipped;
+  // The initial cuts of the topics that become mirrors in this round.
+  TopicCuts beginning;
+  // The topics in `wanted` whose state is stopped or refused.
+  std::set<base::TopicId> halted;
+  // When the source's topics were listed.
   base::Instant listed;
 
   [[nodiscard]] static CutScope of(const metadata::Image& image, const LinkSpec& link,
@@ -48,43 +62,52 @@ struct CutScope {
                                    const std::map<base::TopicName, Plan>& plans);
 };
 
-// Drops the cuts that count no more, and will not again.
+// Removes from `cuts` the entries that do not apply to a mirror of the link, and never will again.
 void sweep_cuts(TopicCuts& cuts, const metadata::Image& image, const LinkSpec& link,
                 const CutScope& scope);
 
 struct CutProgress {
-  std::size_t reached = 0;  // so many of the pending cuts are done with
-  bool keeps_last = false;  // but a new mirror has yet to reach the last of those
-  std::string obstacle;     // of the next one
+  // The number of pending cuts, counted from the oldest, that the mirrors have reached or passed.
+  std::size_t reached = 0;
+  // True if a new mirror has yet to reach the last of those cuts, which must therefore stay
+  // pending.
+  bool keeps_last = false;
+  // Says why the mirrors have not reached the next pending cut; empty if there is none.
+  std::string obstacle;
 };
 
-// Moves `cuts` to the newest pending cut that the mirrors have reached.
+// Advances `cuts` to the newest pending cut that the mirrors have reached.
 [[nodiscard]] CutProgress advance_cuts(TopicCuts& cuts, const Situation& situation,
                                        const LinkSpec& link, const CutScope& scope,
                                        const std::vector<SourceCut>& pending);
 
-// Any topic may have the output of a group that commits outside of transactions. So its offsets
-// wait until all mirrors have the ends of a later cut, which is more than storing that cut takes.
+// The end offsets that the mirrors must reach before the link copies group offsets that were
+// committed outside of transactions. Such a group's output may be in any topic, so all mirrors must
+// reach the ends of a later cut. That is a stricter condition than the one for storing that cut.
 struct AwaitedEnds {
-  using Ends = std::map<base::TopicId, Offsets>;  // by the source's ids
+  // End offsets by the source's topic id.
+  using Ends = std::map<base::TopicId, Offsets>;
 
   base::Instant asked;
   base::Instant came;
   Ends ends;
 
   [[nodiscard]] static AwaitedEnds of(const SourceCut& cut);
-  // A source that has lost records may never have these ends again.
+  // Lowers each end offset to the one in `later`, because a source that has lost records may never
+  // reach the old ends again.
   void lower_to(const AwaitedEnds& later);
-  // Moves the ends that the mirrors have into `reached`, which speaks for the partitions that have
-  // no leader here. Yields why others remain; empty when none does.
+  // Moves the end offsets that the mirrors have reached into `reached`. For a partition without a
+  // local leader, `reached` stands in for the high watermark. Returns why other ends are still
+  // awaited, or an empty string if none is.
   [[nodiscard]] std::string advance(const Situation& situation, const LinkSpec& link,
                                     const CutScope& scope, Ends& reached);
 };
 
-// Of exactly those of the topics that are mirrors, for whoever copies them in turn.
+// Returns the stored cut of exactly those `topics` that are mirrors, for a link or a backup that
+// copies them in turn.
 [[nodiscard]] wire::Cut cut_of_mirrors(const Situation& situation,
                                        const std::vector<base::TopicId>& topics);
-// Completes the description of a link.
+// Adds the state of the stored cut to a link's entry in a DescribeLinks response.
 void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation);
 
 }  // namespace moldau::links

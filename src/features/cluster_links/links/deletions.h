@@ -1,4 +1,5 @@
-// What the controller's notes of deleted topics mean for a link. Pure; any loop.
+// The controller records the deletion of a linked topic, so that no link creates it again. These
+// functions read and remove those records. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <expected>
@@ -15,7 +16,7 @@ namespace moldau::links {
 [[nodiscard]] std::vector<config::DeletionNote> deletions_of(const metadata::Image& image,
                                                              std::string_view topic);
 
-// Lets links copy these topics again, or says why not.
+// Returns the changes that let links copy these deleted topics again, or an error message.
 [[nodiscard]] std::expected<std::vector<Change>, std::string> plan_undeletion(
     const metadata::Image& image, const LinkSpec& link, const std::vector<base::TopicName>& topics);
 

@@ -1,5 +1,5 @@
-// What operators are told of links and of residency, put together from the metadata and from the
-// brokers' reports. No credential is read here. Pure; any loop.
+// Builds the DescribeLinks and DescribeResidency responses from the metadata and the brokers'
+// reports. It reads no credentials. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <map>
@@ -14,29 +14,33 @@ namespace moldau::links {
 
 using EndsByTopic = std::map<base::TopicName, Offsets>;
 
-// The topics that the link writes, or has written as a mirror.
+// Returns the topics that the link mirrors or merges into, and those that it mirrored before their
+// promotion.
 [[nodiscard]] std::vector<LocalTopic> topics_of_link(const metadata::Image& image
                                                      [[clang::lifetimebound]],
                                                      std::string_view link);
 
-// `fresh`: the ends that the source has just told; -1 where it has not. A link without settings is
-// one that was deleted.
+// Returns the link's entry in a DescribeLinks response. `fresh` has end offsets that were just
+// fetched from the source, with -1 where it gave none. A `link` without settings stands for one
+// that was deleted.
 [[nodiscard]] wire::DescribeLinksResponse::Link describe_link(const metadata::Image& image,
                                                               const LinkSpec& link,
                                                               const Reports& reports,
                                                               const EndsByTopic& fresh);
 
-// The mirrors whose link is deleted.
+// Returns the mirror topics whose link was deleted.
 [[nodiscard]] std::vector<wire::DescribeLinksResponse::UnlinkedMirror> unlinked_mirrors(
     const metadata::Image& image);
 
 [[nodiscard]] std::vector<wire::DescribeResidencyResponse::Topic> describe_copies(
     const metadata::Image& image, bool all_topics);
 
-// `kind`: as --copy names it.
+// Returns the message that the source's ACLs, quotas or users are not all copied. `kind` is the
+// word that --copy uses for them.
 [[nodiscard]] std::string access_trouble(const std::string& kind, const std::string& problem);
 
-// Makes the note that of a stopped topic if the mirror is cut off from the writer.
+// Marks the topic as stopped in `note`, with an explanation, if the mirror gets no new records
+// because the writer upstream of it is fenced for another cluster.
 void tell_if_stale(TopicNote& note, const LocalTopic& mirror);
 
 }  // namespace moldau::links

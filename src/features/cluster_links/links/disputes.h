@@ -1,6 +1,7 @@
-// Where a writer has lost records, its copies may have the old ones or the new ones at the same
-// offsets. Those offsets are disputed. A merge without compaction cannot tell by them what it has
-// already, so it looks for each such batch in its own log. Pure; any loop.
+// Where a topic's writer has lost records, its copies may have either the old or the new records at
+// the same offsets. Those offsets are called disputed. A merge without compaction cannot tell from
+// such an offset whether it already has a batch, so it searches its own log for the batch. The code
+// does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -14,21 +15,27 @@
 
 namespace moldau::links {
 
-// Of one partition, besides those of one fetch. For more, the log is read again.
+// The most batches of one partition that HeldBatches remembers, in addition to those of the current
+// fetch. For more, the log is scanned again.
 inline constexpr std::size_t kHeldBatchesMax = 50'000;
 
-// Adds the losses for which the link has stopped.
+// Adds to `next`, as disputed, the ranges in which the link has stopped because its source lost
+// records.
 void note_disputes(TopicState& next, const LocalTopic& topic, std::string_view link);
 
-// The disputed batches that a log has, as its own or as imports from anywhere.
+// An index of the disputed batches that the local log has, whether local clients wrote them or a
+// link imported them from any cluster.
 class HeldBatches {
  public:
-  // Whether a scan from scanned_to() on finds all of these batches of a source that the log has.
-  // They ascend, and there is at least one.
+  // Reports whether continuing the scan at scanned_to() will find every batch of `wanted` that the
+  // local log has. `wanted` are batches of the source in offset order, and there must be at least
+  // one.
   [[nodiscard]] bool covers(const Batches& wanted) const;
-  // Forgets all. Yields the time from whose first record on the log has to be scanned.
+  // Clears the index, and sets it up for the source's batches from `wanted` up to offset `upto`.
+  // Returns the timestamp from whose first record on the local log has to be scanned.
   [[nodiscard]] base::Timestamp begin(const Batches& wanted, base::Offset upto);
-  // `batches`: the committed ones of the log, up to `upto`.
+  // Adds `batches` to the index. They are the local log's next committed batches, up to offset
+  // `upto`.
   void scan(const Batches& batches, base::Offset upto, const Batches& wanted);
 
   [[nodiscard]] base::Offset scanned_to() const { return scanned_to_; }
@@ -36,7 +43,8 @@ class HeldBatches {
 
  private:
   struct Print {
-    base::Offset end;  // where it was written first
+    // The batch's end offset in the log to which it was first written.
+    base::Offset end;
     base::Timestamp time;
     std::uint32_t checksum = 0;
 
@@ -44,7 +52,8 @@ class HeldBatches {
     friend auto operator<=>(const Print&, const Print&) = default;
   };
 
-  // It knows the batches of this time or later that end above `from_`, and not above `upto_`.
+  // The index covers the batches with a timestamp of `since_` or later whose original end offset is
+  // above `from_` and at most `upto_`.
   base::Timestamp since_{INT64_MIN};
   base::Offset from_{0};
   base::Offset upto_{0};

@@ -1,6 +1,7 @@
-// The leader epochs of a linked topic: a promotion begins a range above all that it knows, and a
-// mirror has at least the epochs of its source. So a consumer's epoch means the same term in every
-// cluster (config/term_epochs.h). Pure; any loop.
+// Chooses the leader epochs of a linked topic. A promotion starts a new range of epochs above all
+// that it knows, and a mirror's epochs are at least those of its source. So a consumer's leader
+// epoch identifies the same term (writer period) in every cluster; see config/term_epochs.h. The
+// code does no I/O and runs on any loop.
 #pragma once
 
 #include <optional>
@@ -10,20 +11,24 @@
 
 namespace moldau::links {
 
-// By partition.
+// Returns the current leader epoch of each partition.
 [[nodiscard]] std::vector<base::LeaderEpoch> leader_epochs_of(const LocalTopic& topic);
 
-// For the change that fixes a mirror's ends. The markers that follow are of the new term.
+// Adds the new term's first leader epoch to the change that fixes a promoted mirror's end offsets.
+// The abort markers that follow therefore belong to the new term.
 void begin_epochs(Change& change, const Situation& situation, const LocalTopic& topic,
                   const Offsets& ends);
-// For the change that creates a mirror.
+// Adds the source's leader epochs to the change that creates its mirror.
 void take_epochs(Change& change, const SourceTopic& source);
-// Adds to the plan of a mirror that follows this source.
+// Adds to the plan a change that raises the mirror's leader epochs to the source's, if one is
+// needed.
 void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mirror,
                    const SourceTopic& source);
-// A refused setting must not hold the epochs up. Nothing when they are not worth another attempt.
+// Reduces a change that the controller has rejected to its leader epochs, so that an invalid
+// setting does not block them. Returns std::nullopt if such a retry would be pointless.
 [[nodiscard]] std::optional<Change> epochs_alone(Change refused);
-// A controller before 0.9.0 accepts such a change and stores nothing, so it is no progress.
+// Reports whether the change sets leader epochs and nothing else. A controller before 0.9.0 accepts
+// such a change but stores nothing, so it must not count as progress.
 [[nodiscard]] bool changes_only_epochs(const Change& change);
 
 }  // namespace moldau::links

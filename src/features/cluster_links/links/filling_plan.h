@@ -1,5 +1,6 @@
-// When a mirror that is filling (config/link_filling.h) is whole: each partition has committed a
-// recent end of its source, which was whole itself. Pure; any loop.
+// A mirror is filling while it makes its initial copy and may lack keys (config/link_filling.h).
+// This file decides when the copy is complete: each partition's high watermark has reached a recent
+// end offset of a source that was complete itself. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstdint>
@@ -10,27 +11,31 @@
 
 namespace moldau::links {
 
-// For a new mirror. Only a table needs the mark: a stream is right at any end.
+// Flags a new mirror as filling if its source is compacted or has key lookups. Other topics need no
+// flag, because any prefix of their log is correct.
 void mark_if_table(TopicState& next, const SourceTopic& source);
 
-// The ends of a source that is not whole mean nothing, so the mark says whether it is.
+// Records in a filling mirror's state whether its source is filling too. The end offsets of such a
+// source say nothing about when the mirror is complete.
 void note_source_filling(TopicState& next, const LocalTopic& topic, const SourceTopic& source);
 
-// Those that are marked, copy, and have a whole source.
+// Returns the mirrors that are filling, are being copied, and have a source that is not filling.
 [[nodiscard]] std::vector<LocalTopic> filling_mirrors(const metadata::Image& image
                                                       [[clang::lifetimebound]]);
 
-// It may be forgotten at any time: a successor waits for later ends.
+// Tracks the source end offsets that filling mirrors have to reach. The object may be discarded at
+// any time; a new one just waits for later end offsets.
 class FillingGoals {
  public:
-  // Of all filling mirrors. Yields the changes that take the mark from those that are whole.
-  // `now`: before the reports were asked for.
+  // Returns the changes that clear the filling flag of the mirrors that are complete. `topics` must
+  // be all filling mirrors. `now` must be a time before the reports were requested.
   [[nodiscard]] std::vector<Change> plan(const std::vector<LocalTopic>& topics,
                                          const Reports& reports, base::Instant now);
 
  private:
   struct End {
-    base::Offset offset{-1};  // until the source has told one
+    // The end offset to reach, or -1 until the source has reported one.
+    base::Offset offset{-1};
     base::Instant heard_at;
     bool reached = false;
   };

@@ -1,24 +1,28 @@
-// A topic whose compaction was turned off may lack older values for the sake of later ones. If it
-// gives those up with a tail, it has to be copied afresh, as a table is. Pure; any loop.
+// Handles topics whose compaction was turned off. Compaction may have removed a key's older values
+// in favour of later ones. If a failback truncates the later ones, the topic has to be copied again
+// from the start, like a compacted topic. The code does no I/O and runs on any loop.
 #pragma once
 
 #include "links/plan.h"
 
 namespace moldau::links {
 
-// Whether compaction may have reached beyond the boundary, in a partition that has a tail there.
+// Reports whether compaction may have reached beyond `boundary` in a partition that has records
+// beyond it.
 [[nodiscard]] bool has_compacted_tail(const LocalTopic& topic, const Reports& reports,
                                       const Offsets& boundary);
-// The same for the boundary at which the plan begins to fail back.
+// Reports whether `plan` begins a failback at a boundary beyond which compaction may have reached.
 [[nodiscard]] bool has_compacted_tail(const LocalTopic& topic, const Reports& reports,
                                       const Plan& plan);
 
-// The controller notes the end of compaction only for a topic's own setting, so one that its
-// brokers' default compacts is marked in advance. Nothing for another topic, or when it has the
-// mark.
+// Returns a change that records that the whole log may be compacted, for a topic that is compacted
+// through a broker default. This is done in advance, because the controller notices the end of
+// compaction only in a topic's own setting. Returns std::nullopt if the topic has its own
+// cleanup.policy or already has that record.
 [[nodiscard]] std::optional<Change> mark_compaction_by_default(const LocalTopic& compacted);
 
-// A plan that has no change gets one that notes how far compaction reaches, if that is missing.
+// Returns `plan`. If the plan has no change, and the topic's state does not yet say how far
+// compaction has reached, a change that records this is added.
 [[nodiscard]] Plan with_end_of_compaction(Plan plan, const LocalTopic& topic,
                                           const Situation& situation);
 

@@ -1,5 +1,6 @@
-// What a source has finished with is no gap. These rules tell such a range from a loss, which stops
-// the link (docs/reference/links.md#gaps). Pure; any loop.
+// A gap is a range that the source deleted before the link had copied it, and it stops the link
+// (docs/reference/links.md#gaps). These rules recognize deleted ranges that are harmless, because
+// they were already processed or had expired. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <string_view>
@@ -8,27 +9,33 @@
 
 namespace moldau::links {
 
-// Kafka Streams deletes from such a topic what it has processed. Its own tools go by the name too.
+// Reports whether the name is that of a Kafka Streams repartition topic, from which Streams deletes
+// the records that it has processed. Kafka's own tools go by the name too.
 [[nodiscard]] bool is_repartition_topic(std::string_view topic);
-// The id of a Streams application names its group, and begins the names of its internal topics.
+// Reports whether `topic` is an internal topic of the Streams application with this group. An
+// application's id is its group id, and the prefix of its internal topics' names.
 [[nodiscard]] bool is_application_of(std::string_view topic, const base::GroupId& group);
 
-// Whether a failover at the cut would have the application read below `purged_upto`, where the
-// mirror has passed over records.
+// Reports whether a failover to `cut` would make the Streams application resume below
+// `purged_upto`, in records that the source had purged and the mirror has skipped.
 [[nodiscard]] bool reads_purged_records(const TopicCut& cut, std::string_view topic,
                                         std::size_t partition, base::Offset purged_upto);
 
-// -1 stands for a retention without a limit, and for what is not known.
+// The input of has_expired(). In each field, -1 means unlimited or unknown.
 struct ExpiryFacts {
-  std::int64_t retention_ms = -1;  // here
+  // The local topic's retention.ms and retention.bytes.
+  std::int64_t retention_ms = -1;
   std::int64_t retention_bytes = -1;
   std::int64_t source_retention_ms = -1;
-  std::int64_t behind_ms = -1;     // the age of the oldest record that the link can lack
-  std::int64_t first_age_ms = -1;  // of the source's first batch
+  // The age of the oldest record that the link may not have copied.
+  std::int64_t behind_ms = -1;
+  // The age of the first batch that the source still has.
+  std::int64_t first_age_ms = -1;
   std::int64_t source_bytes = -1;
 };
 
-// Whether retention would have deleted here what the source has deleted below its first batch.
+// Reports whether local retention would also have deleted the records that the source has deleted
+// below its first batch.
 [[nodiscard]] bool has_expired(const ExpiryFacts& facts);
 
 }  // namespace moldau::links

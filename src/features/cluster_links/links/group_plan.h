@@ -1,4 +1,5 @@
-// Whether a group's offset in a mirror gives way to the one at the source. Pure; any loop.
+// Decides whether a link overwrites a group's committed offset in a mirror topic with the group's
+// offset at the source. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstdint>
@@ -13,24 +14,34 @@ namespace moldau::links {
 struct GroupOffset {
   base::Offset offset;
   std::string metadata;
-  bool transactional = false;  // a transaction has committed it, or its original
+  // True if a transaction committed this offset, or the offset that it is a copy of.
+  bool transactional = false;
 
   friend bool operator==(const GroupOffset&, const GroupOffset&) = default;
 };
 
+// A group's committed offset in the local cluster.
 struct OffsetHere {
   GroupOffset committed;
-  bool has_epoch = false;                    // a link's commits have none
-  std::optional<wire::OffsetOrigin> origin;  // a coordinator of 0.3.0 tells none
+  // True if the commit has a leader epoch. The commits that a link makes have none.
+  bool has_epoch = false;
+  // When the offset was committed, and whether by a link. A coordinator of release 0.3.0 does not
+  // report this.
+  std::optional<wire::OffsetOrigin> origin;
 };
 
 enum class OffsetVerdict : std::uint8_t {
+  // The local offset needs no change.
   kSame,
+  // The link commits the source's offset.
   kCommit,
-  kReadFurther,  // a consumer has committed it in this mirror, and it stays
+  // A consumer of the mirror has committed a higher offset, which stays.
+  kReadFurther,
 };
 
-// `wanted_before`: the source's offset at this manager's last copy.
+// Compares the source's offset `wanted` with the local one, which is null if the group has none.
+// `wanted_before` is the source's offset when this link manager last copied it. Local commits from
+// before `mirror_since` are overwritten.
 [[nodiscard]] OffsetVerdict judge_offset(const GroupOffset& wanted, const OffsetHere* here,
                                          std::optional<base::Offset> wanted_before,
                                          base::Timestamp mirror_since);

@@ -1,5 +1,6 @@
-// Which settings of a group a link takes from its source. The link's ledger has each value on which
-// both clusters have agreed, so that the link never undoes what was set here. Pure; any loop.
+// Decides which group configs a link copies from its source. The link's ledger (its settings
+// ledger.*) records each value that both clusters last had in common, so that the link never undoes
+// a local change. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -14,14 +15,18 @@
 
 namespace moldau::links {
 
-// Of all groups at a source. With it a page of the ledger fits into a setting.
+// The most configs that all groups of a source may have together. With this limit, each page of the
+// ledger fits into one setting.
 inline constexpr std::size_t kGroupSettingsMax = 10'000;
 
 struct GroupSetting {
   std::string key;
+  // The value in the source cluster, and the one in the local cluster; std::nullopt if it is not
+  // set.
   std::optional<std::string> there;
   std::optional<std::string> here;
-  bool changed_here = false;  // `here` is not what the clusters have last agreed on
+  // True if `here` differs from the value that both clusters last had in common.
+  bool changed_here = false;
   bool ever_agreed = false;
 };
 
@@ -29,13 +34,14 @@ class GroupLedger {
  public:
   GroupLedger(const metadata::Image& image, std::string_view link);
 
-  // Notes the settings that are equal, and yields the others.
+  // Records the group's configs that are equal in both clusters, and returns those that differ.
   [[nodiscard]] std::vector<GroupSetting> compare(const base::GroupId& group,
                                                   const config::Values& there,
                                                   const config::Values& here);
-  // This cluster has taken the source's value.
+  // Records that this cluster has adopted the source's value of the config.
   void agree(const base::GroupId& group, const GroupSetting& setting);
-  // Stores the notes, and forgets the settings that were not compared. Nothing when all is stored.
+  // Returns the change that stores the recorded values, and drops those of configs that were not
+  // compared. Returns std::nullopt if the stored ledger is up to date.
   [[nodiscard]] std::optional<Change> change(const LinkSpec& link) const;
 
  private:

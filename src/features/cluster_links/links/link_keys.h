@@ -1,6 +1,6 @@
-// LinkKeys are the keys of moldau.links.key.file. They encrypt all credentials of a link as one
-// text, which is bound to the link's name, id and source. docs/formats.md has the format. Pure; any
-// loop.
+// LinkKeys holds the keys in moldau.links.key.file. A key encrypts all credentials of a link as one
+// text, which is bound to the link's name, id and source. docs/formats.md has the format. The code
+// does no I/O and runs on any loop.
 #pragma once
 
 #include <expected>
@@ -13,21 +13,26 @@
 
 namespace moldau::links {
 
-// The id of the key that has encrypted the link's credentials; empty when they are not encrypted.
+// Returns the id of the key that encrypted the link's credentials, or an empty string if they are
+// not encrypted.
 [[nodiscard]] std::string_view key_id_of(const LinkSpec& link [[clang::lifetimebound]]);
 [[nodiscard]] bool has_credentials(const LinkSpec& link);
 
-// Errors are clauses about the file, without a secret.
+// The keys that encrypt and decrypt links' credentials. Errors are clauses about the key file, for
+// use in a longer message, and never contain a secret.
 class LinkKeys {
  public:
-  // One key on each line, as 32 bytes in Base64. Empty lines and lines with # are passed over.
+  // Parses the key file, which has one key on each line, as 32 bytes in Base64. Empty lines and
+  // lines that begin with # are ignored.
   [[nodiscard]] static std::expected<LinkKeys, std::string> parse(std::string_view text);
 
-  // Of the first key, which is the one that encrypts.
+  // Returns the id of the file's first key, which is the one that encrypts.
   [[nodiscard]] const std::string& current_id() const { return keys_.front().id; }
-  // `link` is not encrypted, and has its id. One without credentials stays as it is.
+  // Returns `link` with its credentials encrypted. It must have its id, and must not be encrypted
+  // yet. A link without credentials is returned unchanged.
   [[nodiscard]] LinkSpec encrypted(LinkSpec link, std::string_view nonce) const;
-  // One that is not encrypted stays as it is.
+  // Returns `link` with its credentials decrypted. A link that is not encrypted is returned
+  // unchanged.
   [[nodiscard]] std::expected<LinkSpec, std::string> decrypted(LinkSpec link) const;
 
  private:

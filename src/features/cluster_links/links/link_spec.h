@@ -1,4 +1,5 @@
-// A link as its operator has defined it, and as the metadata keeps it. Values; any loop.
+// The configuration of a cluster link, as its operator has defined it and as the cluster metadata
+// stores it. These are plain values, usable on any loop.
 #pragma once
 
 #include <array>
@@ -21,13 +22,14 @@ namespace moldau::links {
 
 inline constexpr std::size_t kLinkSettingsMax = 64;
 inline constexpr std::size_t kPatternBytesMax = 4096;
-// Tells a link from an earlier one of its name; brokers set it.
+// This setting holds an id that distinguishes a link from an earlier link of the same name. The
+// broker assigns it.
 inline constexpr std::string_view kLinkIdSetting = wire::link_setting::kId;
 inline constexpr std::string_view kPausedSetting = wire::link_setting::kPaused;
 
 inline constexpr std::array kAccessKinds = {
     metadata::AccessKind::kAcls, metadata::AccessKind::kQuotas, metadata::AccessKind::kUsers};
-// As the setting "copy" names it; empty for a number without a name.
+// Returns the word for `kind` in the link setting "copy", or an empty string for an unknown value.
 [[nodiscard]] std::string_view name_of(metadata::AccessKind kind);
 
 struct Address {
@@ -37,7 +39,8 @@ struct Address {
 
 struct LinkSpec {
   std::string name;
-  // With the credentials, which may be encrypted (link_keys.h), and without the ledger.
+  // The link's settings. They include the credentials, which may be encrypted (link_keys.h), but
+  // not the link's own bookkeeping in ledger.*.
   config::Values settings;
 
   [[nodiscard]] std::string_view get(std::string_view key) const [[clang::lifetimebound]];
@@ -46,29 +49,33 @@ struct LinkSpec {
   [[nodiscard]] bool paused() const { return is_on(kPausedSetting); }
   [[nodiscard]] std::expected<std::vector<Address>, std::string> source() const;
   [[nodiscard]] bool copies(metadata::AccessKind kind) const;
-  // Connections to the source are made anew when this changes. It holds the credentials.
+  // Returns a text made of all settings that affect connections to the source; the link reconnects
+  // when it changes. The text contains the credentials.
   [[nodiscard]] std::string connection() const;
-  // Whether a client may create a link with these settings.
+  // Validates the settings of a link that a client wants to create.
   [[nodiscard]] std::expected<void, std::string> check() const;
-  // An empty change. It holds only while the name stands for the link with this id, or for none.
+  // Returns an empty change of this link. The controller applies it only if the link of that name
+  // still has this id or, if this link has no id, does not exist.
   [[nodiscard]] Change change() const;
 
   friend bool operator==(const LinkSpec&, const LinkSpec&) = default;
 };
 
-// With the ledger. Empty when there is no such link.
+// Returns all settings of the link, including ledger.*. They are empty if there is no such link.
 [[nodiscard]] const config::Values& stored_link(const metadata::Image& image
                                                 [[clang::lifetimebound]],
                                                 std::string_view name);
-// By name.
+// Returns all links of the cluster, sorted by name.
 [[nodiscard]] std::vector<LinkSpec> links_in(const metadata::Image& image);
 [[nodiscard]] std::optional<LinkSpec> find_link(const metadata::Image& image,
                                                 std::string_view name);
 
-// What the link says of itself at its source: its own setting, or the region of all brokers.
+// Returns the region that the link declares to its source: the link's own setting, or else the
+// region that all brokers share. It is empty if there is neither.
 [[nodiscard]] std::string declared_region(const LinkSpec& link, const metadata::Image& image);
 
-// The broker that compares the links' topics with their sources; -1 while none serves.
+// Returns the broker that manages the links, which compares their topics with the sources and plans
+// changes. That is the active broker with the lowest id, or -1 if none is active.
 [[nodiscard]] base::BrokerId manager_in(const metadata::Image& image);
 
 }  // namespace moldau::links

@@ -1,6 +1,7 @@
-// Keeps a history from being merged twice when a promoted mirror takes the place of a merging
-// region. A mirror has its source's offsets, so what was read of a former writer's log counts for
-// its successor's, up to where that writer's term ended. Pure; any loop.
+// Prevents records from being merged twice when a promoted mirror replaces a region of a merged
+// topic. A mirror has its source's offsets, so what a link has read of the former writer's log
+// counts as read in the successor's log, up to where the former writer's term ended. The code does
+// no I/O and runs on any loop.
 #pragma once
 
 #include <expected>
@@ -11,21 +12,24 @@
 
 namespace moldau::links {
 
-// For the step that notes where a promotion begins, whose marker then ends the logs' own account of
-// their imports. `reports`: by partition.
+// Records in `next` how far the topic has each origin's records. Call it in the step that fixes a
+// promotion's end offsets, because the promotion's reset batch then erases that information from
+// the logs. `reports` has one entry for each partition.
 void note_imports(TopicState& next, const Situation& situation, const LocalTopic& topic,
                   const std::vector<const PartitionReport*>& reports);
 
-// Where the link begins to read a source that the topic meets for the first time. It adds to the
-// state that these records are no longer to be taken from their former writers. The error is the
-// plan of a topic that cannot be merged, or not yet.
+// Returns the offsets at which the link starts to read a source topic that it merges for the first
+// time. It also records in `next` that the source's older records must not be imported from their
+// former writers any more. If the topic cannot be merged, or not yet, the error is the plan to
+// report.
 [[nodiscard]] std::expected<Offsets, Plan> first_checkpoint(TopicState& next,
                                                             const Situation& situation,
                                                             const LinkSpec& link,
                                                             const LocalTopic& local,
                                                             const SourceTopic& source);
 
-// The origins whose batches the peer should have at the offsets at which they were written.
+// Returns the ids of the origins whose batches the peer should have at their original offsets. The
+// first is the peer's own.
 [[nodiscard]] std::vector<base::ProducerId> kin_of(const LocalTopic& topic, const Peer& peer);
 
 }  // namespace moldau::links

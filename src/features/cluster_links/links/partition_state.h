@@ -1,7 +1,8 @@
-// The codec's half for partitions. A leader stores a note about its copy of a source: from where it
-// owes records, the source's leader epochs, a stop that waits for a command, and the ranges that
-// were skipped. Each has a setting of its own, so leaders never get in each other's way. A merge
-// stores checkpoints too. Pure; any loop.
+// The link state of single partitions, and its encoding as topic settings. A partition's leader
+// stores a CopyNote: the first offset that the link has to copy, the source's leader epochs, a stop
+// that waits for an operator's command, and the ranges that were skipped. Each note is a separate
+// setting, so leaders never conflict. A merge also stores checkpoints. The code does no I/O and
+// runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -17,31 +18,41 @@
 
 namespace moldau::links {
 
-// Of each partition. Older ranges are only counted.
+// The most skipped ranges that are stored for one partition. Older ranges are only counted.
 inline constexpr std::size_t kSkipsKeptMax = 32;
 
-// The numbers are stored (frozen).
+// Why a link has stopped copying a partition. The numbers are stored, and must not change.
 enum class StopKind : std::int8_t {
-  kGap = 0,        // the source has deleted records before they were copied
-  kCompacted = 1,  // it has compacted them, and may have removed tombstones
-  kLost = 2,       // it has lost records that were copied
-  // The same, but its leader was of an older epoch than the copy, and may merely be deposed.
+  // The source has deleted records before they were copied.
+  kGap = 0,
+  // The source has compacted records before they were copied, and may have removed tombstones.
+  kCompacted = 1,
+  // The source has lost records that were already copied.
+  kLost = 2,
+  // The source seems to have lost copied records, but its leader had an older epoch than those
+  // records, and may just be a stale leader.
   kLostByOldLeader = 3,
 };
 
 [[nodiscard]] constexpr bool is_loss(StopKind kind) { return kind >= StopKind::kLost; }
 
+// Records that a link has stopped copying a partition, because continuing would make the copy
+// wrong.
 struct Stop {
   StopKind kind = StopKind::kGap;
-  Mark from;  // the range that is missing here, or lost there
+  // `from` and `to` bound the range that the local log lacks, or that the source has lost.
+  Mark from;
   Mark to;
   base::Timestamp time{0};
-  base::Offset own_end{0};  // of a loss: all that the log here has of that source lies below
-  bool suspected = false;   // of a loss: only the source's metadata speaks of it
+  // If the source has lost records, the local offset below which all records from that source lie.
+  base::Offset own_end{0};
+  // True if the only evidence of lost records is that the source's metadata was rolled back.
+  bool suspected = false;
 
   friend bool operator==(const Stop&, const Stop&) = default;
 };
 
+// A range of offsets that the link has passed over, because the source had deleted or compacted it.
 struct Skip {
   bool compacted = false;
   base::Offset from{0};
@@ -51,18 +62,22 @@ struct Skip {
   friend bool operator==(const Skip&, const Skip&) = default;
 };
 
-// A place in the source's metadata log behind the election of a leader epoch. While the source has
-// that place, it has given no epoch up to this one to the partition twice.
+// A position in the source's metadata log that lies after the election for `epoch`. As long as the
+// source's log still has that position, the source has not reused any of the partition's leader
+// epochs up to `epoch`.
 struct EpochWitness {
   base::LeaderEpoch epoch{-1};
-  std::string mark;  // of MetadataPast; empty: there is no witness
+  // The position, as MetadataPast::mark() returns it; empty if none is known.
+  std::string mark;
 
-  // None unless the numbers are those of a mark.
+  // Builds the value from the five numbers of a position. Returns the empty value if they are
+  // missing or `epoch` is out of range.
   [[nodiscard]] static EpochWitness of(std::int64_t epoch, std::span<const std::int64_t> mark);
 
   friend bool operator==(const EpochWitness&, const EpochWitness&) = default;
 };
 
+// What a partition's leader stores about its copying from one source topic.
 struct CopyNote {
   struct Epoch {
     base::LeaderEpoch epoch;
@@ -70,26 +85,30 @@ struct CopyNote {
 
     friend bool operator==(const Epoch&, const Epoch&) = default;
   };
-  // A merge that has gone back to where its source diverged.
+  // How often a merge has gone back after its source lost records, and where it last resumed.
   struct Rejoined {
     std::int64_t count = 0;
     Mark from;
-    base::Offset own_end{0};  // imports below it say nothing about the source's present offsets
+    // Batches imported below this local offset say nothing about the source's current offsets.
+    base::Offset own_end{0};
 
     friend bool operator==(const Rejoined&, const Rejoined&) = default;
   };
 
-  // Records below were gone before the link began, or were skipped. -1 until it has seen the
-  // source.
+  // The first offset that the link has to copy. Records below it were deleted before the link
+  // began, or were skipped. It is -1 until the link has reached the source.
   base::Offset owed_from{-1};
-  std::int64_t partitions = 0;  // that the topic had then
-  std::vector<Epoch> epochs;    // of a mirror's source; the newest few
+  // The topic's partition count when `owed_from` was first set.
+  std::int64_t partitions = 0;
+  // For a mirror, the newest few leader epochs of the source, with their first offsets.
+  std::vector<Epoch> epochs;
   std::optional<Stop> stop;
   Rejoined rejoined;
   std::vector<Skip> skips;
   std::int64_t earlier_skips = 0;
   std::int64_t earlier_skipped_offsets = 0;
-  Mark last{};  // of the last batch of a mirror that retention has emptied
+  // The fingerprint of the last copied batch, kept for when retention has emptied the mirror's log.
+  Mark last{};
   EpochWitness witness{};
 
   [[nodiscard]] std::string text() const;
@@ -97,23 +116,27 @@ struct CopyNote {
 
   [[nodiscard]] base::LeaderEpoch epoch_at(base::Offset offset) const;
   void learn_epoch(const record::BatchHeader& header);
-  // Keeps the range of a stop that is no loss, and ends that stop.
+  // Adds the range of `accepted` to `skips`, and clears `stop`. `accepted` must be a kGap or a
+  // kCompacted.
   void skip(const Stop& accepted);
-  // The newest compacted range. No tombstone behind it is older than its time.
+  // Returns the newest skipped range that was compacted, or an empty Skip if there is none. No
+  // tombstone after that range is older than its `time`.
   [[nodiscard]] Skip compaction_accepted() const;
 
   friend bool operator==(const CopyNote&, const CopyNote&) = default;
 };
 
-// A note, with what a change of it has to know.
+// A partition's CopyNote, with the key and the stored text that a conditional update of it needs.
 struct StoredNote {
   std::string key;
-  std::string text;  // as it is stored
+  // The setting's value, exactly as it is stored.
+  std::string text;
   std::int64_t step = 0;
   base::TopicId source_id;
   CopyNote note;
 
-  // Adds the new note to a change of its topic, which then holds only while this one is stored.
+  // Makes `change` replace this note with `next`. The controller then applies the change only if
+  // this note is still the stored one.
   void replace(Change& change, const CopyNote& next) const;
 };
 
@@ -122,10 +145,13 @@ struct StoredNote {
 
 inline constexpr std::size_t kCheckpointsInSetting = 128;
 
+// How far a merge has read one partition of its peer, with the evidence to validate that position.
 struct Checkpoint {
-  std::int64_t rejoins = 0;  // before it; a rejoin makes all earlier checkpoints void
+  // The number of rejoins before this checkpoint. A rejoin invalidates all earlier checkpoints.
+  std::int64_t rejoins = 0;
   Mark last;
-  // The imports up to `last` lie below this offset here, which ends a batch of this epoch.
+  // The batches imported up to `last` lie below the local offset `own_end`. The local batch that
+  // ends there has the leader epoch `own_epoch`.
   base::Offset own_end{0};
   base::LeaderEpoch own_epoch{-1};
 
@@ -137,11 +163,12 @@ struct Checkpoint {
 
 [[nodiscard]] std::vector<Checkpoint> read_checkpoints(const config::Values& settings,
                                                        const Peer& peer, std::size_t partitions);
-// Those that share the setting which begins at partition `first`.
+// Adds one setting to `change`: the checkpoints in `all` of up to kCheckpointsInSetting partitions,
+// starting at partition `first`.
 void write_checkpoints(Change& change, const config::Values& settings, const Peer& peer,
                        const std::vector<Checkpoint>& all, std::size_t first);
 
-// The keys of damaged notes and checkpoints. It allocates nothing for the others.
+// Returns the keys of the damaged notes and checkpoints. It allocates nothing for intact ones.
 [[nodiscard]] std::vector<std::string> unreadable_of_partitions(const config::Values& settings);
 
 }  // namespace moldau::links

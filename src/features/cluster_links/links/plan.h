@@ -1,6 +1,9 @@
-// What is to be done next with a linked topic. Each function compares what is with what should be,
-// and yields at most one change for each topic. So every step can be repeated after a crash, by any
-// broker. docs/reference/links.md has the states. Pure; any loop.
+// Plans the next change of a linked topic. Each function compares the actual state with the desired
+// one, and returns at most one change for each topic. So any broker can repeat any step after a
+// crash. docs/reference/links.md describes the states. The code does no I/O and runs on any loop.
+//
+// A visit is a VisitSource request, with which a link registers at a Moldau source, fences it, and
+// reads its topics' link state.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +25,13 @@
 
 namespace moldau::links {
 
-// Clusters that may copy one topic.
+// The most clusters that may copy one topic.
 inline constexpr std::size_t kReadersMax = 32;
-// Below this a compacted mirror does not count as having missed tombstones.
+// A compacted mirror that was behind for less than this never counts as having missed tombstones.
 inline constexpr base::Milliseconds64 kTombstoneWindowMin{10'000};
 
-// A switchover's term is named by the step so far behind its attempt. No failover's term is.
+// The id of the term that a switchover begins has the step Fence::attempt plus this number. The
+// term of a failover never has that step.
 inline constexpr std::int64_t kStepsOfSwitchover = 2;
 
 // What a link has learned of one topic at its source.
@@ -36,92 +40,113 @@ struct SourceTopic {
   base::TopicId id;
   std::size_t partitions = 0;
   std::size_t replicas = 0;
-  config::Values settings;  // that a mirror takes over
-  // Only Moldau tells these: moldau.link.*, moldau.residency and moldau.fork.epoch.
+  // The topic's configs that a mirror copies.
+  config::Values settings;
+  // The settings moldau.link.*, moldau.residency and moldau.fork.epoch. Only a Moldau source sends
+  // them.
   config::Values linked;
-  TopicState state;  // read from `linked`
+  // The source topic's link state, parsed from `linked`.
+  TopicState state;
   bool is_moldau = false;
-  // Ends that will not move, of a mirror's source; those of the report of a merge's peer. Else
-  // empty.
+  // For a mirror's source, the final end offsets, once they cannot move any more. For a merge, the
+  // end offsets that the peer has reported. Otherwise it is empty.
   Offsets ends;
-  // Of the first records that its retention.ms keeps. Known only where needs_starts() holds.
+  // The offsets of the first records that are within the source's retention.ms. They are fetched
+  // only if needs_starts() is true.
   Offsets starts;
   std::string cluster_id;
-  std::vector<base::LeaderEpoch> leader_epochs;  // told since release 0.9.0
+  // The leader epoch of each partition. Only Moldau 0.9.0 and later sends them.
+  std::vector<base::LeaderEpoch> leader_epochs;
 
   [[nodiscard]] bool compacted() const;
 };
 
-// Links, each with a topic of its that its pattern does not match any more.
+// Pairs of a link's name and the name of a topic that it has copied, but that its pattern does not
+// match any more.
 using LeftOut = std::set<std::pair<std::string, std::string>>;
 
+// What every plan needs to know about the local cluster.
 struct Situation {
   const metadata::Image* image = nullptr;
   const Reports* reports = nullptr;
   base::Timestamp now{0};
   std::int16_t default_replicas = 1;
   std::string cluster_id;
-  const LeftOut* left_out = nullptr;  // null: none
-  config::Values defaults;  // that this cluster's brokers have for the settings that mirrors take
+  // The topics that their links' patterns do not match any more. Null means that there are none.
+  const LeftOut* left_out = nullptr;
+  // This cluster's broker defaults for the topic configs that mirrors copy.
+  config::Values defaults;
 };
 
-// Whether the link that the topic has its records from exists, and still wants the topic.
+// Reports whether `link`, from which the topic gets its records, still exists and still matches the
+// topic.
 [[nodiscard]] bool copies(const Situation& situation, std::string_view link,
                           const LocalTopic& topic);
 
 struct Plan {
-  std::string_view state;  // a wire::link_word
+  // The topic's state as operators see it, which is one of wire::link_word.
+  std::string_view state;
   std::string problem;
   std::vector<Change> changes;
-  // The mirror has all records. The change may be made once the groups' offsets are copied.
+  // True if a switchover's mirror has all records. The change may be applied once the groups'
+  // offsets are copied.
   bool drained = false;
 };
 
 // --- mirror_plan.cc
 
-// What to tell the source of a topic that a link's pattern matches.
+// Returns the VisitSource request entry for a source topic that the link's pattern matches.
 [[nodiscard]] wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image,
                                                         const LinkSpec& link,
                                                         const SourceTopic& source);
+// Fills in `topic` from the source's response `told` to the request entry `asked`.
 void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
                 const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
                 bool merges);
-// Whether the topic drains, and may begin later than its source.
+// Reports whether planning needs SourceTopic::starts: the topic is in a switchover, and its copy
+// may start at a later offset than its source.
 [[nodiscard]] bool needs_starts(const LocalTopic& topic, const Reports& reports);
 [[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,
                                const SourceTopic& source);
 
-// For a topic of the link that its pattern does not match any more; nothing when the link would not
-// copy it in any case.
+// Returns the plan for a topic of the link that its pattern does not match any more. Returns
+// std::nullopt if the link would not copy the topic anyway.
 [[nodiscard]] std::optional<Plan> plan_left_out(const LinkSpec& link, const LocalTopic& topic);
 
 // --- promotion_plan.cc
 
-// The steps that need no source: those of a promotion, and of failing back.
+// Reports whether the state is a phase of a promotion or a failback that advances without the
+// source. plan_transition() plans the steps of those phases.
 [[nodiscard]] bool is_in_transition(config::LinkState state);
 [[nodiscard]] std::vector<Change> plan_transition(const Situation& situation,
                                                   const LocalTopic& topic, bool compacted);
-// Where a topic that begins to fail back now puts its divergent tail.
+// Returns the name of the side topic, TOPIC.diverged-STEP, that keeps the records which the topic
+// truncates after its current step.
 [[nodiscard]] std::string side_topic_name(const LocalTopic& topic);
-// What that side topic says of itself.
+// Returns the value of TopicState::tail_of by which a side topic refers to `topic`.
 [[nodiscard]] TailOf tail_mark(const LocalTopic& topic);
-// A mirror of the topic itself that begins at the boundary, or at the topic's tails: same bytes,
-// same offsets, and exactly once whatever crashes.
+// Returns the change that creates the side topic. It is a local mirror of `topic` that starts at
+// `boundary`, or where HistoryState::tails says. So it gets the same bytes at the same offsets,
+// exactly once despite any crash.
 [[nodiscard]] Change create_side_topic(const LocalTopic& topic, const Offsets& boundary);
-// Creates a topic with as many partitions and replicas, and with the same residency rule.
+// Returns a change that creates the topic `name` with the partition count, replication factor and
+// residency rule of `topic`.
 [[nodiscard]] Change derived_topic(const LocalTopic& topic, std::string name);
 
 // --- merge_plan.cc
 
-// Which tombstones one peer and this cluster are done with. The peer reports how far it has read
-// our log and where its own ends. Once we have read its log up to there, nothing older than those
-// tombstones can come from it, and it has them.
+// Tracks which tombstones of a merged table one peer and this cluster both no longer need. The peer
+// reports how far it has read the local log, and where its own log ends. Once this cluster has read
+// the peer's log to that end, the peer has those tombstones and can send nothing older than them.
 class Settlement {
  public:
+  // Takes the peer's report of how far it has read the local log, and of its own end offsets.
   void hear(const Offsets& has_read, const Offsets& ends);
+  // Takes the offsets up to which this cluster has read the peer's log.
   void have_read(const Offsets& checkpoint);
   [[nodiscard]] const Offsets& agreed() const { return agreed_; }
-  // What was stored holds, unless the peer has gone back because this cluster has lost records.
+  // Returns the offset below which this peer needs no tombstone of the partition. The result is at
+  // least `stored`, unless the peer's position has gone back because this cluster lost records.
   [[nodiscard]] base::Offset settled(std::size_t partition, base::Offset stored) const;
 
  private:
@@ -132,50 +157,60 @@ class Settlement {
 
   std::vector<std::optional<Report>> pending_;
   Offsets agreed_;
-  Offsets has_read_;  // as of the last report
+  // How far the peer had read the local log, as of its last report.
+  Offsets has_read_;
 };
 
-// What the manager of the links remembers of a merged topic; it may forget it at any time.
+// The link manager's in-memory state for a merged topic. It may be discarded at any time.
 struct MergeMemory {
   std::int64_t step = -1;
-  std::map<std::string, Settlement, std::less<>> settlements;  // by link
+  // The tombstone tracking for each peer, by the link's name.
+  std::map<std::string, Settlement, std::less<>> settlements;
   std::map<std::string, base::Timestamp, std::less<>> checkpointed;
 };
 
 [[nodiscard]] std::string conflict_topic_name(std::string_view topic);
-// Why the two topics cannot be merged; empty when they can.
+// Returns why the two topics cannot be merged, or an empty string if they can.
 [[nodiscard]] std::string merge_refusal(const std::optional<LocalTopic>& local, bool compacted,
                                         const SourceTopic& source);
-// Only for topics without such a refusal.
+// Plans the next step of a merge. Call it only if merge_refusal() is empty.
 [[nodiscard]] Plan plan_merge(const Situation& situation, const LinkSpec& link,
                               const SourceTopic& source, MergeMemory& memory);
 
 // --- visit_plan.cc
 
+// The link of another cluster that has sent a VisitSource request.
 struct Visitor {
   config::LinkReader reader;
-  bool may_alter = false;  // the settings of the topic
+  // True if the link's principal has AlterConfigs on the topic.
+  bool may_alter = false;
 };
 
-// What a source stores when a link visits one of its topics, or why it refuses.
+// Handles one topic of a VisitSource request at the source. Returns the change that the source has
+// to store, std::nullopt if there is none, or an error message.
 [[nodiscard]] std::expected<std::optional<Change>, std::string> plan_visit(
     const LocalTopic& topic, bool compacted, const Visitor& visitor,
     const wire::VisitSourceRequest::Topic& asked);
-// Why a source's topic in this state cannot be fenced for that copy; empty when it can.
+// Returns why a source topic in this state cannot be fenced for the mirror `copy_id` of the cluster
+// `cluster_id`, or an empty string if it can.
 [[nodiscard]] std::string fence_refusal(std::string_view name, const TopicState& state,
                                         const std::string& cluster_id, const base::TopicId& copy_id,
                                         bool may_alter);
-// Whether the answer needs reports of the topic's leaders.
+// Reports whether the VisitSource response includes the topic's end offsets, and so needs reports
+// from the partition leaders.
 [[nodiscard]] bool tells_ends(const LocalTopic& topic, bool compacted, bool merges);
 void answer_visit(const LocalTopic& topic, const Reports& reports,
                   wire::VisitSourceResponse::Topic& answer);
-// Whether `link forget` at a source in this state has ended that attempt of a switchover.
+// Reports whether `moldau link forget` at the source has cancelled that switchover attempt.
 [[nodiscard]] bool is_revoked(const TopicState& source, const Fence& attempt);
-// The id of the term that the last such attempt would begin; empty if there is none.
+// Returns the id of the term that the last switchover cancelled by `moldau link forget` would have
+// begun, or an empty string if there is none.
 [[nodiscard]] std::string revoked_term_of(const TopicState& source);
-// Whether the lineage comes from such an attempt, which its mirror had sealed already.
+// Reports whether the promotion history contains revoked_term_of(source). That happens if the
+// mirror was already sealed when the source cancelled the switchover.
 [[nodiscard]] bool comes_from_revoked(const TopicState& source, const Lineage& lineage);
-// Removes what the topic knows of that cluster; nothing when that is nothing.
+// Returns the change that removes the cluster from the topic's readers and peers, and lifts its
+// fence. Returns std::nullopt if the topic's state does not mention the cluster.
 [[nodiscard]] std::optional<Change> plan_forgetting(const LocalTopic& topic,
                                                     std::string_view cluster_id);
 

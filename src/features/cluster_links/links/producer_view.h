@@ -1,4 +1,5 @@
-// What the state of linked topics means for producers that keep running. Pure; any loop.
+// Interprets the state of linked topics for producers that keep running while a topic's writer
+// moves to another cluster. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstdint>
@@ -10,40 +11,50 @@
 
 namespace moldau::links {
 
-// For so long a former writer expects that its address is still to be turned.
+// For this long after becoming a mirror, a former writer expects that its clients are yet to be
+// redirected to the new writer.
 inline constexpr std::int64_t kTurnOfAddressMsMax = 900'000;
 
-// The part of a topic's state that is asked for each transaction.
+// The part of a topic's link state that the transaction coordinator checks for each transaction.
 class WriterState {
  public:
   WriterState() = default;
   explicit WriterState(const LocalTopic& topic);
 
-  // It takes no writes, and is no mirror at rest.
+  // Reports whether the topic rejects writes because its writer is changing, or has changed within
+  // kRedirectMsMax. It is false for a writable topic and for a long-standing mirror.
   [[nodiscard]] bool is_moving(base::Timestamp now) const;
-  // Whether the topic's writer would not have a commit of the transaction.
+  // Reports whether a change of writer has overtaken the transaction, so that a commit in this
+  // cluster would not be complete at the topic's current writer.
   [[nodiscard]] bool has_overtaken(base::Timestamp transaction_began, base::Timestamp now) const;
 
  private:
   config::LinkState state_ = config::LinkState::kOpen;
-  bool replaced_ = false;  // fenced after a failover, which has not waited for transactions
+  // True if the topic was fenced after a failover, which does not wait for open transactions.
+  bool replaced_ = false;
   std::optional<base::Timestamp> mirror_since_;
   std::optional<base::Timestamp> promoted_;
 };
 
-// Whether another cluster writes, or has written, one of the topics.
+// Reports whether another cluster writes, or has written, one of this cluster's topics.
 [[nodiscard]] bool may_inherit_producers(const metadata::Image& image);
-// `reports` were asked for one producer. Nothing when it has written here as this cluster's own.
+// Summarizes what the linked topics' logs know about a producer that comes from another cluster.
+// `reports` must have been requested for that producer. Returns std::nullopt if the producer has
+// written in this cluster as one of its own.
 [[nodiscard]] std::optional<txn::Past> past_in(const metadata::Image& image,
                                                const Reports& reports);
-// Adds whether the cuts of the promotions have offsets that the producer has committed.
+// Records in `past` whether the cuts at which topics were promoted contain group offsets that the
+// producer committed.
 void add_offsets(txn::Past& past, const metadata::Image& image, const txn::Producer& producer);
 
-// Topics of this cluster had another writer, until a switchover of the link brought them back.
+// A period in which another cluster wrote this cluster's topics, until a switchover of `link`
+// brought them back.
 struct TimeAway {
   std::string link;
-  base::Timestamp left;     // by this cluster's clock
-  base::Timestamp arrived;  // at that writer, by its clock
+  // When the local topics became mirrors, by this cluster's clock.
+  base::Timestamp left;
+  // When the other cluster became the writer, by its own clock.
+  base::Timestamp arrived;
 };
 [[nodiscard]] std::optional<TimeAway> last_time_away(const metadata::Image& image);
 

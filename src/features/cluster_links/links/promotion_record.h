@@ -1,5 +1,5 @@
-// How a topic was promoted, as its settings keep it, and what DescribeLinks tells a command that
-// promotes. Pure; any loop.
+// Records in a topic's settings how it was promoted, and fills in the parts of a DescribeLinks
+// response that the promotion commands read. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -11,20 +11,24 @@
 
 namespace moldau::links {
 
-// The first partition whose leader lacks records that damage took, or -1.
+// Returns the first partition whose leader lacks records because of disk damage, or -1 if none
+// does.
 [[nodiscard]] base::PartitionIndex first_damaged(const Reports& reports, const LocalTopic& topic);
 
-// `change` seals the topic.
+// Adds the details of the promotion to `change`, which must be the change that moves the topic to
+// the phase Sealing.
 void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand command,
                       std::size_t groups_left = 0,
                       base::PartitionIndex damaged = base::PartitionIndex(-1),
                       bool saw_all_groups = false);
 
-// Completes `told`, which has its state and its partitions. `fresh_ends` may be null.
+// Adds the facts about promotion to a topic's description `told`, whose state and partitions must
+// be filled in already. `note` and `fresh_ends` may be null.
 void tell_promotion(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
                     const TopicNote* note, const Offsets* fresh_ends);
 
-// Gives a mirror of a mirror a problem if the source's own links say that the source is behind.
+// Reports a problem in `told` for each mirror of a mirror whose source is behind its own source.
+// `upstream` is the source cluster's DescribeLinks response.
 void tell_upstream(wire::DescribeLinksResponse::Link& told,
                    const wire::DescribeLinksResponse& upstream);
 

@@ -1,5 +1,7 @@
-// How a residency rule travels over links, and to the topics that links derive. No link lifts a
-// rule, or widens one that an operator of this cluster has chosen. Pure; any loop.
+// A residency rule keeps a topic's data in the regions that it names. These functions pass the rule
+// on over links, and to the topics that links create for diverged or conflicting records. A link
+// never removes a rule, nor widens one that an operator of this cluster has set. The code does no
+// I/O and runs on any loop.
 #pragma once
 
 #include <optional>
@@ -9,15 +11,18 @@
 
 namespace moldau::links {
 
-// Adds what the source's rule means for a topic with these settings; nothing when they obey it.
+// Applies the source's residency rule to a topic with the settings `own`, and records that rule in
+// `next`. It adds nothing to `change` if the topic's rule is already right.
 void take_rule(Change& change, TopicState& next, const LinkSpec& link, const SourceTopic& source,
                const config::Values& own);
 
-// Narrows the rule of a topic that holds records of `origin`; nothing when it is no weaker.
+// Returns the change that narrows the rule of `derived`, a topic that holds records of `origin`, to
+// the regions that `origin` allows. Returns std::nullopt if its rule is already as strict.
 [[nodiscard]] std::optional<Change> inherit_rule(const LocalTopic& derived,
                                                  const LocalTopic& origin);
 
-// The same for all side topics and conflict topics, whose origin may have got a rule later.
+// Returns the inherit_rule() changes for all side topics and conflict topics, whose original topics
+// may have got a rule after they were created.
 [[nodiscard]] std::vector<Change> rules_to_inherit(const metadata::Image& image);
 
 }  // namespace moldau::links

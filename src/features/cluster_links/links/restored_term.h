@@ -1,17 +1,20 @@
-// What links make of a topic that was restored from the store. Pure; any loop.
+// How links treat a topic that was restored from tiered storage. The code does no I/O and runs on
+// any loop.
 #pragma once
 
 #include "links/plan.h"
 
 namespace moldau::links {
 
-// Whether the cluster has a topic out of a store, and so may have its users and ACLs from there.
+// Reports whether the cluster has a restored topic, in which case its users and ACLs may come from
+// a backup too.
 [[nodiscard]] bool has_restored_topics(const metadata::Image& image);
-// Whether it has inherited the producers of the topic that it was restored from.
+// Reports whether the restored topic has kept the producer state of the original topic.
 [[nodiscard]] bool has_restored_producers(const LocalTopic& topic);
 
-// For a mirror that has records beyond the `boundary` at which its source was restored. It is the
-// better copy, so it stops as after any loss, and waits for a rejoin or a failover.
+// Returns the plan for a mirror that has records beyond `boundary`, the offsets at which its source
+// was restored. The mirror is the better copy, so it stops as it does whenever a source loses
+// records, and waits for `moldau link rejoin` or a failover.
 [[nodiscard]] Plan stop_beyond_restore(const Situation& situation, const LinkSpec& link,
                                        const LocalTopic& mirror, const Offsets& boundary);
 

@@ -1,5 +1,5 @@
-// What a link does with a partition whose first fetch has not shown the last copied batch, once the
-// source has told more. Pure; any loop.
+// Decides how a link resumes a partition whose first fetch did not return the last copied batch,
+// once the source has reported its offsets and epochs. The code does no I/O and runs on any loop.
 #pragma once
 
 #include "links/partition_state.h"
@@ -7,20 +7,28 @@
 namespace moldau::links {
 
 struct ResumeFacts {
+  // The last batch that was copied.
   Mark last;
   Shown shown;
-  base::Offset owed_from{0};  // as stored
-  std::optional<Stop> stop;   // as stored
-  bool presumes = false;      // a merge is to go on at an offset that no batch vouches for
-  bool uncompared = false;    // a mirror has not been compared with what compaction has left
+  // The stored CopyNote::owed_from.
+  base::Offset owed_from{0};
+  // The stored CopyNote::stop.
+  std::optional<Stop> stop;
+  // True if a merge is about to resume at an offset that no common batch confirms.
+  bool presumes = false;
+  // True if the mirror has not been compared with the batches that the source's compaction has
+  // left.
+  bool uncompared = false;
 };
 
 enum class ResumeStep : std::uint8_t {
   kFetch,
-  kBeginAgain,  // behind a range that was skipped meanwhile
-  kWait,        // until the source tells more
+  // Start over after a range that was skipped in the meantime.
+  kBeginAgain,
+  // Wait until the source has reported more.
+  kWait,
   kStayStopped,
-  // These need more requests to the source.
+  // The remaining steps need more requests to the source.
   kJudgeGap,
   kCompareRemains,
   kTestPresumption,

@@ -1,5 +1,6 @@
-// Which settings a mirror takes from its source. A setting belongs to the topic, and travels in the
-// direction of the link, or it belongs to one cluster, and travels in neither. Pure; any loop.
+// Decides which topic configs a mirror copies from its source. A config either belongs to the topic
+// and is copied in the direction of the link, or belongs to one cluster and is never copied. The
+// code does no I/O and runs on any loop.
 #pragma once
 
 #include <string>
@@ -10,36 +11,41 @@
 
 namespace moldau::links {
 
-// In the problem of a mirror for which leaves_old_policy() holds.
+// This sentence is part of the problem that is reported for a mirror when leaves_old_policy() is
+// true.
 inline constexpr std::string_view kKeepsAllRecords =
     "The mirror cannot take its source's settings, so its link turns its retention and compaction "
     "off.";
 
-// In the remark on a limit that keep_settings() has kept.
+// This sentence is part of the remark about a retention limit that keep_settings() has kept.
 inline constexpr std::string_view kNotShortened =
     "A new source does not shorten what a topic keeps.";
 
-// Whether a link learns this setting. `is_default`: nobody has set it at the source.
+// Reports whether a link reads this config from its source. `is_default` is true if nobody has set
+// the config at the source.
 [[nodiscard]] bool is_mirrored_setting(std::string_view key, std::string_view value,
                                        bool is_default);
 
-// `mirror` is null for one that `change` creates.
+// Adds to `change` and `next` what makes the mirror's configs follow the source's. `mirror` is null
+// if `change` creates the mirror.
 void take_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic* mirror, const SourceTopic& source);
-// `change` gives the topic another source. The topic keeps the settings that belong to that
-// source's cluster, and those by which it would delete records sooner than now.
+// Chooses the configs that a topic keeps when `change` gives it another source. It keeps those
+// whose source value belongs to the source's cluster, and those whose source value would delete
+// records sooner.
 void keep_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic& topic, const SourceTopic& source);
-// A sentence for each limit of retention that is lower here than at the source, or that is higher
-// only because of keep_settings(); and one for a lower min.insync.replicas.
+// Returns a warning for each retention limit that is lower in the mirror than at the source, or is
+// higher only because of keep_settings(). It also warns of a lower min.insync.replicas.
 [[nodiscard]] std::vector<std::string> setting_remarks(const Situation& situation,
                                                        const LinkSpec& link,
                                                        const LocalTopic& mirror,
                                                        const SourceTopic& source);
 
-// Whether the mirror would delete by other rules than its source, since this change is refused.
+// Reports whether the mirror would delete records by other rules than its source, because the
+// controller has rejected the change `refused`.
 [[nodiscard]] bool leaves_old_policy(const LocalTopic& mirror, const Change& refused);
-// What to try, one after the other, in the place of a change that the controller has refused.
+// Returns the changes to try, in order, instead of a change that the controller has rejected.
 [[nodiscard]] std::vector<Change> plan_fallback(const Situation& situation, const LinkSpec& link,
                                                 const LocalTopic& mirror, const SourceTopic& source,
                                                 const Change& refused);

@@ -1,5 +1,6 @@
-// Where the share groups that work on a mirror have begun there. They have got every record from
-// that offset on, so a new manager need not move them back. Pure; any loop.
+// Records, in a link's ledger.* settings, the offsets at which share groups started to consume a
+// mirror. Such a group has received every record from that offset on, so a new link manager need
+// not move the group back. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -13,17 +14,19 @@
 namespace moldau::links {
 
 inline constexpr std::size_t kNotedShareGroupsMax = 1'000;
-// Of one group, so that they fit into a setting.
+// The most partitions that are recorded for one group, so that they fit into one setting.
 inline constexpr std::size_t kNotedSharePartitionsMax = 1'400;
 
-// By share_partition_id().
+// A group's start offset in each partition, keyed by share_partition_id().
 using ShareBeginnings = std::map<AccessId, base::Offset>;
 
-// `since`: as in TopicState. A partition that has failed back gets another id.
+// Returns the key of a partition in ShareBeginnings. `since` is MirrorState::since, so a partition
+// gets another key after a failback.
 [[nodiscard]] AccessId share_partition_id(const base::TopicIdPartition& id, base::Timestamp since);
 [[nodiscard]] ShareBeginnings share_beginnings(const metadata::Image& image, const LinkSpec& link,
                                                const base::GroupId& group);
-// Nothing when they are stored. At the limit, another group's beginnings make room.
+// Returns the change that stores the group's start offsets, or std::nullopt if they are stored
+// already. If kNotedShareGroupsMax groups are recorded, it drops another group's offsets.
 [[nodiscard]] std::optional<Change> note_share_beginnings(const metadata::Image& image,
                                                           const LinkSpec& link,
                                                           const base::GroupId& group,

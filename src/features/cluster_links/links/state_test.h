@@ -1,4 +1,4 @@
-// For tests that put a topic into a state without the steps that lead there.
+// Helpers for tests that put a topic into a link state without the steps that lead there.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace moldau::links {
 
-// Sets the step and the state's name, and nothing else.
+// Returns a change that sets the next step number and the state's name, and nothing else.
 inline Change forced_step(const LocalTopic& topic, config::LinkState state) {
   Change change = topic.change();
   set(change, config::kLinkStepKey, std::to_string(topic.step() + 1));

@@ -1,5 +1,6 @@
-// The notes of a topic's partitions, what operators are told of them, and the commands that end a
-// stop. Pure; any loop.
+// A link stops copying a partition when the source has deleted uncopied records or lost copied
+// ones. This file reads the partitions' stored notes, describes stops to operators, and plans the
+// commands that end a stop. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -18,26 +19,31 @@
 
 namespace moldau::links {
 
-// `source_id` is the topic that the partition copies now.
+// Returns the partition's stored note. `source_id` is the id of the source topic that the partition
+// currently copies.
 [[nodiscard]] StoredNote note_of(const LocalTopic& topic, base::TopicId source_id,
                                  std::size_t partition);
-// Of all partitions that the link copies, or has copied, into the topic.
+// Returns the note of each partition for a link that copies, or has copied, into the topic.
 [[nodiscard]] std::vector<StoredNote> notes_of(const LocalTopic& topic, std::string_view link);
 
-// For TopicState::began. Empty unless a partition began above offset 0.
+// Returns the offsets at which the mirror began to copy, for TopicState::began. The list is empty
+// unless some partition began above offset 0.
 [[nodiscard]] Offsets beginnings_of(const LocalTopic& topic);
 
-// Whether the source has shown that the cause of the stop is gone.
+// Reports whether `found`, the result of a new check of the source, shows that the cause of the
+// stop is gone.
 [[nodiscard]] bool ends_by_itself(const Stop& stop, Continuity found);
-// What has happened, and the command that ends the stop.
+// Returns a message that says what has happened, and which command ends the stop.
 [[nodiscard]] std::string stop_text(const Stop& stop, std::string_view link, bool merges);
 
-// Adds the topic's stored stops and skipped ranges, and gives it the state that follows from them.
+// Adds the topic's stored stops and skipped ranges to its description `told`. If there is a stop,
+// it also sets the state and the problem.
 void tell_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
                 std::string_view link);
 
-// The changes that skip the gaps which stop the link now, or that rejoin where its source has lost
-// records. They are for the named topics, or for all; the error says that one has no such stop.
+// Returns the changes that skip the gaps at which the link has stopped or, if `rejoins` is true,
+// that rejoin a source which has lost records. They cover the `named` topics, or all topics if the
+// list is empty. It is an error if a named topic has no such stop, or no topic has one.
 [[nodiscard]] std::expected<std::vector<Change>, std::string> plan_end_of_stops(
     const metadata::Image& image, std::string_view link, const std::vector<base::TopicName>& named,
     bool rejoins);

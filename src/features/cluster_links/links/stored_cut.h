@@ -1,5 +1,7 @@
-// The newest cut of its source that a link's mirrors have reached (docs/internals/cuts.md). It lies
-// in the link's ledger, so it changes in one step, and every replica has it. Pure; any loop.
+// A cut is a set of end offsets that splits no transaction (docs/internals/cuts.md). A link stores
+// the newest cut of its source that its mirrors have reached. The cut is part of the link's
+// ledger.* settings, so it changes atomically and every replica has it. The code does no I/O and
+// runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -17,21 +19,27 @@
 
 namespace moldau::links {
 
-// Of one link's stored cut. A link with more has none.
+// The size limit of one link's stored cut. A link whose cut would be larger stores none.
 inline constexpr std::size_t kStoredCutBytesMax = 2 << 20;
 
-// The numbers are stored (frozen).
+// What a topic's stored cut stands for. The numbers are stored, and must not change.
 enum class CutKind : std::uint8_t {
-  kEmpty = 0,     // the topic is a new mirror, and no cut has had it yet
-  kBoundary = 1,  // the same after failing back: the ends are where its source took over
-  // Readers may have seen more before they were held here, so a failover does not go back to it.
+  // The topic is a new mirror that no cut of the source has included yet.
+  kEmpty = 0,
+  // The topic has failed back, and no cut of the source has included it yet. The end offsets are
+  // those at which the source took over.
+  kBoundary = 1,
+  // This is the first cut of an existing mirror. Consumers may have read beyond it before it was
+  // stored, so a failover does not truncate to it.
   kProvisional = 2,
+  // This is a cut of the source, to which a failover truncates.
   kComplete = 3,
 };
 
 struct PartitionCut {
   base::Offset end{0};
-  base::Offset stable{0};  // no transaction that ends later has begun below it
+  // The last stable offset at the cut: no transaction that ends after the cut has records below it.
+  base::Offset stable{0};
 
   friend bool operator==(const PartitionCut&, const PartitionCut&) = default;
 };
@@ -40,19 +48,32 @@ using CutOffsets = std::map<std::pair<base::GroupId, base::PartitionIndex>, Grou
 
 struct TopicCut {
   CutKind kind = CutKind::kEmpty;
-  base::TopicId id;          // the mirror's; before the first cut, its source's
-  base::Timestamp since{0};  // when a former writer became this mirror
-  bool has_commits = false;  // only then do its ends follow the source's
-  std::string tie;           // equal for the topics that transactions have used together
-  bool is_input = false;     // transactions commit offsets of it, if only since this cut
-  // The time of this complete cut, if the topic stays at it while the link's cut goes on.
+  // The mirror's topic id or, if is_before_first(), the id of its source topic.
+  base::TopicId id;
+  // The topic's mirror_since() when the cut was stored.
+  base::Timestamp since{0};
+  // True if the topic has committed transactions. Only then do the end offsets advance with the
+  // source's cuts.
+  bool has_commits = false;
+  // A label that is equal for the topics that transactions have used together; empty if no such use
+  // is known.
+  std::string tie;
+  // True if transactions commit consumer offsets of this topic, even if they began to do so after
+  // this cut.
+  bool is_input = false;
+  // The time of this complete cut, if the topic stays at it while the link's other topics advance
+  // to newer cuts. Otherwise it is std::nullopt.
   std::optional<base::Timestamp> stays_at;
   std::vector<PartitionCut> partitions;
-  CutOffsets offsets;      // of transactions; releases before 0.14.0 stored others too
-  std::string committers;  // of those: see wire/committers.h
+  // The group offsets that transactions had committed at the cut. Releases before 0.14.0 stored
+  // other group offsets too.
+  CutOffsets offsets;
+  // The producers that committed `offsets`, in the format of wire/committers.h.
+  std::string committers;
 
   [[nodiscard]] bool is_before_first() const { return kind < CutKind::kProvisional; }
-  // Whether it has each transaction with its offsets, or not at all.
+  // Reports whether the cut has each transaction either completely, with its group offsets, or not
+  // at all.
   [[nodiscard]] bool is_whole() const {
     return kind == CutKind::kEmpty || (kind == CutKind::kComplete && !stays_at);
   }
@@ -63,47 +84,63 @@ struct TopicCut {
   friend bool operator==(const TopicCut&, const TopicCut&) = default;
 };
 
-using TopicCuts = std::map<std::string, TopicCut, std::less<>>;  // by name
+// The cut of each topic, by the topic's name.
+using TopicCuts = std::map<std::string, TopicCut, std::less<>>;
 
+// Returns when the topic last became a mirror again, in a failback or a rejoin, or 0 if it never
+// has.
 [[nodiscard]] base::Timestamp mirror_since(const LocalTopic& topic);
-// False for the cut of a deleted namesake, and for one of an earlier time as a mirror.
+// Reports whether the stored cut applies to the topic. It does not if it belongs to a deleted topic
+// of the same name or to an earlier period as a mirror, or if the topic was promoted.
 [[nodiscard]] bool is_cut_of(const TopicCut& cut, const LocalTopic& topic);
 
-// All that the link has stored, also of topics for which it counts no more.
+// Returns all topic cuts that the link has stored, including those for which is_cut_of() is false.
 [[nodiscard]] TopicCuts cuts_in_ledger(const metadata::Image& image, std::string_view link);
-// Both yield nothing unless a cut counts for the topic.
+// These two return the stored cut of the topic, or of one partition. They return std::nullopt if no
+// stored cut applies to the topic.
 [[nodiscard]] std::optional<TopicCut> cut_of(const metadata::Image& image, const LocalTopic& topic);
 [[nodiscard]] std::optional<PartitionCut> cut_of(const metadata::Image& image,
                                                  const LocalTopic& topic, std::size_t partition);
-// The topic's cut has all that was committed before this, by this cluster's clock.
+// Returns the time of the topic's cut by this cluster's clock, if one is stored. The cut includes
+// every transaction that committed before that time.
 [[nodiscard]] std::optional<base::Timestamp> cut_time_of(const metadata::Image& image,
                                                          const LocalTopic& topic);
-// Whether the topic's cut has the same transactions as those of its link's other mirrors.
+// Reports whether the topic's cut includes the same transactions as the cuts of the link's other
+// mirrors.
 [[nodiscard]] bool fits_other_mirrors(const metadata::Image& image, const LocalTopic& topic,
                                       const TopicCut& cut);
 
-// From when and until when the input of jobs does not age: from its cut to its failover. The jobs
-// then have as much time to read it as they had at the cut. INT64_MAX stands for never.
+// Returns the start and end of the period that does not count towards retention.ms. For a topic
+// that transactional jobs consume, it lasts from the topic's cut to its failover, so the jobs have
+// as much time left to read as they had at the cut. INT64_MAX stands for never.
 [[nodiscard]] std::pair<base::Timestamp, base::Timestamp> retention_pause_of(
     const metadata::Image& image, const LocalTopic& topic);
-// `change` ends the topic's cut, after which jobs go back to it or readers see what it has hidden.
+// Makes `change` store a retention pause from the time of the topic's cut until `now`. Call it for
+// the change that ends the cut, after which jobs resume at the cut or consumers see the records
+// that it hid.
 void end_retention_pause(Change& change, const metadata::Image& image, const LocalTopic& topic,
                          base::Timestamp now);
-// Gives readers the `retention` for what a cut has hidden `since` then. Store it before the cut
-// moves. Nothing when they lose little without it.
+// Returns a change that pauses retention, so that consumers get the full `retention` time for the
+// records that a cut has hidden from `since` on. Store it before the cut advances. Returns
+// std::nullopt if consumers would lose little time without it.
 [[nodiscard]] std::optional<Change> make_up_for_hold(const LocalTopic& topic,
                                                      base::Milliseconds64 retention,
                                                      base::Timestamp since, base::Timestamp now);
 
-// Changes no cut, and makes each change of one fail that was planned on this image or before.
+// Returns a change that leaves the stored cut as it is, but raises its serial number. Every update
+// of the cut that was planned on this metadata image or an earlier one then fails.
 [[nodiscard]] Change pin_cut(const metadata::Image& image, const LinkSpec& link);
-// Nothing when the cuts are too large. Without a time the stored one stays.
+// Returns the change that stores `cuts`, or std::nullopt if they exceed kStoredCutBytesMax. If
+// `time` is std::nullopt, the stored time is kept.
 [[nodiscard]] std::optional<Change> store_cuts(const metadata::Image& image, const LinkSpec& link,
                                                const TopicCuts& cuts,
                                                std::optional<base::Timestamp> time);
-// The ledger goes with its link, so these changes leave each mirror its ends as settings.
+// Returns the changes that copy each mirror's cut into the mirror's own settings, because deleting
+// a link deletes its stored cut. It also makes `deletion` fail if the cut changes in the meantime.
 [[nodiscard]] std::vector<Change> bequeath_cuts(const metadata::Image& image, const LinkSpec& link,
                                                 Change& deletion);
+// Makes `change` remove the cut that was copied into the topic's settings when its link was
+// deleted.
 void drop_bequeathed_cut(Change& change, const LocalTopic& topic);
 
 }  // namespace moldau::links

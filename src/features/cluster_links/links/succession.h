@@ -1,4 +1,6 @@
-// How a topic's lineage passes to its mirrors, and from one writer to the next. Pure; any loop.
+// Passes a topic's promotion history on to its mirrors, and from one writer to the next. The
+// history lists the terms, which are the periods in which one cluster writes the topic. The code
+// does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -12,42 +14,55 @@
 
 namespace moldau::links {
 
-// Of the mirrors between a mirror and its writer. A larger circle is not found.
+// The most topics that are tracked between a mirror and its writer. A longer cycle of mirrors is
+// not detected.
 inline constexpr std::size_t kChainLengthMax = 32;
-// Such a problem begins so (frozen). A source that refuses a visit for it sends no other sign.
+// The prefix of every message which says that two clusters write a topic. It must not change,
+// because a source that rejects a VisitSource request for this reason gives no other sign of it.
 inline constexpr const char* kTwoWriters = "The topic has two writers: ";
 
 [[nodiscard]] Lineage lineage_of(const Situation& situation, const LocalTopic& topic);
 [[nodiscard]] Lineage lineage_of(const SourceTopic& source);
 
-// The ids of the topics that the source has its records from; empty when it writes them itself.
+// Returns the ids of the topics upstream of the source, nearest first. The list is empty if the
+// source is the writer.
 [[nodiscard]] std::vector<base::TopicId> chain_behind(const SourceTopic& source);
-// Whether the source has its records from the topic with that id.
+// Reports whether the source gets its records, directly or indirectly, from the topic with that id.
 [[nodiscard]] bool leads_to(const SourceTopic& source, std::string_view topic_id);
-// Whether the source has cut off a tail since a mirror with this lineage last compared them.
+// Reports whether the source has truncated diverged records in a term that the promotion history
+// `mirror` does not have yet.
 [[nodiscard]] bool has_rewound(const SourceTopic& source, const Lineage& mirror);
 
-// These add to a mirror's state what it lacks. `local` is null for one that is yet to be made.
+// take_chain() copies the source's upstream topics into a mirror's state `next`, and take_lineage()
+// copies the source's promotion history. `local` is null if the mirror does not exist yet.
 void take_chain(TopicState& next, const Situation& situation, const LocalTopic* local,
                 const SourceTopic& source);
 void take_lineage(TopicState& next, const Situation& situation, const LocalTopic* local,
                   const SourceTopic& source);
 
-// For the step in which a promotion ends.
+// Appends this cluster's new term to the history in `next`. Call it in the step that completes a
+// promotion.
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic);
-// For the step in which a topic decides to cut off a tail.
+// Records the current term and leader epoch in `next`. Call it in the step that orders the topic to
+// truncate its diverged records.
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic);
 
-// Who creates a link to a promoted copy orders the own topic to follow it. The link stores that
-// under this prefix and the copy's term, with the topic's name as the value (frozen).
+// Creating a link to a cluster that has an independently promoted copy of a local topic orders the
+// local topic to fail back to that copy. The link stores the order as a setting: the key is this
+// prefix and the id of the copy's term, and the value is the topic's name. The format must not
+// change.
 inline constexpr std::string_view kFollowsPrefix = "ledger.follows.";
-// The key of that order; nothing unless `theirs` is of a copy that `own` could give way to.
+// Returns the key of the link setting that orders a failback (see kFollowsPrefix). Returns
+// std::nullopt unless `theirs` is the history of an independent copy to which `own` could fail
+// back.
 [[nodiscard]] std::optional<std::string> order_to_follow(const Lineage& own, const Lineage& theirs);
 
-// What to do about a topic whose promotion, "here" or "at the source", has spared a writer.
+// Returns the advice for a topic whose promotion did not replace the former writer. `where` says
+// where it was promoted: "here" or "at the source".
 [[nodiscard]] std::string spared_text(std::string_view where);
 
-// Why the source's topic must not be mirrored into a cluster that lacks it; empty when it may.
+// Returns an error message if the source's topic is a copy of a topic that was deleted in this
+// cluster, and so must not be mirrored. Otherwise it returns an empty string.
 [[nodiscard]] std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,
                                            const SourceTopic& source);
 

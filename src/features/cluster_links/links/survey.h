@@ -1,7 +1,8 @@
-// How a link learns cheaply what has changed at a source of Moldau. The source lists its topics in
-// parts, and sends only the parts whose digest the link does not have. It keeps nothing for that,
-// so any broker can respond. A link visits a topic again only when its stamp in the list, or the
-// link's own question, has changed. Pure; one owner.
+// A survey lets a link learn cheaply what has changed in a Moldau source cluster. The source splits
+// its list of topics into parts, and sends only the parts whose digest the link does not have. It
+// keeps no state for that, so any broker can respond. A link repeats its VisitSource request for a
+// topic only if the topic's stamp in the list, or the request itself, has changed. The code does no
+// I/O, and each object has a single owner.
 #pragma once
 
 #include <cstddef>
@@ -21,26 +22,30 @@ namespace moldau::links {
 using Surveyed = wire::VisitSourceResponse::Surveyed;
 using VisitAnswer = wire::VisitSourceResponse::Topic;
 
-// A source ignores a request for more.
+// A source ignores a survey request that asks for more parts than this.
 inline constexpr std::size_t kSurveyPartsMax = 1024;
 
 // --- At the source.
 
-// Of the answer without its ends, and of `terms`: whatever else decides how a visit goes. Never 0.
+// Returns a topic's stamp, which is never 0. It is a hash of the topic's VisitSource response
+// without the end offsets, and of `terms`, a text with everything else that affects how the request
+// is handled.
 [[nodiscard]] std::int64_t stamp_of(VisitAnswer answer, std::string_view terms);
-// The parts that differ from `digests`, which is not empty.
+// Splits `topics` into one part for each entry of `digests`, which must not be empty. Returns the
+// parts whose digest differs from that entry.
 [[nodiscard]] std::vector<wire::VisitSourceResponse::Part> changed_parts(
     std::vector<Surveyed> topics, const std::vector<std::int64_t>& digests);
 
 // --- At the link.
 
+// The link's copy of the source's list of topics.
 class Survey {
  public:
   [[nodiscard]] const std::vector<std::int64_t>& digests() const { return digests_; }
   void take(wire::VisitSourceResponse response);
 
   [[nodiscard]] const std::map<base::TopicName, Surveyed>& topics() const { return topics_; }
-  // Those that a mirror takes over, with the source's defaults.
+  // Returns the topic's configs that a mirror copies, with the source's defaults filled in.
   [[nodiscard]] config::Values settings_of(const Surveyed& topic) const;
 
  private:
@@ -51,23 +56,26 @@ class Survey {
   config::Values defaults_;
 };
 
-// The answers to visits that need no repeating.
+// A cache of the source's VisitSource responses for the topics whose request need not be repeated.
 class VisitMemory {
  public:
   struct Question {
     wire::VisitSourceRequest::Topic asked;
-    std::int64_t stamp = 0;  // in the survey
-    // Of a merged table: its settings here. It needs the peer's ends after each change of them.
+    // The topic's stamp in the survey.
+    std::int64_t stamp = 0;
+    // For a compacted merged topic, its local settings. The link needs the peer's end offsets again
+    // after each change of them.
     std::optional<config::Values> table;
 
     friend bool operator==(const Question&, const Question&) = default;
   };
 
-  // Without ends.
+  // Returns the cached response, without end offsets. Returns std::nullopt if there is none for an
+  // equal request, or if it has expired.
   [[nodiscard]] std::optional<VisitAnswer> recall(const Question& question,
                                                   base::Instant now) const;
   void keep(Question question, VisitAnswer answer, base::Instant now);
-  // Forgets the topics that are gone.
+  // Drops the responses for the topics that are not in the survey.
   void keep_only(const Survey& survey);
 
  private:

@@ -1,5 +1,5 @@
-// What stands against a switchover, and what it would leave out, judged before anything is fenced.
-// Pure; any loop.
+// Finds what prevents a switchover, and which topics it would leave out, before any source topic is
+// fenced. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -15,14 +15,19 @@ namespace moldau::links {
 
 using Remark = wire::ManageLinkResponse::Remark;
 
-// A topic as its source has just shown it.
+// A topic as the source cluster has just described it.
 struct SeenTopic {
   base::TopicId id;
   std::size_t partitions = 0;
-  bool matches = false;   // the link's pattern
-  bool may_alter = true;  // its settings
-  std::string refusal;    // why the source tells no more, or why its ends are no good
-  config::Values linked;  // moldau.link.*, of the mirrors' sources
+  // True if the link's pattern matches the topic.
+  bool matches = false;
+  // True if the link's principal has AlterConfigs on the topic.
+  bool may_alter = true;
+  // Says why the source gave no more information, or why its end offsets are unusable; empty if
+  // neither is so.
+  std::string refusal;
+  // The topic's moldau.link.* settings. They are filled in only for the source topics of mirrors.
+  config::Values linked;
 };
 
 struct SeenSource {
@@ -30,13 +35,14 @@ struct SeenSource {
   std::map<base::TopicName, SeenTopic> topics;
 };
 
-// `told`: the link's description. `note`: its manager's, or null. One remark for each topic that
-// cannot go.
+// Returns one remark for each of the `mirrors` that cannot be switched over. `told` is the link's
+// description, and `note` is the link manager's report, which may be null.
 [[nodiscard]] std::vector<Remark> switchover_obstacles(
     const std::vector<LocalTopic>& mirrors, const wire::DescribeLinksResponse::Link& told,
     const LinkNote* note, const SeenSource& source, const std::string& own_cluster_id);
 
-// The source's matching topics that are neither among `mirrors` nor written here already.
+// Returns one remark for each source topic that matches the link's pattern, but is neither among
+// `mirrors` nor already written in this cluster.
 [[nodiscard]] std::vector<Remark> topics_left_out(const std::vector<LocalTopic>& mirrors,
                                                   const wire::DescribeLinksResponse::Link& told,
                                                   const SeenSource& source);

@@ -1,4 +1,5 @@
-// The topics of one switchover go together, and wait for no other topic. Pure; any loop.
+// Makes the topics of one switchover advance together, without waiting for any other topic. The
+// code does no I/O and runs on any loop.
 #pragma once
 
 #include <map>
@@ -13,11 +14,13 @@ namespace moldau::links {
 using Plans = std::map<base::TopicName, Plan>;
 using Switchover = std::vector<LocalTopic>;
 
-// Empty unless the topic drains, in a switchover that has an id.
+// Returns the id of the switchover in which the topic is draining. It is empty if the topic is not
+// draining, or the switchover has no id.
 [[nodiscard]] std::string_view switchover_of(const LocalTopic& topic [[clang::lifetimebound]]);
 
-// Yields the link's switchovers whose topics all have their records. In the others no topic keeps
-// the change that seals it, and when one becomes a mirror again, all do.
+// Returns the link's switchovers in which every topic has all its records. For the other
+// switchovers it edits `plans`: no topic keeps the change that would seal it, and if one topic's
+// plan cancels the switchover, all do.
 [[nodiscard]] std::vector<Switchover> drained_switchovers(const Situation& situation,
                                                           std::string_view link, Plans& plans);
 

@@ -1,6 +1,7 @@
-// Where a consumer's leader epoch ends in a linked topic. The consumer may have that epoch from
-// another cluster, whose elections were at other offsets, so only its term says something here.
-// Followers and links go by the log alone. Pure; any loop.
+// Computes the end offset of a consumer's leader epoch in a linked topic. The consumer may have the
+// epoch from another cluster, whose elections happened at other offsets. So only the term (the
+// writer period) to which the epoch belongs has a meaning here. Followers and links use the log's
+// own epochs instead. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstdint>
@@ -12,25 +13,32 @@
 
 namespace moldau::links {
 
-// The consumer keeps its position, wherever that is.
+// An end offset that lets the consumer keep its position, wherever that is.
 inline constexpr base::Offset kOpenTermEnd{INT64_MAX};
 
-// An epoch that is further above a writer's own is not of one of its mirrors.
+// A leader epoch that exceeds the writer's current one by more than this does not come from one of
+// the writer's mirrors.
 inline constexpr std::int32_t kEpochsAboveWriterMax = 100;
 
 struct TermFacts {
-  // The first epoch and offset of each term but the first; the offset is -1 when it is not known.
+  // The first leader epoch and offset of each term except the first. An offset is -1 if it is
+  // unknown.
   std::vector<logstate::EpochEntry> terms;
   base::LeaderEpoch leader_epoch{0};
   base::Offset log_end{0};
-  bool writes = false;  // the last term is this cluster's
-  // Of a mirror: records of this epoch or an earlier one were truncated here.
+  // True if this cluster is the writer in the last term.
+  bool writes = false;
+  // For a mirror that has truncated diverged records, the highest leader epoch that they can have
+  // had. Otherwise it is -1.
   base::LeaderEpoch rewound_epoch{-1};
-  // The last term that begins at or below the requested epoch may have rivals below this epoch.
+  // Applies to the last term that begins at or below the requested epoch. Epochs of that term below
+  // this value may belong to another cluster that was promoted independently.
   base::LeaderEpoch above_rivals{0};
 };
 
-// Nothing when the log's own epochs tell it. Not for an epoch of a term that is unknown here.
+// Returns the offset at which the `requested` epoch ends, or std::nullopt if the log's own leader
+// epoch cache gives the right result. The epoch must not belong to a term that this cluster does
+// not know.
 [[nodiscard]] std::optional<base::Offset> end_by_terms(base::LeaderEpoch requested,
                                                        const TermFacts& facts,
                                                        const logstate::LeaderEpochCache& log);

@@ -1,4 +1,5 @@
-// What the controller may not do to a linked topic. Each function is a TopicRule.
+// The changes of a linked topic that the controller rejects. Each function is a TopicRule, and
+// returns std::nullopt if the change is allowed.
 #pragma once
 
 #include <optional>
@@ -7,14 +8,14 @@
 
 namespace moldau::links {
 
-// A client may not change what links keep among a topic's settings.
+// Rejects a client's change of the topic settings moldau.link.*, which only links may write.
 [[nodiscard]] std::optional<metadata::TopicError> check_link_keys(
     const metadata::TopicProposal& change);
-// Compaction stays on, or off, while regions merge the topic.
+// Rejects turning compaction on or off while the topic is merged with other regions.
 [[nodiscard]] std::optional<metadata::TopicError> check_merge_kind(
     const metadata::TopicProposal& change);
-// A client may neither set a residency rule that a link's copy breaks, nor widen one beyond that of
-// the topic from which the records come.
+// Rejects a client's residency rule if a link's copy of the topic is in a region that the rule
+// forbids, or if the rule is wider than that of the topic from which the records come.
 [[nodiscard]] std::optional<metadata::TopicError> check_linked_residency(
     const metadata::TopicProposal& change);
 

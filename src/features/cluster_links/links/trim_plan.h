@@ -1,5 +1,6 @@
-// A failover at a cut. While a mirror is sealing, its leaders find their tails, a side topic saves
-// them, and they are truncated. Pure; any loop.
+// Plans a failover at a cut, a set of end offsets that splits no transaction. While the mirror is
+// in the phase Sealing, its leaders find their tails (the records beyond the cut), a side topic
+// saves those, and the replicas truncate them. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <optional>
@@ -10,23 +11,27 @@
 
 namespace moldau::links {
 
-// kNone unless the topic is sealing.
+// Returns the stage of the topic's failover, or kNone if the topic is not in the phase Sealing.
 [[nodiscard]] Trim::Stage trim_stage(const LocalTopic& topic);
-// Null for a partition that keeps every record.
+// Returns the partition's tail, or null if the partition keeps every record.
 [[nodiscard]] const Tail* tail_at(const TopicState& state [[clang::lifetimebound]],
                                   std::size_t partition);
 
-// What a failover of this mirror begins with.
+// Returns the Trim with which a failover of the mirror starts: kFinding if it has a cut to truncate
+// to, and otherwise kNone.
 [[nodiscard]] Trim first_trim(const metadata::Image& image, const LocalTopic& mirror);
-// Why these mirrors of a link cannot fail over without its others; empty when they can.
+// Returns an error message if transactions have used one of `mirrors` together with another mirror
+// of the link, so that they must fail over together. Otherwise it returns an empty string.
 [[nodiscard]] std::string split_refusal(const metadata::Image& image, const std::string& link,
                                         const std::vector<LocalTopic>& mirrors);
 
-// The state that follows kFinding, once all leaders have looked. It may be stored only when the
-// image's cut is pinned, and the groups have their offsets.
+// Returns the state that follows the stage kFinding, or std::nullopt until all leaders have
+// searched for their tails. The caller may store it only after pin_cut() has succeeded for this
+// metadata image, and the groups' offsets are committed.
 [[nodiscard]] std::optional<TopicState> with_tails_found(const Situation& situation,
                                                          const LocalTopic& topic);
-// Where the topic's present step truncates the partition, in a failover or in failing back.
+// Returns the offset to which the topic's current step truncates the partition, in a failover or a
+// failback. Returns std::nullopt if the step does not truncate it.
 [[nodiscard]] std::optional<base::Offset> truncation_of(const LocalTopic& topic,
                                                         std::size_t partition);
 

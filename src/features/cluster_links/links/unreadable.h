@@ -1,5 +1,5 @@
-// A stored value that cannot be read stops the links of its topic, until an operator gives it up.
-// Pure; any loop.
+// If a topic's stored link state has a value that cannot be parsed, links stop handling the topic
+// until an operator discards that value. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <optional>
@@ -11,18 +11,22 @@
 
 namespace moldau::links {
 
-// In the place of the cluster in a fence that could not be read.
+// This replaces the cluster id in a fence whose stored value could not be parsed.
 inline constexpr std::string_view kUnknownCluster = "unknown";
 
-// What stops the topic, and the way out. Empty when all of its state can be read.
+// Returns a message that names the unreadable setting and the command that discards it. Returns an
+// empty string if all of the topic's state is readable.
 [[nodiscard]] std::string unreadable_problem(const LocalTopic& topic);
-// The same for what a source has told of the topic with that name.
+// Returns a message like that of unreadable_problem() for the state that a source has sent for its
+// topic `name`, or an empty string if that state is readable.
 [[nodiscard]] std::string unreadable_at_source(const TopicState& state, std::string_view name);
-// Nothing when both can be read.
+// Returns a plan that only reports the problem if the local or the source topic's state is
+// unreadable, and otherwise std::nullopt. `local` may be null.
 [[nodiscard]] std::optional<Plan> stop_if_unreadable(const LocalTopic* local,
                                                      const SourceTopic& source);
 
-// Drops those values. The topic neither becomes writable by that, nor loses a record.
+// Returns the changes that discard the topic's unreadable values. They never make the topic
+// writable, and lose no record.
 [[nodiscard]] std::vector<Change> plan_forgetting_unreadable(const metadata::Image& image,
                                                              const LocalTopic& topic);
 

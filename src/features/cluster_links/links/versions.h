@@ -1,11 +1,12 @@
-// Last writer wins, for one partition of a merged table. An import is appended only if its version
-// is above that of its key in the log, and a local write gets a time above all that the log has. So
-// for each key the order of the log is that of the versions, and compaction and consumers come to
-// the same table in every region.
+// Implements last-writer-wins for one partition of a compacted merged topic. An import, which is a
+// record from another region, is appended only if its version is higher than that of its key in the
+// log. A local write gets a timestamp above all in the log. So each key's records are in the order
+// of their versions, and compaction and consumers arrive at the same values in every region.
 //
-// An import of time T can lose only against records of time T or later. VersionWindow therefore
-// needs no index of the whole table: it holds the keys of the log from the first such record on,
-// which are those written while the import was on its way. Pure; one owner at a time.
+// An import with timestamp T can lose only against records with timestamp T or later. VersionWindow
+// therefore needs no index of the whole topic. It holds the keys from the first such record on,
+// which are those written while the import was on its way. The code does no I/O, and each object
+// has one owner at a time.
 #pragma once
 
 #include <compare>
@@ -23,34 +24,43 @@
 
 namespace moldau::links {
 
+// Orders the writes of one key: by timestamp, then by the origin that wrote them, then by offset.
 struct Version {
   base::Timestamp time{-1};
   base::ProducerId origin{-1};
-  base::Offset end{-1};  // of its batch at the origin
+  // The end offset of the record's batch in the log to which it was first written.
+  base::Offset end{-1};
 
   friend auto operator<=>(const Version&, const Version&) = default;
 };
 
-// What was written before its topic was merged has the producers' times, which follow no order. It
-// has the time 0.
+// Returns the version of the batch's records. `holder` is the origin id of the log that contains
+// the batch. A batch from before the topic was merged has producer timestamps, which follow no
+// order, so its version has the time 0.
 [[nodiscard]] Version version_of(const record::BatchHeader& header, base::ProducerId holder);
 
 struct ImportTerms {
   base::ProducerId peer_origin;
-  base::Offset from{0};    // in the peer's log; the first batch may begin before it
-  base::Offset offset{0};  // where the first import will be appended
+  // The first offset to import from the peer's log. The first batch may begin before it.
+  base::Offset from{0};
+  // The local offset at which the first imported batch will be appended.
+  base::Offset offset{0};
   base::Timestamp delete_horizon{0};
+  // Whether to fill Judged::losers, for the conflict topic.
   bool keeps_losers = false;
   std::string peer_cluster_id;
 };
 
 struct Judged {
+  // The batches to append to the local log.
   std::vector<record::StoredBatch> winners;
-  // The peer's own writes that have lost against another region's, as batches to produce.
+  // The peer's own writes that have lost against another region's, as batches to produce to the
+  // conflict topic.
   std::vector<record::StoredBatch> losers;
 };
 
-// Of a topic without compaction: the peer's own batches that end behind `imported`.
+// Selects the imports for a merged topic without compaction: all batches that the peer's own
+// clients wrote and that end after the peer's offset `imported`.
 [[nodiscard]] std::expected<Judged, std::string> take_all(const Batches& batches,
                                                           const ImportTerms& terms,
                                                           base::Offset imported,
@@ -60,24 +70,27 @@ class VersionWindow {
  public:
   explicit VersionWindow(base::SipKey secret) : secret_(secret) {}
 
-  // Whether it knows all records of that time and later, up to scanned_to().
+  // Reports whether the window covers all records with this timestamp or a later one, up to
+  // scanned_to().
   [[nodiscard]] bool reaches_back_to(base::Timestamp time) const { return valid_ && from_ <= time; }
   [[nodiscard]] base::Offset scanned_to() const { return scanned_to_; }
   [[nodiscard]] std::size_t size() const { return versions_.size(); }
 
-  // `first`: no record before it has that time or a later one.
+  // Starts an empty window for the records with timestamp `time` or later. The scan starts at
+  // offset `first`, and no record before it may have such a timestamp.
   void begin(base::Timestamp time, base::Offset first);
   void forget();
-  // From now on it takes only the keys of these batches, so it is good for judging them alone.
-  // That bounds its memory when very many keys were written meanwhile.
+  // Restricts the window to the keys in `imports`, after which it can judge only those batches.
+  // That bounds its memory when very many keys were written in the meantime.
   [[nodiscard]] std::expected<void, std::string> narrow_to(const Batches& imports);
   [[nodiscard]] bool narrowed() const { return narrowed_; }
 
-  // The committed batches of the log from scanned_to() up to `upto`.
+  // Adds the keys of `batches`, which are the local log's committed batches from scanned_to() up to
+  // `upto`.
   [[nodiscard]] std::expected<void, std::string> scan(const Batches& batches, base::Offset upto,
                                                       base::ProducerId own_origin);
-  // Only when it has scanned to the log's end. It counts the winners as appended; if they are not,
-  // forget() has to follow.
+  // Decides which records of `imports` win. The window must have scanned to the log end offset. It
+  // assumes that the winners are then appended; if they are not, the caller must call forget().
   [[nodiscard]] std::expected<Judged, std::string> judge(const Batches& imports,
                                                          const ImportTerms& terms);
 
