@@ -36,6 +36,7 @@ struct Taken {
   // The new cut, or std::nullopt if the caller's known cut still includes every committed
   // transaction.
   std::optional<wire::Cut> cut;
+  // How far the cut lies in the past because it includes the stored cuts of mirror topics.
   base::Milliseconds64 age{0};
 };
 

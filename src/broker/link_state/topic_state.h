@@ -129,7 +129,8 @@ using Phase = std::variant<Open, Mirror, Draining, Sealing, Closing, Fenced, Sav
 inline constexpr auto kTransitions = [] {
   using enum config::LinkState;
   return std::to_array<std::pair<config::LinkState, config::LinkState>>({
-      {kMirror, kDraining},  // a switchover begins
+      // A switchover begins.
+      {kMirror, kDraining},
       // The switchover is cancelled.
       {kDraining, kMirror},
       // The mirror has all records, or a failover ends the switchover.
@@ -337,7 +338,9 @@ struct HistoryState {
   // The records that a side topic has to copy, by partition number. After a promotion, the entries
   // name the transactions that it aborted, so that the former writer can save all their records.
   Named<Tail> tails;
+  // For a restored topic, the ids that it had before, newest first.
   std::vector<base::TopicId> restored_ids;
+  // For a restored topic, the ids of the topics that had been merged into it, newest first.
   std::vector<base::TopicId> restored_peers;
   // The promotion history that the topic had when it was restored from tiered storage.
   std::optional<Lineage> restored;

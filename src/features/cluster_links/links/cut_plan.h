@@ -54,7 +54,7 @@ struct CutScope {
   TopicCuts beginning;
   // The topics in `wanted` whose state is stopped or refused.
   std::set<base::TopicId> halted;
-  // When the source's topics were listed.
+  // The start of the round in which the source's topics were listed.
   base::Instant listed;
 
   [[nodiscard]] static CutScope of(const metadata::Image& image, const LinkSpec& link,
