@@ -1,4 +1,5 @@
-// Ends the transactions of a mirror whose markers will never arrive. Any loop.
+// Builds abort markers for transactions that are open in a mirror topic and whose real markers will
+// never arrive from the source cluster. These functions may run on any event loop.
 #pragma once
 
 #include <set>
@@ -11,23 +12,31 @@
 
 namespace moldau::linker {
 
-// One for each open transaction, at the offsets from `first` on.
+// Returns one abort marker for each open transaction, at consecutive offsets starting with `first`.
 [[nodiscard]] std::vector<record::StoredBatch> abort_markers(
     const logstate::ProducerState& producers, base::Offset first, base::Timestamp now);
 
-// Whether the log has producers that only markers can pass to its new writer. A marker takes an
-// offset, and some readers of topics without transactions fail at such a gap.
+// Returns whether promoting this log (making the mirror writable) must append promotion_markers().
+// That is so if the log has a producer that is not already inherited as of the offset
+// `promoted_at`, or an inherited one that wrote only below `forked_at`, where a forked topic's own
+// records begin. Markers are avoided otherwise: each takes an offset, and some consumers of
+// non-transactional topics fail at such a gap.
 [[nodiscard]] bool needs_promotion_markers(const logstate::ProducerState& producers,
                                            base::Offset promoted_at, base::Offset forked_at);
-// What a promotion appends from `first` on: the aborts, and the marker that inherits the producers.
+// Returns the batches that a promotion appends, at offsets starting with `first`. They are an abort
+// marker for each open transaction and for each producer that wrote only below `forked_at`, and
+// then one marker that makes this cluster inherit the source cluster's producers.
 [[nodiscard]] std::vector<record::StoredBatch> promotion_markers(
     const logstate::ProducerState& producers, base::Offset first, base::Timestamp now,
     base::Offset forked_at);
 
-// Aborts the open transactions of `purged` among `batches`, which follow offset `from`. A marker
-// takes a free offset before its producer's next batch, or the place of that batch if it is an
-// emptied marker. A transaction that meets neither has lost no marker here, and stays as it is.
-// False when the free offsets are too few.
+// Adds abort markers to `batches`, the fetched batches that follow offset `from`. `purged` names
+// the producers whose open transaction has been compacted away at the source. Each marker takes an
+// unused offset before its producer's next batch, or replaces that batch if it is a marker that
+// compaction has emptied. If neither is possible because no offset at all is unused there, the
+// transaction has lost no marker in this range and stays open.
+//
+// Returns false if there are unused offsets, but too few for all markers.
 [[nodiscard]] bool insert_abort_markers(const logstate::ProducerState& producers,
                                         std::set<base::ProducerId> purged, base::Offset from,
                                         std::vector<record::StoredBatch>& batches);

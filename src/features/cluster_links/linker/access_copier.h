@@ -1,5 +1,7 @@
-// AccessCopier carries out links/access_plan.h for one link, in its manager's rounds. It plans
-// only when the source, this cluster or the ledger has changed. Loop 0.
+// AccessCopier copies ACLs, client quotas and SCRAM users from the source cluster of one link. The
+// link's manager calls it in every round, and it applies the steps that links/access_plan.h decides
+// on. It plans again only when something has changed at the source, in this cluster, or in the
+// link's ledger (the link settings that record what has been copied). It runs on event loop 0.
 #pragma once
 
 #include <map>
@@ -20,28 +22,40 @@ class AccessCopier {
 
   explicit AccessCopier(Home& home) : home_(&home) {}
 
-  // `topics`: what the round has planned for the link's topics.
+  // Reads the source if that is due, and stores the differences through the controller. `topics`
+  // holds what the current round has planned for the link's topics. `left_out` names the topics
+  // that the link's pattern does not match.
   rt::Task<> copy(client::Cluster* source, links::LinkSpec link, const TopicPlans* topics,
                   const links::LeftOut* left_out);
-  // Empty when the latest copy() has stored all that it should.
+  // Returns why the latest copy() could not store all its changes, or an empty string if it could.
   [[nodiscard]] std::string trouble() const;
-  // One for each kind that the link copies.
+  // Returns one status report for each kind of item (ACLs, quotas, users) that the link copies.
   [[nodiscard]] const std::vector<Note>& notes() const { return notes_; }
 
  private:
-  // One planning, and what has come of its steps.
+  // The inputs of one planning pass, and the results of applying its steps.
   struct Pass {
     links::LinkSpec link;
     std::string source_id;
     broker::ImagePtr image;
     config::Values ledger;
+    // True if the link takes over the source's changes in this pass.
     bool follows = false;
+    // True if the items that the source has copied "from this cluster" came from an earlier cluster
+    // with the same id.
     bool anew = false;
-    bool by_id_alone = false;  // the link has no topics to tell its source by
-    config::Values past;       // the marks and outdated items to store
-    std::string doubt;         // that the source is the cluster of the ledger
+    // True if the link has no topics, so that only the cluster id identifies its source.
+    bool by_id_alone = false;
+    // Ledger settings to store: positions in the source's metadata log, which reveal a later
+    // rollback of the source, and the items that a rollback has made outdated.
+    config::Values past;
+    // Why the source may not be the cluster that the ledger describes. Empty if nothing suggests
+    // that.
+    std::string doubt;
     std::map<metadata::AccessKind, Note> notes;
     std::vector<links::AccessStage> failed;
+    // True if the controller did not store a change for a transient reason, so the plan must be
+    // redone.
     bool outdated = false;
   };
 
@@ -56,11 +70,15 @@ class AccessCopier {
 
   Home* home_;
   SourceAccesses source_;
-  std::map<metadata::AccessKind, std::optional<links::Ledger>> inherited_;  // see AccessSituation
+  // Used only if this cluster was restored from another cluster's object store. It holds, for each
+  // kind, what the source had copied from that other cluster (links::AccessSituation::inherited).
+  std::map<metadata::AccessKind, std::optional<links::Ledger>> inherited_;
   base::Instant ask_at_;
-  std::string planned_for_;  // empty: plan again
+  // A digest of the inputs of the latest plan. An empty string forces a new plan.
+  std::string planned_for_;
   base::Instant retry_at_ = base::kNever;
-  int outdated_passes_ = 0;  // in a row
+  // The number of consecutive passes that ended with Pass::outdated.
+  int outdated_passes_ = 0;
   std::vector<Note> notes_;
 };
 

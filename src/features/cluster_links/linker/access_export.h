@@ -1,5 +1,5 @@
-// The source's side of copying ACLs, quotas and users: who may have them, and the audit of that.
-// Loop 0.
+// The source cluster's side of copying ACLs, client quotas and SCRAM users over a link. It runs on
+// event loop 0.
 #pragma once
 
 #include "linker/home.h"
@@ -9,6 +9,9 @@
 
 namespace moldau::linker {
 
+// Serves an ExportUsers request. It checks that the caller may read each requested kind of item,
+// returns the items if they differ from those the caller has, and audits denials and exports of
+// credentials.
 rt::Task<wire::ExportUsersResponse> export_access(Home* home, broker::RequestContext context,
                                                   wire::ExportUsersRequest request);
 

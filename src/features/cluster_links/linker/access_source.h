@@ -1,6 +1,7 @@
-// Asks a link's source for its ACLs, quotas and users. Moldau sends them only when they have
-// changed. Apache Kafka and older releases list them whole by Kafka's requests, so they are asked
-// less often the more they have. One loop.
+// Reads the ACLs, client quotas and SCRAM users of a link's source cluster. A Moldau source sends
+// them only when they have changed. Apache Kafka and older Moldau releases return full lists
+// (DescribeAcls, DescribeClientQuotas), so they are polled less often the longer the lists are. The
+// code runs on one event loop.
 #pragma once
 
 #include <map>
@@ -14,21 +15,30 @@
 
 namespace moldau::linker {
 
-// One kind at the source.
+// What the link knows about one kind of item (ACLs, quotas or users) at the source.
 struct SourceAccess {
   std::string digest;
-  std::string problem;  // then nothing else is known
+  // Why the items could not be read. If this is not empty, nothing else is known.
+  std::string problem;
   AccessSetPtr items;
+  // The items that the source has itself copied from this cluster, over a link in the other
+  // direction.
   links::Ledger taken;
-  std::string mark;                                   // that the ledger has yet to get
-  links::SourcePast past = links::SourcePast::kKept;  // since the mark in the ledger
+  // A position in the source's metadata log that the link has yet to store in its ledger (the link
+  // settings that record what has been copied). Empty if there is no new position.
+  std::string mark;
+  // Whether the source's metadata was rolled back since the position that the ledger has.
+  links::SourcePast past = links::SourcePast::kKept;
+  // True once the source has reported such a position.
   bool gives_marks = false;
-  std::optional<links::QuorumReach> reach;  // otherwise, as of after the items were read
+  // For a source that reports no position: how far its metadata log reached, according to a
+  // DescribeQuorum request that was sent after the items were read.
+  std::optional<links::QuorumReach> reach;
 };
 
 using SourceAccesses = std::map<metadata::AccessKind, SourceAccess>;
 
-// Brings the kinds in `known` up to date, and yields the time after which to ask again.
+// Refreshes every entry of `known` from the source. Returns how long to wait before the next call.
 rt::Task<base::Duration> ask_for_access(client::Cluster* source, std::string own_cluster_id,
                                         config::Values ledger, SourceAccesses* known);
 

@@ -1,4 +1,5 @@
-// `moldau link alter`, with the key file. Loop 0.
+// Implements `moldau link alter`, and checks and encrypts link settings before they are stored.
+// Credentials are encrypted with the keys in moldau.links.key.file. The code runs on event loop 0.
 #pragma once
 
 #include <expected>
@@ -11,9 +12,11 @@
 
 namespace moldau::linker {
 
-// Why this cluster cannot do what these settings ask for; empty when it can.
+// Returns why this cluster cannot support these link settings, or an empty string if it can.
 [[nodiscard]] std::string settings_refusal(const Home& home, const config::Values& settings);
-// Encrypts the credentials if the cluster does that. `link` is not encrypted, and has its id.
+// Returns `link` in the form in which it is stored. Its credentials are encrypted if this broker
+// has a key file or another link is encrypted. `link` must be unencrypted and must already have its
+// id.
 rt::Task<std::expected<links::LinkSpec, std::string>> ready_to_store(Home* home,
                                                                      links::LinkSpec link);
 

@@ -1,4 +1,6 @@
-// What one part of a link has carried of a topic's state, and what it has not. Values; loop 0.
+// The result of copying a mirror topic's secondary state, such as share group offsets and group
+// settings, over a link: which errors occurred and what was left uncopied. These are plain values,
+// used on event loop 0.
 #pragma once
 
 #include <map>
@@ -9,17 +11,19 @@
 
 namespace moldau::linker {
 
-// Of each kind, for each topic.
+// The most remarks, and the most groups of each kind, that are listed for one topic.
 inline constexpr std::size_t kRemarksMax = 20;
 
 struct Carried {
-  // A lasting problem hides one that passes.
+  // Records an error that holds up a switchover. `lasts` means that the error is permanent. The
+  // first error is kept, except that a permanent error replaces a transient one.
   void hold(std::string why, bool lasts) {
     if (!problem.empty() && (lasting || !lasts)) return;
     problem = std::move(why);
     lasting = lasts;
   }
-  // `unless`: there is nothing to say if that topic is promoted too.
+  // Adds a remark for the operator about state that the link does not copy. If `unless` names a
+  // topic, the remark does not apply when that topic is promoted too.
   void remark(std::string text, base::TopicName unless = {}) {
     if (remarks.size() >= kRemarksMax) {
       remarks.try_emplace("There is more that the link does not carry.");
@@ -28,10 +32,14 @@ struct Carried {
     }
   }
 
-  std::string problem;   // a switchover does not end while there is one
-  bool lasting = false;  // it will not pass by itself, so a switchover does not begin
-  // Those without the source's offsets. The empty id stands for groups whose names are not known.
+  // The current error, or an empty string. A switchover cannot complete while there is an error.
+  std::string problem;
+  // True if `problem` will not go away by itself. A switchover then refuses to begin.
+  bool lasting = false;
+  // The groups that did not get their offsets from the source, each with the reason. The empty
+  // group id stands for groups whose names the link does not know.
   std::map<base::GroupId, std::string> groups_left;
+  // Maps the text of each remark to its `unless` topic; see remark().
   std::map<std::string, base::TopicName> remarks;
 };
 

@@ -1,5 +1,5 @@
-// What a broker does for an operator's command, and for the visit of another cluster's link. Loop
-// 0.
+// How a broker serves an operator's `moldau link` commands, and the VisitSource requests that other
+// clusters' links send when this cluster is their source. The code runs on event loop 0.
 #pragma once
 
 #include "linker/home.h"
@@ -8,20 +8,24 @@
 
 namespace moldau::linker {
 
-// Pure. `wanted` is the link that a command creates, encrypts or decrypts.
+// Returns the metadata changes that a command requires, or its error. This is a pure function.
+// `wanted` is the resulting link for a command that creates, encrypts or decrypts a link.
 [[nodiscard]] Planned<Intent> plan_command(const metadata::Image& image,
                                            const wire::ManageLinkRequest& request,
                                            const links::LinkSpec& wanted,
                                            const SwitchoverFindings& findings,
                                            const links::LeftOut& left_out);
 
-// A switchover and a failover are only begun here; the manager of the links takes them to their
-// end.
+// Serves a ManageLink request: plans the command and has the controller store the changes. A
+// switchover or failover is only started here; the broker that manages the links completes it.
 rt::Task<wire::ManageLinkResponse> run_command(Home* home, wire::ManageLinkRequest request);
 
 rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
                                                      wire::DescribeLinksRequest request);
 
+// Serves a VisitSource request from another cluster's link. It stores what the request changes in
+// this cluster's topics, such as a new mirror or the fencing for a switchover. The response has
+// each topic's link state and, where the link needs them, its end offsets.
 rt::Task<wire::VisitSourceResponse> receive_visit(Home* home, broker::AdmittedVisit visit);
 
 }  // namespace moldau::linker

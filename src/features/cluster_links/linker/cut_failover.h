@@ -1,5 +1,7 @@
-// The first stage of a failover at a cut: it pins the cut, gives the groups its offsets, and stores
-// the tails that the leaders have found. Loop 0.
+// The first stage of a failover to a cut, which is a set of end offsets that splits no transaction.
+// The stage pins the stored cut so that no newer one replaces it, and resets the groups to the
+// cut's offsets. It also stores each partition's tail: the records beyond the cut, which the leader
+// has located and which will be truncated. The code runs on event loop 0.
 #pragma once
 
 #include <map>
@@ -9,11 +11,13 @@
 
 namespace moldau::linker {
 
-// For all topics in that stage. Yields what holds them up.
+// Advances all topics that are in this stage. Returns an error message for each topic that is
+// blocked.
 rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(Home* home, broker::ImagePtr image,
                                                                 const links::Reports* reports);
 
-// Before a link is deleted, and its cut's offsets with it. Yields what has gone wrong.
+// Commits the group offsets of a link's stored cut. It is called before the link is deleted, since
+// the cut is deleted with it. Returns an error message, or an empty string on success.
 rt::Task<std::string> leave_cut_to_groups(Home* home, broker::ImagePtr image, std::string link);
 
 }  // namespace moldau::linker

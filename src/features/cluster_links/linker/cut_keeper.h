@@ -1,5 +1,7 @@
-// CutKeeper asks the source of one link for cuts, and stores the newest that the mirrors have
-// reached. Loop 0; stop() is awaited before its end.
+// CutKeeper requests cuts from the source cluster of one link, and stores the newest cut that the
+// mirror topics have reached. A cut is a set of end offsets that splits no transaction; a failover
+// truncates to it (docs/internals/cuts.md). The object runs on event loop 0. Await stop() before
+// destroying it.
 #pragma once
 
 #include <cstdint>
@@ -20,19 +22,24 @@ class CutKeeper {
  public:
   explicit CutKeeper(Home& home) : home_(&home), loop_(&home.loop()), scope_(*loop_) {}
 
-  // In each round, before its changes are made: a topic has its cut before it becomes a mirror.
+  // Updates the link and the topics for which cuts are kept. The link's manager calls this in every
+  // round before it applies the round's changes, so a topic has a cut before it becomes a mirror.
   rt::Task<> follow(client::Cluster* source, links::LinkSpec link, links::CutScope topics,
                     const links::Reports* reports);
-  // A cut is taken soon, although no transaction may have committed.
+  // Makes the source take a new cut soon, even if no transaction has committed since the last one.
   void renew() { outdated_ = true; }
-  // False while the link can have no cut at all.
+  // Returns false while the link cannot have any cut, because the source offers none or this
+  // cluster cannot store one.
   [[nodiscard]] bool has_cuts() const {
     return source_knows_cuts_ && source_gives_cuts_ && can_store_;
   }
-  // Asks for a cut from after this moment, in the place of the one that was awaited.
+  // Starts waiting for a cut that is requested after this call. It replaces any earlier wait.
   void await_next();
-  // Whether that cut is stored, and the mirrors have all its records.
+  // Returns whether the cut that await_next() waits for is stored, and the mirrors have all its
+  // records.
   [[nodiscard]] bool has_awaited() const { return awaited_ && awaited_->ends.empty(); }
+  // Writes the age of the stored cut, and any error that blocks a newer one, into the link's
+  // status.
   void tell(links::LinkNote& note) const;
   rt::Task<> stop();
 
@@ -41,11 +48,11 @@ class CutKeeper {
   void forget_pending();
   void look_at_awaited(const links::Reports& reports);
   rt::Task<> keep_asking();
-  // True when it has brought a cut.
+  // Sends one TakeCut request to the source. Returns true if the response has a new cut.
   rt::Task<bool> ask();
   rt::Task<> keep_storing();
   rt::Task<> store_reached(links::TopicCuts beginning);
-  // Empty unless the link can have no cut at all.
+  // Returns why the link cannot have any cut, or an empty string if it can have one.
   [[nodiscard]] std::string why_none(const metadata::Image& image,
                                      const links::Reports& reports) const;
   void sweep(links::TopicCuts& cuts, const metadata::Image& image) const;
@@ -56,9 +63,11 @@ class CutKeeper {
   rt::Loop* loop_;
   links::LinkSpec link_;
   links::CutScope topics_;
-  // The pending cuts are for these mirrors, by name: their ids, and since when they are mirrors.
+  // The mirrors to which the cuts in `pending_` apply. Each name maps to the topic id and to the
+  // time at which the topic became a mirror.
   std::map<std::string, std::pair<base::TopicId, base::Timestamp>> mirrors_;
   std::size_t partitions_ = 0;
+  // The cuts received from the source that the mirrors have yet to reach, oldest first.
   std::vector<links::SourceCut> pending_;
   std::int64_t stamp_ = 0;
   std::uint64_t forgettings_ = 0;
@@ -67,21 +76,26 @@ class CutKeeper {
   bool source_knows_cuts_ = true;
   bool source_gives_cuts_ = true;
   bool can_store_ = true;
-  base::Instant asked_;  // for the newest cut
+  // When the newest cut was requested.
+  base::Instant asked_;
   std::optional<base::Instant> awaited_from_;
   std::optional<links::AwaitedEnds> awaited_;
   links::AwaitedEnds::Ends reached_;
   std::string awaited_obstacle_;
   base::Instant renew_at_;
   base::Instant store_at_;
-  std::optional<base::Timestamp> good_until_;  // the stored cut has all commits before it
+  // The stored cut includes every transaction that committed at the source before this time.
+  std::optional<base::Timestamp> good_until_;
   std::string source_problem_;
   std::string obstacle_;
-  rt::Mutex turn_{*loop_};  // of whoever changes `pending_` or stores
+  // Held by any task that changes `pending_` or stores a cut.
+  rt::Mutex turn_{*loop_};
   rt::Signal news_{*loop_};
-  // Its own connections, since a response takes a while and the rounds must not wait behind it.
+  // A separate client for the source. A TakeCut response takes a while, and the manager's requests
+  // must not queue behind it.
   std::unique_ptr<client::Cluster> source_;
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::linker

@@ -1,4 +1,5 @@
-// Asks a source where leader epochs have ended. One loop.
+// Asks a link's source cluster for the end offsets of leader epochs (OffsetForLeaderEpoch). The
+// code runs on one event loop.
 #pragma once
 
 #include <map>
@@ -12,11 +13,15 @@ namespace moldau::linker {
 
 using EpochEnds = std::map<std::pair<base::TopicName, base::PartitionIndex>, base::Offset>;
 
-// A partition is missing when it is worth asking again, and has -1 when the source will never tell.
+// Sends `request` to the broker `leader`, and returns the end offset for each partition. A
+// partition is missing from the result after a retriable error. Its offset is -1 if the source will
+// never report it.
 rt::Task<EpochEnds> ask_epoch_ends(client::Cluster* cluster, base::BrokerId leader,
                                    wire::OffsetForLeaderEpochRequest request);
 
-// Where the own batches of a fork begin. Empty for another topic, and when a leader does not tell.
+// For a source topic that is a fork (it began with another topic's records), returns the offset in
+// each partition at which its own records begin. Returns an empty list for any other topic, and if
+// a leader does not respond.
 rt::Task<links::Offsets> ask_fork_point(client::Cluster* cluster, const links::SourceTopic* topic);
 
 }  // namespace moldau::linker

@@ -1,6 +1,7 @@
-// What a source has of groups beside their offsets: their settings, and the groups that it hides
-// from the link. Moldau tells both at a visit. Apache Kafka and releases before 0.9.0 are asked by
-// Kafka's requests, which tell less. Loop 0.
+// Reads what a link needs to know about its source cluster's groups besides their offsets: their
+// settings, and whether ACLs hide groups from the link's principal. A Moldau source reports both in
+// a VisitSource response. Apache Kafka and releases before 0.9.0 are queried with Kafka's own
+// requests, which reveal less. The code runs on event loop 0.
 #pragma once
 
 #include <map>
@@ -17,31 +18,38 @@ namespace moldau::linker {
 
 using GroupTopics = std::map<base::GroupId, std::set<base::TopicName>>;
 
-// The topics in which each group has offsets, whatever its kind. A group that the client may not
-// describe has none.
+// Returns the topics in which each of `groups` has offsets, for consumer groups and share groups
+// alike. A group that the client may not describe is left out.
 rt::Task<client::ClientResult<GroupTopics>> topics_read_by(client::Cluster* cluster,
                                                            std::vector<client::ListedGroup> groups);
 
 struct GroupCensus {
   std::map<base::GroupId, config::Values> settings;
+  // For each group's dead-letter settings, the principal that set them.
   std::map<base::GroupId, config::Values> letter_authors;
-  std::set<base::GroupId> denied;            // the link may not describe their settings
-  bool lists_settings = true;                // no other group that the link may see has any
-  std::set<base::TopicName> hidden_readers;  // groups read them that the link may not see
-  std::string hidden_problem;                // why those topics are not known
-  std::size_t bytes = 0;                     // about what the source has sent
+  // The groups whose settings the link's principal may not describe.
+  std::set<base::GroupId> denied;
+  // True if the listing is complete: no other group that the link may see has any settings.
+  bool lists_settings = true;
+  // The topics that are read by groups which the link's principal may not see.
+  std::set<base::TopicName> hidden_readers;
+  // Why `hidden_readers` could not be determined. Empty if it could.
+  std::string hidden_problem;
+  // The approximate size of the source's responses. It decides how often the link asks.
+  std::size_t bytes = 0;
 };
 
-// `shares`: the source's share groups. The hidden groups are asked for only `with_hidden`.
+// Reads the census from the source. `shares` holds the source's share groups. The topics of hidden
+// groups are requested only if `with_hidden` is true.
 rt::Task<client::ClientResult<GroupCensus>> take_census(client::Cluster* source,
                                                         const ShareGroups* shares,
                                                         bool with_hidden);
 
-// The source's side.
+// Builds this cluster's response when another cluster's link calls take_census() on it.
 rt::Task<wire::VisitSourceResponse> tell_census(Home* home, broker::RequestContext context,
                                                 bool with_hidden);
 
-// Of each group that has some.
+// Returns the settings of every group that has any in `image`.
 [[nodiscard]] std::map<base::GroupId, config::Values> group_settings_in(
     const metadata::Image& image);
 

@@ -1,6 +1,8 @@
-// GroupCopier gives the groups of this cluster the offsets that they have committed at the source,
-// no further than the mirrors and the link's cut reach. It knows for each topic how far it has come
-// with that. An error of one topic holds up no other. Loop 0.
+// GroupCopier copies committed offsets from the consumer groups of a link's source cluster to the
+// same groups in this cluster. A copied offset never exceeds the mirror's high watermark, or what
+// the link's cut (the transactionally consistent point at which a failover ends) covers. Progress
+// is tracked for each topic, so an error in one topic does not block another. The code runs on
+// event loop 0.
 #pragma once
 
 #include <map>
@@ -14,12 +16,17 @@
 
 namespace moldau::linker {
 
+// A mirror topic as the copiers of group state see it. The offset lists are indexed by partition.
 struct MirroredTopic {
   base::TopicId id;
-  base::Timestamp since;  // links::TopicState::since
-  links::Offsets ends;    // -1 for a partition whose leader has not reported
-  links::Offsets starts;  // below these the mirror lacks records
-  bool last = false;      // it is promoted after this copy
+  // When the topic became a mirror again after this cluster had written it; 0 if it never did.
+  base::Timestamp since;
+  // The high watermarks of the mirror; -1 for a partition whose leader has not reported.
+  links::Offsets ends;
+  // The offsets below which the mirror has no records.
+  links::Offsets starts;
+  // True if this is the final copy of offsets, after which the topic is promoted.
+  bool last = false;
 
   friend bool operator==(const MirroredTopic&, const MirroredTopic&) = default;
 };
@@ -30,34 +37,42 @@ class GroupCopier {
  public:
   GroupCopier(Home& home, CutKeeper& cuts) : home_(&home), cuts_(&cuts) {}
 
-  // A topic's groups as of the latest copy that had the topic.
+  // The status of one topic's group offsets, as of the latest copy() that included the topic.
   struct Standing {
-    // Every group has its offsets, or is in `left`.
+    // True if every group either has its offsets from the source or is listed in `left`.
     bool complete = false;
     std::string problem;
-    bool lasting = false;  // the problem will not pass by itself
+    // True if `problem` will not go away by itself.
+    bool lasting = false;
+    // The groups that did not get the source's offsets, each with the reason.
     std::map<base::GroupId, std::string> left;
-    // What was committed at the source before this is here.
+    // All offsets that were committed at the source before this time have been copied. Unset until
+    // that is known for some time.
     std::optional<base::Instant> as_of;
-    // A later reading, which holds once the mirror reaches its offsets.
+    // The time of a later read of the source's offsets. It becomes `as_of` once the mirror reaches
+    // `read_up_to`, the highest offsets of that read.
     std::optional<base::Instant> read_at;
     links::Offsets read_up_to;
   };
 
-  // A source whose offsets and ends stand still is read less often, the more it has to tell.
-  // `busy`: a switchover waits for the round.
+  // Returns whether it is time for the next copy(). While the source's committed offsets and the
+  // mirrors' ends do not move, the source is read less often the more offsets it has. `busy` means
+  // that a switchover is waiting for the manager's round, which makes copies rarer.
   [[nodiscard]] bool is_due(const std::string& groups, const MirroredTopics& topics,
                             base::Instant now, bool busy) const;
-  // `groups`: the link's pattern. Yields what has gone wrong for more than single topics.
+  // Copies the offsets once. `groups` is the link's pattern of group ids, and `own` is a client of
+  // this cluster. Returns an error that concerns more than single topics, or an empty string.
   rt::Task<std::string> copy(client::Cluster* source, client::Cluster* own, std::string groups,
                              MirroredTopics topics);
-  // A copy has no members that keep it from expiring, so this commits it again from time to time,
-  // until the source is known to lack its original. It needs no source.
+  // Commits copied offsets again from time to time. Their groups have no members here, so the
+  // offsets would otherwise expire after offsets.retention.minutes. An offset is renewed until the
+  // source is known not to have it any more. This works while the source is unreachable.
   rt::Task<> renew(links::LinkSpec link);
-  // Null before the topic's first copy.
+  // Returns the status of a topic, or null before its first copy().
   [[nodiscard]] const Standing* standing_of(const base::TopicName& topic) const;
+  // Writes the status of the topic that `note` names into `note`.
   void tell(links::TopicNote& note, base::Instant now) const;
-  // Forgets the topics that `keeps` is false for.
+  // Forgets every topic for whose name `keeps` returns false.
   template <class Keeps>
   void keep_only(Keeps keeps) {
     std::erase_if(standings_, [&](const auto& one) { return !keeps(one.first); });
@@ -65,25 +80,30 @@ class GroupCopier {
   }
 
  private:
+  // What the copier knows about one group's offset in one partition.
   struct Known {
     links::GroupOffset wanted;
-    bool settled = false;  // it need not be looked at again while the source's stays
-    std::string left;      // why the group keeps its own
+    // True if nothing needs to be done for this offset until it changes at the source.
+    bool settled = false;
+    // Why the group keeps its own offset instead of the source's. Empty if it takes the source's.
+    std::string left;
   };
   using KnownOffsets = std::map<base::GroupId, std::map<base::TopicPartition, Known>>;
   struct Pass;
-  // The source's offsets of one copy.
+  // The committed offsets that one copy() has read from the source.
   struct Reading {
     [[nodiscard]] const links::GroupOffset* find(const base::GroupId& group,
                                                  const base::TopicPartition& id) const;
 
     decltype(ReadOffsets::offsets) offsets;
     MirroredTopics topics;
-    std::optional<base::Instant> as_of;  // nothing when groups may be missing
+    // When the read began. Unset if errors may have left groups out.
+    std::optional<base::Instant> as_of;
   };
 
-  // Replaces the offsets that transactions have committed by the stored cut's, and the others by
-  // those of `covered_`.
+  // Holds back the offsets in `at_source` so that none is ahead of the link's cut. An offset that a
+  // transaction committed is replaced by the one in the stored cut, and any other by the one in
+  // `covered_`.
   void keep_to_cut(Pass& pass, ReadOffsets& at_source);
   void take_awaited(const Pass& pass, const Reading& present);
   [[nodiscard]] bool is_living_copy(const links::LocalTopic& mirror, const base::GroupId& group,
@@ -91,7 +111,8 @@ class GroupCopier {
                                     const links::OffsetHere& here) const;
   void take_source(Pass& pass, ReadOffsets at_source) const;
   rt::Task<> settle(client::Cluster* own, Pass* pass) const;
-  // Before a promotion: the offsets here that came from the source, and that it does not tell now.
+  // Runs before a promotion. Lists in the status those groups whose offsets here came from the
+  // source, but which the source has stopped reporting.
   rt::Task<> name_untold(client::Cluster* own, Pass* pass) const;
   GroupOffsets judge(Pass& pass, const base::GroupId& group, const ReadOffsets& here) const;
   [[nodiscard]] const Known* known(const base::GroupId& group,
@@ -104,8 +125,10 @@ class GroupCopier {
   MirroredTopics topics_;
   KnownOffsets known_;
   ToldGroups told_;
-  Reading covered_;                 // the mirrors have all that the source had when it was read
-  std::optional<Reading> awaited_;  // the next of that kind
+  // The latest read for which the mirrors have every record that the source had at that time.
+  Reading covered_;
+  // A later read, which replaces `covered_` once the mirrors have caught up with it.
+  std::optional<Reading> awaited_;
   base::Instant renew_at_;
   std::map<base::TopicName, Standing> standings_;
   base::Instant read_;
@@ -114,8 +137,8 @@ class GroupCopier {
   base::Duration pause_{0};
 };
 
-// Moves the offsets of the cluster's groups back that lie behind these ends. Yields, for each
-// topic in which some group may still be behind them, why.
+// Lowers every committed offset in this cluster that exceeds `ends` to that end. Returns an error
+// message for each topic in which some group may still be beyond the end.
 rt::Task<std::map<base::TopicName, std::string>> cap_group_offsets(client::Cluster* own,
                                                                    links::EndsByTopic ends);
 

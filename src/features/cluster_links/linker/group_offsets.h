@@ -1,5 +1,5 @@
-// Reads and commits the offsets of many groups at once. No function waits for one broker before it
-// asks the next. Loop 0.
+// Reads and commits the offsets of many consumer groups at once. Requests to different coordinators
+// are sent concurrently. The code runs on event loop 0.
 #pragma once
 
 #include <map>
@@ -18,40 +18,50 @@ using GroupOffsets = std::map<base::TopicPartition, links::GroupOffset>;
 using Coordinators = std::map<base::GroupId, base::BrokerId>;
 using TopicErrors = std::map<base::TopicName, wire::ErrorCode>;
 
-// What a coordinator of Moldau has last told of a group. It does not tell the same again.
+// The offsets of one group in the last OffsetFetch response of a Moldau coordinator. The next
+// request includes `digest`, and the coordinator omits the offsets if they are unchanged.
 struct ToldGroup {
   base::SharedBytes digest;
   std::vector<wire::OffsetFetchResponse::OffsetFetchResponseTopics> topics;
 };
 using ToldGroups = std::map<base::GroupId, ToldGroup>;
 
-// What could be had, also with an error.
+// The result of read_offsets(). It has the offsets that could be read, even if others failed.
 struct ReadOffsets {
-  // Fails if a request or a whole group has failed.
+  // Returns an error if a request or an entire group has failed. It ignores `topic_errors`.
   [[nodiscard]] client::ClientResult<void> check() const;
 
   std::map<base::GroupId, std::map<base::TopicPartition, links::OffsetHere>> offsets;
-  // Of single partitions, such as those with offsets of an open transaction.
+  // Errors of single partitions, by group and topic. An example is a partition with offsets pending
+  // in an open transaction.
   std::map<base::GroupId, TopicErrors> topic_errors;
   std::map<base::GroupId, wire::ErrorCode> group_errors;
-  std::optional<client::ClientError> failure;  // of a whole request
-  std::optional<ToldGroups> told;              // for the next reading, if this one was given some
-  std::set<base::GroupId> unchanged;           // their offsets are from `told`, and were not sent
+  // Set if an entire request has failed.
+  std::optional<client::ClientError> failure;
+  // The updated cache for the next read_offsets(). It is set only if this call was given a cache.
+  std::optional<ToldGroups> told;
+  // The groups whose offsets were taken from `told`, because the coordinator reported no change.
+  std::set<base::GroupId> unchanged;
 };
 
 enum class OffsetReading : std::uint8_t {
   kCommitted,
-  kStable,   // an open transaction's offsets are an error of their partitions
-  kOrigins,  // as kCommitted, with the origin of each
+  // Like kCommitted, but a partition with offsets pending in an open transaction gets an error.
+  kStable,
+  // Like kCommitted, and also reports when each offset was committed and whether a link copied it.
+  kOrigins,
 };
 
-// The groups of consumers; all when `pattern` is null.
+// Lists the consumer groups and Kafka Streams groups whose ids match `pattern`, with their
+// coordinators. A null `pattern` matches every group.
 rt::Task<client::ClientResult<Coordinators>> list_consumer_groups(client::Cluster* cluster,
                                                                   const std::string* pattern);
-// A group whose coordinator is not known yet is left out.
+// Finds the coordinator of each group. A group whose coordinator is not known yet is left out.
 rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* own,
                                                                std::vector<base::GroupId> groups);
-// The error of a failed listing becomes the `failure`.
+// Reads all committed offsets of `groups`. If `groups` holds an error, that error is returned as
+// ReadOffsets::failure. `told` is the cache that the previous call returned, if the caller keeps
+// one.
 rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster,
                                    client::ClientResult<Coordinators> groups, OffsetReading reading,
                                    std::optional<ToldGroups> told = std::nullopt);
@@ -60,14 +70,18 @@ struct GroupCommit {
   base::GroupId group;
   base::BrokerId coordinator;
   GroupOffsets offsets;
-  bool copied = false;  // from a source
-  bool last = false;    // a failover ends with these
-  // Members that read one of these topics are removed. They would repeat what transactions have
-  // committed at the source, and must join again to fetch these offsets.
+  // True if the offsets were copied from a link's source cluster.
+  bool copied = false;
+  // True if these are the final offsets of a failover.
+  bool last = false;
+  // If members that subscribe to one of these topics block the commit, the group's members are
+  // removed. They would otherwise repeat work that transactions have committed at the source. When
+  // they rejoin, they fetch these offsets.
   std::set<base::TopicName> evicts_for;
 };
 
-// For each commit the topics that were refused. Leader epochs are another cluster's, and left out.
+// Commits the offsets. Returns one result for each commit, in order, with the error of each topic
+// that was rejected. No leader epochs are committed, because they belong to another cluster.
 rt::Task<std::vector<client::ClientResult<TopicErrors>>> commit_offsets(
     client::Cluster* own, std::vector<GroupCommit> commits);
 

@@ -1,5 +1,6 @@
-// Gives the groups of this cluster the settings that they have at the source, also a group that has
-// not begun yet. A group that reads only other topics here is left alone. Loop 0.
+// Copies group settings from a link's source cluster to the same groups in this cluster, including
+// groups that have no offsets here yet. A group that has offsets here only in topics other than the
+// link's mirrors is left unchanged. The code runs on event loop 0.
 #pragma once
 
 #include "linker/carried.h"
@@ -8,6 +9,7 @@
 
 namespace moldau::linker {
 
+// Applies the settings in `census`. Returns, for each mirror topic, what could not be copied.
 rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(Home* home, client::Cluster* own,
                                                                   const links::LinkSpec* link,
                                                                   const MirroredTopics* topics,

@@ -1,5 +1,6 @@
-// Home is the own cluster as the links' management on loop 0 needs it: its metadata, the reports of
-// its leaders, and its controller.
+// LocalCluster gives the code that manages cluster links access to the cluster it runs in: to its
+// metadata, to status reports from its partition leaders, and to its controller. It is used on
+// event loop 0.
 #pragma once
 
 #include <functional>
@@ -25,17 +26,22 @@ class Home {
 
   [[nodiscard]] broker::BrokerServices& broker() const { return *broker_; }
   [[nodiscard]] rt::Loop& loop() const { return broker_->loop0(); }
+  // Returns the holder of a Kafka client that is connected to this cluster.
   [[nodiscard]] OwnCluster& own_cluster() { return own_; }
   [[nodiscard]] AccessCache& access() { return access_; }
   [[nodiscard]] bool is_compacted(const links::LocalTopic& topic) const;
+  // Bundles the metadata, the leaders' reports and the current time as input for the planning
+  // functions.
   [[nodiscard]] links::Situation situation(const metadata::Image& image,
                                            const links::Reports& reports) const;
+  // Returns the link name and region with which `link` identifies itself to its source.
   [[nodiscard]] config::LinkCaller caller(const links::LinkSpec& link) const;
   rt::Task<std::expected<client::ClusterOptions, std::string>> options_for(links::LinkSpec link);
 
-  // From all brokers that respond.
+  // Sends `request` to all unfenced brokers, and combines the reports of those that respond.
   rt::Task<links::Reports> gather(wire::ReportLinksRequest request);
-  // One result for each change. This broker's metadata has those that were made.
+  // Asks the controller to store `changes`, and returns one result for each. On return, this
+  // broker's metadata image includes the changes that succeeded.
   rt::Task<std::vector<Result>> store(std::vector<links::Change> changes);
 
  private:
@@ -48,7 +54,8 @@ class Home {
   AccessCache access_;
 };
 
-// The change was decided on old metadata, or no controller took it: it is to be planned anew.
+// Returns whether a change failed only because it was planned on outdated metadata, or because no
+// controller accepted it in time. The caller should then plan it again.
 [[nodiscard]] bool may_pass(const Home::Result& result);
 
 }  // namespace moldau::linker

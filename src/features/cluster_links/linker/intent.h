@@ -1,5 +1,5 @@
-// What the planning of an operator's command yields: changes for the controller, or a refusal.
-// Values; any loop.
+// The result of planning an operator's `moldau link` command: either metadata changes for the
+// controller, or an error. These are plain values, usable on any event loop.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +14,20 @@
 
 namespace moldau::linker {
 
+// The error with which a command is rejected.
 struct Refusal {
   wire::ErrorCode code = wire::ErrorCode::kInvalidRequest;
   std::string message;
 };
 
+// What a command is going to do.
 struct Intent {
   std::vector<links::Change> changes;
-  std::vector<base::TopicName> topics;  // that the command concerns
-  std::vector<std::int64_t> steps{};    // of a promotion's topics, after the changes
+  // The topics that the command affects.
+  std::vector<base::TopicName> topics;
+  // For a promotion, the value that the step counter (links::TopicState::step) of each of `topics`
+  // has after the changes.
+  std::vector<std::int64_t> steps{};
 };
 
 template <class T>

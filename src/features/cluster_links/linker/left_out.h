@@ -1,5 +1,6 @@
-// LeftOutTopics knows which topics of a link its present pattern does not match, as after the link
-// was altered or created again. No link copies such a topic. One loop; one update() at a time.
+// LeftOutTopics tracks the topics that belong to a link but do not match its current topic pattern,
+// for example after the link was altered or recreated. No link copies such a topic. The object is
+// used on one event loop, and calls of update() must not overlap.
 #pragma once
 
 #include <map>
@@ -13,7 +14,8 @@ namespace moldau::linker {
 
 class LeftOutTopics {
  public:
-  // It matches only what it has not matched before. The image outlives the call.
+  // Recomputes the set from `image`, which must outlive the call. Results are cached, so each name
+  // is matched against a pattern only once.
   rt::Task<> update(rt::Loop* loop, const metadata::Image* image);
   [[nodiscard]] const links::LeftOut& get() const { return left_out_; }
 

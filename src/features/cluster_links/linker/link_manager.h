@@ -1,7 +1,7 @@
-// LinkManager compares the topics of one link with their source, round after round, and has the
-// controller make the changes that links/plan.h decides on. It runs on one broker of the cluster,
-// and knows nothing that another could not find out again. Loop 0; stop() is awaited before its
-// end.
+// LinkManager is the control loop of one cluster link. In each round it compares the link's topics
+// with those of the source cluster, and asks the controller for the changes that links/plan.h
+// decides on. It runs on one broker of the cluster, and holds no state that another broker could
+// not rebuild. It lives on event loop 0. Await stop() before destroying it.
 #pragma once
 
 #include <map>
@@ -24,20 +24,24 @@
 
 namespace moldau::linker {
 
-// The links into a merged topic share what they have heard.
+// In-memory planning state for each merged topic (one that clients write in several regions). The
+// managers of all links into such a topic share its entry.
 using MergeMemories = std::map<base::TopicId, links::MergeMemory>;
 
 class LinkManager {
  public:
   LinkManager(Home& home, MergeMemories& memories, links::LinkSpec link);
 
-  // Whether it is for this link, as it connects to the source and is named there.
+  // Returns whether this manager can go on serving `link`: the name, the connection settings and
+  // the region that is declared to the source are all unchanged.
   [[nodiscard]] bool serves(const links::LinkSpec& link) const;
-  // A command has changed the link or one of its topics: the next round begins now.
+  // Starts the next round at once. It is called when a command has changed the link or one of its
+  // topics.
   void hurry();
-  // Has a round read everything afresh, unless one has begun to since then. True until it ends.
+  // Requests a round that reads everything from the source again, bypassing caches, unless such a
+  // round began at or after `since`. Returns true until that round has ended.
   [[nodiscard]] bool check(base::Instant since);
-  // Nothing before the first round has ended.
+  // Returns the status of the link and its topics, or nullopt before the first round has ended.
   [[nodiscard]] std::optional<links::LinkNote> note() const;
   rt::Task<> stop();
 
@@ -53,6 +57,7 @@ class LinkManager {
     bool internal = false;
     wire::ErrorCode error = wire::ErrorCode::kNone;
   };
+  // The end offsets of a source topic, and when they were learned.
   struct HeardEnds {
     links::Offsets ends;
     base::Instant at;
@@ -60,27 +65,32 @@ class LinkManager {
 
   // link_manager.cc
   rt::Task<> run();
-  // Each yields the problem of the link as a whole, if there is one.
+  // Runs one round. Like every step here that returns a string, it returns an error of the entire
+  // link, or an empty string.
   rt::Task<std::string> take_round(Round* round);
   void leave_out(Round& round) const;
   void plan(Round& round);
   rt::Task<> learn_fork_points(Round* round);
   rt::Task<> prove_tables(Round* round);
   rt::Task<> follow_cuts(Round* round);
-  // False when there was nothing to store.
+  // Sends the planned changes to the controller. Returns false if there were none.
   rt::Task<bool> carry_out(Round* round);
   void take_refusal(Round& round, const base::TopicName& name, const links::Change& refused,
                     const std::string& why) const;
   void keep_notes(const Round& round, std::string problem);
 
   // link_manager_promotion.cc
-  // Leaves the changes that seal topics only in switchovers that have their records and offsets.
+  // Copies the offsets of consumer groups. It also cancels this round's promotion of the topics of
+  // any switchover that still lacks records or offsets.
   rt::Task<std::string> copy_groups(Round* round);
-  // The same for share groups and the settings of groups.
+  // Copies share group offsets and group settings, and cancels this round's promotion of the topics
+  // of any switchover for which that failed. `drained` lists the switchovers that have all their
+  // records.
   rt::Task<> carry_state(Round* round, const std::vector<links::Switchover>* drained);
   [[nodiscard]] MirroredTopics mirrored(const Round& round,
                                         const std::vector<links::Switchover>& drained) const;
-  // Of topics that have left Apache Kafka, which cannot be fenced.
+  // Reads the source's end offsets of topics that were promoted away from Apache Kafka. Such a
+  // source cannot be fenced, so producers may still have written to it.
   rt::Task<> look_for_late_records(Round* round);
   void note_sources(const Round& round, links::LinkNote& note) const;
 
@@ -88,18 +98,22 @@ class LinkManager {
   rt::Task<std::string> find_topics(Round* round);
   rt::Task<std::string> learn_settings(Round* round);
   void refuse_unfit_merges(Round& round) const;
+  // Sends the VisitSource request, with which a link announces itself to a Moldau source and learns
+  // the link state of the source's topics.
   rt::Task<std::string> visit(Round* round);
   rt::Task<> learn_ends(Round* round);
   rt::Task<> learn_starts(Round* round);
 
   // link_manager_pace.cc
-  // Brings `listed_` up to date.
+  // Updates `listed_`, the list of the source's topics.
   rt::Task<client::ClientResult<void>> list_topics(Round* round);
   rt::Task<client::ClientResult<void>> list_by_metadata(Round* round, bool is_moldau);
-  // Sends only the topics whose answers are not known, and responds for all.
+  // Sends `request` with only those topics for which no cached response is valid. The returned
+  // response covers all topics of `request`.
   rt::Task<client::ClientResult<wire::VisitSourceResponse>> visit_changed(
       Round* round, wire::VisitSourceRequest request);
-  // Of these topics, the ones whose ends the source is asked for now. It knows their leaders then.
+  // Returns those of `names` whose end offsets should be requested from the source in this round.
+  // It also refreshes the client's metadata, so that their leaders are known.
   rt::Task<std::vector<base::TopicName>> choose_for_ends(Round* round,
                                                          std::vector<base::TopicName> names);
   void take_fetched_ends(const Round& round);
@@ -112,45 +126,60 @@ class LinkManager {
   broker::PacedLog log_;
   std::map<base::TopicName, KnownSettings> settings_;
   std::vector<ListedTopic> listed_;
-  base::Instant list_again_at_;  // of Apache Kafka
+  // When to list all topics of an Apache Kafka source again.
+  base::Instant list_again_at_;
   links::Survey survey_;
   links::VisitMemory visits_;
   std::map<base::TopicName, HeardEnds> ends_;
-  std::set<base::TopicName> fetching_;  // their leaders here have just heard of their ends
+  // The topics whose end offsets need no request, because recent fetch responses have reported
+  // them.
+  std::set<base::TopicName> fetching_;
   broker::ReplicationThrottle ends_pace_;
-  std::set<base::TopicId> announced_;  // the source has heard that their copying begins
+  // The topics for which the source has been notified that copying begins.
+  std::set<base::TopicId> announced_;
   AccessCopier access_{*home_};
   LeftOutTopics left_out_;
   CutKeeper cuts_{*home_};
   GroupCopier copier_{*home_, cuts_};
   StateCarrier carrier_{*home_};
   TableScans table_scans_;
-  std::string groups_problem_;  // of the copier's latest copy
+  // The error of the latest GroupCopier::copy(), or an empty string.
+  std::string groups_problem_;
   base::Instant next_late_look_;
   std::optional<links::LinkNote> note_;
   bool hurried_ = false;
   bool check_wanted_ = false;
-  bool checking_ = false;  // in this round
+  // True while the current round is one that check() has requested.
+  bool checking_ = false;
   std::optional<base::Instant> check_began_;
   rt::Signal pause_{*loop_};
   std::unique_ptr<client::Cluster> source_;
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
-// What one round has found. All of it is judged by one image.
+// What one round has learned and planned. The entire round uses the same metadata image.
 struct LinkManager::Round {
   broker::ImagePtr image;
   base::Instant began;
-  std::size_t source_partitions = 0;  // of all its topics
+  // The number of partitions in all topics of the source, including those that the link does not
+  // copy.
+  std::size_t source_partitions = 0;
   std::vector<links::SourceTopic> topics;
-  // For each topic of the source; one that has a plan before it is planned goes no further.
+  // The plan for each source topic. If an early step of the round has put a plan here, such as an
+  // error, the topic is not planned any further.
   std::map<base::TopicName, links::Plan> plans;
   links::Reports reports;
-  links::Situation situation;  // of the plans
-  // The topics of which the controller has refused a change, each with what is left to try instead.
+  // The inputs from which `plans` was computed.
+  links::Situation situation;
+  // The topics for which the controller has rejected a change, each with the fallback changes that
+  // remain to be tried.
   std::map<base::TopicName, std::vector<links::Change>> refused;
-  bool surveyed = false;       // the source has told its changes
-  bool knows_leaders = false;  // it has responded to Metadata
+  // True if the source has sent its topic list incrementally (links/survey.h), as only Moldau does.
+  bool surveyed = false;
+  // True if a Metadata response in this round has named the source's partition leaders.
+  bool knows_leaders = false;
+  // True if a switchover is copying the last records of some topic.
   bool draining = false;
   bool changed = false;
 };

@@ -1,6 +1,7 @@
-// LinkNode is one broker's part in the links of its cluster. It has each loop follow the metadata
-// and, on the broker with the lowest id, keeps a manager for each link and takes topics through
-// their transitions. While the cluster has no link it has no task. Loop 0.
+// LinkNode is the entry point of cluster links in one broker. It passes each metadata image to the
+// LoopLinks of every event loop. On the active broker with the lowest id, it also runs a
+// LinkManager for each link and drives topics through promotion and failback. It starts no task
+// while the cluster has no link. It lives on event loop 0.
 #pragma once
 
 #include <map>
@@ -31,12 +32,13 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   }
   void began_serving() override { image_applied(); }
   void image_applied() override;
-  // Also ends the connections to other clusters.
+  // Stops all tasks, and closes the connections to other clusters.
   void stop() override;
   rt::Task<> join() override;
   rt::Task<> remove_awaited_topics(broker::ApiContext* shard,
                                    std::set<base::TopicName>* names) override;
-  // Of every link, also one of which this broker leads no partition. In link_metrics.cc.
+  // Returns the metrics of every link, even one for which this broker leads no partition. It is
+  // defined in link_metrics.cc.
   rt::Task<broker::MetricFamilies> metrics() override;
 
   rt::Task<wire::DescribeResidencyResponse> describe_residency(bool all_topics);
@@ -52,13 +54,18 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   void keep_managers(const metadata::Image& image);
   rt::Task<> retire(LinkManager* manager);
   rt::Task<> run_transitions();
-  // False when no topic is in one.
+  // Advances each topic that is being promoted or is failing back. Returns false if there is no
+  // such topic, or if this broker does not manage the links.
   rt::Task<bool> take_transitions();
-  // Takes the mark from the mirrors that have become whole, while any is filling.
+  // Watches the mirrors of compacted topics that are flagged as filling (still making their first
+  // copy), and clears the flag of each that has caught up. It ends when none is left.
   rt::Task<> watch_fillings();
-  // Gives derived topics the rules that their origins have got since.
+  // Propagates residency rules to derived topics, such as those for diverged records, when the
+  // topic that they derive from has received a rule since their creation.
   rt::Task<> pass_rules_on();
-  // After a pause: while a topic takes long to fail back, and once when it is promoted again.
+  // Waits a few seconds, and then calls LoopPromotions::abort_abandoned() on every event loop. It
+  // runs repeatedly while a failback takes long, and once when a topic that has failed back is
+  // promoted again. With `if_failing_back`, it does nothing if the failback has ended meanwhile.
   rt::Task<> abort_abandoned(bool if_failing_back);
   rt::Task<> stop_all();
 
@@ -75,12 +82,15 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   std::vector<std::unique_ptr<LoopPromotions>> promotions_;
   LinkRates rates_;
   MergeMemories memories_;
-  std::map<std::string, std::unique_ptr<LinkManager>> managers_;  // by link
-  // Of each link, what commands change: a manager is told when that is different.
+  // The manager of each link, by link name. Empty unless this broker manages the links.
+  std::map<std::string, std::unique_ptr<LinkManager>> managers_;
+  // For each link, a snapshot of the settings and topic steps that commands change. When it differs
+  // from the previous snapshot, the link's manager starts a round at once.
   std::map<std::string, std::string> commanded_;
   std::vector<std::unique_ptr<LinkManager>> retiring_;
   std::map<base::TopicName, std::string> transition_problems_;
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::linker

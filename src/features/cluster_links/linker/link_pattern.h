@@ -1,4 +1,4 @@
-// Which names of its source a link's pattern chooses.
+// Matches the names of a source cluster's topics or groups against a link's regular expression.
 #pragma once
 
 #include <string>
@@ -10,12 +10,12 @@
 
 namespace moldau::linker {
 
-// For each name whether it matches. The empty pattern matches nothing, and so does one that cannot
-// be compiled. What `names` point to outlives the call.
+// Returns for each of `names` whether it matches `pattern`. An empty or invalid pattern matches
+// nothing. The strings that `names` refers to must outlive the call.
 rt::Task<std::vector<bool>> chosen_by(rt::Loop* loop, std::string pattern,
                                       std::vector<std::string_view> names);
 
-// Removes the entries whose keys do not match.
+// Removes from `by_name` the entries whose keys do not match `pattern`.
 template <class Map>
 rt::Task<> keep_chosen(rt::Loop* loop, std::string pattern, Map* by_name) {
   std::vector<std::string_view> names;

@@ -1,5 +1,5 @@
-// The requests about links between clusters. The handlers check rights; LinkNode does the rest on
-// loop 0.
+// Registers the handlers of the requests that concern cluster links. The handlers authorize each
+// request, and LinkNode does the rest on event loop 0.
 #pragma once
 
 #include <vector>
@@ -29,12 +29,15 @@ namespace moldau::broker {
 
 class ApiTable;
 
-// A visit with only the topics that the link may read.
+// An authorized VisitSource request, which another cluster's link sends to its source. It contains
+// only the topics that the link's principal may read.
 struct AdmittedVisit {
   RequestContext context;
+  // Identifies the link that sent the request, and its cluster.
   config::LinkReader reader;
   std::vector<wire::VisitSourceRequest::Topic> topics;
-  std::vector<bool> may_alter;  // for each of them
+  // For each of `topics`, whether the link's principal also has AlterConfigs on it.
+  std::vector<bool> may_alter;
 };
 
 void add_link_apis(ApiTable& table, linker::LinkNode* links);

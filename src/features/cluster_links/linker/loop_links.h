@@ -1,5 +1,7 @@
-// LoopLinks is what links do with the partitions that one loop leads: it keeps their pullers, does
-// a leader's part of a promotion and of failing back, and reports how they stand. One loop.
+// LoopLinks does the work of cluster links for the partitions that this broker leads on one event
+// loop. It runs the pullers that fetch them from their source clusters, performs the leader's steps
+// in a promotion or a failback, and reports each partition's status. It is used only on its own
+// loop.
 #pragma once
 
 #include <map>
@@ -17,35 +19,46 @@
 
 namespace moldau::linker {
 
-// Versions that the windows of a loop's merged tables hold together, unless memory is short.
+// The most keys that the version windows of one loop hold together; the limit is lower if memory is
+// short. A version window (links/versions.h) caches the newest version of recently written keys in
+// a compacted merged topic.
 inline constexpr std::size_t kWindowKeysMax = 4'000'000;
+// The estimated memory for one key in a version window.
 inline constexpr std::size_t kWindowKeyBytes = 60;
 
 class LoopLinks {
  public:
-  // `fetch_bytes_max` is for one fetch of each puller together.
+  // `fetch_bytes_max` is divided among the loop's pullers, and limits the size of their fetches.
+  // `window_keys_max` is divided among the loop's version windows.
   LoopLinks(broker::ReplicaManager& replicas, Home& home, std::string cluster_id,
             std::int64_t fetch_bytes_max, std::size_t window_keys_max);
 
   [[nodiscard]] rt::Loop& loop() const { return replicas_->loop(); }
 
+  // Applies a metadata image: starts, updates and stops pullers, and takes any leader's step that
+  // is due.
   rt::Task<> follow(broker::ImagePtr image, LinkRates rates);
-  // Of all linked topics when none is named.
+  // Returns the status of this loop's leader partitions in `topics`, or in all linked topics if
+  // `topics` is empty. Unless `producer` is kNoProducerId, each report includes that producer's
+  // state. `with_written` also includes topics that this cluster writes and does not merge.
   rt::Task<std::vector<links::PartitionReport>> report(std::vector<base::TopicId> topics,
                                                        base::ProducerId producer,
                                                        bool with_written);
-  // Adds what a read of these mirrors has found, which has begun at most `age` ago.
+  // Adds to the `reports` of `topics` the result of reading their logs from disk (read_back.h).
+  // Only a read that began at most `age` ago counts; otherwise a new read is started.
   rt::Task<std::vector<links::PartitionReport>> read_back(
       std::vector<links::PartitionReport> reports, std::set<base::TopicId> topics,
       base::Duration age);
   rt::Task<> stop();
 
  private:
-  // The link's name, its connection(), the region that it declares, and the kind.
+  // Identifies a puller by the link's name, its connection settings, the region that it declares to
+  // the source, and the kind of copy.
   using PullerKey = std::tuple<std::string, std::string, std::string, PullKind>;
   using Tables = std::map<base::TopicIdPartition, std::shared_ptr<Table>>;
   struct Wanted;
-  // A search for a tail holds as long as these do.
+  // The inputs of a search for a partition's tail, the records that a failover truncates. The
+  // result of the search is valid as long as these values stay the same.
   struct TailTerms {
     base::LeaderEpoch epoch;
     std::int64_t step = 0;
@@ -55,14 +68,16 @@ class LoopLinks {
     friend auto operator<=>(const TailTerms&, const TailTerms&) = default;
   };
 
-  // The partitions of the topic that this loop leads, with their leader epochs.
+  // Returns the partitions of `topic` that this broker leads on this loop, with their leader
+  // epochs.
   [[nodiscard]] std::vector<PullTarget> led_of(const links::LocalTopic& topic) const;
   void want_mirror(Wanted& wanted, const links::LocalTopic& topic) const;
   void want_merges(Wanted& wanted, const links::LocalTopic& topic);
   [[nodiscard]] std::shared_ptr<Table> table_for(const PullTarget& target);
   void keep_pullers(Wanted& wanted);
   rt::Task<> retire(Puller* puller);
-  // Null until it leads with its log loaded, which this begins.
+  // Returns the partition if this broker leads it and its log is loaded. Otherwise it returns null,
+  // and starts loading the log of a leader.
   [[nodiscard]] broker::Partition* ready(const base::TopicIdPartition& id);
   rt::Task<> load(base::TopicIdPartition id);
   void take_step(const links::LocalTopic& topic);
@@ -76,10 +91,12 @@ class LoopLinks {
   rt::Task<> find_tail(base::TopicIdPartition id, TailTerms terms);
 
   broker::ReplicaManager* replicas_;
-  Home* home_;  // of loop 0
+  // This object belongs to event loop 0.
+  Home* home_;
   std::string cluster_id_;
   std::int64_t fetch_bytes_max_;
-  // Enough that a few slow sources do not hold up the others.
+  // The most oversized fetch responses that this loop reads at once. It is large enough that a few
+  // slow sources do not block the others.
   static constexpr std::size_t kLargeResponsesMax = 8;
   rt::Semaphore large_turns_{replicas_->loop(), kLargeResponsesMax};
   std::size_t window_keys_max_;
@@ -90,12 +107,15 @@ class LoopLinks {
   std::map<PullerKey, std::unique_ptr<Puller>> pullers_;
   std::vector<std::unique_ptr<Puller>> retiring_;
   std::set<base::TopicIdPartition> loading_;
-  std::set<base::TopicId> unreadable_;  // the log has told of them
+  // The topics whose stored link state cannot be parsed. Their error has already been logged.
+  std::set<base::TopicId> unreadable_;
   broker::PacedLog log_;
-  // Nothing while the search is under way; empty when there is no tail.
+  // The result of each search for a tail, as links::Tail::text(). It is nullopt while the search is
+  // running, and an empty string if the partition has no tail.
   std::map<std::pair<base::TopicIdPartition, TailTerms>, std::optional<std::string>> tails_;
   rt::Mutex finding_{replicas_->loop()};
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::linker

@@ -1,4 +1,6 @@
-// Tells the transaction coordinators of one loop what promotions mean for their producers.
+// LoopPromotions implements broker::Promotions for the transaction coordinators of one event loop.
+// Through it they learn whether a topic is moving between clusters, and what a producer did in the
+// other cluster before it was redirected to this one.
 #pragma once
 
 #include <map>
@@ -23,8 +25,10 @@ class LoopPromotions final : public broker::Promotions {
   [[nodiscard]] bool has_slept(const txn::Transaction& known) override;
   rt::Task<bool> has_successor(base::TransactionalId id) override;
 
-  // Failing back and groups wait for offsets in open transactions, whose producers have gone to the
-  // new writer. Aborts those of this age whose producers have written a topic of that writer.
+  // Aborts transactions that are at least `age` old, have pending group offsets, and whose producer
+  // has written a topic that has moved to another cluster. Such a producer has followed the topic
+  // and will not end its transaction here, so its pending offsets would block the failback and its
+  // consumer group.
   rt::Task<> abort_abandoned(base::Milliseconds64 age);
 
  private:
@@ -34,14 +38,21 @@ class LoopPromotions final : public broker::Promotions {
   broker::ApiContext* shard_;
   Home* home_;
   WriterStates states_;
-  // A producer asks several times in a row, and each look goes to all brokers.
+  // A short-lived cache of past_of(). A producer sends several requests in a row, and each lookup
+  // queries all brokers.
   std::map<base::ProducerId, std::optional<txn::Past>> pasts_;
   metadata::Image::Configs pasts_settings_;
   base::Instant pasts_until_;
-  int looks_ = 0;                         // under way
-  std::set<base::ProducerId> announced_;  // of pasts_, to a source that drains
-  int questions_ = 0;                     // under way
-  base::Instant silent_until_;            // a source that is gone must not delay each producer
+  // The number of past_of() lookups in progress.
+  int looks_ = 0;
+  // The producers in `pasts_` about which the source of a running switchover has already been
+  // asked.
+  std::set<base::ProducerId> announced_;
+  // The number of ask_source() calls in progress.
+  int questions_ = 0;
+  // After a source has failed to respond, no source is asked until this time. An unreachable source
+  // must not delay every producer.
+  base::Instant silent_until_;
 };
 
 }  // namespace moldau::linker

@@ -1,5 +1,6 @@
-// Tells a link whether this cluster's metadata has gone back since the link copied from a
-// partition. Read on the topic is enough for that. Loop 0.
+// Lets another cluster's link check whether this cluster's metadata has been rolled back, for
+// example by a restore, since the link last copied from a partition. The link's principal needs
+// only Read on the topic. The code runs on event loop 0.
 #pragma once
 
 #include <cstddef>
@@ -11,9 +12,11 @@
 
 namespace moldau::linker {
 
-// A larger request gets an empty response.
+// The most partitions that one request may ask about. A larger request gets an empty response.
 inline constexpr std::size_t kPastsInVisitMax = 10'000;
 
+// Serves the rollback checks (`pasts`) of a VisitSource request. The response has a verdict and the
+// leader epoch for each partition, and the current position in this cluster's metadata log.
 rt::Task<wire::VisitSourceResponse> tell_pasts(broker::BrokerServices* broker,
                                                broker::RequestContext context,
                                                wire::VisitSourceRequest request);

@@ -1,5 +1,6 @@
-// A broker's part of switchover, its check, its cancellation, and failover. They are only begun
-// here; the manager of the links takes them to their end. Loop 0.
+// A broker's part in the commands that promote mirror topics: switchover (with its dry run and its
+// cancellation) and failover. A promotion is only started here; the broker that manages the links
+// completes it. The code runs on event loop 0.
 #pragma once
 
 #include <string>
@@ -12,29 +13,43 @@
 
 namespace moldau::linker {
 
-// What a switchover has seen before it changes anything.
+// The results of the checks that a switchover runs before it changes anything.
 struct SwitchoverFindings {
-  bool looked = false;  // at the source; that may fail only when there is nothing to fence
+  // True if the source was checked. The command goes on without that check only if no topic remains
+  // to be fenced at the source.
+  bool looked = false;
+  // The mirror topics that the command covers.
   std::vector<base::TopicName> topics;
+  // The reasons why topics cannot be switched over. Any entry makes the switchover fail.
   std::vector<links::Remark> obstacles;
+  // The source's topics that the switchover would leave behind, each with the reason.
   std::vector<links::Remark> left_out;
+  // The topics whose logs were read completely from disk to look for damage (read_back.h).
   std::vector<base::TopicName> read_back;
-  links::EndsByTopic quiet;  // the ends of a source that cannot be fenced
-  std::string id;            // for the topics that begin to drain
+  // For a source that cannot be fenced (Apache Kafka), its end offsets, which were seen not to
+  // move.
+  links::EndsByTopic quiet;
+  // The id of the switchover. It is stored in the topics that begin to drain, and ties them
+  // together.
+  std::string id;
 
-  // Why the switchover is refused; there is an obstacle.
+  // Returns the error message of the rejected switchover. Call it only if `obstacles` is not empty.
   [[nodiscard]] std::string refusal() const;
 };
 
+// Checks the source cluster and this cluster for anything that would keep a switchover from
+// completing.
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
     Home* home, const wire::ManageLinkRequest* request);
 
-// The settings that order a new link to follow the promoted copies which its source shows now
-// (links/succession.h). There are none if the source does not respond.
+// Looks in the source of a new link for promoted copies of this cluster's topics. Returns the link
+// settings that order those topics to become mirrors of the copies (links/succession.h). Returns no
+// settings if the source does not respond.
 rt::Task<config::Values> look_for_copies(Home* home, const links::LinkSpec* link,
                                          client::ClusterOptions options);
 
-// `findings` count for a switchover and its check only.
+// Returns the metadata changes that begin or cancel a promotion. `findings` is used only for a
+// switchover and its dry run.
 [[nodiscard]] Planned<Intent> plan_promotion(const metadata::Image& image,
                                              const wire::ManageLinkRequest& request,
                                              const SwitchoverFindings& findings);

@@ -1,5 +1,6 @@
-// One partition that a Puller copies: how far its source is read and proved, and the sink that
-// writes its log. The partition's loop.
+// The state of one partition that a Puller copies from a source cluster: the fetch position,
+// whether the source has proved that it still has the last copied batch, and the Sink that appends
+// to the local log. Everything here is used on the partition's event loop.
 #pragma once
 
 #include <cstddef>
@@ -27,42 +28,70 @@ inline constexpr const char* kLeaderChanged = "Its leader here has changed.";
 
 enum class PullKind : std::uint8_t {
   kMirror,
-  kUnion,  // merges a topic without compaction
-  kTable,  // merges a compacted one
+  // Merges a topic without compaction: each record from another region is appended once.
+  kUnion,
+  // Merges a compacted topic: a record is appended only if it is newer than its key's current
+  // value.
+  kTable,
 };
 
-// What the links into one partition of a merged table share, for one leader epoch.
+// The state that all links into one partition of a compacted merged topic share. It is valid for
+// one leader epoch.
 struct Table {
   Table(rt::Loop& loop, base::LeaderEpoch of, base::SipKey secret)
       : epoch(of), turn(loop), window(std::make_shared<links::VersionWindow>(secret)) {}
 
   base::LeaderEpoch epoch;
+  // Lets one link at a time compare and append records.
   rt::Mutex turn;
-  std::shared_ptr<links::VersionWindow> window;  // work off the loop holds it too
+  // The newest versions of recently written keys. It is shared with jobs on worker threads.
+  std::shared_ptr<links::VersionWindow> window;
   std::size_t keys_max = 0;
-  bool stale = false;  // the window may know records that the log has lost
+  // True if `window` may include records that the log has lost, so that it must be rebuilt.
+  bool stale = false;
 };
 
-// One partition, as the metadata has it.
+// Describes one partition to copy, according to the metadata. A "side topic" is the topic
+// TOPIC.diverged-N, which saves the records that are about to be truncated from a topic.
 struct PullTarget {
   base::TopicIdPartition id;
+  // The leader epoch of the local partition.
   base::LeaderEpoch epoch;
   base::TopicName source_name;
   base::TopicId source_id;
-  base::Offset from{0};          // a side topic's boundary
-  links::Tail tail;              // of the side topic of a failover
-  links::Checkpoint checkpoint;  // of a merged topic
-  links::Dispute dispute;        // the same
-  base::Offset mirrored{0};      // so far the log is a copy of the peer's, from before a promotion
-  std::vector<base::ProducerId> kin;  // see links::kin_of()
+  // For a side topic, the offset at which copying begins. It is 0 for other topics.
+  base::Offset from{0};
+  // For the side topic of a failover, the records beyond the cut that it must save.
+  links::Tail tail;
+  // For a merged topic, the stored position in the source's log up to which records are merged.
+  links::Checkpoint checkpoint;
+  // For a merged topic, the offsets at which a writer lost records, so that copies may differ
+  // there.
+  links::Dispute dispute;
+  // For a merged topic, the offset below which the local log is a mirror of the source's log, from
+  // the time before a promotion.
+  base::Offset mirrored{0};
+  // For a merged topic, the origins (ids of a topic in a cluster) whose batches the source should
+  // have at the offsets at which they were first written.
+  std::vector<base::ProducerId> kin;
+  // The partition's copy note as stored in the metadata: where copying began, the source's leader
+  // epochs, skipped ranges, and any stop.
   links::StoredNote stored;
-  links::Change change;         // of nothing yet, in the topic's present step
-  std::int64_t partitions = 0;  // of its topic
+  // An empty metadata change that is valid only in the topic's current step. Updates of the note
+  // are added to a copy of it.
+  links::Change change;
+  // The number of partitions of the topic.
+  std::int64_t partitions = 0;
+  // When the mirror last had all records of the cluster that writes the topic; 0 if unknown.
   base::Timestamp synced{0};
-  std::optional<std::int64_t> tombstones_ms;  // as in TopicState
-  bool is_archive = false;                    // a mirror whose retention.ms is its own
+  // The delete.retention.ms of a compacted source, if the mirror's own settings may not show it.
+  std::optional<std::int64_t> tombstones_ms;
+  // True for a mirror that has its own retention.ms instead of the source's.
+  bool is_archive = false;
   std::string peer_cluster_id;
+  // For a merged topic, the origin id of the records that clients have written in this cluster.
   base::ProducerId own_origin;
+  // Null unless the topic is merged and compacted.
   std::shared_ptr<Table> table;
 
   [[nodiscard]] base::ProducerId peer_origin() const {
@@ -70,7 +99,7 @@ struct PullTarget {
   }
 };
 
-// What the partitions of one Puller share.
+// The state that all partitions of one Puller share.
 struct PullContext {
   broker::ReplicaManager* replicas;
   rt::Loop* loop;
@@ -78,138 +107,200 @@ struct PullContext {
   links::LinkSpec link;
   PullKind kind;
   broker::PacedLog log;
+  // Starts storing each partition's Pull::wanted note through the controller.
   std::function<void()> store_notes;
 
-  // The source of a side topic is the own cluster.
+  // Returns whether the source is this cluster itself. That is so when a side topic saves diverged
+  // records.
   [[nodiscard]] bool is_local() const { return link.settings.empty(); }
 };
 
-// Why a partition cannot go on now. With only a problem, or with nothing, it soon tries again.
+// Says why copying a partition cannot continue. If only `problem` is set, or nothing at all, the
+// puller retries after a short backoff.
 struct Setback {
   Setback(std::string why = {}, bool lasts = false) : problem(std::move(why)), halts(lasts) {}
   Setback(const links::Stop& found) : stop(found) {}
   Setback(const record::BatchHeader& first) : doubted(first) {}
 
   std::string problem;
+  // True if `problem` will not go away by itself. The partition is then reported as stopped.
   bool halts = false;
+  // Set if continuing would make the copy wrong. The stop is stored in the partition's note.
   std::optional<links::Stop> stop;
-  std::optional<record::BatchHeader> doubted;  // the source's batch, which may be another history's
+  // A batch from the source that may belong to a diverged log. It starts a PendingCheck.
+  std::optional<record::BatchHeader> doubted;
 };
 template <class T = void>
 using Pulled = std::expected<T, Setback>;
 
+// Returns an error after which the puller soon retries.
 [[nodiscard]] inline auto try_again(std::string why = {}) {
   return std::unexpected(Setback(std::move(why)));
 }
-// The problem will not pass by itself.
+// Returns an error that will not go away by itself, so that the partition is reported as stopped.
 [[nodiscard]] inline auto halted(std::string why) {
   return std::unexpected(Setback(std::move(why), true));
 }
 
 using FetchedData = wire::FetchResponse::PartitionData;
 
+// Writes fetched batches to the local log. There is one implementation for mirrors and one for
+// merges.
 class Sink {
  public:
   virtual ~Sink() = default;
-  // Whether the topic's state lets this kind of link append.
+  // Returns whether the topic's current state allows this kind of link to append.
   [[nodiscard]] virtual bool fits(const broker::Partition& partition) const = 0;
-  // Finds out how far the source is copied.
+  // Determines how far the source has been copied, and sets the Pull's position accordingly.
   virtual rt::Task<Pulled<>> prepare(broker::Partition* partition) = 0;
-  // Appends the new batches of a response, and moves the cursor.
+  // Appends the new batches of a fetch response, and advances Pull::cursor.
   virtual rt::Task<Pulled<>> take(links::Batches batches, const FetchedData* data) = 0;
-  // Whether the log can do without all below the source's start, for a reason of this sink's kind.
-  // `first`: the source's first batches. Nothing leaves the decision to retention.
+  // Decides whether copying may skip a gap: the records below the source's log start offset that
+  // were deleted before they were copied. `first` holds the source's first batches. Returns nullopt
+  // if this kind of sink has no reason of its own, and the retention settings then decide.
   virtual rt::Task<Pulled<std::optional<bool>>> can_pass_gap(storage::Log* log,
                                                              const links::Batches* first) = 0;
   virtual void report(const broker::Partition& partition, links::PullReport& told) = 0;
 };
 
-// What the source has told of a partition whose first fetch has not proved that it may go on.
+// What the puller has learned from the source about a partition whose first fetch did not prove
+// that the source still has the last copied batch. The puller decides from this whether to resume
+// or stop.
 struct Doubt {
+  // The source's leader that responded to that fetch.
   base::BrokerId leader{-1};
+  // The first fetched batch, and the source's log start, log end and epoch end offsets.
   links::Shown shown;
-  bool compared = false;  // the batches that compaction has left do not contradict the mirror
-  // The others are asked for at a gap.
-  base::Offset began{0};       // a source that began as a mirror never had the records below
-  base::Offset merged{0};      // so far the source has merged the log here
-  base::Offset processed{-1};  // by the application of a repartition topic
+  // True once the batches that survived compaction at the source were found not to contradict the
+  // mirror.
+  bool compared = false;
+  // This field and the following ones are requested only at a gap, where the source has deleted
+  // records that were not copied.
+  //
+  // The offset at which the source itself began as a mirror. It never had the records below.
+  base::Offset began{0};  // a source that began as a mirror never had the records below
+  // The offset up to which the source has merged this cluster's log.
+  base::Offset merged{0};
+  // For a Kafka Streams repartition topic, the lowest offset that the source's groups have
+  // committed. It is -1 for other topics, and if the application's own group has no offset.
+  base::Offset processed{-1};
   links::ExpiryFacts expiry;
-  std::string problem;  // why some of them are missing
+  // Why some of these facts could not be obtained, or an empty string.
+  std::string problem;
 };
 
-// What the source has told of its metadata, on the connection of the proof.
+// The source's response to the question whether its metadata was rolled back, for example by a
+// restore. It is requested on the same connection as the fetch that must show the last copied
+// batch.
 struct ToldPast {
+  // The stored position in the source's metadata log, with its leader epoch, that the link asked
+  // about.
   links::EpochWitness asked;
+  // Whether the source still has that position.
   links::SourcePast verdict = links::SourcePast::kKept;
+  // The source's current metadata position, with the partition's current leader epoch.
   links::EpochWitness now;
 };
 
+// One partition that is being copied. Before it appends, the source must pass a proof: a fetch that
+// begins at the last copied batch has to return that same batch.
 struct Pull {
-  // Null unless this node leads the partition, and may append to it for this link.
+  // Returns the local partition, or null unless this broker leads it and this link may append to
+  // it.
   [[nodiscard]] broker::Partition* writable() const;
   [[nodiscard]] Pulled<> append(broker::Partition& partition,
                                 std::vector<record::StoredBatch> batches);
+  // Records that the source is copied up to the batch `to`, and moves `cursor` to its end.
   void advance(const links::Mark& to);
+  // Starts a new proof by moving `cursor` back into the last copied batch, if that batch is known.
   void begin_proof();
-  // Whether a merge is to go on at an offset that no batch vouches for, as one from a lineage.
+  // Returns whether a merge would resume at a bare offset, with no known batch to compare there. An
+  // example is an offset taken from the topic's promotion history.
   [[nodiscard]] bool presumes() const;
+  // Returns the verdict of the rollback check, or kKept if no check covers the last copied batch.
   [[nodiscard]] links::SourcePast past_verdict() const;
-  // Ends the proof, unless a stop holds.
+  // Ends the proof with the result `found`. Returns an error instead while the partition has a
+  // stop.
   [[nodiscard]] Pulled<> go_on(links::Continuity found);
 
-  // A stop or a skip counts only when the metadata has brought its note back, so a new leader knows
-  // whatever this one did.
+  // Returns the partition's note, including changes that are not stored yet. A stop or a skipped
+  // range takes effect only once the note has come back in the metadata, so a new leader knows
+  // everything that this one did.
   [[nodiscard]] const links::CopyNote& intended() const {
     return wanted ? *wanted : target.stored.note;
   }
+  // Asks the controller, in the background, to store `note` as the partition's note.
   void want(links::CopyNote note);
   void take_note(const links::StoredNote& stored);
   void note_epochs(const links::Batches& batches);
-  // After the proof, and before the batches are taken.
+  // Updates the position in the source's metadata log that the note keeps for later rollback
+  // checks. Call it after the proof, and before the batches are appended.
   void note_witness(const links::Batches& batches);
+  // Saves the last copied batch's fingerprint in the note if retention has emptied the local log.
   void note_last_batch();
 
   PullContext* context = nullptr;
   std::unique_ptr<Sink> sink;
   PullTarget target;
   bool prepared = false;
-  std::uint32_t tails_lost = 0;  // of its partition, when it was prepared
-  bool dropped = false;          // the puller has another one for the partition, or none
+  // The value of Partition::tails_lost() when this object was prepared. If that count changes, the
+  // copy position must be determined again.
+  std::uint32_t tails_lost = 0;
+  // True once the puller has replaced this object, or has stopped copying the partition.
+  bool dropped = false;
 
-  base::BrokerId leader{-1};  // at the source; -1: to be looked up
+  // The partition's leader at the source; -1 if it must be looked up.
+  base::BrokerId leader{-1};
   base::LeaderEpoch leader_epoch{-1};
   base::Instant retry_at;
   base::Backoff backoff{kPullBackoffMin, kPullBackoffMax};
 
-  base::Offset cursor{0};                  // what to fetch next
-  base::LeaderEpoch fetched_epoch{-1};     // of the last batch, for the source to check
-  links::Mark last;                        // how far the source is copied
-  bool proving = true;                     // the source has yet to show `last`
-  std::weak_ptr<client::Channel> channel;  // a proof holds only for its connection
+  // The next offset to fetch from the source.
+  base::Offset cursor{0};
+  // The leader epoch of the last fetched batch. It is sent so that the source can detect
+  // divergence.
+  base::LeaderEpoch fetched_epoch{-1};
+  // Identifies the last batch that was copied from the source.
+  links::Mark last;
+  // True until the source has shown that it still has `last`.
+  bool proving = true;
+  // The connection on which the proof was made. A new connection needs a new proof.
+  std::weak_ptr<client::Channel> channel;
   std::optional<ToldPast> past;
-  bool doubted = false;  // meanwhile it is in no lane
+  // True while a PendingCheck is being resolved. The partition is left out of fetches meanwhile.
+  bool doubted = false;
   Doubt doubt;
-  int gap_failures = 0;  // of the requests that tell why the source has deleted records
-  std::optional<links::CopyNote> wanted;  // in the place of the stored one
-  std::optional<links::CopyNote> sent;    // to the controller
-  base::Timestamp complete_at{0};         // when it last had all of its source
-  // The bare offset from which a merge has gone back. The log may have any batch below it.
+  // The number of failed attempts to learn why the source has deleted records.
+  int gap_failures = 0;
+  // The note that should replace the stored one; unset if no change is needed.
+  std::optional<links::CopyNote> wanted;
+  // The note that was last sent to the controller.
+  std::optional<links::CopyNote> sent;
+  // When the partition last had all records of its source; 0 if not yet.
+  base::Timestamp complete_at{0};
+  // The bare offset (see presumes()) from which a merge has moved back to a batch that both logs
+  // share, or 0. The local log may already have any source batch below this offset.
   base::Offset presumed{0};
-  base::Offset flow_mark{0};  // replicas have to reach it before much more is appended
+  // Flow control: the high watermark must reach this offset before much more is appended.
+  base::Offset flow_mark{0};
   std::size_t bytes_since_mark = 0;
 
   base::Offset source_start{-1};
-  base::Offset empty_start{-1};  // a start from which the source has nothing that the link lacks
+  // A log start offset of the source that was checked, and from which the source has no older
+  // records than those the link has copied; -1 if there is none.
+  base::Offset empty_start{-1};
   base::Offset source_end{-1};
   base::Instant heard_at;
   base::Instant caught_up_at;
   std::string problem;
-  bool stopped = false;  // the problem will not pass by itself
+  // True if `problem` will not go away by itself.
+  bool stopped = false;
 };
 using PullRef = std::shared_ptr<Pull>;
 using Pulls = std::map<base::TopicIdPartition, PullRef>;
 
-// At least one batch of the source: that which holds the offset, or the next one.
+// Fetches at least one batch from the source, beginning with the batch that contains the offset
+// `from`, or else with the next one.
 rt::Task<Pulled<links::Batches>> source_batches(client::Cluster* source, PullRef pull,
                                                 base::Offset from, std::int32_t bytes_max);
 

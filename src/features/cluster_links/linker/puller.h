@@ -1,8 +1,9 @@
-// Puller copies the partitions that one loop leads from the source of one link: one fetch at a time
-// from each of the source's leaders, appended here without being unpacked. A mirror goes on at the
-// end of its log, and a merged topic at its checkpoint, so a new leader needs nothing of the old
-// one. Whenever it resumes, the source has to show what was last copied (links/continuity.h). One
-// loop; stop() is awaited before its end.
+// Puller is a cluster link's counterpart of Kafka's replica fetcher. It copies, from the source
+// cluster of one link, the partitions that this broker leads on one event loop. It keeps one fetch
+// in flight to each source leader, and appends batches without decompressing them. A mirror resumes
+// at its log end offset and a merged topic at its stored checkpoint, so a new leader needs no state
+// from the old one. On every resume, the source must prove that it still has the last copied batch
+// (links/continuity.h). Await stop() before destroying the object.
 #pragma once
 
 #include <set>
@@ -18,31 +19,37 @@ class Home;
 
 class Puller {
  public:
-  // A link without settings is the own cluster.
+  // If `link` has no settings, the puller copies from this cluster itself, to save diverged
+  // records.
   Puller(broker::ReplicaManager& replicas, Home& home, OwnCluster& own, links::LinkSpec link,
          PullKind kind, std::string region);
 
-  // The link has the same connection() as before.
+  // Replaces the link's settings and the set of partitions to copy. `link` must have the same
+  // connection() as before.
   void follow(links::LinkSpec link, std::vector<PullTarget> targets);
-  // Of each fetch, where the memory is short of the usual size. A first batch comes in any case,
-  // so a response that is larger all the same needs one of `turns`.
+  // Limits each fetch to `bytes`, for brokers with too little memory for the usual size. The source
+  // always returns at least one batch, so a response may exceed the limit. Reading such a response
+  // takes a permit from `turns`.
   void limit_fetches(std::int64_t bytes, rt::Semaphore& turns) {
     fetch_bytes_max_ = bytes;
     large_turns_ = &turns;
   }
-  // Null: no limit.
+  // Sets the throttle for fetched bytes. Null means no limit.
   void limit_rate(std::shared_ptr<broker::ReplicationThrottle> rate) { rate_ = std::move(rate); }
-  // Nothing when it does not pull that partition.
+  // Returns the copy status of `partition`, or nullopt if this puller does not copy it.
   [[nodiscard]] std::optional<links::PullReport> report(const broker::Partition& partition);
   rt::Task<> stop();
 
  private:
-  // It outlives its lane, so that a partition that keeps trying leaves no sessions behind.
+  // The incremental fetch session with one source leader. It outlives the task that fetches from
+  // that leader, so a partition that keeps retrying leaves no abandoned sessions at the source.
   struct Session {
     links::PullSession state;
     std::weak_ptr<client::Channel> channel;
-    base::Instant next_look;                      // at the partitions without news
-    base::Instant disowned_since = base::kNever;  // the first NOT_LEADER_OR_FOLLOWER on the channel
+    // When to next process the partitions that incremental responses omit as unchanged.
+    base::Instant next_look;
+    // When the first NOT_LEADER_OR_FOLLOWER error arrived on `channel`; kNever if none has.
+    base::Instant disowned_since = base::kNever;
   };
 
   // puller.cc
@@ -53,25 +60,31 @@ class Puller {
   void join_lane(Pull& pull, base::BrokerId leader);
   rt::Task<> take(PullRef pull, FetchedData data);
   void take_error(Pull& pull, wire::ErrorCode error);
-  // False when the partition's replicas are too far behind.
+  // Waits until more may be appended. Returns false if the partition's followers stay too far
+  // behind, or if the partition is not writable.
   rt::Task<bool> wait_for_room(PullRef pull);
   rt::Task<> store_notes();
-  // False after a setback, for which it has taken the partition out of its lane.
+  // Returns true if `outcome` is a success. Otherwise it handles the error, removes the partition
+  // from the fetches, and returns false.
   bool goes_on(Pull& pull, Pulled<> outcome);
   void retry(Pull& pull, std::string problem = {});
   void halt(Pull& pull, std::string problem);
   void stop_at(Pull& pull, const links::Stop& stop);
 
   // puller_proof.cc
-  // Before each fetch. It sends nothing once the partitions are proved. Yields the problem, if any.
+  // Runs before each fetch, and asks the source whether its metadata was rolled back. It sends
+  // nothing once all partitions have a RollbackCheck. Returns an error message or an empty string.
   rt::Task<std::string> ask_pasts(client::Channel* channel, const std::vector<PullRef>* pulls);
-  // False when it must not go on yet. Else only new batches are left.
+  // Checks that `batches` begins with the last copied batch. On success it returns true and leaves
+  // only new batches in `batches`. Returns false if the partition must not continue yet.
   [[nodiscard]] bool take_proof(Pull& pull, links::Batches& batches);
   void doubt(Pull& pull, std::optional<record::BatchHeader> batch);
   rt::Task<> examine();
   rt::Task<bool> settle(PullRef pull);
 
   // puller_fetch.cc
+  // Runs a "lane": the task that fetches from one source leader for as long as it leads any
+  // partition of this puller.
   rt::Task<> run_lane(base::BrokerId leader);
   [[nodiscard]] wire::FetchRequest request_for(const std::vector<PullRef>& pulls,
                                                const client::Channel& channel,
@@ -81,12 +94,14 @@ class Puller {
 
   PullContext context_;
   rt::Loop* loop_;
-  Home* home_;  // of loop 0
+  // This object belongs to event loop 0.
+  Home* home_;
   std::int64_t fetch_bytes_max_ = INT64_MAX;
   rt::Semaphore* large_turns_ = nullptr;
   std::string region_;
   Pulls pulls_;
-  std::set<base::BrokerId> lanes_;  // the source's leaders that have a task
+  // The source leaders for which run_lane() is running.
+  std::set<base::BrokerId> lanes_;
   std::map<base::BrokerId, Session> sessions_;
   std::shared_ptr<broker::ReplicationThrottle> rate_;
   bool changed_ = false;
@@ -94,9 +109,10 @@ class Puller {
   bool storing_ = false;
   rt::Signal pause_{*loop_};
   std::unique_ptr<client::Cluster> source_;
-  // The source again, for requests that shall not wait behind a fetch.
+  // A second client for the source, for requests that must not queue behind a fetch.
   std::unique_ptr<client::Cluster> examiner_;
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::linker

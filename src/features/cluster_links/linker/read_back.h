@@ -1,5 +1,6 @@
-// ReadBack reads the mirrors that one loop leads from their files while a switchover looks. A log
-// finds damage only where somebody reads, and nobody may ever have read a standby. One loop.
+// ReadBack reads mirror partitions from disk during the checks before a switchover, to find corrupt
+// data. A log detects damage only where it is read, and a standby cluster may never have had a
+// consumer. Each event loop has one ReadBack for the partitions that it leads.
 #pragma once
 
 #include <map>
@@ -15,12 +16,14 @@ class ReadBack {
  public:
   explicit ReadBack(broker::ReplicaManager& replicas) : replicas_(&replicas) {}
 
-  // Reports on a read that has begun after `since`, and starts one in `scope` if there is none.
+  // Writes into `report` the result of a read of its partition that began at or after `since`. If
+  // there is none, it sets `report.checking` and makes sure that a read is queued in `scope`.
   void check(links::PartitionReport& report, base::Instant since, rt::Scope& scope);
 
  private:
   struct Read {
     base::Instant began;
+    // True if the entire log was read.
     bool whole = false;
   };
 
@@ -28,10 +31,12 @@ class ReadBack {
   rt::Task<bool> read(base::TopicIdPartition id, const rt::Scope* scope);
 
   broker::ReplicaManager* replicas_;
-  std::set<base::TopicIdPartition> waiting_;  // run() goes on while there is one
+  // The partitions that are queued or being read. run() continues until the set is empty.
+  std::set<base::TopicIdPartition> waiting_;
   std::map<base::TopicIdPartition, Read> done_;
   base::Instant deadline_;
-  std::int64_t sure_reads_ = 0;  // that may still begin after the deadline
+  // How many more reads may begin even if `deadline_` has passed.
+  std::int64_t sure_reads_ = 0;
 };
 
 }  // namespace moldau::linker

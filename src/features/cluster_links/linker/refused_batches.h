@@ -1,6 +1,9 @@
-// A topic may open between two batches that a producer has sent in a row. A log takes any sequence
-// of a producer that is new or inherited, so the second batch would shut the first one out for
-// ever. RefusedBatches remembers the first for a moment. One loop.
+// RefusedBatches keeps a producer's batches in order when a topic becomes writable. That can happen
+// between two in-flight batches, so that the first is rejected and the second is not. A log accepts
+// any sequence number from a producer that is new or inherited from another cluster, so appending
+// the second batch would make every retry of the first fail. This class briefly remembers the
+// rejected batch, so that later ones are rejected until it is retried. It is used on one event
+// loop.
 #pragma once
 
 #include <chrono>
@@ -15,11 +18,12 @@
 namespace moldau::linker {
 
 inline constexpr std::size_t kRefusedBatchesMax = 10'000;
-// Producers retry within a second by default.
+// How long a rejected batch is remembered. By default, producers retry within a second.
 inline constexpr base::Duration kRefusedBatchKept = std::chrono::seconds(3);
 
 class RefusedBatches {
  public:
+  // Remembers a rejected batch, unless an earlier batch of its producer is already remembered.
   void note(const base::TopicIdPartition& id, const record::BatchHeader& header,
             base::Instant now) {
     if (!header.has_producer_id() || overtakes(id, header, now)) return;
@@ -28,7 +32,8 @@ class RefusedBatches {
                                                                now + kRefusedBatchKept};
   }
 
-  // Forgets the refused batch if this is its retry.
+  // Returns whether this batch would overtake an earlier, rejected batch of its producer. If it is
+  // the retry of the rejected batch, that batch is forgotten.
   [[nodiscard]] bool overtakes(const base::TopicIdPartition& id, const record::BatchHeader& header,
                                base::Instant now) {
     if (now >= sweep_at_) {

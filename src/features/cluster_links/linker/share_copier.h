@@ -1,6 +1,6 @@
-// ShareCopier gives the share groups of this cluster the start offsets that they have at the
-// source, no further than the mirrors reach. In doubt a record is delivered again, and never
-// skipped. Loop 0.
+// ShareCopier copies the start offsets of share groups from a link's source cluster to the same
+// groups in this cluster. A copied offset never exceeds the mirror's high watermark. In an
+// uncertain case a record is delivered again rather than skipped. The code runs on event loop 0.
 #pragma once
 
 #include <map>
@@ -17,9 +17,10 @@ namespace moldau::linker {
 
 class ShareCopier {
  public:
+  // Copies the start offsets once. Returns, for each mirror topic, what could not be copied.
   rt::Task<CarriedTopics> copy(Home* home, client::Cluster* source, client::Cluster* own,
                                const links::LinkSpec* link, const MirroredTopics* topics);
-  // At the source, as of the last copy.
+  // Returns the source's share groups as of the last copy().
   [[nodiscard]] const ShareGroups& groups() const { return groups_; }
 
  private:
@@ -43,7 +44,9 @@ class ShareCopier {
                                        GroupHere here);
 
   ShareGroups groups_;
-  // Of all groups. The link's ledger has only those that work here, since the others keep moving.
+  // For every share group, the offsets from which it has received all records of the mirrors. The
+  // link's stored settings keep them only for groups that are consuming here, since the offsets of
+  // the others change with every copy.
   std::map<base::GroupId, links::ShareBeginnings> began_;
 };
 

@@ -1,4 +1,4 @@
-// Lists share groups, and reads and sets their start offsets. Loop 0.
+// Lists share groups, and reads and sets their start offsets. The code runs on event loop 0.
 #pragma once
 
 #include <map>
@@ -10,10 +10,13 @@
 namespace moldau::linker {
 
 struct SharePosition {
-  base::Offset start = base::kNoOffset;  // -1: share.auto.offset.reset has yet to decide
+  // The share-partition start offset; -1 if share.auto.offset.reset has yet to determine it.
+  base::Offset start = base::kNoOffset;
+  // The lag: how many records from `start` on the group has yet to finish; -1 if unknown.
   std::int64_t unfinished = -1;
 
-  // At least so many records from the start on are finished, if the log reaches `end`.
+  // Returns a lower bound for the number of records at or after `start` that the group has
+  // finished, provided that the log reaches `end`.
   [[nodiscard]] std::int64_t finished(base::Offset end) const {
     return unfinished < 0 ? 0 : end - start - unfinished;
   }
@@ -28,16 +31,18 @@ struct SharePositions {
 using ShareGroups = std::map<base::GroupId, SharePositions>;
 using ShareStarts = std::map<base::TopicPartition, base::Offset>;
 
-// By the brokers that the client knows. None in a cluster that is too old to have any.
+// Lists the share groups and their coordinators, by asking every broker that the client knows. The
+// result is empty for a cluster that is too old to have share groups.
 rt::Task<client::ClientResult<Coordinators>> list_share_groups(client::Cluster* cluster);
 rt::Task<client::ClientResult<ShareGroups>> read_share_groups(client::Cluster* cluster,
                                                               Coordinators groups);
-// Also while the group has members. It forgets which records it has finished in these partitions.
+// Sets a share group's start offsets, even while it has members. The group forgets which records it
+// has finished in these partitions.
 rt::Task<wire::ErrorCode> set_share_starts(client::Cluster* own, base::GroupId group,
                                            base::BrokerId coordinator, ShareStarts starts);
 
-// Moves the start offsets back that lie behind these ends. Yields, for each topic in which some
-// share group may still start behind them, why.
+// Lowers every share group start offset that exceeds `ends` to that end. Returns an error message
+// for each topic in which some share group may still start beyond the end.
 rt::Task<std::map<base::TopicName, std::string>> cap_share_starts(client::Cluster* own,
                                                                   links::EndsByTopic ends);
 

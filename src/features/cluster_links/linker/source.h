@@ -1,5 +1,6 @@
-// How a link reaches its source: as an ordinary Kafka client, so the source may be Apache Kafka, or
-// lie behind one address. One loop.
+// The clients and basic requests with which a link reaches its source cluster. A link connects as
+// an ordinary Kafka client, so the source may be Apache Kafka, or be reachable through a single
+// address. Each object is used on one event loop.
 #pragma once
 
 #include <expected>
@@ -19,20 +20,22 @@
 
 namespace moldau::linker {
 
-// The error is a sentence without a secret. Of this node's files only the key file is read.
+// Builds the client options for a link's source from the link's settings. An error message never
+// contains a secret. The only local file that may be read is moldau.links.key.file.
 rt::Task<std::expected<client::ClusterOptions, std::string>> source_options(
     rt::Loop* loop, const config::BrokerConfig* node, links::LinkSpec link,
     config::LinkCaller caller);
 
-// As this node, on the inter-broker listener; nothing while the node is not registered.
+// Returns client options for connecting to this cluster as this broker, on the inter-broker
+// listener. Returns nullopt while the broker is not registered.
 [[nodiscard]] std::optional<client::ClusterOptions> own_options(broker::ReplicaManager& replicas);
 
-// A client of this cluster that is made when it is first needed.
+// Holds a Kafka client for this broker's own cluster, and creates it on first use.
 class OwnCluster {
  public:
   explicit OwnCluster(broker::ReplicaManager& replicas) : replicas_(&replicas) {}
 
-  // Null while there can be none, and after close().
+  // Returns the client. Returns null if this broker is not registered yet, and after close().
   [[nodiscard]] client::Cluster* get();
   rt::Task<> close();
 
@@ -42,13 +45,15 @@ class OwnCluster {
   bool closed_ = false;
 };
 
-// A client for one command, whose calls all end at a deadline.
+// A client of a source cluster for a single command. It closes itself after `time`, which ends all
+// its pending calls.
 class BriefSource {
  public:
   BriefSource(rt::Loop& loop, client::ClusterOptions options, base::Duration time);
 
   [[nodiscard]] client::Cluster* get() { return &cluster_; }
-  // The source has responded: the next step gets its own time.
+  // Moves the deadline to `time` from now. Callers use it to give the next step its own timeout
+  // once the source has responded.
   void allow(base::Duration time) { deadline_ = cluster_.loop().now() + time; }
   rt::Task<> close();
 
@@ -57,22 +62,28 @@ class BriefSource {
 
   client::Cluster cluster_;
   base::Instant deadline_;
-  rt::Scope scope_;  // last: its frame uses the cluster
+  // Declared last, because its coroutine uses `cluster_`.
+  rt::Scope scope_;
 };
 
+// Selects the log start offset, the high watermark or the last stable offset.
 enum class Edge : std::uint8_t { kStart, kEnd, kStableEnd };
 
-// Of all partitions of these topics, by the leaders that the cluster knows; -1 where none has told.
-// A topic in `since` starts with its first record of that time, or at INT64_MAX if it has none.
+// Sends ListOffsets for all partitions of `topics` to the leaders in the client's cached metadata.
+// An offset is -1 if its leader did not report it. For a topic in `since`, the result is instead
+// the first offset at or after that timestamp, or INT64_MAX if there is none.
 rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
                                         std::vector<base::TopicName> topics, Edge edge,
                                         std::map<base::TopicName, base::Timestamp> since = {});
 
-// -1 if the broker does not tell, as when the link's principal may not describe the cluster.
+// Returns the bytes that a partition takes on `broker`, according to DescribeLogDirs. Returns -1 if
+// the broker does not report them, for example because the link's principal may not describe the
+// cluster.
 rt::Task<std::int64_t> size_on_disk(client::Cluster* cluster, base::BrokerId broker,
                                     base::TopicPartition id);
 
-inline constexpr std::int16_t kFetchByNameVersion = 12;  // the last one with names
+// The last version of Fetch that identifies topics by name.
+inline constexpr std::int16_t kFetchByNameVersion = 12;
 
 struct WantedBatches {
   base::TopicName topic;
@@ -80,13 +91,16 @@ struct WantedBatches {
   base::PartitionIndex partition;
   base::Offset from;
   std::int32_t bytes_min = 0;
-  std::int32_t bytes_max = 1;  // a first batch comes in any case
+  // The first batch is returned even if it is larger than this.
+  std::int32_t bytes_max = 1;
 };
 
-// One fetch from the leader that the cluster knows. The errors of both are sentences.
+// Sends one fetch to the partition's leader in the client's cached metadata. Returns the batches,
+// or an error message for the operator.
 rt::Task<std::expected<links::Batches, std::string>> fetch_batches(client::Cluster* cluster,
                                                                    WantedBatches wanted);
-// Of the response to a fetch of one partition.
+// Returns the batches in the response to a fetch of one partition, or an error message for the
+// operator.
 [[nodiscard]] std::expected<links::Batches, std::string> batches_in(
     const client::ClientResult<wire::FetchResponse>& response);
 

@@ -1,5 +1,6 @@
-// SourceReads serves ReadSource: it fetches from a link's source for `moldau link verify`. It makes
-// one fetch at a time, and keeps one client for a while. Loop 0; stop() is awaited before its end.
+// SourceReads serves ReadSource requests, with which `moldau link verify` reads a link's source
+// cluster through this broker. It makes one fetch at a time, and keeps its client until that has
+// been idle for a while. It runs on event loop 0. Await stop() before destroying it.
 #pragma once
 
 #include <memory>
@@ -27,11 +28,13 @@ class SourceReads {
 
   Home* home_;
   rt::Mutex turn_;
-  links::LinkSpec link_;  // that the client is for
+  // The link to whose source `source_` is connected.
+  links::LinkSpec link_;
   std::shared_ptr<client::Cluster> source_;
   base::Instant used_at_;
   bool watching_ = false;
-  rt::Scope scope_;  // last: its frame uses the members above
+  // Declared last, because its coroutine uses the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::linker

@@ -1,26 +1,32 @@
-// What a link does when its source deletes the start of a log: it passes over what the source has
-// finished with (links/gaps.h), stops at any other gap, and repeats the purges of Kafka Streams.
-// The partitions' loop.
+// What a link does when the log start offset of a source partition moves. A range that was deleted
+// before it was copied is a gap. The link skips a gap if the source had finished with those records
+// (links/gaps.h), and stops at any other. It also repeats on the mirror the purges that Kafka
+// Streams makes at the source. The code runs on the partitions' event loop.
 #pragma once
 
 #include "linker/pull.h"
 
 namespace moldau::linker {
 
-// Fills in the doubts of partitions that are at a gap, with a few requests for all of them.
+// Asks the source for the facts that may explain the gaps of `pulls`, and stores them in each
+// partition's PendingCheck. A few requests cover all the partitions.
 rt::Task<> ask_about_gaps(client::Cluster* source, std::string own_cluster_id,
                           std::vector<PullRef> pulls);
-// Yields a stop, or has the partition try again behind the gap.
+// Decides what a partition does at a gap. The result holds a stop if records were lost. Otherwise
+// it makes the partition retry, after the gap if that may be skipped.
 rt::Task<Setback> meet_gap(client::Cluster* source, PullRef pull, storage::Log* log);
 
-// A restore may give the source records below the offset at which the link began. They have no
-// place before those that were copied since, so they count as skipped, and no command claims to
-// have them.
+// Returns whether the source may have records below the offset at which the link began to copy, as
+// can happen after a restore. Such records cannot be inserted before those already copied. They
+// count as skipped, so that no command claims that this cluster has them.
 [[nodiscard]] bool may_lack_oldest(const Pull& pull);
+// Checks whether the source really has such older records, and if so adds them to the skipped
+// ranges in the partition's note.
 rt::Task<Pulled<>> note_oldest(client::Cluster* source, PullRef pull);
 
-// Until it is stopped, it moves the starts of mirrored repartition topics up to their source's, as
-// far as all their groups have committed here.
+// Periodically advances the log start offsets of mirrored Kafka Streams repartition topics to those
+// of the source, but never beyond an offset that a group has committed here. It runs until `token`
+// is stopped.
 rt::Task<> follow_purges(PullContext* context, const Pulls* pulls, rt::StopToken token);
 
 }  // namespace moldau::linker

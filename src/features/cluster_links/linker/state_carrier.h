@@ -1,6 +1,7 @@
-// StateCarrier looks after the state that belongs to a link's mirrors beside their records, their
-// settings and committed offsets. It copies share groups and the settings of groups, and names what
-// stays behind: hidden groups, groups that the link does not choose, and schema checks. Loop 0.
+// StateCarrier handles the state that belongs to a link's mirror topics besides records, topic
+// settings and committed offsets. It copies share group offsets and group settings. It also reports
+// what is not copied: groups that ACLs hide from the link, groups that the link's pattern does not
+// match, and schema validation settings. It runs on event loop 0.
 #pragma once
 
 #include <map>
@@ -15,14 +16,17 @@ class StateCarrier {
  public:
   explicit StateCarrier(Home& home) : home_(&home) {}
 
-  // In each round. `checks`: a switchover looks, so everything is read afresh. `busy`: one waits.
+  // Copies whatever is due; the link's manager calls it in every round. `checks` means that a
+  // switchover is running its checks, so everything is read again. `busy` means that a switchover
+  // is waiting for the round, so copies are made less often.
   rt::Task<> carry(client::Cluster* source, links::LinkSpec link, const MirroredTopics* topics,
                    bool checks, bool busy);
   void note_retention(const base::TopicName& topic, std::vector<std::string> remarks);
-  // As of the last time at which the topic was a mirror.
+  // Returns the combined results for `topic`, as of the last time it was a mirror.
   [[nodiscard]] Carried of(const base::TopicName& topic) const;
+  // Adds the results for the topic that `note` names to `note`.
   void tell(links::TopicNote& note) const;
-  // Forgets the topics that `keeps` is false for.
+  // Forgets every topic for whose name `keeps` returns false.
   template <class Keeps>
   void keep_only(Keeps keeps) {
     for (CarriedTopics* part : {&shares_, &settings_, &hidden_, &uncopied_, &retention_}) {
@@ -45,7 +49,8 @@ class StateCarrier {
   CarriedTopics retention_;
   base::Instant shares_due_;
   base::Instant census_due_;
-  // While the source's settings stay these, they are compared again only at that time.
+  // The source's group settings at the last comparison with this cluster's. While they stay the
+  // same, the next comparison waits until `comparison_due_`.
   std::map<base::GroupId, config::Values> compared_;
   base::Instant comparison_due_;
 };

@@ -1,5 +1,6 @@
-// A source's side of links/survey.h: the topics as one request of a link may see them. On the loop
-// of that request, and without a wait.
+// The source cluster's side of the incremental topic list ("survey") in links/survey.h. It lists
+// the topics that the requesting link's principal may see. These functions run on the event loop of
+// the request, and never suspend.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +15,14 @@ namespace moldau::broker {
 
 class ApiContext;
 
-// Stamps the answers of the visit, and adds the survey if there are digests.
+// Completes a VisitSource response. Each topic's result gets a stamp, a hash by which the link
+// notices changes. If the link has sent `digests` of its copy of the topic list, the parts of the
+// list that differ are added.
 void add_survey(const ApiContext& shard, const RequestContext& context,
                 const std::vector<std::int64_t>& digests, wire::VisitSourceResponse& response);
 
-// What a mirror takes over of a topic that has no settings of its own.
+// Returns the settings that a mirror would copy from a topic of this cluster that overrides no
+// default.
 [[nodiscard]] config::Values mirrored_defaults(const ApiContext& shard,
                                                const metadata::Image& image);
 

@@ -1,6 +1,9 @@
-// Before a table fails back, its source has to show how much of it need not be saved. The end of
-// its term is not enough to go by: a writer that was restored has other records below it. The steps
-// that follow then need no source. Loop 0.
+// Compares a compacted topic with its new source before it fails back, that is, before it becomes a
+// mirror of the cluster that took it over. The topic is copied again from the start, so local
+// records that the source lacks must be saved first. The offset at which this cluster stopped being
+// the writer does not settle which those are: a writer that was restored has different records
+// below it. After this comparison, the remaining steps need no source. The code runs on event loop
+// 0.
 #pragma once
 
 #include <map>
@@ -11,11 +14,12 @@
 
 namespace moldau::linker {
 
-// For each table here, below which offsets its source has shown no damage. That takes many rounds.
+// For each local compacted topic, the offsets below which the source's log was scanned and showed
+// no damage. A scan may take many rounds of the link's manager.
 using TableScans = std::map<base::TopicId, links::Offsets>;
 
-// Leaves the plan of a table alone unless it begins to fail back. Then it adds what the source
-// has shown, or puts the step off.
+// Does nothing unless `plan` begins the topic's failback. In that case it adds to the plan the
+// offsets up to which the source has the same records, or postpones the step until they are known.
 rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
                        const links::SourceTopic* source, links::LocalTopic local,
                        const links::Reports* reports, links::Plan* plan, TableScans* scans);

@@ -1,5 +1,8 @@
-// Consumers of a linked topic, whose position may come from another cluster. They learn where their
-// term has ended, and wait for what a mirror has yet to copy. On the partition's loop.
+// RedirectedConsumers is the read policy for consumers of a linked topic, whose offset and leader
+// epoch may come from another cluster. If the epoch belongs to a cluster that has stopped writing
+// the topic, the consumer learns the offset at which that cluster's writes ended. If the position
+// is ahead of a mirror, the consumer waits for the mirror to catch up. It runs on the partition's
+// event loop.
 #pragma once
 
 #include "replication/replica_manager.h"

@@ -1,4 +1,5 @@
-// ListGroups is silent on the groups of a coordinator that is away or moving. One loop.
+// Makes sure that a listing of groups is complete. ListGroups silently omits the groups of a
+// coordinator that is down or moving. The code runs on one event loop.
 #pragma once
 
 #include "linker/group_offsets.h"
@@ -7,8 +8,9 @@ namespace moldau::linker {
 
 using GroupListing = rt::Task<client::ClientResult<Coordinators>>;
 
-// Runs the listing, and fails unless each coordinator was in its place before and after it. That
-// cannot be checked where the principal may not describe __consumer_offsets.
+// Runs `listing`, and fails unless every partition of __consumer_offsets had the same leader and
+// leader epoch before and after it. The check is skipped if the principal may not describe that
+// topic.
 GroupListing whole_listing(client::Cluster* cluster, GroupListing listing);
 
 }  // namespace moldau::linker

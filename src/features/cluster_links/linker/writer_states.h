@@ -1,5 +1,6 @@
-// The WriterState of each linked topic that producers ask about, read once for each change of the
-// cluster's settings. One loop.
+// WriterStates caches what producers' requests need to know about linked topics, such as whether a
+// topic is moving to another cluster (links::WriterState). The cache is cleared whenever any
+// setting in the metadata changes. It is used on one event loop.
 #pragma once
 
 #include <map>
@@ -26,6 +27,8 @@ class WriterStates {
     return *may_inherit_;
   }
 
+  // Returns the last period in which another cluster wrote topics of this one, until a switchover
+  // brought them back. Returns nullopt if there was none.
   [[nodiscard]] const std::optional<links::TimeAway>& time_away(const metadata::Image& image) {
     follow(image);
     if (!away_) away_.emplace(links::last_time_away(image));
